@@ -2,7 +2,11 @@
 
 mod changes;
 mod constructors;
+mod partial;
+pub(crate) mod report;
 mod rights;
+
+pub use partial::EditOptions;
 
 use alloc::vec::Vec;
 use core::fmt;

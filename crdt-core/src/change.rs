@@ -102,6 +102,24 @@ pub struct Change {
     pub splices: Vec<Splice>,
 }
 
+impl Change {
+    /// Whether this place looks as before, but a write there may have made a key above it come or go.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn may_hide_a_key(&self) -> bool {
+        // The path of an element ends with its own step. The path of a flag ends with the step above it.
+        let above = match &self.after {
+            after if *after != self.before => return false,
+            Observed::Absent => &self.path[..self.path.len().saturating_sub(1)],
+            Observed::Flag(false) | Observed::Number(0) => &self.path[..],
+            // In JSON, an equal tag may stand for other content.
+            Observed::Values(values) => return values.iter().any(crate::types::json::shown::is_bare_tag),
+            _ => &[],
+        };
+        above.iter().any(|step| matches!(step, Step::Key(_)))
+    }
+}
+
 /// A piece of a text that was replaced by another one. Either may be empty.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]

@@ -34,6 +34,7 @@ mod flagged;
 mod ids;
 mod packed;
 mod parts;
+mod single;
 
 pub use column::ColumnTag;
 pub use decode::{DecodeLimits, Decoder};

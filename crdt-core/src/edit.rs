@@ -1,6 +1,7 @@
 //! The cursor that an edit writes through.
 
 pub(crate) mod checkpoint;
+pub(crate) mod detached;
 pub(crate) mod draft;
 mod expired;
 pub(crate) mod history;
@@ -10,8 +11,10 @@ mod respell;
 #[cfg(not(crdt_small))]
 pub(crate) mod unfit;
 
+use alloc::borrow::Cow;
 use alloc::boxed::Box;
 
+use self::detached::Built;
 use crate::causal::Causal;
 use crate::codec::DEPTH_MAX;
 use crate::delta::Delta;
@@ -54,6 +57,16 @@ trait Scope<S: DotStore> {
     #[cfg(not(crdt_small))]
     fn retire_unfit(&mut self, _: unfit::Below<'_>, _which: unfit::Which<'_>) {}
 
+    /// Whether a detached store may be attached here.
+    fn takes_stores(&self) -> bool {
+        false
+    }
+
+    /// Takes in a store that lies on the way of this entry. If it returns false, nothing has changed.
+    fn attach(&mut self, _way: S::Entry, _built: &mut Built<'_>) -> bool {
+        false
+    }
+
     /// The store with its index, if this is the whole state.
     fn whole(&self) -> Option<&Indexed<S>> {
         None
@@ -75,6 +88,22 @@ trait Ledger {
     fn retire_hidden(&mut self, dots: DotRun) {
         self.retire_run(dots);
     }
+
+    /// Takes so many dots without an entry.
+    fn skip(&mut self, len: u64);
+
+    /// What the hash tables of the state are keyed by.
+    fn seed(&self) -> u64;
+}
+
+/// Hears of each write of an edit.
+pub(crate) trait Observer<S: DotStore> {
+    /// An entry is about to come.
+    fn putting(&mut self, state: &Causal<S>, dots: DotRun, entry: &S::Entry);
+    /// The entries of these dots are about to go.
+    fn retiring(&mut self, state: &Causal<S>, dots: &DotSet);
+    /// Not just the entry that was announced last has come, but a whole store on its way.
+    fn attached(&mut self, state: &Causal<S>, dots: DotRun);
 }
 
 impl<'a, S: DotStore> Edit<'a, S> {
@@ -280,6 +309,19 @@ impl<S: DotStore, K: 'static, F: DotStore> Scope<F> for Inside<'_, S, K, F> {
         self.up.put(entry);
     }
 
+    fn takes_stores(&self) -> bool {
+        // A write has to replace the values that a struct has skipped, and to take the spelling of its stored keys.
+        #[cfg(not(crdt_small))]
+        if self.up.store().and_then(S::untyped).is_some_and(crate::Document::has_originals) {
+            return false;
+        }
+        self.up.takes_stores()
+    }
+
+    fn attach(&mut self, way: F::Entry, built: &mut Built<'_>) -> bool {
+        self.up.attach((self.lift)(&self.key, way), built)
+    }
+
     fn retire(&mut self, dot: Dot) {
         self.up.retire(dot);
     }
@@ -347,6 +389,11 @@ pub(crate) struct Transaction<'a, S: DotStore> {
     taken: Option<Entries<S>>,
     /// Why this edit cannot be. From then on nothing is written.
     refused: Option<EditError>,
+    pub(crate) observer: Option<&'a mut dyn Observer<S>>,
+    /// Whether the delta gets its entries.
+    pub(crate) has_entries: bool,
+    /// No entry weighs more than this.
+    pub(crate) heaviest: usize,
 }
 
 impl<'a, S: DotStore> Transaction<'a, S> {
@@ -358,7 +405,8 @@ impl<'a, S: DotStore> Transaction<'a, S> {
         undoable: bool,
     ) -> Self {
         let taken = undoable.then(Entries::new);
-        Self { started_at: writer.last(), state, writer, delta, taken, refused: None }
+        let started_at = writer.last();
+        Self { started_at, state, writer, delta, taken, refused: None, observer: None, has_entries: true, heaviest: 0 }
     }
 
     pub(crate) fn cursor(&mut self) -> S::Cursor<'_> {
@@ -372,6 +420,11 @@ impl<'a, S: DotStore> Transaction<'a, S> {
     /// What it says; complete once there was no [`refusal`](Self::refusal).
     pub(crate) fn delta(&self) -> &Delta<S> {
         self.delta
+    }
+
+    /// A delta with its entries, also if it has not kept them.
+    pub(crate) fn entries(&self) -> Cow<'_, Delta<S>> {
+        if self.has_entries { Cow::Borrowed(self.delta) } else { Cow::Owned(self.state.restrict(&self.delta.own)) }
     }
 
     /// Why this edit cannot be; asked when the closure has returned, as what it did was in vain.
@@ -426,6 +479,12 @@ impl<'a, S: DotStore> Transaction<'a, S> {
             return self.refuse(EditError::Exhausted);
         };
         self.delta.own.insert_dots(dots);
+        if let Some(observer) = &mut self.observer {
+            observer.putting(self.state, dots, &entry);
+        }
+        if !self.has_entries {
+            return self.state.held.put_in_run(dots, entry);
+        }
         self.state.held.put_in_run(dots, entry.clone());
         self.delta.entries.put_run(dots, entry, self.state.held.live.seed());
     }
@@ -433,8 +492,8 @@ impl<'a, S: DotStore> Transaction<'a, S> {
     #[cold]
     fn undo(&mut self) {
         let Some(taken) = self.taken.take() else { return };
-        for dots in self.delta.entries.among(&self.delta.own) {
-            self.state.held.take_back(dots);
+        for (replica, first, last) in self.delta.own.runs() {
+            self.state.held.take_back(DotRun::known(Dot::known(replica, first), last - first + 1));
         }
         match taken {
             Entries::Few(taken) => taken.into_iter().for_each(|(dot, entry)| self.state.held.put_in(dot, entry)),
@@ -475,9 +534,8 @@ impl<S: DotStore> Scope<S> for Transaction<'_, S> {
         if self.refused.is_some() {
             return;
         }
-        if S::weigh(&entry, DEPTH_MAX).is_none() {
-            return self.refuse(EditError::TooLarge);
-        }
+        let Some(weight) = S::weigh(&entry, DEPTH_MAX) else { return self.refuse(EditError::TooLarge) };
+        self.heaviest = self.heaviest.max(weight);
         if self.is_blue() && S::is_red(&entry) {
             return self.refuse(EditError::Red);
         }
@@ -487,8 +545,44 @@ impl<S: DotStore> Scope<S> for Transaction<'_, S> {
         }
         let Some(dot) = self.writer.issue(&self.state.seen) else { return self.refuse(EditError::Exhausted) };
         self.delta.own.insert(dot);
+        if let Some(observer) = &mut self.observer {
+            observer.putting(self.state, dot.into(), &entry);
+        }
+        if !self.has_entries {
+            return self.state.held.put_in(dot, entry);
+        }
         self.state.held.put_in(dot, entry.clone());
         self.delta.entries.put(dot, entry, self.state.held.live.seed());
+    }
+
+    fn takes_stores(&self) -> bool {
+        true
+    }
+
+    fn attach(&mut self, way: S::Entry, built: &mut Built<'_>) -> bool {
+        let is_allowed = !(self.is_blue() && S::is_red(&way));
+        let Some((weight, depth)) = S::weigh(&way, DEPTH_MAX).zip(built.depth_on::<S>(&way)).filter(|_| is_allowed)
+        else {
+            return false;
+        };
+        // The delta has nothing at a place that is empty in the state. So the state takes the store if the delta does.
+        let seed = self.seed();
+        if self.has_entries && !built.graft_into(self.delta.entries.many(seed), (&way, depth), true) {
+            return false;
+        }
+        if let Some(observer) = &mut self.observer {
+            observer.putting(self.state, built.dots.first().into(), &way);
+        }
+        if !built.graft_into(&mut self.state.held, (&way, depth), false) {
+            debug_assert!(!self.has_entries);
+            return false;
+        }
+        self.heaviest = self.heaviest.max(weight + built.heaviest);
+        self.skip(built.dots.len());
+        if let Some(observer) = &mut self.observer {
+            observer.attached(self.state, built.dots);
+        }
+        true
     }
 
     fn retire(&mut self, dot: Dot) {
@@ -501,11 +595,16 @@ impl<S: DotStore> Scope<S> for Transaction<'_, S> {
         if self.is_blue() && self.has_red(&[dot].into_iter().collect()) {
             return self.refuse(EditError::Red);
         }
+        if let Some(observer) = &mut self.observer {
+            observer.retiring(self.state, &[dot].into_iter().collect());
+        }
         let held = &mut self.state.held;
         let Some(place) = held.live.remove(dot) else { return };
         if self.delta.own.contains(dot) {
             // It leaves nothing but its dot.
-            self.delta.entries.take_out(&[dot.into()]);
+            if self.has_entries {
+                self.delta.entries.take_out(&[dot.into()]);
+            }
             return held.store.take_back(dot.into(), &place);
         }
         self.delta.retired.insert(dot);
@@ -556,12 +655,16 @@ impl<S: DotStore> Ledger for Transaction<'_, S> {
         if self.is_blue() && self.has_red(&all) {
             return Transaction::refuse(self, EditError::Red);
         }
+        if let Some(observer) = &mut self.observer {
+            observer.retiring(self.state, &all);
+        }
         let held = &mut self.state.held;
         // What this edit has written leaves nothing but its dots.
         if !self.delta.own.is_disjoint(&all) {
-            let own = self.delta.entries.among(&all);
-            self.delta.entries.take_out(&own);
-            own.into_iter().for_each(|dots| held.take_back(dots));
+            self.delta.entries.take_out(&self.delta.entries.among(&all));
+            for (replica, first, last) in self.delta.own.intersection(&all).runs() {
+                held.take_back(DotRun::known(Dot::known(replica, first), last - first + 1));
+            }
         }
         if let Some(taken) = &mut self.taken {
             held.live.among(&all, |dots, place| taken.copy(dots, &held.store, place, held.live.seed()));
@@ -576,5 +679,18 @@ impl<S: DotStore> Ledger for Transaction<'_, S> {
         if self.refused.is_none() {
             Transaction::refuse(self, error);
         }
+    }
+
+    fn skip(&mut self, len: u64) {
+        if len > 0 && self.refused.is_none() {
+            match self.writer.issue_run(&self.state.seen, len) {
+                Some(dots) => _ = self.delta.own.insert_dots(dots),
+                None => Transaction::refuse(self, EditError::Exhausted),
+            }
+        }
+    }
+
+    fn seed(&self) -> u64 {
+        self.state.held.live.seed()
     }
 }

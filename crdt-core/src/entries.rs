@@ -124,8 +124,16 @@ impl<S: DotStore> Entries<S> {
         }
     }
 
+    /// A store with all of them. None if there are none.
+    pub(crate) fn into_store(mut self, seed: u64) -> Option<Box<Indexed<S>>> {
+        if matches!(&self, Entries::Few(row) if !row.is_empty()) {
+            self.many(seed);
+        }
+        if let Entries::Many(held) = self { Some(held) } else { None }
+    }
+
     /// The store that they lie in from now on.
-    fn many(&mut self, seed: u64) -> &mut Indexed<S> {
+    pub(crate) fn many(&mut self, seed: u64) -> &mut Indexed<S> {
         if let Entries::Few(row) = self {
             let mut held = Indexed::with_seed(seed);
             row.drain(..).for_each(|(dot, entry)| held.put_in(dot, entry));

@@ -82,6 +82,7 @@ mod causal;
 mod change;
 mod clock;
 pub mod codec;
+mod compose;
 mod delta;
 mod dot;
 mod dot_set;
@@ -110,6 +111,8 @@ pub mod plain;
 mod runs;
 #[cfg(feature = "serde")]
 mod serialize;
+#[cfg(test)]
+mod short_paths;
 mod slab;
 #[doc(hidden)]
 pub mod small;
@@ -145,6 +148,13 @@ pub mod prelude {
 #[doc(hidden)]
 pub use {
     causal::Invalid, causal::Moves, delta::Effect, dot::COUNTER_MAX, edit::checkpoint::Checkpoint, edit::draft::Draft,
+};
+
+#[doc(hidden)]
+pub use {
+    causal::EditOptions,
+    causal::report::{Report, Reporting},
+    edit::detached::{Built, Detached},
 };
 
 pub use causal::{Causal, Summary};

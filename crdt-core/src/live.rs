@@ -145,6 +145,9 @@ fn mask(runs: &Runs, number: u64) -> Bits {
 
 /// The bits of a page whose counters are in `run`.
 fn mask_of(run: Run, number: u64) -> Bits {
+    if run.first <= number * PAGE && run.last >= number * PAGE + (PAGE - 1) {
+        return [u64::MAX; WORDS];
+    }
     // The bits of a word whose counters are below `end`.
     let below = |end: u64, word: usize| {
         let count = end.saturating_sub(number * PAGE + word as u64 * 64);
@@ -558,12 +561,19 @@ impl<P: Place> Live<P> {
     pub(crate) fn to_dot_set(&self) -> DotSet {
         let mut set = DotSet::with_seed(self.rows.seed());
         for (replica, pages) in self.rows.iter() {
+            // Runs that touch are joined here, or a long text would take an insertion for each page.
+            let mut open = 0..0;
             for page in pages.0.iter() {
                 for (first, len) in bit_runs(page.bits) {
                     let first = page.number * PAGE + first as u64;
-                    set.insert_run(replica, first, first + len as u64 - 1);
+                    if first != open.end {
+                        (!open.is_empty()).then(|| set.insert_run(replica, open.start, open.end - 1));
+                        open.start = first;
+                    }
+                    open.end = first + len as u64;
                 }
             }
+            (!open.is_empty()).then(|| set.insert_run(replica, open.start, open.end - 1));
         }
         set
     }

@@ -71,6 +71,18 @@ pub trait DotStore: Default + Clone + 'static {
         here
     }
 
+    /// Passes a whole store on to the part that this entry leads into, so many levels below; see [`Built`](crate::Built).
+    #[doc(hidden)]
+    fn graft_store(
+        &mut self,
+        _way: &Self::Entry,
+        _depth: usize,
+        _built: &mut crate::Built<'_>,
+        _visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> bool {
+        false
+    }
+
     /// Adds the kind of each store that contains the entry, from this store to the innermost one. Together with the path
     /// they identify one place.
     fn kinds_of(_entry: &Self::Entry, kinds: &mut Vec<Kind>) {
@@ -212,6 +224,19 @@ pub trait DotStore: Default + Clone + 'static {
     /// If the bytes are not `count` valid stores of this type.
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError>;
 
+    /// Writes what [`encode_many`](Self::encode_many) writes of a store with just this entry, without making the store. After
+    /// `None`, the caller drops the bytes.
+    #[doc(hidden)]
+    fn encode_one(_dot: Dot, _entry: &Self::Entry, _to: &mut Encoder<'_>) -> Option<()> {
+        None
+    }
+
+    /// Reads such bytes, if they are canonical. After `None`, the caller starts again with [`decode_many`](Self::decode_many).
+    #[doc(hidden)]
+    fn decode_one(_from: &mut Decoder<'_>) -> Option<(Dot, Self::Entry)> {
+        None
+    }
+
     /// Estimates the heap memory in use, in bytes.
     fn heap_bytes(&self) -> usize;
 }
@@ -239,6 +264,16 @@ macro_rules! store_around {
         #[inline]
         fn graft_from(&mut self, dots: $crate::DotRun, from: &Self, place: &Self::Place) -> Self::Place {
             self.$field.graft_from(dots, &from.$field, place)
+        }
+
+        fn graft_store(
+            &mut self,
+            way: &Self::Entry,
+            depth: usize,
+            built: &mut $crate::Built<'_>,
+            visit: &mut dyn FnMut($crate::DotRun, Self::Place),
+        ) -> bool {
+            built.graft(&mut self.$field, way, depth, visit)
         }
 
         fn kinds_of(entry: &Self::Entry, kinds: &mut ::alloc::vec::Vec<$crate::Kind>) {
@@ -314,6 +349,14 @@ macro_rules! store_around {
         fn encode_many(stores: &[&Self], to: &mut $crate::codec::Encoder<'_>) {
             let inner: alloc::vec::Vec<_> = stores.iter().map(|store| &store.$field).collect();
             <$inner as $crate::DotStore>::encode_many(&inner, to);
+        }
+
+        fn encode_one(dot: $crate::Dot, entry: &Self::Entry, to: &mut $crate::codec::Encoder<'_>) -> Option<()> {
+            <$inner as $crate::DotStore>::encode_one(dot, entry, to)
+        }
+
+        fn decode_one(from: &mut $crate::codec::Decoder<'_>) -> Option<($crate::Dot, Self::Entry)> {
+            <$inner as $crate::DotStore>::decode_one(from)
         }
 
         fn heap_bytes(&self) -> usize {

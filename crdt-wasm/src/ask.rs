@@ -9,7 +9,7 @@ use crate::code::Code;
 use crate::convert::{self, In, Out};
 use crate::read::Place;
 use crate::replica::Doc;
-use crate::tables::{End, Quorum};
+use crate::tables::{Acker, End, Quorum};
 
 /// What is in a document's configuration of voters: how fresh it is kept, and their ids.
 pub(crate) fn set_voters(config: &mut Config, bytes: &[u8]) -> Result<(), Code> {
@@ -93,11 +93,11 @@ impl Doc {
             [] => self.replica.newest(),
             id => Dot::new(convert::id(id)?, last).into_iter().collect(),
         };
-        let ack = match ack {
-            -2 => Ack::All,
-            -1 => Ack::Majority,
-            0 => Ack::Active,
-            count => Ack::Peers(usize::try_from(count).map_err(|_| Code::OutOfRange)?),
+        let ack = match u32::try_from(ack.saturating_neg()).ok().and_then(Acker::of) {
+            Some(Acker::All) => Ack::All,
+            Some(Acker::Majority) => Ack::Majority,
+            Some(Acker::Active) => Ack::Active,
+            None => Ack::Peers(usize::try_from(ack).map_err(|_| Code::OutOfRange)?),
         };
         let by = self.by(within_ms);
         let call = self.replica.acknowledge(&dots, ack, by, self.now)?;

@@ -8,7 +8,6 @@ use crate::change::write_step;
 use crate::code::Code;
 use crate::convert::{self, In, Out};
 use crate::tables::{Form, PlanOp, StepType};
-use crate::tree::write_parent;
 
 /// Trees and rich texts take more levels as plain data than in a document.
 const LEVELS_MAX: usize = 2 * DEPTH_MAX;
@@ -65,8 +64,9 @@ impl In<'_> {
             Form::Same => Snapshot::Same(self.u32()?),
             Form::Foreign => Snapshot::Foreign(self.u32()?, Box::new(self.data(levels + 1)?)),
             Form::Map => {
-                let mut entries = Vec::new();
-                for _ in 0..self.u32()? {
+                let count = self.u32()?;
+                let mut entries = Vec::with_capacity(count.min(RESERVED_MAX));
+                for _ in 0..count {
                     entries.push((self.value()?, self.data(levels + 1)?));
                 }
                 Snapshot::map(entries)
@@ -143,46 +143,27 @@ impl Out {
         self.u32(index.unwrap_or(usize::MAX));
     }
 
-    pub(crate) fn op(&mut self, op: &Op) -> Result<(), Code> {
+    /// An entry of a plan: a path, and a block.
+    pub(crate) fn planned(&mut self, path: &[Step], write: &dyn Fn(&mut Self)) {
+        self.path(path);
+        let block = self.later();
+        write(self);
+        self.set_len(block);
+    }
+
+    /// An edit that is left to JavaScript.
+    pub(crate) fn op(&mut self, op: &Op) {
         match op {
-            Op::Add(by) => {
-                self.u8(PlanOp::Add as u8);
-                self.f64(convert::integer(*by as f64)? as f64);
-            }
-            Op::Flag(is_set) => self.raw(&[PlanOp::Flag as u8, (*is_set).into()]),
-            Op::Write(value) => {
-                self.u8(PlanOp::Write as u8);
-                self.data(&value.as_ref().map(Snapshot::from).unwrap_or_default());
-            }
-            Op::Splice(splices) => {
-                self.u8(PlanOp::Splice as u8);
-                self.splices(splices);
-            }
-            Op::Insert(value) => {
-                self.u8(PlanOp::Insert as u8);
-                self.value(value);
-            }
-            Op::Put(step, value) | Op::Dropped(step, value) => {
-                self.u8(if matches!(op, Op::Put(..)) { PlanOp::Put } else { PlanOp::Dropped } as u8);
+            Op::Dropped(step, value) => {
+                self.u8(PlanOp::Dropped as u8);
                 write_step(step, self);
                 self.data(&value.into());
-            }
-            Op::Remove(step) => {
-                self.u8(PlanOp::Remove as u8);
-                write_step(step, self);
-            }
-            Op::Move(id, parent, index) => {
-                self.u8(PlanOp::Move as u8);
-                self.dot(*id);
-                write_parent(Some(*parent), self);
-                self.u32(*index);
             }
             Op::Foreign(base, next) => {
                 self.u8(PlanOp::Foreign as u8);
                 [base, next].into_iter().for_each(|number| self.index(*number));
             }
-            _ => return Err(Code::Schema),
+            _ => {}
         }
-        Ok(())
     }
 }

@@ -1,11 +1,10 @@
 //! Commits: edits are tried out in a draft, taken back, and proposed to the voters.
 
 use crdt_sync::Call;
-use crdt_sync::crdt_core::{Document, Draft, ReplicaId};
+use crdt_sync::crdt_core::{Document, Draft, ReplicaId, Report, Reporting};
 
 use crate::code::Code;
-use crate::edit::{Op, apply};
-use crate::replica::Doc;
+use crate::replica::{Doc, Editor};
 
 /// A commit whose function runs.
 pub(crate) struct Trial {
@@ -40,17 +39,20 @@ impl Doc {
         Ok(group)
     }
 
-    /// Does one thing in the draft; says whether anything changed.
-    pub(crate) fn edit_draft(&mut self, handle: u32, op: &Op<'_>) -> Result<bool, Code> {
+    /// Makes one edit in the draft; says whether anything changed.
+    pub(crate) fn edit_draft(
+        &mut self,
+        wanted: Option<Reporting>,
+        edit: &mut Editor<'_>,
+    ) -> Result<(bool, Report), Code> {
         let Some(Trial { draft: Some(draft), sound }) = &mut self.trial else { return Err(Code::AsyncEdit) };
         (*sound)?;
-        let way = self.handles.way(handle)?;
-        let changed = match draft.edit(|root| apply(root, &way, op)) {
-            Ok((done, changed)) => done.map(|()| changed),
+        let edited = match draft.edit_reporting(wanted, |root| edit(root, &self.handles)) {
+            Ok((done, changed, report)) => done.map(|()| (changed, report)),
             Err(error) => Err(crdt_sync::EditError::from(error).into()),
         };
-        *sound = changed.map(drop);
-        changed
+        *sound = edited.as_ref().map(drop).map_err(|code| *code);
+        edited
     }
 
     /// Gives the replica its state back, if a draft has it. Nothing comes of that draft.
@@ -64,6 +66,7 @@ impl Doc {
     /// Ends the draft, and proposes it if there is a time for that. There is no call if it changed nothing.
     pub(crate) fn propose(&mut self, within_ms: Option<u64>) -> Result<Option<Call>, Code> {
         self.plans.clear();
+        self.batch = Default::default();
         let Some(Trial { draft: Some(draft), sound }) = self.trial.take() else { return Err(Code::AsyncEdit) };
         let call = match within_ms.filter(|_| sound.is_ok()) {
             Some(within_ms) => self.replica.propose_draft(*draft, self.by(within_ms), self.now),

@@ -2,7 +2,7 @@
 
 use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Causal, Delta, Document, DotRun, DotSet, Merge as _, Step};
-use crdt_sync::{Event, Outcome, PeerId, RepairTier};
+use crdt_sync::{Event, Outcome, PeerId, RefuseReason, RepairTier};
 
 use crate::acks::without_gap;
 use crate::ask::write_answer;
@@ -10,7 +10,7 @@ use crate::change;
 use crate::code::Code;
 use crate::convert::Out;
 use crate::replica::Doc;
-use crate::tables::{Happened, Output};
+use crate::tables::{Happened, Misfit, Output};
 
 impl Doc {
     pub(crate) fn link_receive(&mut self, link: u32, frame: &[u8]) -> Result<(), Code> {
@@ -65,6 +65,7 @@ impl Doc {
             Event::Changed { changes, received } => {
                 self.has_grown |= !received.is_empty();
                 self.changes_made = self.changes_made.wrapping_add(1);
+                self.batch.follow(&changes, self.seed);
                 out.u8(Output::Changed as u8);
                 change::write(&changes, &self.handles, out);
             }
@@ -105,7 +106,14 @@ impl Doc {
             }
             Event::Incompatible { peer, reason } => {
                 of_link(out, Happened::Incompatible, peer);
-                out.u8(reason as u8);
+                out.u8(match reason {
+                    RefuseReason::Version => Misfit::Version,
+                    RefuseReason::Schema => Misfit::Schema,
+                    RefuseReason::Mode => Misfit::Mode,
+                    RefuseReason::IdInUse => Misfit::IdInUse,
+                    RefuseReason::RetiredId => Misfit::RetiredId,
+                    _ => Misfit::Other,
+                } as u8);
             }
             Event::BadFrame { peer, error } => {
                 of_link(out, Happened::BadFrame, peer);
@@ -212,6 +220,7 @@ impl Doc {
         out.count(self.bytes_in);
         out.u32(self.waiting.len() + stats.parked_records);
         out.count(self.replica.state().live_len() as u64);
+        out.count(self.items_attached);
     }
 }
 

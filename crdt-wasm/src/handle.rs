@@ -15,7 +15,7 @@ pub(crate) const ROOT: u32 = 0;
 const DEPTH_MAX: usize = 32;
 
 /// What a place is called in its parent.
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub(crate) enum Name {
     Field(String),
     Key(Value),
@@ -47,9 +47,7 @@ fn bytes_of(id: Dot) -> Vec<u8> {
     out.into_bytes()
 }
 
-/// Numbers of what lies in rows, by some number, name and kind. All that is looked up shares this type: each other one would add two
-/// kilobytes to what a page loads.
-pub(crate) type Index = BTreeMap<(u32, Vec<u8>, Kind), u32>;
+type Index = BTreeMap<(u32, Vec<u8>, Kind), u32>;
 
 /// One place.
 #[derive(Clone)]

@@ -13,17 +13,21 @@ impl Doc {
     }
 
     /// Has a history record the edits that follow, or none.
-    pub(crate) fn history_record(&mut self, history: u32, joins: bool) {
+    pub(crate) fn history_record(&mut self, history: u32, joins: bool) -> Result<(), Code> {
+        if history != self.recording || !joins && self.histories.get(history).is_some() {
+            self.attach_new_items()?;
+        }
         self.recording = history;
         if let Some(history) = self.histories.get_mut(history).filter(|_| !joins) {
             history.end_step();
         }
+        Ok(())
     }
 
-    /// Bit 0: there is a step to undo. Bit 1: there is one to redo.
-    pub(crate) fn history_can(&self, history: u32) -> Result<u8, Code> {
+    /// Bit 0: there is a step to undo. Bit 1: there is one to redo. The other bits change when a step has grown.
+    pub(crate) fn history_can(&self, history: u32) -> Result<u32, Code> {
         let history = self.histories.get(history).ok_or(Code::Disposed)?;
-        Ok(u8::from(history.can_undo()) | u8::from(history.can_redo()) << 1)
+        Ok(u32::from(history.can_undo()) | u32::from(history.can_redo()) << 1 | history.growth() << 2)
     }
 
     /// Undoes or redoes a step, as the only edit of a batch. Writes whether there was one, and what it changed.

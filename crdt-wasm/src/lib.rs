@@ -4,6 +4,8 @@
 mod acks;
 mod anchor;
 mod ask;
+mod assign;
+mod batch;
 mod change;
 mod code;
 mod codec;
@@ -16,12 +18,11 @@ mod handle;
 mod health;
 mod hidden;
 mod history;
-mod list;
 #[cfg(target_arch = "wasm32")]
 mod memory;
 mod merge;
+mod new_items;
 mod plain;
-mod planned;
 mod read;
 mod replica;
 mod rich;
@@ -37,10 +38,10 @@ mod visits;
 mod whole;
 mod window;
 
+pub use assign::write_planned;
 pub use codec::*;
 pub use hidden::*;
 pub use plain::*;
-pub use planned::write_planned;
 pub use rich::{rich_edit, rich_read};
 pub use seam::*;
 pub use tree::*;

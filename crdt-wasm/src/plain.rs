@@ -5,12 +5,12 @@ use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Kind, Parent, Step, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
+use crate::assign::Plan;
 use crate::code::Code;
 use crate::convert::{In, Out};
 use crate::edit::Op;
-use crate::planned::Plan;
 use crate::replica::Doc;
-use crate::seam::{bytes, changed, done, with_draft};
+use crate::seam::{bytes, changed, done, with_draft, with_new_items};
 use crate::tables::Wish;
 
 /// Tells a document its schema.
@@ -43,14 +43,30 @@ pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
     })
 }
 
-/// The edits that lead to some data, or why there are none.
+/// Plans the edits that lead to some data, or says why there are none. The first `scope` steps of a path decide on its history.
 #[wasm_bindgen]
-pub fn plan(doc: u32, handle: u32, wish: u32, base: &[u8], next: &[u8]) -> Vec<u8> {
-    bytes(|out| with_draft(doc, |doc| doc.plan(handle, Wish::of(wish).ok_or(Code::BadBytes)?, base, next, out)))
+pub fn plan(doc: u32, handle: u32, wish: u32, scope: u32, base: &[u8], next: &[u8]) -> Vec<u8> {
+    bytes(|out| {
+        with_new_items(doc, |doc| {
+            let wish = Wish::of(wish).ok_or(Code::BadBytes)?;
+            // The plan of a new item does not depend on what is there.
+            if wish != Wish::NewItem {
+                doc.attach_new_items()?;
+            }
+            doc.plan(handle, wish, scope as usize, [base, next], out)
+        })
+    })
 }
 
 impl Doc {
-    fn plan(&mut self, handle: u32, wish: Wish, base: &[u8], next: &[u8], out: &mut Out) -> Result<(), Code> {
+    fn plan(
+        &mut self,
+        handle: u32,
+        wish: Wish,
+        scope: usize,
+        [base, next]: [&[u8]; 2],
+        out: &mut Out,
+    ) -> Result<(), Code> {
         let now = self.view(handle)?;
         let base = if base.is_empty() { None } else { Some(In::new(base).data(0)?) };
         let (mut planner, next) = (Planner::new(self.trial.is_some()), In::new(next).data(0)?);
@@ -69,7 +85,7 @@ impl Doc {
             return Ok(());
         }
         out.u8(0);
-        let plan = Plan::new(now.shape, planner.finish(), wish == Wish::NewItem, self.plans.len(), out)?;
+        let plan = Plan::new(planner.finish(), Some(scope).filter(|_| wish != Wish::NewItem), self.plans.len(), out)?;
         self.plans.extend(plan);
         Ok(())
     }

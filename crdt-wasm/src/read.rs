@@ -1,10 +1,7 @@
-//! What is at a place: as an answer to JavaScript, and as a reader sees it for changes.
+//! What is at a place, as an answer to JavaScript.
 
 use crdt_sync::crdt_core::small::Nested as _;
-use crdt_sync::crdt_core::types::record::{Name as Named, Nodes};
-use crdt_sync::crdt_core::{
-    Document, DocumentItem, DocumentList, DocumentMap, DocumentTree, Kind, Node, Observed, Path, ReplicaId, Step, Value,
-};
+use crdt_sync::crdt_core::{Document, DocumentList, DocumentMap, DocumentTree, Kind, Node, ReplicaId, Value};
 
 use crate::code::Code;
 use crate::convert::Out;
@@ -158,86 +155,6 @@ impl<'s> Place<'s> {
             Self::Leaf(_) => out.i128(self.number().unwrap_or(0)),
         }
     }
-
-    /// All that a reader sees at and below a place, by path; `path` leads here.
-    fn observe(self, path: &mut Path, see: &mut dyn FnMut(&Path, Observed)) {
-        match self {
-            Self::Record(record) => observe_each(record, path, see, false),
-            Self::Map(map) => observe_each(map, path, see, true),
-            Self::Tree(tree) => {
-                tree.ids().for_each(|id| observe(Some(self), Some(&Step::Item { id, index: None }), true, path, see));
-            }
-            Self::List(list) => {
-                for (id, item) in list.ids().zip(list.data()) {
-                    path.push(Step::Item { id, index: None });
-                    see(path, Observed::Present);
-                    observe_item(item, path, see);
-                    path.pop();
-                }
-            }
-            Self::Leaf(Node::EwFlag(_) | Node::DwFlag(_)) => see(path, Observed::Flag(self.flag())),
-            Self::Leaf(Node::LwwRegister(register)) => {
-                see(path, Observed::Values(register.get().cloned().into_iter().into_vec()));
-            }
-            Self::Leaf(Node::MvRegister(register)) => {
-                see(path, Observed::Values(register.values().into_iter().cloned().into_vec()));
-            }
-            Self::Leaf(Node::GSet(set)) => set.iter().for_each(|item| present(item, path, see)),
-            Self::Leaf(Node::OrSet(set)) => set.iter().for_each(|item| present(item, path, see)),
-            Self::Leaf(Node::RwSet(set)) => set.iter().for_each(|item| present(item, path, see)),
-            Self::Leaf(Node::LwwMap(map)) => {
-                for (key, value) in map.iter() {
-                    path.push(Step::Key(key.clone()));
-                    see(path, Observed::Values(vec![value.clone()]));
-                    path.pop();
-                }
-            }
-            Self::Leaf(Node::RichText(text)) => {
-                // As in a merge, the path ends with a flow.
-                path.push(Step::Key("".into()));
-                see(path, Observed::Revision(text.revision()));
-                path.pop();
-            }
-            Self::Leaf(Node::Text(_)) => see(path, Observed::Length(self.len())),
-            Self::Leaf(_) => see(path, self.number().map_or(Observed::Absent, Observed::Number)),
-        }
-    }
-}
-
-fn observe_each<K: Named>(nodes: &Nodes<K>, path: &mut Path, see: &mut dyn FnMut(&Path, Observed), keys: bool) {
-    for (name, node) in nodes.iter() {
-        path.push(name.step());
-        if keys {
-            observe_key(node, true, path, see);
-        } else {
-            Place::of(node).observe(path, see);
-        }
-        path.pop();
-    }
-}
-
-/// Whether a key of a map is there, and with `deep` what is under it.
-fn observe_key(node: &Node, deep: bool, path: &mut Path, see: &mut dyn FnMut(&Path, Observed)) {
-    let whole = node.as_whole();
-    if !matches!(whole, Some(None)) {
-        see(path, Observed::Present);
-    }
-    match whole {
-        Some(Some(value)) if deep => observe_item(value, path, see),
-        None if deep => Place::of(node).observe(path, see),
-        _ => {}
-    }
-}
-
-/// What is in an item of a list. The only key of its data says nothing.
-fn observe_item(data: &DocumentItem, path: &mut Path, see: &mut dyn FnMut(&Path, Observed)) {
-    data.iter().for_each(|(_, node)| Place::of(node).observe(path, see));
-}
-
-fn present(item: &Value, path: &mut Path, see: &mut dyn FnMut(&Path, Observed)) {
-    path.push(Step::Element(item.clone()));
-    see(path, Observed::Present);
-    path.pop();
 }
 
 /// Texts in one run, as that is how JavaScript reads many of them soonest.
@@ -279,46 +196,4 @@ pub(crate) fn read(place: Option<Place<'_>>, kind: Kind, me: ReplicaId, out: &mu
     };
     place.write(me, out);
     Ok(())
-}
-
-/// What a reader sees in one part of a place: all of it, or one step below.
-pub(crate) fn observe(
-    place: Option<Place<'_>>,
-    step: Option<&Step>,
-    deep: bool,
-    path: &mut Path,
-    see: &mut dyn FnMut(&Path, Observed),
-) {
-    let Some(place) = place else { return };
-    let Some(step) = step else { return place.observe(path, see) };
-    path.push(step.clone());
-    match (place, step) {
-        (Place::Map(map), Step::Key(key)) => {
-            for &kind in Kind::KNOWN {
-                if let Some(node) = map.get(key.clone(), kind) {
-                    observe_key(node, deep, path, see);
-                }
-            }
-        }
-        (Place::List(list), Step::Item { id, .. }) => {
-            if let Some(data) = list.data_of(*id) {
-                see(path, Observed::Present);
-                if deep {
-                    observe_item(data, path, see);
-                }
-            }
-        }
-        (Place::Tree(tree), Step::Item { id, .. }) => {
-            see(path, tree.observed(*id));
-            tree.data(*id).filter(|_| deep).into_iter().for_each(|data| observe_item(data, path, see));
-        }
-        (Place::Leaf(Node::LwwMap(map)), Step::Key(key)) => {
-            if let Some(value) = map.get(key) {
-                see(path, Observed::Values(vec![value.clone()]));
-            }
-        }
-        (place, Step::Element(item)) if place.has(item) => see(path, Observed::Present),
-        _ => {}
-    }
-    path.pop();
 }

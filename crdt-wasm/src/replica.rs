@@ -4,34 +4,29 @@ use std::rc::Rc;
 
 use crdt_sync::crdt_core::plain::{Shape, Type};
 use crdt_sync::crdt_core::{
-    Delta, Document, Dot, DotSet, Float, History, Kind, Outline, Path, ReplicaId, Timestamp, Value,
+    self, Delta, Document, DocumentMap, Dot, DotSet, Edit, Float, History, Kind, Outline, ReplicaId, Reporting, Step,
+    Timestamp, Value,
 };
 use crdt_sync::{Config, Durability, LinkKind, Now, Own, PeerId, Replica, Role, ScopeId};
 
 use crate::acks::Acks;
 use crate::ask::set_voters;
-use crate::change::{self, Touched};
+use crate::assign::Plan;
+use crate::assign::is_in_json;
+use crate::batch::{Batch, Removes};
+use crate::change;
 use crate::code::Code;
 use crate::convert::{self, Out};
 use crate::draft::Trial;
 use crate::edit::{Op, apply};
-use crate::handle::{Handle, Handles, Name, path_of};
-use crate::planned::Plan;
+use crate::handle::{Handle, Handles, Name, ROOT};
+use crate::new_items::NewItems;
 use crate::read::{self, Place};
 use crate::rows::{self, Stored};
 use crate::table::{NEVER, Table};
-use crate::tables::{Output, Report};
+use crate::tables::{OpenFlag, Output, Report};
 use crate::unsent::Ledger;
 use crate::window::Window;
-
-/// A tab that never counts for stability.
-const TAB: u32 = 1;
-/// Nothing is stored, and everything counts as durable.
-const MEMORY: u32 = 2;
-/// Deltas are wanted.
-const DELTAS: u32 = 4;
-/// It hands out the rights of its former ids.
-const HEIR: u32 = 8;
 
 /// Added to the kind of a list or map whose items are whole.
 const WHOLE: u32 = 0x100;
@@ -52,6 +47,9 @@ const RECORD_BYTES: usize = 1_200;
 /// The same within a batch. Peers get a smaller batch in one step. If it fits no frame of a link, a repair brings it.
 const BATCH_BYTES: usize = 24 << 10;
 
+/// Makes an edit at the root, with the handles at hand.
+pub(crate) type Editor<'e> = dyn FnMut(&mut Edit<'_, Document>, &Handles) -> Result<(), Code> + 'e;
+
 /// One document.
 pub(crate) struct Doc {
     pub(crate) replica: Replica<Document>,
@@ -67,9 +65,13 @@ pub(crate) struct Doc {
     links: u32,
     /// The link that stands for the application's own transports.
     pub(crate) deltas: Option<PeerId>,
-    /// What the edits of this batch touch; none if nobody wants to know.
-    touched: Option<Touched>,
-    outline: Outline,
+    /// What the edits of this batch have changed.
+    pub(crate) batch: Batch,
+    /// How much is told of them; none if nobody wants to know.
+    pub(crate) outline: Option<Outline>,
+    pub(crate) new_items: Option<NewItems>,
+    /// How many items have taken that short path.
+    pub(crate) items_attached: u64,
     written: rows::Written,
     /// The counter of the last dot before the first edit of this batch.
     pub(crate) before: Option<u64>,
@@ -110,10 +112,10 @@ impl Doc {
         let scope = ScopeId::from_bytes(convert::array(scope)?);
         let mut config = Config::new(scope);
         set_voters(&mut config, voters)?;
-        if flags & MEMORY != 0 {
+        if flags & OpenFlag::Memory as u32 != 0 {
             config.durability = Durability::Memory;
         }
-        config.role = if flags & TAB != 0 { Role::Tab } else { Role::Replica };
+        config.role = if flags & OpenFlag::Tab as u32 != 0 { Role::Tab } else { Role::Replica };
         config.report_changes = true;
         config.report_places = true;
         config.limits.skew_ms_max = SKEW_MS_MAX;
@@ -140,8 +142,10 @@ impl Doc {
             seed: state_seed,
             links: 0,
             deltas: None,
-            touched: Some(Touched::default()),
-            outline: Outline::Nothing,
+            batch: Batch::default(),
+            outline: Some(Outline::Nothing),
+            new_items: None,
+            items_attached: 0,
             written,
             before: None,
             histories: Table::new(),
@@ -157,10 +161,10 @@ impl Doc {
             changes_made: 0,
             has_grown: false,
         };
-        if flags & HEIR != 0 {
+        if flags & OpenFlag::Heir as u32 != 0 {
             doc.replica.answer_for_former_ids();
         }
-        if flags & DELTAS != 0 {
+        if flags & OpenFlag::Deltas as u32 != 0 {
             doc.set_deltas(true);
         }
         doc.settle();
@@ -304,70 +308,109 @@ impl Doc {
 
     /// Does one thing at one place; says whether anything changed.
     pub(crate) fn edit(&mut self, handle: u32, op: &Op<'_>) -> Result<bool, Code> {
-        if self.trial.is_some() {
-            return self.edit_draft(handle, op);
+        if let Some(counter) = self.edit_new_items(handle, op)? {
+            return Ok(counter > 0);
         }
+        self.attach_new_items()?;
+        let removes = op.removes(self.handles.get(handle)?.kind);
+        self.transact(Some(removes), &mut |root, handles| apply(root, &handles.way(handle)?, op))
+    }
+
+    /// Makes one edit of the batch, which is there whole or not at all. Without `removes`, its caller says what it has changed.
+    pub(crate) fn transact(&mut self, removes: Option<Removes>, edit: &mut Editor<'_>) -> Result<bool, Code> {
+        let wanted = removes.and(self.outline).map(|outline| {
+            // A key that the batch has removed would look as before, so its new value has to be told.
+            let is_told = outline == Outline::ItemsAndValues && self.batch.has_removed;
+            Reporting { outline: if is_told { Outline::Items } else { outline }, is_in_order: true, has_paths: false }
+        });
+        let (changed, mut report) =
+            if self.trial.is_some() { self.edit_draft(wanted, edit)? } else { self.edit_replica(wanted, edit)? };
+        if let Some((wanted, removes)) = wanted.zip(removes) {
+            // JSON is told by its places, also where it has come with a new item.
+            if (wanted.outline, removes) == (Outline::Nothing, Removes::Nothing) {
+                let in_json = report.changes.extract_if(.., |change| is_in_json(&self.shape, &change.path));
+                in_json.for_each(|change| self.batch.add_written(change.path, self.seed));
+            }
+            self.batch.add(report, removes, wanted.outline, self.seed);
+        }
+        Ok(changed)
+    }
+
+    fn edit_replica(
+        &mut self,
+        wanted: Option<Reporting>,
+        edit: &mut Editor<'_>,
+    ) -> Result<(bool, crdt_core::Report), Code> {
         if self.before.is_none() && self.is_window_full() {
             return Err(Code::Unavailable);
         }
-        let item = if let Op::Arrange { from: Some(from), .. } = op { self.item_at(handle, *from)? } else { None };
-        let way = self.handles.way(handle)?;
-        let touched = self.touched.as_mut().filter(|touched| !touched.skips(&way));
-        let is_told = touched.map(|touched| touched.note(self.replica.state(), &way, op, item, self.outline)).is_some();
-        let at_stake = if is_told { self.items_at_stake(handle, op, item)? } else { Vec::new() };
-        let len = if let (Op::Splice(_), true) = (op, is_told) { self.place(handle)?.map_or(0, Place::len) } else { 0 };
         let before = self.own_last();
         self.before.get_or_insert(before);
-        let history = self.histories.get_mut(self.recording);
-        let (noted, _) = self.replica.try_edit(self.now, |root| match history {
+        let (history, handles) = (self.histories.get_mut(self.recording), &self.handles);
+        let (noted, report) = self.replica.try_edit_reporting(self.now, wanted, |root| match history {
             Some(history) => {
-                history.record(root, |root| apply(root, &way, op)).transpose().map(|noted| Some(Box::new(noted)))
+                history.record(root, |root| edit(root, handles)).transpose().map(|noted| Some(Box::new(noted)))
             }
-            None => apply(root, &way, op).map(|()| None),
+            None => edit(root, handles).map(|()| None),
         })??;
         if let Some(noted) = noted {
             noted.join();
         }
-        let changed = self.own_last() > before;
-        if is_told {
-            let placed = self.placed(handle, op)?;
-            let steps = self.list_steps(handle, op, item.or(placed), at_stake)?;
-            let touched = self.touched.get_or_insert_default();
-            touched.steps.extend(steps);
-            if let Op::Splice(splices) = op {
-                touched.note_splices(path_of(&way), len, splices);
-            }
-            if let Some(id) = placed {
-                touched.note_item(&way, id, item.is_none());
-                if self.outline != Outline::Nothing && item.is_none() {
-                    touched.whole.insert(id);
-                }
-            }
-        }
         self.settle();
-        Ok(changed)
+        Ok((self.own_last() > before, report))
     }
 
-    /// The item that an edit has just put at an index, or the node that it has created.
-    pub(crate) fn placed(&self, handle: u32, op: &Op<'_>) -> Result<Option<Dot>, Code> {
-        if let Op::Arrange { to: Some(to), .. } = op { self.item_at(handle, *to) } else { self.created(handle, op) }
-    }
-
-    /// Notes that an edit has written at a path in JSON.
-    pub(crate) fn note_place(&mut self, handle: u32, below: Path) -> Result<(), Code> {
-        let way = self.handles.way(handle)?;
-        if let Some(touched) = self.touched.as_mut().filter(|touched| self.trial.is_none() && !touched.skips(&way)) {
-            touched.json.push(change::at([path_of(&way), below].concat()));
+    /// Adds an element to a set, or a key to a whole map.
+    pub(crate) fn insert(&mut self, handle: u32, value: Value) -> Result<bool, Code> {
+        let changed = self.edit(handle, &Op::Insert(&value))?;
+        if changed && self.handles.get(handle)?.kind == Kind::OrMap {
+            self.begin_new_items(handle, Name::Key(value), None)?;
         }
-        Ok(())
+        Ok(changed)
     }
 
     /// Puts a new item into a list, and answers the counter of its id. Or takes an item out, or moves it: then the answer is whether
     /// anything changed.
     pub(crate) fn arrange(&mut self, handle: u32, from: Option<usize>, to: Option<usize>) -> Result<u64, Code> {
-        let changed = self.edit(handle, &Op::Arrange { from, to })?;
-        let new = if let (None, Some(to)) = (from, to) { self.item_at(handle, to)? } else { None };
-        Ok(new.map_or(u64::from(changed), |id| id.counter()))
+        let op = Op::Arrange { from, to };
+        if let Some(counter) = self.edit_new_items(handle, &op)? {
+            return Ok(counter);
+        }
+        let changed = self.edit(handle, &op)?;
+        // A move to the same index writes nothing, but listeners hear of it as of any move.
+        if let Some((index, outline)) = to.filter(|_| from == to).zip(self.outline) {
+            let mut path = self.handles.path(handle)?;
+            path.extend(self.item_at(handle, index)?.map(|id| Step::Item { id, index: None }));
+            self.batch.add_unmoved(path, index, outline, self.seed);
+        }
+        let Some(id) = to.filter(|_| from.is_none()).map_or(Ok(None), |to| self.item_at(handle, to))? else {
+            return Ok(changed.into());
+        };
+        if changed {
+            self.begin_new_items(handle, Name::Item(id), to)?;
+        }
+        Ok(id.counter())
+    }
+
+    /// The index of an item, or the length of the list if it is not there.
+    pub(crate) fn position(&self, handle: u32, id: Dot) -> Result<usize, Code> {
+        Ok(if let Some(Place::List(list)) = self.place(handle)? { list.position(id).unwrap_or(list.len()) } else { 0 })
+    }
+
+    /// A handle of a place in the schema, for what comes next.
+    pub(crate) fn handle_at(&mut self, path: &[Step]) -> Result<u32, Code> {
+        let (mut shape, mut handle) = (&*self.shape, ROOT);
+        for step in path {
+            shape = shape.below(step).ok_or(Code::Schema)?;
+            let name = match step {
+                Step::Field(name) => Name::Field(name.clone()),
+                Step::Item { id, .. } => Name::Item(*id),
+                step => Name::Key(step.clone().into_value()),
+            };
+            let is_whole = matches!(shape.of, Type::WholeList | Type::WholeMap);
+            handle = self.handles.pass(handle, name, shape.kind().ok_or(Code::Schema)?, is_whole)?;
+        }
+        Ok(handle)
     }
 
     /// The id of an item of a list.
@@ -377,24 +420,29 @@ impl Doc {
 
     /// Sets whether it is said what changed, just where, or neither; from now on, within a batch.
     pub(crate) fn set_changes(&mut self, report: Report) {
-        self.outline = match report {
-            Report::Items => Outline::Items,
-            Report::ItemsAndValues => Outline::ItemsAndValues,
-            _ => Outline::Nothing,
+        let outline = match report {
+            Report::Changes => Some(Outline::Nothing),
+            Report::Items => Some(Outline::Items),
+            Report::ItemsAndValues => Some(Outline::ItemsAndValues),
+            Report::Places | Report::Nothing => None,
         };
-        self.replica.report_changes(report == Report::Changes || self.outline != Outline::Nothing);
-        self.replica.report_outline(self.outline);
+        // Whoever begins to listen in the middle of a batch hears only of the rest.
+        if outline.is_some() && !self.replica.config().report_changes {
+            self.batch = Batch::default();
+        }
+        self.replica.report_changes(outline.is_some());
+        self.replica.report_outline(outline.unwrap_or(Outline::Nothing));
         self.replica.report_places(report != Report::Nothing);
-        match report {
-            Report::Changes => self.touched.get_or_insert_default().tell_all(),
-            Report::Items | Report::ItemsAndValues => _ = self.touched.get_or_insert_default(),
-            _ => self.touched = None,
+        // A snapshot keeps the parts that a local edit has left alone, so that is always told as changes.
+        let outline = outline.or((report == Report::Places).then_some(Outline::ItemsAndValues));
+        if core::mem::replace(&mut self.outline, outline) != outline {
+            self.batch.end_outlines();
         }
     }
 
     /// Ends a batch of which nothing is to be told; answers the counter of its last edit, 0 if it made none.
     pub(crate) fn end(&mut self) -> u64 {
-        self.touched.as_mut().map(core::mem::take);
+        self.batch = Batch::default();
         self.plans.clear();
         self.replica.flush_if_full(RECORD_BYTES, self.now);
         self.settle();
@@ -405,8 +453,7 @@ impl Doc {
     /// Ends a batch: what it changed, and how it is named.
     pub(crate) fn commit(&mut self, flush: bool, out: &mut Out) -> Result<(), Code> {
         let before = self.before.take();
-        let touched = self.touched.as_mut().map(core::mem::take).unwrap_or_default();
-        let changes = touched.changes(self.replica.state(), self.outline == Outline::Nothing);
+        let changes = core::mem::take(&mut self.batch).changes();
         self.plans.clear();
         let ticket = self.replica.ticket();
         if flush {
@@ -466,9 +513,7 @@ impl Doc {
         let value = convert::value(bytes)?;
         let other = match (&value, if matches!(value, Value::Text(_)) { None } else { self.place(handle)? }) {
             (_, Some(Place::Leaf(set))) => set.other_spelling(&value).cloned(),
-            (Value::Int(int), Some(Place::Map(map))) => Float::new(*int as i64 as f64)
-                .map(Value::Float)
-                .filter(|key| Kind::KNOWN.iter().any(|kind| map.get(key.clone(), *kind).is_some())),
+            (_, Some(Place::Map(map))) => spelled_key(map, &value),
             _ => None,
         };
         Ok(other.unwrap_or(value))
@@ -482,4 +527,11 @@ impl Doc {
         let kinds = |kind| matches!(kind, Kind::GSet | Kind::OrSet | Kind::RwSet | Kind::LwwMap);
         Ok(self.place_of(handle, kinds)?.is_some_and(|place| place.has(item)))
     }
+}
+
+/// The float that a map has in place of an integer key.
+pub(crate) fn spelled_key(map: &DocumentMap, key: &Value) -> Option<Value> {
+    let Value::Int(int) = key else { return None };
+    let float = Value::Float(Float::new(*int as i64 as f64)?);
+    Kind::KNOWN.iter().any(|kind| map.get(float.clone(), *kind).is_some()).then_some(float)
 }

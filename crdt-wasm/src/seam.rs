@@ -22,9 +22,17 @@ thread_local! {
     static LOADS: RefCell<Table<Box<Stored>>> = const { RefCell::new(Table::new()) };
 }
 
+/// For calls that know of the [new items](crate::new_items) which the document does not hold yet.
+pub(crate) fn with_new_items<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
+    DOCS.with_borrow_mut(|docs| f(enter(docs, doc).ok_or(Code::Disposed)?))
+}
+
 /// For calls that may be part of a draft: they do not need the replica to have its state.
 pub(crate) fn with_draft<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
-    DOCS.with_borrow_mut(|docs| f(enter(docs, doc).ok_or(Code::Disposed)?))
+    with_new_items(doc, |doc| {
+        doc.attach_new_items()?;
+        f(doc)
+    })
 }
 
 #[inline(never)]
@@ -209,7 +217,7 @@ pub fn field(doc: u32, parent: u32, key: &[u8], kind: u32) -> f64 {
 /// A handle of a child for what comes next.
 #[wasm_bindgen]
 pub fn pass(doc: u32, parent: u32, key: &[u8], kind: u32) -> f64 {
-    number(with_draft(doc, |doc| doc.pass(parent, key, kind)).map(f64::from))
+    number(with_new_items(doc, |doc| doc.pass(parent, key, kind)).map(f64::from))
 }
 
 /// Sets the time of the edits that follow.
@@ -222,7 +230,7 @@ pub fn begin(doc: u32, steady: f64, wall: f64) -> f64 {
 /// Adds to a counter; spends rights of a bounded one.
 #[wasm_bindgen]
 pub fn add(doc: u32, handle: u32, by: f64) -> f64 {
-    changed(with_draft(doc, |doc| doc.edit(handle, &Op::Add(convert::integer(by)?))))
+    changed(with_new_items(doc, |doc| doc.edit(handle, &Op::Add(convert::integer(by)?))))
 }
 
 /// Hands rights to another replica.
@@ -240,13 +248,13 @@ pub fn inherit(doc: u32, handle: u32) -> f64 {
 /// Sets a flag or takes it back.
 #[wasm_bindgen]
 pub fn set_flag(doc: u32, handle: u32, on: u32) -> f64 {
-    changed(with_draft(doc, |doc| doc.edit(handle, &Op::Flag(on != 0))))
+    changed(with_new_items(doc, |doc| doc.edit(handle, &Op::Flag(on != 0))))
 }
 
 /// Writes a register.
 #[wasm_bindgen]
 pub fn write(doc: u32, handle: u32, value: &[u8]) -> f64 {
-    changed(with_draft(doc, |doc| {
+    changed(with_new_items(doc, |doc| {
         let value = convert::value(value)?;
         let stamp = doc.stamp(handle)?;
         doc.edit(handle, &Op::Write(&value, stamp))
@@ -256,7 +264,7 @@ pub fn write(doc: u32, handle: u32, value: &[u8]) -> f64 {
 /// Writes an entry of a last-writer map.
 #[wasm_bindgen]
 pub fn write_entry(doc: u32, handle: u32, key: &[u8], value: &[u8]) -> f64 {
-    changed(with_draft(doc, |doc| {
+    changed(with_new_items(doc, |doc| {
         let (key, value) = (convert::value(key)?, convert::value(value)?);
         let stamp = doc.stamp(handle)?;
         doc.edit(handle, &Op::WriteEntry(&key, &value, stamp))
@@ -266,7 +274,7 @@ pub fn write_entry(doc: u32, handle: u32, key: &[u8], value: &[u8]) -> f64 {
 /// Adds an element.
 #[wasm_bindgen]
 pub fn insert(doc: u32, handle: u32, value: &[u8]) -> f64 {
-    changed(with_draft(doc, |doc| doc.edit(handle, &Op::Insert(&doc.stored_as(handle, value)?))))
+    changed(with_new_items(doc, |doc| doc.insert(handle, doc.stored_as(handle, value)?)))
 }
 
 /// Removes an element, or a key with all that is below it.
@@ -282,14 +290,14 @@ pub fn remove(doc: u32, handle: u32, value: &[u8]) -> f64 {
 /// Replaces pieces of a text.
 #[wasm_bindgen]
 pub fn splice(doc: u32, handle: u32, splices: &[u8]) -> f64 {
-    changed(with_draft(doc, |doc| doc.edit(handle, &Op::Splice(&convert::splices(splices)?))))
+    changed(with_new_items(doc, |doc| doc.edit(handle, &Op::Splice(&convert::splices(splices)?))))
 }
 
 /// Puts a new item into a list, takes one out, or moves one.
 #[wasm_bindgen]
 pub fn arrange(doc: u32, handle: u32, from: f64, to: f64) -> f64 {
     let index = |at: f64| if at < 0.0 { Ok(None) } else { count(at).map(|at| Some(at as usize)) };
-    number(with_draft(doc, |doc| doc.arrange(handle, index(from)?, index(to)?)).map(|answer| answer as f64))
+    number(with_new_items(doc, |doc| doc.arrange(handle, index(from)?, index(to)?)).map(|answer| answer as f64))
 }
 
 /// The id of the item at an index of a list; nothing if there is none.
@@ -328,7 +336,7 @@ pub fn history_close(doc: u32, history: u32) -> f64 {
 /// Says which history records the edits that follow.
 #[wasm_bindgen]
 pub fn history_record(doc: u32, history: u32, joins: u32) -> f64 {
-    done(with_draft(doc, |doc| Ok(doc.history_record(history, joins != 0))))
+    done(with_new_items(doc, |doc| doc.history_record(history, joins != 0)))
 }
 
 /// Whether a history has steps to undo and to redo.
@@ -347,6 +355,12 @@ pub fn undo(doc: u32, history: u32, redo: u32) -> Vec<u8> {
 #[wasm_bindgen]
 pub fn commit(doc: u32, flush: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| doc.commit(flush != 0, out)))
+}
+
+/// What the edits of this batch have changed since the last call.
+#[wasm_bindgen]
+pub fn changes_so_far(doc: u32) -> Vec<u8> {
+    bytes(|out| with_draft(doc, |doc| Ok(crate::change::write(&doc.batch.news(), &doc.handles, out))))
 }
 
 /// Sets how much `commit` and `poll` say of changes.
@@ -400,7 +414,13 @@ pub fn flag(doc: u32, handle: u32) -> f64 {
 #[wasm_bindgen]
 pub fn size(doc: u32, handle: u32) -> f64 {
     let kinds = |kind| kind >= Kind::GSet;
-    number(with_draft(doc, |doc| Ok(doc.place_of(handle, kinds)?.map_or(0, |place| place.len()) as f64)))
+    number(with_new_items(doc, |doc| {
+        if let Some(size) = doc.size_with_new_items(handle)? {
+            return Ok(size as f64);
+        }
+        doc.attach_new_items()?;
+        Ok(doc.place_of(handle, kinds)?.map_or(0, |place| place.len()) as f64)
+    }))
 }
 
 /// Whether an element or key is there.

@@ -1,19 +1,20 @@
 //! Trees, with their functions of the seam.
 
-use crdt_sync::crdt_core::small::Nested as _;
-use crdt_sync::crdt_core::{DocumentTree, Dot, Edit, Kind, Parent, Step};
+use crdt_sync::crdt_core::{DocumentTree, Dot, Edit, Kind, Parent};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::code::Code;
 use crate::convert::{self, Out};
 use crate::edit::Op;
+use crate::handle::Name;
+use crate::new_items::Attached;
 use crate::read::Place;
 use crate::replica::Doc;
 use crate::seam::{bytes, number, with_draft};
-use crate::tables::{TreeAction, TreeQuestion};
+use crate::tables::{Top, TreeAction, TreeQuestion};
 
 /// The parents that are no nodes, by their numbers.
-const TOPS: [Parent; 3] = [Parent::Root, Parent::Bin, Parent::Strays];
+const TOPS: [(Top, Parent); 3] = [(Top::Root, Parent::Root), (Top::Bin, Parent::Bin), (Top::Strays, Parent::Strays)];
 
 #[derive(Clone, Copy)]
 pub(crate) enum TreeOp {
@@ -39,7 +40,9 @@ pub fn tree_edit(doc: u32, handle: u32, action: u32, node: &[u8], parent: &[u8],
             TreeAction::EmptyBin => TreeOp::EmptyBin,
         };
         let changed = doc.edit(handle, &Op::Tree(op))?;
-        Ok(doc.created(handle, &Op::Tree(op))?.map_or(changed.into(), Dot::counter) as f64)
+        let Some(node) = doc.created(handle, op)? else { return Ok(changed.into()) };
+        doc.begin_new_items(handle, Name::Item(node), None)?;
+        Ok(node.counter() as f64)
     }))
 }
 
@@ -72,14 +75,14 @@ pub fn tree_read(doc: u32, handle: u32, question: u32, about: &[u8]) -> Vec<u8> 
 
 fn parent_of(bytes: &[u8]) -> Result<Parent, Code> {
     match bytes {
-        [top] => TOPS.get(usize::from(*top)).copied().ok_or(Code::BadBytes),
+        [top] => TOPS.iter().find(|it| it.0 as u8 == *top).map(|it| it.1).ok_or(Code::BadBytes),
         node => convert::dot(node).map(Parent::Node),
     }
 }
 
-pub(crate) fn write_parent(parent: Option<Parent>, out: &mut Out) {
+fn write_parent(parent: Option<Parent>, out: &mut Out) {
     let Some(parent) = parent else { return };
-    out.u8(TOPS.iter().take_while(|top| **top != parent).count() as u8);
+    out.u8(TOPS.iter().find(|it| it.1 == parent).map_or(Top::Node, |it| it.0) as u8);
     if let Parent::Node(node) = parent {
         out.dot(node);
     }
@@ -95,28 +98,14 @@ pub(crate) fn edit(tree: &mut Edit<'_, DocumentTree>, op: &Op<'_>) -> Result<(),
         Op::Tree(TreeOp::Remove(node)) => _ = tree.remove(node),
         Op::Tree(TreeOp::EmptyBin) => tree.empty_bin(),
         Op::Clear(_) => tree.clear(),
+        Op::Attach(attached) => {
+            let Some(Attached { first: Name::Item(id), items, .. }) = attached.take() else { return Err(Code::Schema) };
+            let mut node = tree.at(id).ok_or(Code::OutOfRange)?;
+            items.into_iter().for_each(|data| node.attach(data));
+        }
         _ => return Err(Code::Schema),
     }
     Ok(())
-}
-
-impl TreeOp {
-    pub(crate) fn removes(self) -> bool {
-        matches!(self, Self::Remove(_) | Self::EmptyBin)
-    }
-
-    /// The steps to the nodes that it would move or remove in the tree at this place.
-    pub(crate) fn nodes(self, place: Option<Place<'_>>) -> Vec<Step> {
-        let Some(Place::Tree(tree)) = place else { return Vec::new() };
-        let (node, emptied) = match self {
-            Self::Create(..) => (None, None),
-            Self::Move(node, ..) | Self::Trash(node) | Self::Restore(node) => (Some(node), None),
-            Self::Remove(node) => (Some(node), Some(Parent::Node(node))),
-            Self::EmptyBin => (None, Some(Parent::Bin)),
-        };
-        let below = emptied.into_iter().through(|parent| tree.descendants(parent)).map(|(node, _)| node);
-        node.into_iter().chain(below).map(|id| Step::Item { id, index: None }).into_vec()
-    }
 }
 
 impl Doc {
@@ -129,8 +118,8 @@ impl Doc {
     }
 
     /// The node that an edit has just created.
-    pub(crate) fn created(&self, handle: u32, op: &Op<'_>) -> Result<Option<Dot>, Code> {
-        let Op::Tree(TreeOp::Create(parent, index)) = *op else { return Ok(None) };
+    fn created(&self, handle: u32, op: TreeOp) -> Result<Option<Dot>, Code> {
+        let TreeOp::Create(parent, index) = op else { return Ok(None) };
         Ok(self.tree(handle)?.and_then(|tree| match parent {
             // No index chooses its place.
             Parent::Strays => tree.children(parent).filter(|node| node.replica() == self.writer()).max(),

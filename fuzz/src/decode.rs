@@ -81,6 +81,7 @@ pub const TARGETS: &[Target] = &[
     delta::<crdt_core::Json>("delta-json"),
     Target { name: "versions", check: check_archive, seeds: archives },
     used::<crdt_core::WholeJson>("state-whole-json"),
+    Target { name: "delta-small-edit", check: check_document_delta, seeds: small_edits },
 ];
 
 /// The first byte chooses the type; the rest is decoded as it.
@@ -182,6 +183,25 @@ fn archives() -> Vec<Vec<u8>> {
         archive.encode().split_last_chunk::<8>().expect("it has a checksum").0.to_vec()
     };
     world::<Record>().states().zip([Some("named"), None]).map(save).collect()
+}
+
+/// Deltas of one entry, which have a decoder of their own. Two writers take turns in the middle, so that branches nest.
+fn small_edits() -> Vec<Vec<u8>> {
+    let mut writers = [2, 1].map(|id| Writer::new(ReplicaId::from_u128(id)));
+    let mut state = Causal::<Document>::new();
+    let _ = state.edit(&mut writers[0], |doc| _ = doc.list("cards").insert(0));
+    let edit = |nth: usize| {
+        let (round, stamp) = (nth / 4, Timestamp::new(1, 0));
+        let (delta, ()) = state.edit(&mut writers[round % 2], |doc| match nth % 4 {
+            0 => doc.text("body").insert(round / 2, "é"),
+            1 => doc.rich_text("page").main().insert(round / 2, "x"),
+            2 => doc.list("cards").at(0).text(()).insert(round / 2, "y"),
+            _ => doc.record("board").map("shapes").lww("k").write(stamp, Value::from(round as i64)),
+        });
+        assert_eq!(delta.entry_count(), 1);
+        delta.encode()
+    };
+    (0..16).map(edit).collect::<Vec<_>>().split_off(8)
 }
 
 fn lawful_document() -> Causal<Document> {

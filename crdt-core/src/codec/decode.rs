@@ -137,6 +137,38 @@ impl<'b> Decoder<'b> {
         &self.bytes[from..to]
     }
 
+    /// Whether what was read since `start` is what `write` writes, in a struct and outside of one.
+    pub(crate) fn has_read(&self, start: usize, write: &dyn Fn(&mut super::Encoder<'_>)) -> bool {
+        // The values of a page are spelled the same in both.
+        [false, true][..if cfg!(crdt_small) { 1 } else { 2 }].iter().all(|is_in_struct| {
+            let mut again = super::Encoder::new(self.ids);
+            (again.origin, again.is_in_struct) = (self.origin, *is_in_struct);
+            write(&mut again);
+            again.into_bytes() == self.between(start, self.at)
+        })
+    }
+
+    /// Reads how a map with one key begins: that key, and the kind of its value.
+    pub(crate) fn only_key<K: crate::Element>(&mut self) -> Option<(K, Kind)> {
+        self.byte().ok().filter(|keys| *keys == 1)?;
+        let (start, key) = (self.at, self.column::<K>(1).ok()?.pop()?);
+        (self.has_read(start, &|to| to.column(&[&key])) && self.byte() == Ok(1)).then_some(())?;
+        Some((key, self.kind().ok()?))
+    }
+
+    /// Reads one level deeper, or gives up.
+    #[doc(hidden)]
+    pub fn inside<R>(&mut self, read: impl FnOnce(&mut Self) -> Option<R>) -> Option<R> {
+        self.deeper(|from| Ok(read(from))).ok()?
+    }
+
+    /// Reads how a record with one field begins: the name and the kind of that.
+    #[doc(hidden)]
+    pub fn only_field(&mut self) -> Option<(&'b str, Kind)> {
+        self.count(2).ok().filter(|fields| *fields == 1)?;
+        Some((core::str::from_utf8(self.bytes().ok()?).ok()?, self.kind().ok()?))
+    }
+
     /// Goes on in the same place with the dots of what is read starting at `first`; see [`Encoder`](super::Encoder).
     pub(crate) fn starting_at<R>(&mut self, first: Dot, read: impl FnOnce(&mut Self) -> R) -> R {
         let before = self.origin.replace(Origin::before(first));
@@ -229,6 +261,10 @@ impl<'b> Decoder<'b> {
                 self.at += 2;
                 return Ok(u64::from(low & 0x7f) | u64::from(*high) << 7);
             }
+            [low, middle @ 0x80..=0xff, high @ 1..0x80, ..] => {
+                self.at += 3;
+                return Ok(u64::from(low & 0x7f) | u64::from(middle & 0x7f) << 7 | u64::from(*high) << 14);
+            }
             _ => {}
         }
         let int = self.varint_128()?;
@@ -260,8 +296,7 @@ impl<'b> Decoder<'b> {
     /// # Errors
     /// If the integer is cut off, does not fit, or is not in its shortest form.
     pub fn zigzag(&mut self) -> Result<i64, DecodeError> {
-        let int = unzigzag(self.varint_128()?);
-        i64::try_from(int).map_err(|_| self.error(DecodeErrorKind::TooLarge))
+        self.varint().map(|int| (int >> 1) as i64 ^ -((int & 1) as i64))
     }
 
     /// Reads a count of things that take at least `size` bytes each.

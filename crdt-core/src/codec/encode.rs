@@ -100,6 +100,26 @@ impl<'t> Encoder<'t> {
         result
     }
 
+    /// Writes a record with one field, whose data `write` writes or gives up on.
+    #[doc(hidden)]
+    pub fn only_field(&mut self, name: &str, kind: Kind, write: impl FnOnce(&mut Self) -> Option<()>) -> Option<()> {
+        self.byte(1);
+        self.bytes(name.as_bytes());
+        self.kind(kind);
+        let is_nested = core::mem::replace(&mut self.is_in_struct, true);
+        let written = write(self);
+        self.is_in_struct = is_nested;
+        written
+    }
+
+    /// Writes how a map with one key begins.
+    pub(crate) fn only_key<K: crate::Element>(&mut self, key: &K, kind: Kind) {
+        self.byte(1);
+        self.column(&[key]);
+        self.byte(1);
+        self.kind(kind);
+    }
+
     /// Writes one byte.
     pub fn byte(&mut self, byte: u8) {
         self.out.push(byte);
@@ -129,7 +149,7 @@ impl<'t> Encoder<'t> {
 
     /// Writes a signed integer. Numbers near 0 take few bytes.
     pub fn zigzag(&mut self, int: i64) {
-        self.varint_128(zigzag(i128::from(int)));
+        self.varint((int << 1 ^ int >> 63) as u64);
     }
 
     /// Writes the length of the bytes, then the bytes.

@@ -65,6 +65,9 @@ fn first_of(own: &DotSet) -> Option<Dot> {
 
 impl<S: DotStore> Entries<S> {
     pub(super) fn write(&self, to: &mut Encoder<'_>) {
+        if self.write_single(to) {
+            return;
+        }
         match self {
             Entries::Few(row) if row.is_empty() => to.byte(0),
             Entries::Few(row) => {
@@ -79,11 +82,14 @@ impl<S: DotStore> Entries<S> {
 
     /// Reads entries, and says which dots they stand under.
     pub(super) fn read(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
-        Self::of(read_root(from)?, from)
+        Self::read_single(from).map_or_else(|| Self::of(read_root(from)?, from), Ok)
     }
 
     /// The same inside something larger, in the spelling of any release.
     fn read_part(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
+        if let Some(single) = Self::read_single(from) {
+            return Ok(single);
+        }
         if from.remaining() < flagged::BYTES_MIN {
             return Self::read_canonical(from);
         }

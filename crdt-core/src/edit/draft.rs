@@ -2,7 +2,8 @@
 
 use core::{fmt, mem};
 
-use super::Transaction;
+use super::{Observer, Transaction};
+use crate::causal::report::{Report, Reporter, Reporting};
 use crate::entries::Entries;
 use crate::{Causal, Delta, DotStore, EditError, Writer};
 
@@ -59,10 +60,34 @@ impl<S: DotStore> Draft<S> {
     /// # Errors
     /// As [`Causal::try_edit`]. All later steps and the [`end`](Self::end) then have the same error.
     pub fn edit<R>(&mut self, f: impl FnOnce(&mut S::Cursor<'_>) -> R) -> Result<(R, bool), EditError> {
+        self.step(None, f)
+    }
+
+    /// The same, with a report of the step.
+    ///
+    /// # Errors
+    /// As [`edit`](Self::edit).
+    #[doc(hidden)]
+    pub fn edit_reporting<R>(
+        &mut self,
+        wanted: Option<Reporting>,
+        f: impl FnOnce(&mut S::Cursor<'_>) -> R,
+    ) -> Result<(R, bool, Report), EditError> {
+        let mut reporter = wanted.map(|wanted| Reporter::new(&self.state, wanted, true));
+        let (answer, has_changed) = self.step(reporter.as_mut().map(|reporter| reporter as &mut dyn Observer<S>), f)?;
+        Ok((answer, has_changed, reporter.map(|reporter| reporter.finish(&self.state)).unwrap_or_default()))
+    }
+
+    fn step<R>(
+        &mut self,
+        observer: Option<&mut dyn Observer<S>>,
+        f: impl FnOnce(&mut S::Cursor<'_>) -> R,
+    ) -> Result<(R, bool), EditError> {
         // A write takes a dot, and a removal leaves fewer live ones.
         let mark = |draft: &Self| (draft.writer.last(), draft.state.live_len());
         let before = mark(self);
         let mut transaction = self.resume();
+        transaction.observer = observer.map(|observer| observer as &mut dyn Observer<S>);
         let answer = f(&mut transaction.cursor());
         let (taken, refused) = (transaction.taken.take(), transaction.refused);
         // To drop it would end the edit. It owns nothing any more.
@@ -82,7 +107,8 @@ impl<S: DotStore> Draft<S> {
     fn resume(&mut self) -> Transaction<'_, S> {
         let Self { state, writer, started_at, delta, taken, refused } = self;
         let taken = Some(mem::replace(taken, Entries::new()));
-        Transaction { state, writer, started_at: *started_at, delta, taken, refused: *refused }
+        let (started_at, refused) = (*started_at, *refused);
+        Transaction { state, writer, started_at, delta, taken, refused, observer: None, has_entries: true, heaviest: 0 }
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! record.rs      notes what an edit does
+//! overwrites.rs  drops what a step overwrites itself
 //! invert.rs      makes the opposite edit
 //! restore.rs     makes the edit that leads to a saved version
 //! copies.rs      which new dots stand for old ones
@@ -12,6 +13,7 @@
 
 use core::fmt;
 
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
@@ -22,6 +24,7 @@ mod copies;
 mod duplicates;
 mod invert;
 mod origin;
+mod overwrites;
 mod record;
 mod restore;
 #[cfg(test)]
@@ -29,6 +32,7 @@ mod tests;
 mod undoing;
 
 use copies::Copies;
+use overwrites::Overwrites;
 use record::{Record, Recorder};
 pub(crate) use record::{first_entry, runs_among};
 pub use undoing::Undoing;
@@ -79,15 +83,19 @@ pub(crate) use undoing::{Moves, Task};
 ///   back with its item. All else counts as its original.
 ///
 /// **Cost.** The history holds what its steps removed and wrote, in memory only. An undo takes time in the size of its step, amortised.
+/// A step does not keep the values that it has overwritten itself, so a long drag costs as much as a short one.
 pub struct History<S: DotStore> {
     /// The steps to undo and those to redo, the next one last.
-    stacks: [VecDeque<Step>; 2],
+    stacks: [VecDeque<Step<S>>; 2],
     /// For each stack, the copies that its steps do not know of yet.
     copies: [Copies; 2],
     /// What all steps removed. It is one store, so that removed passages know where they stand to each other.
     removed: Indexed<S>,
     /// What they wrote.
     written: Indexed<S>,
+    overwrites: Overwrites,
+    /// How many edits have made a step larger.
+    growth: u32,
     /// The ids under which it has undone steps.
     writers: Vec<ReplicaId>,
     steps_max: usize,
@@ -96,7 +104,7 @@ pub struct History<S: DotStore> {
 }
 
 /// Edits that are undone together, the oldest first.
-type Step = Vec<Record>;
+type Step<S> = Vec<Record<S>>;
 
 const UNDO: usize = 0;
 const REDO: usize = 1;
@@ -110,6 +118,8 @@ impl<S: DotStore> History<S> {
             copies: Default::default(),
             removed: Indexed::with_seed(0),
             written: Indexed::with_seed(0),
+            overwrites: Overwrites::new(),
+            growth: 0,
             writers: Vec::new(),
             steps_max,
             is_open: false,
@@ -126,6 +136,13 @@ impl<S: DotStore> History<S> {
     #[must_use]
     pub fn can_redo(&self) -> bool {
         !self.stacks[REDO].is_empty()
+    }
+
+    /// Counts the edits that have made a step larger, modulo 2³². One that only overwrites what its step wrote does not.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn growth(&self) -> u32 {
+        self.growth
     }
 
     /// Lets the next edit begin a step, even if it [joins](Noted::join).
@@ -145,7 +162,7 @@ impl<S: DotStore> History<S> {
         let mut recorder = Recorder::new(root.as_mut().scope_mut());
         let result = f(&mut recorder.cursor());
         recorder.end_record();
-        let news = News { step: recorder.step, removed: recorder.removed, written: recorder.written, undone: None };
+        let news = recorder.news(None);
         Noted { history: self, news, result }
     }
 
@@ -166,6 +183,7 @@ impl<S: DotStore> History<S> {
     }
 
     fn invert(&mut self, stack: usize, root: &mut Edit<'_, S>) -> Noted<'_, S, bool> {
+        self.overwrites.end(self.stacks[UNDO].back_mut(), &mut self.written);
         let mut recorder = Recorder::new(root.scope_mut());
         if !self.writers.contains(&recorder.root.replica()) {
             self.writers.push(recorder.root.replica());
@@ -178,32 +196,37 @@ impl<S: DotStore> History<S> {
                 recorder.invert(record, [&self.removed, &self.written], &self.copies[stack], &mut copies);
             }
         }
-        let news = News {
-            step: recorder.step,
-            removed: recorder.removed,
-            written: recorder.written,
-            undone: Some(Undone { stack, left, copies }),
-        };
+        let news = recorder.news(Some(Undone { stack, left, copies }));
         Noted { history: self, result: !news.step.is_empty(), news }
     }
 
-    fn take_in(&mut self, News { mut step, removed, written, undone }: News<S>, joins: bool) {
-        for (all, new) in [(&mut self.removed, removed), (&mut self.written, written)] {
-            if all.len() == 0 {
-                // It has the seed of the state.
-                *all = new;
-            } else {
-                all.copy_unseen(&new, &DotSet::new());
+    fn take_in(&mut self, News { mut step, removed, written, undone, seed }: News<S>, joins: bool) {
+        for all in [&mut self.removed, &mut self.written] {
+            if all.len() == 0 && all.live.seed() != seed {
+                *all = Indexed::with_seed(seed);
             }
         }
         self.is_open &= joins && undone.is_none();
+        let mut overwritten = DotSet::new();
+        if let Some(record) = step.last_mut().filter(|_| undone.is_none()) {
+            if !self.is_open {
+                self.overwrites.end(self.stacks[UNDO].back_mut(), &mut self.written);
+            }
+            overwritten = self.overwrites.take_from(record, &mut self.written);
+        }
+        add(&mut self.removed, removed, &overwritten);
+        match (written, step.last_mut()) {
+            (Some(held), Some(record)) if record.has_stores && overwritten.is_empty() => record.stores.push(*held),
+            (written, _) => add(&mut self.written, written, &DotSet::new()),
+        }
         if let Some(Undone { stack, left, copies }) = undone {
             self.truncate(stack, left);
             self.note_copies(stack, &copies);
             if !step.is_empty() {
                 self.stacks[1 - stack].push_back(step);
             }
-        } else if let Some(record) = step.pop() {
+        } else if let Some(record) = step.pop().filter(|record| !record.is_empty()) {
+            self.growth = self.growth.wrapping_add(1);
             self.truncate(REDO, 0);
             let steps = &mut self.stacks[UNDO];
             if let Some(latest) = steps.back_mut().filter(|_| self.is_open) {
@@ -240,11 +263,20 @@ impl<S: DotStore> History<S> {
         }
     }
 
-    fn forget(&mut self, step: Option<Step>) {
+    fn forget(&mut self, step: Option<Step<S>>) {
         for record in &step.unwrap_or_default() {
             forget(&mut self.removed, &record.removed);
             forget(&mut self.written, &record.written);
         }
+    }
+}
+
+/// Adds entries to what a history holds, apart from those of some dots.
+fn add<S: DotStore>(all: &mut Indexed<S>, new: Option<Box<Indexed<S>>>, apart: &DotSet) {
+    match new {
+        Some(new) if all.len() == 0 && apart.is_empty() => *all = *new,
+        Some(new) => all.copy_unseen(&new, apart),
+        None => {}
     }
 }
 
@@ -263,10 +295,13 @@ pub struct Noted<'h, S: DotStore, R> {
 }
 
 struct News<S: DotStore> {
-    step: Step,
-    removed: Indexed<S>,
-    written: Indexed<S>,
+    step: Step<S>,
+    /// Stores, as a loose entry would decide whether this is `Send`.
+    removed: Option<Box<Indexed<S>>>,
+    written: Option<Box<Indexed<S>>>,
     undone: Option<Undone>,
+    /// That of the state.
+    seed: u64,
 }
 
 /// Which stack an undo or redo took steps from, and how many it left there.

@@ -2,7 +2,7 @@
 
 use alloc::boxed::Box;
 
-use super::{Edit, Inside, Ledger, Reach, Scope};
+use super::{Built, Edit, Inside, Ledger, Reach, Scope};
 use crate::{Dot, DotStore, ReplicaId};
 
 impl<S: DotStore> Edit<'_, S> {
@@ -52,6 +52,14 @@ impl<S: DotStore, K: 'static, F: DotStore> Scope<F> for Keeping<'_, S, K, F> {
 
     fn put(&mut self, entry: F::Entry) {
         self.inside.put(entry);
+    }
+
+    fn takes_stores(&self) -> bool {
+        self.inside.takes_stores()
+    }
+
+    fn attach(&mut self, way: F::Entry, built: &mut Built<'_>) -> bool {
+        self.inside.attach(way, built)
     }
 
     fn retire(&mut self, dot: Dot) {

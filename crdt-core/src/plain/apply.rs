@@ -28,6 +28,13 @@ pub(crate) trait Plain: DotStore {
     }
 }
 
+impl Writing<'_> {
+    /// A value that takes one write gains nothing from being built.
+    fn fill_value<S: DotStore>(self, edit: &mut Edit<'_, S>) -> Written {
+        if S::KIND == Kind::Record { self.fill(edit) } else { S::write_plain(edit, self) }
+    }
+}
+
 /// The methods of a [`DotStore`] that is [`Plain`].
 macro_rules! plain_methods {
     () => {
@@ -161,7 +168,7 @@ impl<K: Element, V: Removable> Plain for OrMap<K, V> {
             return Ok(None);
         }
         let (key, at) = at.below().ok_or(UNFIT)?;
-        V::write_plain(&mut edit.inside(element::<K>(&key)?, |map, key| map.get(key), |key, it| (key.clone(), it)), at)
+        at.fill_value(&mut edit.inside(element::<K>(&key)?, |map, key| map.get(key), |key, it| (key.clone(), it)))
     }
 }
 
@@ -183,7 +190,7 @@ impl<K: Element, V: Removable> Plain for WholeMap<K, V> {
 
 fn in_value<M: Removable>(values: &mut Edit<'_, Items<M>>, at: Writing<'_>) -> Written {
     let name = values.view().and_then(Items::name_of_value).ok_or(UNFIT)?;
-    M::write_plain(&mut values.inside(name, |list, name| list.named(name), ItemEntry::inside), at.in_item())
+    at.in_item().fill(&mut values.inside(name, |list, name| list.named(name), ItemEntry::inside))
 }
 
 /// The shape of a list or tree whose items are kept in such maps.
@@ -200,11 +207,8 @@ impl<M: Removable> Plain for Items<M> {
         let index_of = |id: &Dot| edit.view().and_then(|list| list.position(*id)).ok_or(UNFIT);
         match (at.path, at.op) {
             ([Step::Item { id, .. }, ..], _) => {
-                let name = edit.name_at(index_of(id)?);
-                return M::write_plain(
-                    &mut edit.in_item(name, |list, name| list.named(name), ItemEntry::inside),
-                    at.in_item(),
-                );
+                let name = edit.view().and_then(|list| list.name_by_id(*id)).ok_or(UNFIT)?;
+                return at.in_item().fill(&mut edit.in_item(name, |list, name| list.named(name), ItemEntry::inside));
             }
             ([], Op::Create(_, index, _)) => {
                 let rule = if at.shape.of == Type::WholeList { Rule::Whole } else { Rule::EditWins };
@@ -226,7 +230,7 @@ impl<M: Removable> Plain for Forest<M> {
     fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
         let count = |parent| edit.view().map_or(0, |tree| tree.child_count(parent));
         match (at.path, at.op) {
-            ([Step::Item { id, .. }, ..], _) => M::write_plain(&mut edit.data(*id).ok_or(UNFIT)?, at.in_item()),
+            ([Step::Item { id, .. }, ..], _) => at.in_item().fill(&mut edit.data(*id).ok_or(UNFIT)?),
             ([], Op::Create(crate::Parent::Strays, ..)) => edit.create_stray().map(Some),
             ([], &Op::Create(parent, index, _)) => edit.create(parent, index.min(count(parent))).map(Some),
             ([], &Op::Move(id, parent, index)) => {
@@ -270,6 +274,7 @@ impl<K: Name> Plain for Nodes<K> {
     }
 
     fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        let is_under_key = !at.is_at_item && at.shape.of == Type::Of(Kind::OrMap);
         let Some((name, at)) = at.below() else {
             let Op::Remove(step) = at.op else { return Err(UNFIT) };
             let kind = at.shape.below(step).and_then(Shape::kind).ok_or(UNFIT)?;
@@ -281,6 +286,11 @@ impl<K: Name> Plain for Nodes<K> {
         macro_rules! write_any {
             ($($kind:ident: $store:ty,)+) => {
                 match at.shape.of {
+                    Type::Of(Kind::Record) if is_under_key => at.fill(&mut edit.inside(
+                        name,
+                        |nodes, name| nodes.record(name.clone()),
+                        |name, entry| (name.clone(), NodeEntry::Record(entry.into())),
+                    )),
                     $(Type::Of(Kind::$kind) => <$store>::write_plain(
                         &mut edit.inside::<K, $store>(
                             name,

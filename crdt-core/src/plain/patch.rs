@@ -1,8 +1,12 @@
 //! The planned edits. All decisions are made, so applying them only calls the cursors.
 
+use core::cell::RefCell;
+use core::fmt;
+
 use alloc::vec::Vec;
 
 use super::Shape;
+use super::apply::Written;
 use crate::{Dot, DotStore, Edit, EditError, Kind, Parent, Path, ReplicaId, Splice, Step, Timestamp, Value};
 
 /// One edit of one place.
@@ -69,13 +73,51 @@ pub struct Writing<'w> {
     pub(crate) sweep: Sweep,
     /// It is at the map of one key in which an item keeps its data.
     pub(super) is_at_item: bool,
+    /// The whole path, and the edits that follow. None inside a place that is being [filled](Self::fill).
+    rest: Option<(&'w [Step], &'w dyn Queue)>,
+}
+
+/// The edits of a patch that are still to be made.
+trait Queue {
+    /// Takes the next one if its path begins like this.
+    fn next_below(&self, path: &[Step]) -> Option<(Write, Timestamp)>;
+    fn note(&self, created: Option<Dot>);
+}
+
+impl fmt::Debug for dyn Queue + '_ {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Queue")
+    }
+}
+
+struct Writes<'w> {
+    next: Option<(Write, Timestamp)>,
+    later: &'w mut dyn Iterator<Item = (Write, Timestamp)>,
+    created: &'w mut Vec<Dot>,
+}
+
+impl Queue for RefCell<Writes<'_>> {
+    fn next_below(&self, path: &[Step]) -> Option<(Write, Timestamp)> {
+        let Writes { next, later, created } = &mut *self.borrow_mut();
+        if next.is_none() {
+            *next = later.next();
+        }
+        next.take_if(|(write, _)| {
+            Patch::rename(write, created);
+            write.0.starts_with(path)
+        })
+    }
+
+    fn note(&self, created: Option<Dot>) {
+        self.borrow_mut().created.extend(created);
+    }
 }
 
 impl<'w> Writing<'w> {
     /// Begins at a store of this shape.
     #[must_use]
     pub fn new(shape: &'w Shape, (path, op): &'w Write, stamp: Timestamp, sweep: Sweep) -> Self {
-        Self { shape, path, op, stamp, sweep, is_at_item: false }
+        Self { shape, path, op, stamp, sweep, is_at_item: false, rest: None }
     }
 
     /// The rest of the way, if it leads into this field.
@@ -92,6 +134,21 @@ impl<'w> Writing<'w> {
         }
         let (step, path) = self.path.split_first()?;
         Some((step.clone().into_value(), Self { shape: self.shape.below(step)?, path, ..self }))
+    }
+
+    /// Makes the edit in an item or under a key. If that is new, it is [built](Edit::build) from all edits in it that follow.
+    pub(super) fn fill<S: DotStore>(self, edit: &mut Edit<'_, S>) -> Written {
+        let Some((whole, queue)) = self.rest.filter(|_| edit.view().is_none_or(S::is_bottom)) else {
+            return S::write_plain(edit, self);
+        };
+        let (above, first) = (&whole[..whole.len() - self.path.len()], Self { rest: None, ..self });
+        edit.build(|edit| {
+            queue.note(S::write_plain(edit, first)?);
+            while let Some(((path, op), stamp)) = queue.next_below(above) {
+                queue.note(S::write_plain(edit, Writing { path: &path[above.len()..], op: &op, stamp, ..first })?);
+            }
+            Ok(None)
+        })
     }
 
     pub(super) fn in_item(self) -> Self {
@@ -125,23 +182,49 @@ impl Patch {
         stamp: &mut dyn FnMut(&Write) -> Timestamp,
         sweep: Sweep,
     ) -> Result<(), EditError> {
-        let mut created = Vec::<Dot>::new();
-        for mut write in self.writes.into_iter().filter(|(_, op)| !matches!(op, Op::Dropped(..))) {
-            let rename = |id: &mut Dot| {
-                if id.replica() == Self::NEW {
-                    *id = created.get(id.counter() as usize - 1).copied().unwrap_or(*id);
-                }
-            };
-            for step in &mut write.0 {
-                if let Step::Item { id, .. } = step {
-                    rename(id);
-                }
-            }
-            if let Op::Create(Parent::Node(id), ..) | Op::Move(_, Parent::Node(id), _) = &mut write.1 {
-                rename(id);
-            }
-            created.extend(S::write_plain(edit, Writing::new(shape, &write, stamp(&write), sweep))?);
+        let writes = self.writes.into_iter().filter(|(_, op)| !matches!(op, Op::Dropped(..)));
+        let mut writes = writes.map(|write| {
+            let stamp = stamp(&write);
+            (write, stamp)
+        });
+        Self::apply_some(edit, (shape, false), &mut writes, &mut Vec::new(), sweep)
+    }
+
+    /// Makes some edits of a patch, each with its time. `created` has the ids of the items that the patch has made so far.
+    ///
+    /// With `is_item`, the store is the map of one key in which an item keeps data of that shape.
+    ///
+    /// # Errors
+    /// As [`apply`](Self::apply).
+    pub fn apply_some<S: DotStore>(
+        edit: &mut Edit<'_, S>,
+        (shape, is_item): (&Shape, bool),
+        writes: &mut dyn Iterator<Item = (Write, Timestamp)>,
+        created: &mut Vec<Dot>,
+        sweep: Sweep,
+    ) -> Result<(), EditError> {
+        let queue = RefCell::new(Writes { next: None, later: writes, created });
+        while let Some((write, stamp)) = queue.next_below(&[]) {
+            let at = Writing::new(shape, &write, stamp, sweep);
+            queue.note(S::write_plain(edit, Writing { is_at_item: is_item, rest: Some((&write.0, &queue)), ..at })?);
         }
         Ok(())
+    }
+
+    /// Gives the new items that an edit names their ids.
+    pub fn rename((path, op): &mut Write, created: &[Dot]) {
+        let rename = |id: &mut Dot| {
+            if id.replica() == Self::NEW {
+                *id = created.get(id.counter() as usize - 1).copied().unwrap_or(*id);
+            }
+        };
+        for step in path {
+            if let Step::Item { id, .. } = step {
+                rename(id);
+            }
+        }
+        if let Op::Create(Parent::Node(id), ..) | Op::Move(_, Parent::Node(id), _) = op {
+            rename(id);
+        }
     }
 }

@@ -44,6 +44,7 @@ mod renamed;
 mod reserved;
 mod restored;
 mod rope;
+pub(crate) mod single;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -52,7 +53,8 @@ pub(crate) use branch::{Branch, Name};
 pub(crate) use order::Point;
 use order::{Order, ROOT};
 use restored::Covered;
-use rope::{Gap, Rope, Span, byte_at};
+pub(crate) use rope::byte_at;
+use rope::{Gap, Rope, Span};
 
 /// How deep branches may hang on each other. A writer stays above that; see [`Sequence::branch_at`].
 pub(crate) const DEPTH_MAX: u32 = 1_024;

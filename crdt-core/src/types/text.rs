@@ -10,7 +10,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::sequence::{Anchor, Branch, DEPTH_MAX, Name, Sequence, Side, columns};
+use super::sequence::{Anchor, Branch, DEPTH_MAX, Name, Sequence, Side, columns, single};
 use crate::change::{Extent, Observed, Path};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::edit::history::Task;
@@ -477,6 +477,22 @@ impl DotStore for Text {
             stores.push(Self { sequence: Some(Box::new(sequence)), seed: from.seed() });
         }
         Ok(stores)
+    }
+
+    fn encode_one(dot: Dot, entry: &Self::Entry, to: &mut Encoder<'_>) -> Option<()> {
+        let Piece::One(letter) = entry.text else { return None };
+        single::write(&entry.branch, entry.branch.index_of(dot)?, to)?;
+        to.byte(0);
+        to.bytes(letter.encode_utf8(&mut [0; 4]).as_bytes());
+        Some(())
+    }
+
+    fn decode_one(from: &mut Decoder<'_>) -> Option<(Dot, Self::Entry)> {
+        let name = single::read(from)?;
+        from.charge(1).ok()?;
+        from.byte().ok().filter(|marks| *marks == 0)?;
+        let letter = core::str::from_utf8(from.bytes().ok()?).ok()?.parse().ok()?;
+        Some((name.id(), TextEntry { branch: name.branch, text: Piece::One(letter) }))
     }
 
     fn heap_bytes(&self) -> usize {

@@ -411,6 +411,7 @@ pub(super) fn types() -> Vec<Type> {
             Read "is_empty": f.is_empty(),
             Read "id": f.id(any(n, f.len())),
             Read "position": f.position(f.id(any(n, f.len())).unwrap()),
+            Read "has_room_after": f.has_room_after(any(n, f.len()), f.id(0).unwrap()),
             Read "data_at": f.data_at(any(n, f.len())),
             Read "data_of": f.data_of(f.id(any(n, f.len())).unwrap()).unwrap(),
             Read "a register": f.data_at(any(n, f.len())).unwrap().register(()),

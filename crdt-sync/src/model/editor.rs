@@ -1,26 +1,27 @@
 //! Passes the closure of an edit to a replica that does not know the type of its cursor.
 
-use crdt_core::{Delta, DotStore, Writer};
+use crdt_core::{Delta, DotStore, EditOptions, Report, Reporting, Writer};
 
 use super::delta::fits;
 use super::{Holds, Model};
 use crate::terms::EditError;
 
 /// Whether an edit stays in the state. In both cases, it is refused if an entry takes more than so many bytes.
-#[derive(Clone, Copy)]
-pub(crate) enum Effect {
+pub(crate) enum Effect<'r> {
     Apply {
         bytes_max: usize,
+        /// See [`EditOptions::has_entries`].
+        has_entries: bool,
+        /// What to report, and where.
+        report: Option<(Reporting, &'r mut Report)>,
     },
     /// The edit is rolled back, and only its delta remains.
-    RollBack {
-        bytes_max: usize,
-    },
+    RollBack { bytes_max: usize },
 }
 
 /// Runs the application's closure on a state. Returns the delta, or `None` if the closure has failed.
 pub(crate) type Editor<'a, M> =
-    dyn FnMut(&mut <M as Model>::State, &mut Writer, Effect) -> Edited<<M as Model>::Delta> + 'a;
+    dyn FnMut(&mut <M as Model>::State, &mut Writer, Effect<'_>) -> Edited<<M as Model>::Delta> + 'a;
 
 /// The result of an edit. With `None`, its closure has failed, and nothing has changed.
 pub(crate) type Edited<T> = Result<Option<T>, EditError>;
@@ -45,23 +46,33 @@ pub(crate) fn with_editor<S: DotStore, M: Holds<S>, R, E, T, X>(
 pub(crate) fn run_edit<S: DotStore, M: Holds<S>>(
     state: &mut M::State,
     writer: &mut Writer,
-    effect: Effect,
+    effect: Effect<'_>,
     f: &mut dyn FnMut(&mut S::Cursor<'_>) -> bool,
 ) -> Edited<M::Delta> {
-    let mut rolled_back = None;
-    let edit = |cursor: &mut S::Cursor<'_>| if f(cursor) { Ok(()) } else { Err(Abort(None)) };
-    let allow = |delta: &Delta<S>| match effect {
-        Effect::Apply { bytes_max } | Effect::RollBack { bytes_max } if !fits(delta, bytes_max) => {
-            Err(Abort(Some(EditError::TooLarge)))
+    let (state, mut rolled_back) = (M::as_state_mut(state), None);
+    let mut edit = |cursor: &mut S::Cursor<'_>| if f(cursor) { Ok(()) } else { Err(Abort(None)) };
+    let (Effect::Apply { bytes_max, .. } | Effect::RollBack { bytes_max }) = effect;
+    let check = |delta: &Delta<S>| if fits(delta, bytes_max) { Ok(()) } else { Err(Abort(Some(EditError::TooLarge))) };
+    let edited = match effect {
+        Effect::Apply { has_entries, report, .. } => {
+            let reporting = report.as_ref().map(|(wanted, _)| *wanted);
+            let options = EditOptions { reporting, has_entries, unchecked_max: bytes_max / 2 };
+            state.try_edit_with(writer, options, &mut edit, &check).map(|(delta, made)| {
+                report.into_iter().zip([made]).for_each(|((_, report), made)| *report = made);
+                delta
+            })
         }
-        Effect::Apply { .. } => Ok(()),
         Effect::RollBack { .. } => {
-            rolled_back = Some(delta.clone());
-            Err(Abort(None))
+            let keep = |delta: &Delta<S>| {
+                check(delta)?;
+                rolled_back = Some(delta.clone());
+                Err(Abort(None))
+            };
+            state.try_edit_if(writer, edit, keep).map(|(delta, ())| delta)
         }
     };
-    match M::as_state_mut(state).try_edit_if(writer, edit, allow) {
-        Ok((delta, ())) => Ok(Some(M::from_delta(delta))),
+    match edited {
+        Ok(delta) => Ok(Some(M::from_delta(delta))),
         Err(Abort(None)) => Ok(rolled_back.map(M::from_delta)),
         Err(Abort(Some(error))) => Err(error),
     }

@@ -18,6 +18,8 @@ pub(super) struct Links<S: Model> {
     peers: Few<PeerId, Peer>,
     /// A link was up at some time.
     linked: bool,
+    /// One of them was no hint link.
+    had_peer: bool,
     /// Keys the hash tables of what is read: ids and keys may be chosen to collide.
     seed: u64,
     announce_due: Option<Steady>,
@@ -45,6 +47,7 @@ impl<S: Model> Links<S> {
         Self {
             peers: Few::new(),
             linked: false,
+            had_peer: false,
             seed,
             announce_due: None,
             held: VecDeque::new(),
@@ -68,6 +71,10 @@ impl<S: Model> Links<S> {
         self.linked
     }
 
+    pub(super) fn had_peer(&self) -> bool {
+        self.had_peer
+    }
+
     pub(super) fn seed(&self) -> u64 {
         self.seed
     }
@@ -84,6 +91,7 @@ impl<S: Model> Links<S> {
     pub(super) fn add(&mut self, config: &Config, link: PeerId, kind: LinkKind, now: Now) {
         self.peers.insert(link, Peer::new(kind, config, self.seed, now.steady));
         self.linked = true;
+        self.had_peer |= kind != LinkKind::Hint;
         #[cfg(any(test, feature = "sim"))]
         if faulty!(config, DictionaryKept)
             && let Some(writer) = self.kept_writer.take()

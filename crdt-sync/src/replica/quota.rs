@@ -82,6 +82,10 @@ impl Quota {
         }
     }
 
+    pub(super) fn is_on(&self) -> bool {
+        self.gauge.is_on()
+    }
+
     #[inline]
     pub(super) fn note_own<S: Model>(&mut self, delta: &S::Delta) {
         if self.gauge.is_on() {

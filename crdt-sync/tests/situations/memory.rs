@@ -38,6 +38,23 @@ fn one_in_memory_makes_no_batch_and_no_record_and_a_late_peer_gets_all() {
 }
 
 #[test]
+fn one_in_memory_keeps_no_log_for_a_hint_link() {
+    let mut net = Net::with(2, in_memory);
+    net.link_as(crdt_sync::LinkKind::Hint, 0, 1);
+    for n in 0..30 {
+        net.edit(0, |shop| shop.items().entry(format!("item {n}")).add(1));
+        net.pass(100);
+    }
+    assert_eq!(net.replicas[1].0.state().items().len(), 30);
+    assert!(net.replicas.iter().all(|(replica, _)| replica.stats().log_bytes == 0));
+    net.cut(0, 1);
+    net.edit(0, |shop| assert!(shop.items().remove("item 7") > 0));
+    net.link(0, 1);
+    net.pass(1_000);
+    net.assert_equal();
+}
+
+#[test]
 fn a_chain_in_memory_passes_on_what_comes_late_and_what_goes() {
     let mut net = Net::with(3, in_memory);
     for at in 0..3 {

@@ -17,7 +17,7 @@ const FAULTS = [
   ["a frame leaves before it is stored", "store/keeper.js", "await this.stall.during(() => this.kept.append(rows))", "void this.kept.append(rows)", "store", "nothing is shown"],
   ["a failed store is taken for a good one", "store/keeper.js", "() => this.kept.append(rows)", "() => this.kept.append(rows).catch(() => {})", "store", "a store that fails"],
   ["a cut write is kept", "store/file.js", "held.takenOver || isCut", "held.takenOver", "store", "a write that was cut"],
-  ["a snapshot is not made anew", "fields/base.js", "at.known()?.stale();", "void 0;", "doc", "snapshots are frozen"],
+  ["a snapshot is not made anew", "fields/base.js", "this.reading.fresh = false;", "void 0;", "doc", "snapshots are frozen"],
   ["a snapshot is always made anew", "fields/base.js", "read.fresh = true;", "", "doc", "snapshots are frozen"],
   ["nested edits are told one by one", "fields/core.js", "if (--this.#depth === 0)", "if (--this.#depth >= 0)", "doc", "listeners hear"],
   ["a listener's error stops the others", "base/listeners.js", "soon(() => {", "((f) => f())(() => {", "doc", "a listener that was"],

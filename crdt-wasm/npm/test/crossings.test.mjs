@@ -1,10 +1,12 @@
 // What new items cost in calls of the wasm and in bytes of reports, and that listeners hear of them all the same.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 
 import { createDoc, t } from "crdt-wasm";
 
 import { SEED } from "./chance.mjs";
+import { until } from "./wait.mjs";
 import { seam } from "../dist/ffi/wasm.js";
 
 /** The calls that a function makes, and the bytes in which changes are reported. */
@@ -194,4 +196,67 @@ test("in random histories, a listener of the whole field always shows what a new
       fresh.dispose();
     }
   }
+});
+
+test("assign makes as many calls for a hundred fields that exist as for one", () => {
+  const [one, hundred] = [1, 100].map((changed) => {
+    const { field } = open(t.list(t.struct({ x: t.lwwRegister(), votes: t.counter() }))).root;
+    field.assign(times(100, (x) => ({ x, votes: 1 })));
+    const next = field.snapshot().map((item, nth) => (nth < changed ? { ...item, votes: 3 } : item));
+    const { calls } = counted(() => field.assign(next));
+    assert.deepEqual(field.snapshot(), next);
+    return calls;
+  });
+  assert.equal(hundred, one);
+});
+
+test("a list with lists in its items is read in as many calls as a short one, and an edit keeps the other snapshots", () => {
+  const type = t.list(t.struct({ x: t.lwwRegister(), steps: t.wholeList(t.struct({ title: t.text() })) }));
+  const [short, long] = [2, 20].map((length) => {
+    const [here, data] = [open(type), times(length, (x) => ({ x, steps: [{ title: "a" }, { title: "b" }] }))];
+    here.root.field.assign(data);
+    const { field } = open(type, here.encode()).root;
+    const [{ calls }, before] = [counted(field.snapshot), field.snapshot()];
+    assert.deepEqual(before, data);
+    field.at(1).steps.at(0).title.insert(1, "!");
+    const after = field.snapshot();
+    assert.deepEqual(after[1].steps, [{ title: "a!" }, { title: "b" }]);
+    assert.ok(after[0] === before[0] && after[1].steps[1] === before[1].steps[1]);
+    return calls;
+  });
+  assert.equal(long, short);
+});
+
+test("many new items leave in small deltas, each with its origin", async () => {
+  const letters = (length) => "x".repeat(length);
+  for (const add of [
+    (list) => times(140, () => list.push({ x: letters(1_000) })),
+    (list) => times(30, () => list.push((item) => item.value.set(letters(20_000)))),
+    (list) => list.push((item) => times(9, () => item.x.insert(0, letters(10_000)))),
+    (list) => list.assign(times(3, () => ({ x: letters(35_000), y: letters(35_000) }))),
+  ]) {
+    const [here, there] = times(2, () => open(t.list(t.struct({ x: t.text(), y: t.text(), value: t.lwwRegister() }))));
+    const heard = [];
+    here.onDelta((delta, origin) => (there.merge(delta), heard.push([delta.length < 64_000, origin])));
+    here.edit(() => add(here.root.field), { origin: "me" });
+    await until(() => isDeepStrictEqual(there.snapshot(), here.snapshot()));
+    assert.deepEqual(heard, times(heard.length, () => [true, "me"]));
+  }
+});
+
+test("reading a map of a new item after each write costs no more as the map grows", () => {
+  const [short, long] = [20, 200].map((size) => {
+    const doc = open(t.list(t.struct({ votes: t.map(t.counter()) })));
+    doc.snapshot();
+    let read = 0;
+    const real = seam.read;
+    seam.read = (...given) => (read++, real(...given));
+    try {
+      doc.root.field.push(({ votes }) => times(size, (nth) => (votes.get(`key ${nth}`).increment(1), assert.equal(votes.size, nth + 1))));
+    } finally {
+      seam.read = real;
+    }
+    return read;
+  });
+  assert.equal(long, short);
 });

@@ -9,6 +9,7 @@ import { before, test } from "node:test";
 import { HASHES, lineOf, loadOwn, RECORDED, transcriptOf } from "./events/builds.mjs";
 import { KINDS } from "./events/shapes.mjs";
 import { CHANNELS } from "./events/transcript.mjs";
+import { seam } from "../dist/ffi/wasm.js";
 
 /** How often each thing happens at least: about half as often as when it was recorded. */
 const FLOORS = {
@@ -90,6 +91,35 @@ for (const [nth, channel] of CHANNELS.entries()) {
 
 test("a seed gives the same transcript again, whatever was played before", async () => {
   for (let seed = 8; seed > 0; seed -= 1) assert.equal(lineOf(seed, await transcriptOf(api, seed)), lines[seed - 1]);
+});
+
+/** Plays the first seeds, and inspects the document after each of these calls. Returns how many items were attached in bulk. */
+async function replay(calls) {
+  const [real, attached] = [{ ...seam }, new Map()];
+  for (const name of calls) {
+    seam[name] = (doc, ...more) => {
+      const [answer, { buffer, byteLength }] = [real[name](doc, ...more), real.inspect(doc)];
+      if (byteLength > 8) attached.set(doc, new DataView(buffer).getFloat64(byteLength - 8, true));
+      return answer;
+    };
+  }
+  let total = 0;
+  try {
+    for (let seed = 1; seed <= 100; seed += 1) {
+      attached.clear();
+      assert.equal(lineOf(seed, await transcriptOf(api, seed)), lines[seed - 1]);
+      for (const count of attached.values()) total += count;
+    }
+  } finally {
+    Object.assign(seam, real);
+  }
+  return total;
+}
+
+// New items wait for their fields until another call looks at the document, as `inspect` does.
+test("items that are filled in bulk give the events, values and bytes of items that are written field by field", async () => {
+  const [inBulk, byField] = [await replay(["commit", "end"]), await replay(["arrange", "insert", "tree_edit", "commit", "end"])];
+  assert.ok(inBulk > 500 && byField === 0, `${inBulk} and ${byField} items were attached`);
 });
 
 test("each kind of step and event occurs often enough", () => {

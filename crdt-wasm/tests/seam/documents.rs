@@ -145,17 +145,17 @@ fn a_batch_says_once_what_differs_between_its_start_and_its_end() {
     ok(crdt_wasm::insert(doc, tags, &value("gone")));
     ok(crdt_wasm::clear(doc, tags));
     let changes = page.commit();
-    assert_eq!(changes.len(), 2, "{changes:?}");
+    assert_eq!(changes.len(), 1, "{changes:?}");
     let two = [&[4][..], &2i128.to_le_bytes()].concat();
-    // The key came, and the counter below it.
-    assert!(changes.iter().any(|change| change.handle == line && change.before == [0] && change.after == [1]));
+    // As in a merge, the key comes and goes with the counter below it.
+    assert_eq!(ok(crdt_wasm::there(doc, line)), 1);
     assert!(changes.iter().any(|change| change.handle == qty && change.before == [0] && change.after == two));
     assert_eq!(page.commit(), []);
     ok(crdt_wasm::remove(doc, cart, &value("sku-1")));
     let changes = page.commit();
-    assert!(changes.iter().any(|change| change.handle == line && change.before == [1] && change.after == [0]));
+    assert_eq!(ok(crdt_wasm::there(doc, line)), 0);
     assert!(changes.iter().any(|change| change.handle == qty && change.before == two && change.after == [0]));
-    assert_eq!(changes.len(), 2);
+    assert_eq!(changes.len(), 1);
 }
 
 #[test]

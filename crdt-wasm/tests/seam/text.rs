@@ -49,7 +49,7 @@ fn readers_are_told_what_was_replaced_here_and_elsewhere() {
     };
     let changes = edit(&pair, 0, &[(0, 0, "\u{1F600}milk"), (2, 4, "tea")]);
     assert_eq!(changes.len(), 1);
-    assert_eq!((changes[0].handle, &changes[0].after), (texts[0], &told(&[(0, 0, "\u{1F600}milk"), (2, 4, "tea")])));
+    assert_eq!((changes[0].handle, &changes[0].after), (texts[0], &told(&[(0, 0, "\u{1F600}tea")])));
     pair.run(100);
     edit(&pair, 0, &[(2, 1, "T"), (5, 0, "!")]);
     pair.run(100);

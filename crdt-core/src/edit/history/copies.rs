@@ -66,7 +66,7 @@ impl Copies {
     }
 
     /// Returns how many sets of dots that were.
-    pub(super) fn follow_in(&self, record: &mut Record) -> usize {
+    pub(super) fn follow_in<S: DotStore>(&self, record: &mut Record<S>) -> usize {
         self.follow(&mut record.added);
         record.guards.iter_mut().for_each(|(_, rivals, _)| self.follow(rivals));
         1 + record.guards.len()

@@ -16,7 +16,7 @@ impl<S: DotStore> Recorder<'_, S> {
     /// Undoes an edit, and ends the record of that. The record does not know of the `earlier` copies yet.
     pub(super) fn invert(
         &mut self,
-        record: &Record,
+        record: &Record<S>,
         [removed, written]: [&Indexed<S>; 2],
         earlier: &Copies,
         copies: &mut Copies,
@@ -52,14 +52,17 @@ impl<S: DotStore> Recorder<'_, S> {
     }
 
     /// Those of an edit's dots that are gone, and the copies that stand for them.
-    fn restored_by_others(&self, record: &Record, written: &Indexed<S>, added: &DotSet) -> (DotSet, DotSet) {
+    fn restored_by_others(&self, record: &Record<S>, written: &Indexed<S>, added: &DotSet) -> (DotSet, DotSet) {
         let (held, mut known) = (whole(self.root), added.clone());
         let gone = added.difference(&DotSet::from_iter(runs_among(held, added)));
         if !gone.is_empty() {
             let missing = record.written.difference(&added.difference(&gone));
-            Located::each(written, &missing, &Shape::new(Type::Any), &mut |at| {
-                known.union_with(&copies_of(held, written, at.dots, &at.entry, &known));
-            });
+            let in_stores = record.stores.iter().map(|store| (store, store.live.to_dot_set().intersection(&missing)));
+            for (written, missing) in in_stores.chain([(written, missing.clone())]) {
+                Located::each(written, &missing, &Shape::new(Type::Any), &mut |at| {
+                    known.union_with(&copies_of(held, written, at.dots, &at.entry, &known));
+                });
+            }
         }
         (gone, known.difference(added))
     }

@@ -4,15 +4,16 @@ use core::mem;
 
 use alloc::vec::Vec;
 
-use super::{Step, Task, Undoing, forget};
-use crate::edit::{Edit, Ledger, Reach, Scope};
+use super::{News, Step, Task, Undoing, Undone, forget};
+use crate::edit::{Built, Edit, Ledger, Reach, Scope};
+use crate::entries::Entries;
 use crate::indexed::Indexed;
+use crate::nested::Nested as _;
 use crate::types::json::sight::Tag;
 use crate::{Dot, DotRun, DotSet, DotStore, EditError, Kind, ReplicaId, Timestamp};
 
 /// What one edit did.
-#[derive(Default)]
-pub(super) struct Record {
+pub(super) struct Record<S: DotStore> {
     /// What it wrote, or the copies that stand for that by now.
     pub(super) added: DotSet,
     /// What it wrote. The history holds these entries, to find the copies that others make of it.
@@ -25,12 +26,25 @@ pub(super) struct Record {
     /// Removed entries in lists, each with the number of items around it that the edit left.
     pub(super) homes: Vec<(DotRun, u32)>,
     removes_items: bool,
+    /// Whether it has attached stores. Then it holds its written entries itself, as the history would have to copy each.
+    pub(super) has_stores: bool,
+    pub(super) stores: Vec<Indexed<S>>,
 }
 
-impl Record {
+impl<S: DotStore> Record<S> {
+    fn new() -> Self {
+        let [added, written, removed] = Default::default();
+        let (guards, homes, stores) = Default::default();
+        Self { added, written, removed, guards, homes, removes_items: false, has_stores: false, stores }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.added.is_empty() && self.removed.is_empty()
+    }
+
     /// Adds this edit to a step. Edits become one where that keeps their guards and homes true,
     /// so that a typed word comes back in one piece.
-    pub(super) fn join<S: DotStore>(mut self, step: &mut Step, removed: &mut Indexed<S>) {
+    pub(super) fn join(mut self, step: &mut Step<S>, removed: &mut Indexed<S>) {
         let Some(last) =
             step.last_mut().filter(|last| last.guards.is_empty() && self.guards.is_empty() && !self.removes_items)
         else {
@@ -44,6 +58,7 @@ impl Record {
         last.removed.union_with(&self.removed);
         last.written.union_with(&self.written);
         last.homes.append(&mut self.homes);
+        last.stores.append(&mut self.stores);
     }
 }
 
@@ -103,15 +118,16 @@ pub(super) fn whole<S: DotStore>(root: &dyn Scope<S>) -> &Indexed<S> {
 /// Passes an edit on, and notes it.
 pub(super) struct Recorder<'a, S: DotStore> {
     pub(super) root: &'a mut dyn Scope<S>,
-    record: Record,
+    record: Record<S>,
     /// See [`Undoing::stamp`].
     pub(super) stamp: Option<Timestamp>,
     /// The ids under which its history has written copies.
     pub(super) writers: &'a [ReplicaId],
     /// The records that have ended.
-    pub(super) step: Step,
-    pub(super) removed: Indexed<S>,
-    pub(super) written: Indexed<S>,
+    pub(super) step: Step<S>,
+    removed: Entries<S>,
+    written: Entries<S>,
+    seed: u64,
 }
 
 impl<'a, S: DotStore> Recorder<'a, S> {
@@ -121,8 +137,13 @@ impl<'a, S: DotStore> Recorder<'a, S> {
 
     /// Also takes a part of the state. Such a recorder can only put back entries that are undone by dot.
     pub(super) fn with_seed(seed: u64, root: &'a mut dyn Scope<S>) -> Self {
-        let [removed, written] = [(); 2].map(|()| Indexed::with_seed(seed));
-        Self { root, record: Record::default(), stamp: None, writers: &[], step: Step::new(), removed, written }
+        let (removed, written) = (Entries::new(), Entries::new());
+        Self { root, record: Record::new(), stamp: None, writers: &[], step: Step::new(), removed, written, seed }
+    }
+
+    pub(super) fn news(self, undone: Option<Undone>) -> News<S> {
+        let [removed, written] = [self.removed, self.written].map(|entries| entries.into_store(self.seed));
+        News { step: self.step, removed, written, undone, seed: self.seed }
     }
 
     pub(super) fn cursor(&mut self) -> S::Cursor<'_> {
@@ -142,9 +163,13 @@ impl<'a, S: DotStore> Recorder<'a, S> {
     }
 
     pub(super) fn end_record(&mut self) {
-        let mut record = mem::take(&mut self.record);
-        for dots in runs_among(&self.removed, &record.removed) {
-            let left = self.ask(Task::Look, &mut first_entry(&self.removed, dots), None);
+        let mut record = mem::replace(&mut self.record, Record::new());
+        let removed = match &self.removed {
+            Entries::Many(held) => runs_among(held, &record.removed),
+            few => few.among(&record.removed).into_iter().into_vec(),
+        };
+        for dots in removed {
+            let left = self.ask(Task::Look, &mut self.removed.get(dots.first()).expect("it was found"), None);
             record.removes_items |= left.items_gone > 0;
             if left.items_there > 0 {
                 record.homes.push((dots, left.items_there));
@@ -153,9 +178,11 @@ impl<'a, S: DotStore> Recorder<'a, S> {
                 record.guards.push((dots, rivals, left.tags));
             }
         }
-        if !record.added.is_empty() || !record.removed.is_empty() {
+        if !record.is_empty() {
             let held = whole(self.root);
-            held.live.among(&record.added, |dots, place| self.written.copy_in(dots, &held.store, place));
+            let missing =
+                if record.has_stores { &record.added.difference(&self.written.dots()) } else { &record.added };
+            held.live.among(missing, |dots, place| self.written.copy(dots, &held.store, place, self.seed));
             record.written = record.added.clone();
             self.step.push(record);
         }
@@ -169,7 +196,7 @@ impl<'a, S: DotStore> Recorder<'a, S> {
             if is_going_on && way_of::<S>(&first_entry(held, dots)) == Way::ByDot {
                 let all = set_of(dots);
                 let older = all.difference(&self.record.added);
-                held.live.among(&older, |dots, place| self.removed.copy_in(dots, &held.store, place));
+                held.live.among(&older, |dots, place| self.removed.copy(dots, &held.store, place, self.seed));
                 self.record.removed.union_with(&older);
                 self.record.added.subtract(&all);
             }
@@ -201,11 +228,26 @@ impl<S: DotStore> Scope<S> for Recorder<'_, S> {
                 let mut amount = entry.clone();
                 self.ask(Task::Amount(next), &mut amount, None);
                 self.record.removed.insert(next);
-                self.removed.put_in(next, amount);
+                self.removed.put(next, amount, self.seed);
             }
             _ => {}
         }
         self.root.put(entry);
+    }
+
+    fn takes_stores(&self) -> bool {
+        self.root.takes_stores()
+    }
+
+    fn attach(&mut self, way: S::Entry, built: &mut Built<'_>) -> bool {
+        let Some(depth) = built.depth_on::<S>(&way).filter(|_| !S::is_red(&way)) else { return false };
+        self.record.has_stores = true;
+        // A copy that is left after a refusal has the entries that are put next.
+        if !built.graft_into(self.written.many(self.seed), (&way, depth), true) || !self.root.attach(way, built) {
+            return false;
+        }
+        whole(self.root).live.among(&set_of(built.dots), |dots, _| _ = self.record.added.insert_dots(dots));
+        true
     }
 
     fn retire(&mut self, dot: Dot) {
@@ -251,5 +293,13 @@ impl<S: DotStore> Ledger for Recorder<'_, S> {
 
     fn refuse(&mut self, error: EditError) {
         self.root.ledger().refuse(error);
+    }
+
+    fn skip(&mut self, len: u64) {
+        self.root.ledger().skip(len);
+    }
+
+    fn seed(&self) -> u64 {
+        self.seed
     }
 }

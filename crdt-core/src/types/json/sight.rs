@@ -16,7 +16,7 @@ use crate::{DocumentMap, DotSet, Fields, Kind, LwwRegister, Node, Timestamp, Und
 pub(crate) struct Tag {
     depth: usize,
     stamp: Timestamp,
-    is_owner: bool,
+    pub(crate) is_owner: bool,
 }
 
 impl Tag {

@@ -184,6 +184,22 @@ impl Cursor<'_, '_> {
         self.edit.retire_runs(&old[1]);
     }
 
+    /// Writes the keys of a new object.
+    fn fill(&mut self, fields: &Fields) {
+        let put_all = |cursor: &mut Cursor<'_, '_>| {
+            fields.iter().for_each(|(key, value)| cursor.put_below(Hop::Key(key.as_str().into()), value));
+        };
+        if !self.edit.takes_stores() {
+            return put_all(self);
+        }
+        let mut object = self.edit.inside(
+            self.route.clone(),
+            |root, route| slot_at(Some(root), route).map(),
+            |route, entry| entry_at(route, NodeEntry::OrMap(Box::new(entry))),
+        );
+        object.build(|edit| put_all(&mut Cursor { edit, at: self.at, route: Vec::new(), is_whole: self.is_whole }));
+    }
+
     fn put_below(&mut self, hop: Hop, value: &Value) {
         self.route.push(hop);
         self.put(value, false);
@@ -206,9 +222,7 @@ impl Cursor<'_, '_> {
         self.edit.put(entry_at(&self.route, NodeEntry::LwwRegister((self.at.stamp, tag))));
         self.route.extend(id.map(Hop::Key));
         match value {
-            Value::Record(fields) => {
-                fields.iter().for_each(|(key, value)| self.put_below(Hop::Key(key.as_str().into()), value))
-            }
+            Value::Record(fields) => self.fill(fields),
             Value::List(items) if !is_packed => {
                 items.iter().enumerate().for_each(|(index, item)| _ = self.insert(index, item))
             }

@@ -23,7 +23,7 @@ use crate::types::sequence::{Point, Sequence, columns};
 use crate::{DotStore as _, EwFlag, Removable};
 
 const INSERTED: u8 = 1;
-const FULL: u8 = 2;
+pub(super) const FULL: u8 = 2;
 const MOVED: u8 = 4;
 const KEPT: u8 = 8;
 

@@ -127,6 +127,14 @@ impl<M: Removable> Items<M> {
         self.sequence.as_ref().map_or(0, |sequence| sequence.resolve(anchor))
     }
 
+    /// Whether items that follow the one at an index, up to the dot `last`, take one dot each and go on in its branch.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_room_after(&self, index: usize, last: Dot) -> bool {
+        let name = self.slots_from(index).next().map(|slot| self.name_of(slot));
+        name.is_some_and(|name| self.order().branch_at(index + 1, last, 1).0.is(&name.branch))
+    }
+
     /// The slots of the items from an index on, in order.
     pub(super) fn slots_from(&self, index: usize) -> impl Iterator<Item = u32> {
         let sequence = self.sequence.as_ref().filter(|_| index < self.len());

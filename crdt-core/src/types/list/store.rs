@@ -12,7 +12,7 @@ use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::edit::history::Task;
 use crate::keyed::Keyed;
 use crate::small::BTreeSet;
-use crate::types::sequence::{DEPTH_MAX, Name, Point, Sequence};
+use crate::types::sequence::{DEPTH_MAX, Name, Point, Sequence, single};
 use crate::{Dot, DotRun, DotStore, Edit, EwFlag, Removable, Undoing};
 
 /// What a place in the list takes in the bytes for each branch on the way there, about.
@@ -141,6 +141,24 @@ impl<M: Removable> DotStore for Items<M> {
         self.items.at_mut(here).content += content_of(dots, &data);
         self.settle(here, true);
         (here, ItemPlace::Data(data))
+    }
+
+    fn graft_store(
+        &mut self,
+        way: &Self::Entry,
+        depth: usize,
+        built: &mut crate::Built<'_>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> bool {
+        let What::Data(data) = &way.what else { return false };
+        let slot = self.enter(&way.item);
+        let item = self.items.at_mut(slot);
+        let is_grafted = built.graft_inside(&mut item.data, data, depth, &mut |dots, place| {
+            item.content += content_of(dots, &place);
+            visit(dots, (slot, ItemPlace::Data(place)));
+        });
+        self.settle(slot, is_grafted);
+        is_grafted
     }
 
     fn kinds_of(entry: &Self::Entry, kinds: &mut Vec<Kind>) {
@@ -311,6 +329,20 @@ impl<M: Removable> DotStore for Items<M> {
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         Self::read(count, from)
+    }
+
+    fn encode_one(dot: Dot, ItemEntry { item, what }: &Self::Entry, to: &mut Encoder<'_>) -> Option<()> {
+        let What::Data(data) = what else { return None };
+        single::write(&item.branch, item.index, to)?;
+        to.byte(super::bytes::FULL);
+        M::encode_one(dot, data, to)
+    }
+
+    fn decode_one(from: &mut Decoder<'_>) -> Option<(Dot, Self::Entry)> {
+        let item = single::read(from)?;
+        from.byte().ok().filter(|flags| *flags == super::bytes::FULL)?;
+        let (dot, data) = from.inside(M::decode_one)?;
+        Some((dot, ItemEntry { item, what: What::Data(data) }))
     }
 
     fn heap_bytes(&self) -> usize {

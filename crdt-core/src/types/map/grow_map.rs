@@ -186,6 +186,21 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
         (slot, self.values.at_mut(slot).graft_from(dots, value, place))
     }
 
+    fn graft_store(
+        &mut self,
+        (key, way): &Self::Entry,
+        depth: usize,
+        built: &mut crate::Built<'_>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> bool {
+        let seed = self.values.seed();
+        let slot = self.slot_or(key.clone(), || V::with_seed(seed));
+        let is_grafted =
+            built.graft_inside(self.values.at_mut(slot), way, depth, &mut |dots, place| visit(dots, (slot, place)));
+        self.drop_if_empty(slot);
+        is_grafted
+    }
+
     fn kinds_of((_, entry): &Self::Entry, kinds: &mut Vec<Kind>) {
         kinds.push(Self::KIND);
         V::kinds_of(entry, kinds);
@@ -296,6 +311,16 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
             stores.push(store);
         }
         Ok(stores)
+    }
+
+    fn encode_one(dot: Dot, (key, entry): &Self::Entry, to: &mut Encoder<'_>) -> Option<()> {
+        to.only_key(key, V::KIND);
+        V::encode_one(dot, entry, to)
+    }
+
+    fn decode_one(from: &mut Decoder<'_>) -> Option<(Dot, Self::Entry)> {
+        let (key, _) = from.only_key().filter(|(_, kind)| *kind == V::KIND)?;
+        from.inside(V::decode_one).map(|(dot, entry)| (dot, (key, entry)))
     }
 
     fn heap_bytes(&self) -> usize {

@@ -215,6 +215,18 @@ impl<K: Element, V: Removable> DotStore for WholeMap<K, V> {
         place
     }
 
+    fn graft_store(
+        &mut self,
+        way: &Self::Entry,
+        depth: usize,
+        built: &mut crate::Built<'_>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> bool {
+        let is_grafted = self.keys.graft_store(way, depth, built, visit);
+        self.keys.values.slot(&way.0).into_iter().for_each(|slot| self.index(slot, true));
+        is_grafted
+    }
+
     fn kinds_of((_, entry): &Self::Entry, kinds: &mut Vec<Kind>) {
         kinds.push(Self::KIND);
         List::<V>::kinds_of(entry, kinds);

@@ -331,6 +331,21 @@ impl<K: Name> DotStore for Nodes<K> {
         (slot, place)
     }
 
+    fn graft_store(
+        &mut self,
+        (name, way): &Self::Entry,
+        depth: usize,
+        built: &mut crate::Built<'_>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> bool {
+        let Some(depth) = depth.checked_sub(1) else { return false };
+        let slot = self.slot((name.clone(), way.kind()));
+        let is_grafted =
+            self.nodes.at_mut(slot).graft_store(way, depth, built, &mut |dots, place| visit(dots, (slot, place)));
+        self.drop_if_empty(slot);
+        is_grafted
+    }
+
     fn kinds_of((_, entry): &Self::Entry, kinds: &mut Vec<Kind>) {
         kinds.push(Self::KIND);
         entry.kinds(kinds);
@@ -415,6 +430,24 @@ impl<K: Name> DotStore for Nodes<K> {
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         K::decode_many(count, from)
+    }
+
+    fn encode_one(dot: Dot, (name, entry): &Self::Entry, to: &mut Encoder<'_>) -> Option<()> {
+        if let Some(name) = <dyn core::any::Any>::downcast_ref::<String>(name) {
+            return to.only_field(name, entry.kind(), |to| entry.encode_one(dot, to));
+        }
+        to.only_key(name, entry.kind());
+        entry.encode_one(dot, to)
+    }
+
+    fn decode_one(from: &mut Decoder<'_>) -> Option<(Dot, Self::Entry)> {
+        let (name, kind) = if <K as Name>::KIND == Kind::Record {
+            from.only_field().and_then(|(name, kind)| Some((K::from_value(name.into())?, kind)))?
+        } else {
+            from.only_key()?
+        };
+        let (dot, entry) = from.inside(|from| NodeEntry::decode_one(kind, from))?;
+        Some((dot, (name, entry)))
     }
 
     fn heap_bytes(&self) -> usize {

@@ -287,6 +287,24 @@ macro_rules! fields {
                     }
                 }
 
+                fn graft_store(
+                    &mut self,
+                    way: &Entry,
+                    depth: usize,
+                    built: &mut $crate::Built<'_>,
+                    visit: &mut dyn ::core::ops::FnMut($crate::DotRun, Place),
+                ) -> bool {
+                    match way {
+                        $(Entry::$field(way) => {
+                            built.graft_inside(&mut self.$field, way, depth, &mut |dots, place| visit(dots, Place::$field(place)))
+                        })*
+                        Entry::__unknown(way) => {
+                            $crate::DotStore::graft_store(&mut self.$unknown, way, depth, built, &mut |dots, place| visit(dots, Place::__unknown(place)))
+                        }
+                        Entry::__converted(_) | Entry::__unfit(_) => false,
+                    }
+                }
+
                 fn kinds_of(entry: &Entry, kinds: &mut $crate::codec::StoreVec<$crate::Kind>) {
                     match entry {
                         $(Entry::$field(entry) => {
@@ -472,6 +490,24 @@ macro_rules! fields {
                         $crate::Document::read_field(&mut stores, |store| &mut store.$unknown, name, kind, present, from)
                     })?;
                     ::core::result::Result::Ok(stores)
+                }
+
+                fn encode_one(dot: $crate::Dot, entry: &Entry, to: &mut $crate::codec::Encoder<'_>) -> ::core::option::Option<()> {
+                    match entry {
+                        $(Entry::$field(entry) => to.only_field($stored, <$store as $crate::DotStore>::KIND, |to| {
+                            <$store as $crate::DotStore>::encode_one(dot, entry, to)
+                        }),)*
+                        _ => ::core::option::Option::None,
+                    }
+                }
+
+                fn decode_one(from: &mut $crate::codec::Decoder<'_>) -> ::core::option::Option<($crate::Dot, Entry)> {
+                    let _field = from.only_field()?;
+                    $(if _field == ($stored, <$store as $crate::DotStore>::KIND) {
+                        let (dot, entry) = from.inside(<$store as $crate::DotStore>::decode_one)?;
+                        return ::core::option::Option::Some((dot, Entry::$field(entry)));
+                    })*
+                    ::core::option::Option::None
                 }
 
                 fn heap_bytes(&self) -> usize {

@@ -273,6 +273,57 @@ nodes! {
     RichText: Box<crate::RichText>, rich_text;
 }
 
+/// The kinds that most small edits are of. All of them may lie under a key that can be removed.
+macro_rules! common_kinds {
+    ($($kind:ident: $store:ty),+; $($boxed:ident: $inner:ty),+) => {
+        impl NodeEntry {
+            pub(super) fn encode_one(&self, dot: Dot, to: &mut Encoder<'_>) -> Option<()> {
+                match self {
+                    $(Self::$kind(entry) => <$store>::encode_one(dot, entry, to),)+
+                    $(Self::$boxed(entry) => <$inner>::encode_one(dot, entry, to),)+
+                    _ => None,
+                }
+            }
+
+            pub(super) fn decode_one(kind: Kind, from: &mut Decoder<'_>) -> Option<(Dot, Self)> {
+                match kind {
+                    $(Kind::$kind => <$store>::decode_one(from).map(|(dot, entry)| (dot, Self::$kind(entry))),)+
+                    $(Kind::$boxed => <$inner>::decode_one(from).map(|(dot, entry)| (dot, Self::$boxed(Box::new(entry)))),)+
+                    _ => None,
+                }
+            }
+        }
+    };
+}
+
+common_kinds! {
+    Text: Text, LwwRegister: LwwRegister<Value>;
+    Record: Nodes<String>, OrMap: DocumentMap, List: DocumentList, RichText: crate::RichText
+}
+
+impl Node {
+    /// Only what holds others is built as a whole.
+    pub(super) fn graft_store(
+        &mut self,
+        way: &NodeEntry,
+        depth: usize,
+        built: &mut crate::Built<'_>,
+        visit: &mut dyn FnMut(DotRun, NodePlace),
+    ) -> bool {
+        macro_rules! containers {
+            ($($kind:ident),+) => {
+                match (self, way) {
+                    $((Node::$kind(store), NodeEntry::$kind(way)) => {
+                        built.graft(&mut **store, way, depth, &mut |dots, place| visit(dots, NodePlace::$kind(Box::new(place))))
+                    })+
+                    _ => false,
+                }
+            };
+        }
+        containers!(Record, OrMap, GMap, List, Tree)
+    }
+}
+
 /// A store behind a pointer: a node that holds nodes.
 impl<S: DotStore> DotStore for Box<S> {
     type Entry = Box<S::Entry>;
@@ -311,6 +362,16 @@ impl<S: DotStore> DotStore for Box<S> {
 
     fn graft_from(&mut self, dots: DotRun, from: &Self, place: &Self::Place) -> Self::Place {
         Box::new((**self).graft_from(dots, from, place))
+    }
+
+    fn graft_store(
+        &mut self,
+        way: &Self::Entry,
+        depth: usize,
+        built: &mut crate::Built<'_>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> bool {
+        built.graft(&mut **self, way, depth, &mut |dots, place| visit(dots, Box::new(place)))
     }
 
     fn kinds_of(entry: &Self::Entry, kinds: &mut Vec<Kind>) {

@@ -240,6 +240,22 @@ impl<T: Element> DotStore for LwwRegister<T> {
         Ok(Siblings::from_rows(stamps.into_iter().zip(values), dots).map(|siblings| Self { siblings }).into_vec())
     }
 
+    fn encode_one(dot: Dot, entry: &Self::Entry, to: &mut Encoder<'_>) -> Option<()> {
+        let mut register = Self::default();
+        register.graft(dot, entry.clone());
+        Self::encode_many(&[&register], to);
+        Some(())
+    }
+
+    fn decode_one(from: &mut Decoder<'_>) -> Option<(Dot, Self::Entry)> {
+        let (start, mut found) = (from.position(), Vec::new());
+        let register = Self::decode_many(1, from).ok()?.pop()?;
+        register.visit(&mut |dots, place| found.push((dots, place)));
+        let [(dots, place)] = found[..] else { return None };
+        let is_canonical = dots.len() == 1 && from.has_read(start, &|to| Self::encode_many(&[&register], to));
+        is_canonical.then(|| (dots.first(), register.entry(dots.first(), &place)))
+    }
+
     fn heap_bytes(&self) -> usize {
         self.siblings.heap_bytes()
     }

@@ -27,6 +27,9 @@ const TEXT: u8 = 1;
 const STYLES: u8 = 2;
 const PLACES: u8 = 4;
 
+/// One flow, with the empty id, that has only text.
+pub(super) const ONLY_MAIN_TEXT: [u8; 4] = [1, 0, 0, TEXT];
+
 /// The fewest bytes that a style takes, and a flow with its only entry.
 const STYLE_BYTES_MIN: usize = 4;
 const FLOW_BYTES_MIN: usize = 7;

@@ -235,6 +235,18 @@ impl DotStore for RichText {
         bytes::read(count, from)
     }
 
+    fn encode_one(dot: Dot, entry: &Self::Entry, to: &mut Encoder<'_>) -> Option<()> {
+        let (Part::Text(text), "") = (&entry.part, entry.flow.as_str()) else { return None };
+        to.raw(&bytes::ONLY_MAIN_TEXT);
+        Text::encode_one(dot, text, to)
+    }
+
+    fn decode_one(from: &mut Decoder<'_>) -> Option<(Dot, Self::Entry)> {
+        from.raw(4).ok().filter(|head| *head == bytes::ONLY_MAIN_TEXT)?;
+        let (dot, text) = Text::decode_one(from)?;
+        Some((dot, RichTextEntry { flow: FlowId::default(), part: Part::Text(text) }))
+    }
+
     fn heap_bytes(&self) -> usize {
         let flows = self.main.heap_bytes() + self.others.iter().map(Flow::heap_bytes).sum::<usize>();
         flows + self.others.capacity() * size_of::<Flow>() + self.journal.heap_bytes()

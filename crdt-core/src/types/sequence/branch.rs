@@ -71,9 +71,13 @@ struct Node {
 impl Branch {
     /// A branch whose first element has the dot `head`. Without one above, it hangs at the root.
     pub(crate) fn new(above: Option<&Self>, hook: Hook, head: Dot) -> Self {
-        let depth = above.map_or(0, Self::depth) + 1;
-        let root = above.map_or(hook.index, Self::root);
-        Self(Arc::new(Node { above: above.cloned(), hook, head, depth, root }))
+        Self::below(above.cloned(), hook, head)
+    }
+
+    /// The same without a copy of the branch above.
+    pub(crate) fn below(above: Option<Self>, hook: Hook, head: Dot) -> Self {
+        let (depth, root) = above.as_ref().map_or((1, hook.index), |above| (above.depth() + 1, above.root()));
+        Self(Arc::new(Node { above, hook, head, depth, root }))
     }
 
     /// A branch that hangs at the root, at this number.

@@ -25,7 +25,7 @@ use crate::sort::Sort as _;
 use crate::{Dot, ReplicaId};
 
 /// The fewest bytes that a branch takes.
-const BRANCH_BYTES_MIN: usize = 4;
+pub(super) const BRANCH_BYTES_MIN: usize = 4;
 
 /// What is written of one sequence.
 struct Listed<'s> {
@@ -115,7 +115,7 @@ pub(crate) fn write(sequences: &[&Sequence], to: &mut Encoder<'_>) {
     listed.iter().for_each(|listed| listed.write(&replicas, to));
 }
 
-fn write_hook(hook: &Hook, to: &mut Encoder<'_>) {
+pub(super) fn write_hook(hook: &Hook, to: &mut Encoder<'_>) {
     let is_ranked = hook.rank != 0 || hook.side == Side::Same;
     let flags = u64::from(hook.side != Side::Left) << 1 | u64::from(is_ranked);
     to.varint(u64::from(hook.index) << 2 | flags);
@@ -129,7 +129,7 @@ fn write_hook(hook: &Hook, to: &mut Encoder<'_>) {
     }
 }
 
-fn read_hook(from: &mut Decoder<'_>) -> Result<Hook, DecodeError> {
+pub(super) fn read_hook(from: &mut Decoder<'_>) -> Result<Hook, DecodeError> {
     let head = from.varint()?;
     let index = u32::try_from(head >> 2).ok().filter(|index| *index < u32::MAX);
     let index = index.ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?;

@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use super::order::{Order, Point, ROOT};
 use crate::change::Extent;
 use crate::nested::Nested as _;
-use leaf::{ELEMENTS_MAX, Leaf, has_break};
+use leaf::{ELEMENTS_MAX, LARGE, Leaf, has_break};
 pub(crate) use leaf::{byte_at, extent};
 pub(crate) use span::Span;
 use sums::Sums;
@@ -490,8 +490,19 @@ impl Rope {
         (self.len, self.recent) = Default::default();
         for block in &mut self.blocks {
             block.len = Extent::default();
-            for leaf in &mut block.leaves {
+            let mut at = 0;
+            while let Some(leaf) = block.leaves.get_mut(at) {
                 let (here, rest) = text.split_at(byte_at(text, left, leaf.len.len));
+                // Only in ASCII is a place found without a scan.
+                if leaf.len.len == LARGE && here.len() > LARGE {
+                    let mut short = Self::of(&mut leaf.spans);
+                    let mut after = block.leaves.split_off(at + 1);
+                    block.leaves.pop();
+                    short.blocks.iter_mut().for_each(|short| block.leaves.append(&mut short.leaves));
+                    block.leaves.append(&mut after);
+                    continue;
+                }
+                at += 1;
                 left -= leaf.len.len;
                 text = rest;
                 leaf.text = here.into();
@@ -503,6 +514,11 @@ impl Rope {
             self.len += block.len;
         }
         self.sums = Sums::of(&self.blocks);
+        for at in (0..self.blocks.len()).rev() {
+            if self.blocks[at].leaves.len() > LEAVES_MAX {
+                self.split_block(at);
+            }
+        }
     }
 
     /// Splits and joins leaves after a change in one of them.

@@ -364,7 +364,8 @@ fn s25_no_rank_is_left_between_two_branches() {
 #[test]
 fn leaves_are_joined_when_little_is_left_in_them() {
     let mut author = Author::new(1);
-    let typed = author.type_at(0, &"x".repeat(100_000));
+    let typed = author.type_at(0, &"x".repeat(4_000));
+    (1..25).for_each(|nth| _ = author.type_at(4_000 * nth, &"x".repeat(4_000)));
     let slot = author.sequence.enter(&typed.branch);
     let leaves = author.sequence.texts().count();
     for block in (0..100).rev() {
@@ -391,6 +392,22 @@ fn pastes_of_any_length_leave_short_leaves_and_the_right_text() {
         assert!(author.text() == String::from_iter(model), "seed {seed}");
         assert!(author.sequence.texts().all(|leaf| leaf.chars().count() <= 768), "seed {seed}");
     }
+}
+
+#[test]
+fn a_long_paste_lies_in_large_leaves_where_it_is_ascii_and_nobody_has_typed() {
+    let (mut chance, mut author) = (Chance::new(1), Author::new(1));
+    let mut model: Vec<char> = (0..900_000).map(|at| if at > 300_000 && at % 999 == 0 { 'ö' } else { 'a' }).collect();
+    author.type_at(0, &String::from_iter(&model));
+    assert!(author.sequence.texts().filter(|leaf| leaf.len() > 768).count() > 30);
+    for _ in 0..40 {
+        let at = chance.below(model.len());
+        author.type_at(at, "!");
+        model.insert(at, '!');
+        let is_plain = |leaf: &str| leaf.is_ascii() && !leaf.contains('!');
+        assert!(author.sequence.texts().all(|leaf| leaf.len() <= 800 || is_plain(leaf)));
+    }
+    assert!(author.text() == String::from_iter(model));
 }
 
 /// Its id would put it between them at the rank of the second one, too. But then no rank would be left between these two.

@@ -159,6 +159,21 @@ impl<M: Removable> DotStore for Forest<M> {
         (node, TreePlace::Data(data))
     }
 
+    fn graft_store(
+        &mut self,
+        way: &Self::Entry,
+        depth: usize,
+        built: &mut crate::Built<'_>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> bool {
+        let What::Data(data) = &way.what else { return false };
+        let node = self.enter(way.node);
+        let mut visit = |dots, place| visit(dots, (node, TreePlace::Data(place)));
+        let is_grafted = built.graft_inside(&mut self.data[node as usize], data, depth, &mut visit);
+        self.settle(node);
+        is_grafted
+    }
+
     fn kinds_of(entry: &Self::Entry, kinds: &mut Vec<Kind>) {
         kinds.push(Self::KIND);
         if let What::Data(data) = &entry.what {

@@ -127,7 +127,7 @@ impl Running {
         if self.tracker.read(|tracker| tracker.subscribers.is_empty()) {
             return replica.apply_edit(editor, now);
         }
-        let Some((changes, ticket)) = replica.try_out_and_merge(editor, now)? else { return Ok(None) };
+        let Some((changes, ticket)) = replica.apply_edit_with_changes(editor, now)? else { return Ok(None) };
         self.tracker.update(|tracker| tracker.subscribers.tell_changes(changes, origin));
         Ok(Some(ticket))
     }

@@ -390,7 +390,7 @@ pub(super) async fn commit_seeing<S: Data, R: Send, E: Send>(
 /// The closure of a commit, which may run several times.
 trait Attempts: Send {
     /// Runs it as an [`Editor`](crate::model::Editor), and keeps what it returns.
-    fn run(&mut self, state: &mut AnyState, writer: &mut Writer, effect: Effect) -> Edited<ErasedDelta>;
+    fn run(&mut self, state: &mut AnyState, writer: &mut Writer, effect: Effect<'_>) -> Edited<ErasedDelta>;
 
     /// Drops what the last run returned. That may call the node, so the caller must not hold its lock.
     fn discard(&mut self);
@@ -406,7 +406,7 @@ impl<S: Data, F, R: Send, E: Send> Attempts for Closure<S, F, Result<R, E>>
 where
     F: FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send,
 {
-    fn run(&mut self, state: &mut AnyState, writer: &mut Writer, effect: Effect) -> Edited<ErasedDelta> {
+    fn run(&mut self, state: &mut AnyState, writer: &mut Writer, effect: Effect<'_>) -> Edited<ErasedDelta> {
         run_edit::<S, Erased>(state, writer, effect, &mut |cursor| self.answer.insert((self.f)(cursor)).is_ok())
     }
 

@@ -7,6 +7,7 @@ use crdt_core::ReplicaId;
 use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::calls::Calls;
+use crate::replica::journal::Journal;
 #[cfg(feature = "feed")]
 use crate::storage::{Feed, FeedCursor, FeedError};
 use crate::terms::{Event, Now, Own, PeerId, Steady, Ticket};
@@ -56,7 +57,14 @@ impl<S: Model> Replica<S> {
         let is_needless =
             origin.is_some() && !(self.journal.has_disk() && self.journal.has_rows()) && self.links.peers().len() == 1;
         if !is_needless {
-            if self.journal.log_record(&self.config, &record, now) {
+            // Nobody at a hint link can ask for a record again.
+            let fits = if self.journal.has_disk() || self.links.had_peer() {
+                self.journal.log_record(&self.config, &record, now)
+            } else {
+                let limits = &self.config.limits;
+                record.fits(Journal::bytes_of(&record), limits) || record.fits(record.encode().len(), limits)
+            };
+            if fits {
                 return self.delivery.outbox.push(record, origin);
             }
             self.links.leave_all_behind();

@@ -1,7 +1,7 @@
 //! Edits: into the state, the open record and the next batch at once.
 
 use crdt_core::codec::VALUE_BYTES_MAX;
-use crdt_core::{Change, DotSet, ReplicaId, Timestamp, Writer};
+use crdt_core::{Change, DotSet, ReplicaId, Report, Reporting, Timestamp};
 
 use super::receive::News;
 use crate::model::{DeltaOps as _, Edited, Editor, Effect, Model, StateOps as _};
@@ -13,45 +13,57 @@ use crate::wire::AskRights;
 impl<S: Model> Replica<S> {
     /// The body of [`try_edit`](Self::try_edit).
     pub(crate) fn apply_edit(&mut self, editor: &mut Editor<'_, S>, now: Now) -> Edited<Ticket> {
-        #[cfg(feature = "feed")]
-        if self.journal.feed().is_some() {
-            return Ok(self.try_out_and_merge(editor, now)?.map(|(_, ticket)| ticket));
-        }
-        // The paths of removed entries are known only before they go.
-        #[cfg(feature = "drive")]
-        if self.touched.is_some() {
-            return Ok(self.try_out(editor, Self::merge_unreported, now)?.map(|(_, ticket)| ticket));
-        }
-        self.check_editable()?;
-        self.check_window()?;
-        let effect = Effect::Apply { bytes_max: self.entry_bytes_max() };
-        let delta = editor(&mut self.state, self.identity.writer_mut(), effect)?;
-        Ok(delta.map(|delta| self.take_in(delta, now)))
+        Ok(self.edit_and_report(editor, None, now)?.map(|(_, ticket)| ticket))
     }
 
     /// The body of [`try_edit_changes`](Self::try_edit_changes).
-    pub(crate) fn try_out_and_merge(&mut self, editor: &mut Editor<'_, S>, now: Now) -> Edited<(Vec<Change>, Ticket)> {
-        self.try_out(editor, Self::merge_changes, now)
-    }
-
-    /// Runs an edit, rolls it back, and has `merge` apply its delta.
-    fn try_out(
+    pub(crate) fn apply_edit_with_changes(
         &mut self,
         editor: &mut Editor<'_, S>,
-        merge: fn(&mut Self, &S::Delta) -> Vec<Change>,
         now: Now,
     ) -> Edited<(Vec<Change>, Ticket)> {
+        let edited = self.edit_and_report(editor, Some(self.reporting()), now)?;
+        Ok(edited.map(|(report, ticket)| (self.with_unseen(report.changes, report.unseen), ticket)))
+    }
+
+    /// An edit is reported as a merge is.
+    fn reporting(&self) -> Reporting {
+        Reporting { outline: self.outline, is_in_order: false, has_paths: false }
+    }
+
+    /// Makes an edit. Its report also goes to the feed, and to those who follow paths.
+    pub(super) fn edit_and_report(
+        &mut self,
+        editor: &mut Editor<'_, S>,
+        wanted: Option<Reporting>,
+        now: Now,
+    ) -> Edited<(Report, Ticket)> {
         self.check_editable()?;
         self.check_window()?;
-        let effect = Effect::RollBack { bytes_max: self.entry_bytes_max() };
+        #[cfg(feature = "feed")]
+        let wanted = wanted.or_else(|| self.journal.feed().map(|_| self.reporting()));
+        #[cfg(feature = "drive")]
+        let wanted = match self.touched {
+            Some(_) => Some(Reporting { has_paths: true, ..wanted.unwrap_or(self.reporting()) }),
+            None => wanted,
+        };
+        let mut report = Report::default();
+        let effect = Effect::Apply {
+            bytes_max: self.entry_bytes_max(),
+            has_entries: !self.is_alone() || self.quota.is_on(),
+            report: wanted.map(|wanted| (wanted, &mut report)),
+        };
         let Some(delta) = editor(&mut self.state, self.identity.writer_mut(), effect)? else { return Ok(None) };
         #[cfg(feature = "drive")]
-        self.note_touched(&delta);
-        let changes = merge(self, &delta);
-        if let Some(own) = own_of::<S>(&delta) {
-            *self.identity.writer_mut() = Writer::resume(own.replica, own.last);
-        }
-        Ok(Some((changes, self.take_in(delta, now))))
+        self.touched.iter_mut().for_each(|touched| touched.append(&mut report.paths));
+        #[cfg(feature = "feed")]
+        self.journal.push_to_feed(delta.own(), &report.changes);
+        Ok(Some((report, self.take_in(delta, now))))
+    }
+
+    /// Whether only a repair will ever tell of an edit that is made now. That asks the state, so the edit needs no record.
+    fn is_alone(&self) -> bool {
+        !self.links.was_linked() && self.journal.needs_no_records()
     }
 
     /// The most that one entry may take, with its keys: it has to fit a frame, and a row that is read again.
@@ -130,11 +142,9 @@ impl<S: Model> Replica<S> {
             return self.journal.ticket_so_far();
         };
         self.quota.note_own::<S>(&delta);
-        if !self.links.was_linked()
-            && let Some(ticket) = self.journal.take_in_alone(own)
-        {
+        if self.is_alone() {
             self.roster.note_durable(&own.to_dot_set());
-            return ticket;
+            return self.journal.take_in_alone(own);
         }
         self.journal.note_entries(&delta.entry_dots(), delta.retired());
         #[cfg(any(test, feature = "sim"))]
@@ -177,7 +187,7 @@ impl<S: Model> Replica<S> {
         state.merge_owned(self.state.restrict(&live));
         state.merge_owned(self.data_type().retiring(retired, DotSet::new()));
         self.state = state;
-        *self.identity.writer_mut() = Writer::resume(id, self.identity.writer().last() - delta.own().len());
+        *self.identity.writer_mut() = crdt_core::Writer::resume(id, self.identity.writer().last() - delta.own().len());
     }
 
     fn extend_open_record(&mut self, own: Own, delta: S::Delta, now: Now) {

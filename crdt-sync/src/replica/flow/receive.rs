@@ -325,11 +325,15 @@ impl<S: Model> Replica<S> {
     pub(super) fn merge_changes(&mut self, delta: &S::Delta) -> Vec<Change> {
         #[cfg(feature = "feed")]
         let fresh = self.journal.feed().is_some().then(|| delta.own().difference(self.state.seen()));
-        let (mut changes, unseen) = self.state.merge_reporting(delta, self.outline);
+        let (changes, unseen) = self.state.merge_reporting(delta, self.outline);
         #[cfg(feature = "feed")]
         if let Some(fresh) = fresh {
             self.journal.push_to_feed(&fresh, &changes);
         }
+        self.with_unseen(changes, unseen)
+    }
+
+    pub(super) fn with_unseen(&self, mut changes: Vec<Change>, unseen: Vec<crdt_core::Path>) -> Vec<Change> {
         if self.config.report_places {
             changes.extend(unseen.into_iter().map(touched));
         }

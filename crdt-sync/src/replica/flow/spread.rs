@@ -9,6 +9,7 @@ use crate::model::{Model, StateOps as _};
 use crate::repair::LogIndex as _;
 use crate::replica::Replica;
 use crate::replica::delivery::Outgoing;
+use crate::replica::journal::Journal;
 use crate::storage::LogRecord;
 use crate::terms::{Now, PeerId};
 use crate::wire::{Message, Record};
@@ -92,6 +93,9 @@ impl<S: Model> Replica<S> {
 
     /// The same records, in parts that each fit a frame of that size.
     pub(super) fn in_frames(&self, records: Vec<Arc<Record<S>>>, frame_bytes_max: usize) -> Vec<Vec<Arc<Record<S>>>> {
+        if records.len() == 1 {
+            return Vec::from([records]);
+        }
         // The head and the new ids of the frame take some of it.
         let room = frame_bytes_max.saturating_sub(frame_bytes_max / 8).max(1);
         let limits = &self.config.limits;
@@ -99,7 +103,8 @@ impl<S: Model> Replica<S> {
         let mut frame = Vec::new();
         let (mut bytes, mut dots) = (0, 0);
         for record in records {
-            let len = self.journal.log().bytes_of(&record.own.to_dot_set()).max(64);
+            let logged = self.journal.log().bytes_of(&record.own.to_dot_set());
+            let len = if logged == 0 && !self.links.had_peer() { Journal::bytes_of(&record) } else { logged }.max(64);
             // A record of few bytes may have many entries, as one byte can stand for sixteen.
             let count = record.own.last - record.own.first + 1;
             let is_full =

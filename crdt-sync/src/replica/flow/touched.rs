@@ -1,6 +1,6 @@
 //! Collects the paths that edits and merges write to, while somebody follows one.
 
-use crdt_core::{Change, Path};
+use crdt_core::Path;
 
 use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
@@ -23,11 +23,5 @@ impl<S: Model> Replica<S> {
         if let Some(touched) = &mut self.touched {
             touched.append(&mut self.state.data_type().state_with_seed(0).paths_of(delta));
         }
-    }
-
-    /// Merges an own edit that was rolled back, and reports no changes.
-    pub(super) fn merge_unreported(&mut self, delta: &S::Delta) -> Vec<Change> {
-        self.state.merge_borrowed(delta);
-        Vec::new()
     }
 }

@@ -44,7 +44,7 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Edits the data like [`edit`](Self::edit), and also returns what a reader sees differently. Use it where you cannot know
-    /// that, as with the undo of a [`History`](crdt_core::History). It tries the edit out, takes it back and merges it.
+    /// that, as with the undo of a [`History`](crdt_core::History). It reads each place that it writes before and after.
     ///
     /// # Errors
     /// As [`edit`](Self::edit).
@@ -66,8 +66,23 @@ impl<S: DotStore> Replica<S> {
         now: Now,
         f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
     ) -> Result<Result<Changed<R>, E>, EditError> {
-        let edited = with_editor::<S, S, _, _, _, _>(f, |editor| self.try_out_and_merge(editor, now))?;
+        let edited = with_editor::<S, S, _, _, _, _>(f, |editor| self.apply_edit_with_changes(editor, now))?;
         Ok(edited.map(|(answer, (changes, ticket))| (answer, changes, ticket)))
+    }
+
+    /// Like [`try_edit`](Self::try_edit), with the report that is asked for.
+    ///
+    /// # Errors
+    /// As [`try_edit`](Self::try_edit).
+    #[doc(hidden)]
+    pub fn try_edit_reporting<R, E>(
+        &mut self,
+        now: Now,
+        wanted: Option<crdt_core::Reporting>,
+        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
+    ) -> Result<Result<(R, crdt_core::Report), E>, EditError> {
+        let edited = with_editor::<S, S, _, _, _, _>(f, |editor| self.edit_and_report(editor, wanted, now))?;
+        Ok(edited.map(|(answer, (report, _))| (answer, report)))
     }
 
     /// Asks other replicas for rights to spend from a [`BoundedCounter`], until this replica has `amount` of them.

@@ -15,24 +15,31 @@ const LEASE: u64 = 10_000;
 /// About what a delta takes beside its entries.
 const HEAD_BYTES: usize = 8;
 
+/// An id with a counter.
+const ID_BYTES: usize = 24;
+
+/// Up to this weight, an estimate is too far below every limit to need the bytes.
+const WEIGHED_MAX: usize = 512;
+
 impl<S: Model> Journal<S> {
     /// When the open record has to be closed, if there is one.
     pub(crate) fn record_due(&self) -> Option<Steady> {
         self.open.as_ref().map(|open| open.due)
     }
 
-    /// Takes an edit in without a record, for a replica that never had a peer. Only a repair will tell of it, and that asks the
-    /// state. None if there is a disk, or a repair has begun.
-    pub(crate) fn take_in_alone(&mut self, own: Own) -> Option<Ticket> {
-        if self.has_disk() || !self.sketch.is_asleep() {
-            return None;
-        }
+    /// False if there is a disk, or a repair has begun.
+    pub(crate) fn needs_no_records(&self) -> bool {
+        !self.has_disk() && self.sketch.is_asleep()
+    }
+
+    /// Takes an edit in without a record.
+    pub(crate) fn take_in_alone(&mut self, own: Own) -> Ticket {
         for set in [&mut self.received, &mut self.disk.received] {
             set.insert_run(own.replica, own.first, own.last);
         }
         self.frontier = DotSet::new();
         self.frontier.insert(own.last_dot());
-        Some(self.disk.durable)
+        self.disk.durable
     }
 
     /// About how many bytes an edit adds to its record.
@@ -105,6 +112,16 @@ impl<S: Model> Journal<S> {
         let after = self.frontier.difference(&Own { first: 1, last: COUNTER_MAX, ..own }.to_dot_set());
         self.set_frontier(DotSet::from_iter([own.last_dot()]));
         Arc::new(Record { own, after, time: self.stamp(now), payload, extensions: Vec::new() })
+    }
+
+    /// About how many bytes a record takes. One with a single entry is not encoded for that.
+    pub(crate) fn bytes_of(record: &Record<S>) -> usize {
+        match &record.payload {
+            Payload::Edit(delta) if delta.entry_count() <= 1 && Self::weigh(delta) <= WEIGHED_MAX => {
+                2 * Self::weigh(delta) + ID_BYTES * (2 + delta.retired().run_count() + record.after.run_count())
+            }
+            _ => record.encode().len(),
+        }
     }
 
     /// Returns false if the record is too large for the log.

@@ -81,15 +81,13 @@ impl DeltaCodec {
 
     fn unpack_push(&mut self, flags: u8, rest: &[u8]) -> Option<Vec<u8>> {
         let (pieces, check) = rest.split_last_chunk::<CHECK_BYTES>()?;
-        let mut past = self.received.clone();
-        let mut frame = past.unpack(&[&[Open::VERSION, PUSH, flags], pieces].concat()).ok()?;
-        frame.extend(check);
-        (1..=VERSION_MAX).find(|version| {
-            frame[0] = *version;
-            checked(&frame, false).is_some()
-        })?;
-        self.received = past;
-        Some(frame)
+        self.received.unpack_if(&[&[Open::VERSION, PUSH, flags], pieces].concat(), &|frame| {
+            frame.extend(check);
+            (1..=VERSION_MAX).any(|version| {
+                frame[0] = version;
+                checked(frame, false).is_some()
+            })
+        })
     }
 }
 

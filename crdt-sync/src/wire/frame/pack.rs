@@ -100,6 +100,24 @@ impl Past {
 
     /// The frame that a packed one stands for. After an error the stream is out of step.
     pub(super) fn unpack(&mut self, frame: &[u8]) -> Result<Vec<u8>, DecodeError> {
+        self.append(frame).inspect(|_| self.settle())
+    }
+
+    /// The same for a frame that `accept` may still refuse. Then all is as it was.
+    pub(super) fn unpack_if(&mut self, frame: &[u8], accept: &dyn Fn(&mut Vec<u8>) -> bool) -> Option<Vec<u8>> {
+        let (len, distance) = (self.bytes.len(), self.distance);
+        let plain = self.append(frame).ok().and_then(|mut plain| accept(&mut plain).then_some(plain));
+        if plain.is_some() {
+            self.settle();
+        } else {
+            self.bytes.truncate(len);
+            self.bytes.shrink_to(2 * WINDOW);
+            self.distance = distance;
+        }
+        plain
+    }
+
+    fn append(&mut self, frame: &[u8]) -> Result<Vec<u8>, DecodeError> {
         let no_ids = Ids::default();
         let mut from = Decoder::new(frame, &no_ids);
         let mut plain = from.raw(HEAD)?.to_vec();
@@ -116,13 +134,15 @@ impl Past {
             {
                 return Err(from.error(DecodeErrorKind::TooLarge));
             }
-            for at in at..at + copied {
-                self.bytes.push(self.bytes[at - self.distance]);
+            // A copy may run on into what it writes.
+            while self.bytes.len() < at + copied {
+                let from = self.bytes.len() - self.distance;
+                self.bytes.extend_from_within(from..from + self.distance.min(at + copied - self.bytes.len()));
             }
             self.bytes.extend_from_slice(fresh);
         }
+        plain.reserve(self.bytes.len() - start + super::CHECK_BYTES);
         plain.extend_from_slice(&self.bytes[start..]);
-        self.settle();
         Ok(plain)
     }
 }
@@ -201,7 +221,18 @@ impl Packer {
 /// How many bytes from `at` on a piece can copy over this distance.
 fn alike(bytes: &[u8], at: usize, distance: usize) -> usize {
     let most = if (1..=at.min(WINDOW)).contains(&distance) { COPIED_MAX.min(bytes.len() - at) } else { 0 };
-    (at..at + most).take_while(|at| bytes[*at] == bytes[at - distance]).count()
+    if most == 0 {
+        return 0;
+    }
+    let (new, old) = (&bytes[at..at + most], &bytes[at - distance..]);
+    let mut same = 0;
+    for (new, old) in new.as_chunks::<8>().0.iter().zip(old.as_chunks::<8>().0) {
+        match u64::from_le_bytes(*new) ^ u64::from_le_bytes(*old) {
+            0 => same += 8,
+            differ => return same + differ.trailing_zeros() as usize / 8,
+        }
+    }
+    same + (same..most).take_while(|at| new[*at] == old[*at]).count()
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ import type { Links } from "../document/link.js";
 import { Listeners } from "../base/listeners.js";
 import { Spans } from "./span.js";
 import { answerOf, ok, seam } from "../ffi/wasm.js";
-import { End, Quorum } from "../ffi/tables.js";
+import { Acker, End, Quorum } from "../ffi/tables.js";
 
 interface Ended {
   readonly end: End;
@@ -25,8 +25,7 @@ const WHY = {
   [End.NoMajority]: "most voters did not answer in time",
 } as Readonly<Record<End, string | undefined>>;
 
-/** As the seam counts them. */
-const ACKS = { active: 0, majority: -1, all: -2 };
+const ACKS = { active: -Acker.Active, majority: -Acker.Majority, all: -Acker.All };
 /** What is confirmed after the read, and by whom. */
 const CONFIRMED = [
   ["committed", "majority"],

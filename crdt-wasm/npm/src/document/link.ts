@@ -12,7 +12,7 @@ import { largeRoom } from "../ffi/room.js";
 import type { Schema } from "../fields/schema.js";
 import type { Status } from "./status.js";
 import { ok, seam } from "../ffi/wasm.js";
-import { Code, Happened, LinkType } from "../ffi/tables.js";
+import { Code, Happened, LinkType, Misfit } from "../ffi/tables.js";
 
 /**
  * Syncs a document through a port, or with every replica that a hub finds, until the link is closed or the document is disposed.
@@ -97,7 +97,14 @@ const LOOK_MS = 20;
 const FRAME_BYTES_MAX = 1 << 20;
 const BROKEN = new Uint8Array();
 
-const REASONS = ["other version", "other schema", "other delivery mode", "replica id in use", "replica id retired"];
+const REASONS: Record<Misfit, string> = {
+  [Misfit.Version]: "other version",
+  [Misfit.Schema]: "other schema",
+  [Misfit.Mode]: "other delivery mode",
+  [Misfit.IdInUse]: "replica id in use",
+  [Misfit.RetiredId]: "replica id retired",
+  [Misfit.Other]: "this document",
+};
 
 /** All links of one document. */
 export class Links {
@@ -359,7 +366,7 @@ export class Links {
         return true;
       case Happened.Incompatible: {
         const number = from.u32();
-        const about = REASONS[from.byte()] ?? "this document";
+        const about = REASONS[from.byte() as Misfit];
         this.#gone(number, new CrdtError("WRONG_DOCUMENT", `refused by the other end: ${about}`));
         return true;
       }

@@ -4,7 +4,7 @@ import { CrdtError } from "../base/errors.js";
 import { randomBytes, soon, steady, type Weak, weak } from "../base/host.js";
 import type { Loaded } from "../store/load.js";
 import { answerOf, currentInstance, ok, onBroken, seam } from "./wasm.js";
-import { type Happened, Output } from "./tables.js";
+import { type Happened, OpenFlag, Output } from "./tables.js";
 
 /** Who takes what a document puts out. */
 export interface Outputs {
@@ -87,7 +87,7 @@ export class WasmDoc {
   readonly #rest: Rest;
 
   constructor(scope: Uint8Array, opening: Opening) {
-    const flags = (opening.tab ? 1 : 0) | (opening.memory ? 2 : 0) | (opening.heir ? 8 : 0);
+    const flags = (opening.tab ? OpenFlag.Tab : 0) | (opening.memory ? OpenFlag.Memory : 0) | (opening.heir ? OpenFlag.Heir : 0);
     const about = new Uint8Array([...scope, ...opening.voters]);
     this.#open = (loaded) => {
       const [instance, number] = loaded ? [loaded.instance, loaded.number] : begin();

@@ -58,6 +58,44 @@ export const enum Happened {
   OverQuota = 41,
 }
 
+/** The flags of `open`. */
+export const enum OpenFlag {
+  /** A tab that never counts for stability. */
+  Tab = 1,
+  /** Nothing is stored, and everything counts as durable. */
+  Memory = 2,
+  /** Deltas are wanted. */
+  Deltas = 4,
+  /** It hands out the rights of its former ids. */
+  Heir = 8,
+}
+
+/** Whom `acknowledge` waits for, negated. A positive number is one of peers. */
+export const enum Acker {
+  Active = 0,
+  Majority = 1,
+  All = 2,
+}
+
+/** Why the other end of a link does not fit. */
+export const enum Misfit {
+  Version = 0,
+  Schema = 1,
+  Mode = 2,
+  IdInUse = 3,
+  RetiredId = 4,
+  Other = 5,
+}
+
+/** A parent in a tree that is no node. */
+export const enum Top {
+  Root = 0,
+  Bin = 1,
+  Strays = 2,
+  /** The id of a node follows. */
+  Node = 3,
+}
+
 /** What `link_open` opens. */
 export const enum LinkType {
   Stream = 0,
@@ -152,22 +190,12 @@ export const enum Wish {
   SetIn = 2,
 }
 
-/** An edit in a plan. */
+/** An entry of a plan. */
 export const enum PlanOp {
-  Add = 0,
-  Flag = 1,
-  Write = 2,
-  Splice = 3,
-  Insert = 4,
-  Put = 5,
-  Remove = 6,
-  /** Stands for edits that stay in the wasm, with the number of their plan. */
-  NewItems = 7,
-  Move = 8,
+  /** Edits that `write_planned` makes, with the number of their plan. */
+  Run = 7,
   Foreign = 9,
   Dropped = 10,
-  /** The same for an edit of JSON. */
-  Json = 11,
 }
 
 /** What `tree_edit` does. */

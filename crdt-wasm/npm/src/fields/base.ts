@@ -190,15 +190,6 @@ export abstract class Base<V> implements Field<V> {
   /** @internal Reads it from the document; the last snapshot may be given again if nothing differs. */
   abstract make(last: V | undefined): V;
 
-  /** @internal Something in it is different: snapshots from here up are made anew. */
-  touch(): void {
-    if (!this.core.remembers) return;
-    for (let at: Base<unknown> | undefined = this as Base<unknown>; at; at = at.up) {
-      at.known()?.stale();
-      at.up?.known()?.note(at.name);
-    }
-  }
-
   /** @internal It is different. */
   stale(): void {
     if (this.reading) this.reading.fresh = false;
@@ -234,16 +225,20 @@ export abstract class Base<V> implements Field<V> {
 
   /** @internal Uses the handle of this place. */
   reach<R>(f: (handle: number) => R): R {
-    const { core } = this;
-    if (this.handle !== undefined) return f(this.handle);
+    return f(this.passed());
+  }
+
+  /** @internal The handle of this place, for the next call. */
+  passed(): number {
+    if (this.handle !== undefined) return this.handle;
     // The root of a draft.
-    if (!this.up) return f(0);
-    return this.up.reach((parent) => {
-      // A move may have arrived, and not be told yet.
-      core.machine.catchUp();
-      this.followMoves();
-      return f(ok(seam.pass(core.doc, parent, this.key, codeOf(this.type))));
-    });
+    if (!this.up) return 0;
+    const { core } = this;
+    // A move may have arrived, and not be told yet.
+    core.machine.catchUp();
+    const parent = this.up.passed();
+    this.followMoves();
+    return ok(seam.pass(core.doc, parent, this.key, codeOf(this.type)));
   }
 
   /** @internal An error that names this place. */
@@ -282,7 +277,8 @@ export abstract class Base<V> implements Field<V> {
   /** @internal A number that Rust answers about this place. `outOfRange` says why, if Rust refuses with that. */
   ask(f: (doc: number, handle: number) => number, outOfRange?: () => string): number {
     try {
-      return this.reach((handle) => ok(f(this.core.doc, handle)));
+      const handle = this.passed();
+      return ok(f(this.core.doc, handle));
     } catch (error) {
       throw this.explained(error, outOfRange);
     }
@@ -290,12 +286,20 @@ export abstract class Base<V> implements Field<V> {
 
   /** @internal An edit of this place: whether it changed anything. */
   edit(f: (doc: number, handle: number) => number, outOfRange?: () => string): boolean {
-    return this.core.step(() => {
-      this.core.admit(this as Base<unknown>);
-      const changed = this.ask(f, outOfRange) > 0;
-      if (changed) this.touch();
-      return changed;
-    });
+    return this.change(f, outOfRange) > 0;
+  }
+
+  /** @internal The same with the answer of Rust. `at` is the place that is written, if that lies below this one. */
+  change(f: (doc: number, handle: number) => number, outOfRange?: () => string, at = this as Base<unknown>): number {
+    const { core } = this;
+    core.begin();
+    try {
+      core.admit(at);
+      return this.ask(f, outOfRange);
+    } finally {
+      core.isBehind = true;
+      core.end();
+    }
   }
 }
 

@@ -56,39 +56,55 @@ export function readChanges(from: Reader): RawChange[] {
   return changes;
 }
 
+const NONE = Object.freeze([]);
+const BARE: readonly Observed[] = [Observation.Absent, Observation.Present].map((tag) => ({ tag, index: undefined, number: 0, values: NONE, splices: NONE }));
+
+function readValues(from: Reader): Value[] {
+  const values: Value[] = [];
+  for (let left = from.u32(); left > 0; left--) values.push(readValue(from));
+  return values;
+}
+
 function readObserved(from: Reader): Observed {
   const tag = from.byte();
+  if (tag <= Observation.Present) return BARE[tag] as Observed;
   return {
     tag: tag === Observation.Index ? Observation.Present : tag,
     index: tag === Observation.Index ? from.u32() : undefined,
     number: tag === Observation.Number ? from.i128() : 0,
-    values: tag === Observation.Values ? Array.from({ length: from.u32() }, () => readValue(from)) : [],
-    splices: tag === Observation.Splices ? readSplices(new Reader(from.block())) : [],
+    values: tag === Observation.Values ? readValues(from) : NONE,
+    splices: tag === Observation.Splices ? readSplices(new Reader(from.block())) : NONE,
   };
 }
 
-/** All places that exist in the tree on the way to a change, and those above. */
-export function* touched(nodes: ReadonlyMap<number, Base<unknown>>, { handle, steps, before, after }: RawChange): Iterable<Base<unknown>> {
-  let at = nodes.get(handle);
-  for (let up = at; up; up = up.up) {
-    up.up?.note(up.name);
-    yield up;
+/**
+ * Tells the fields of a change that begins at `start`, unless they know of it. Visits all that exist on its way, and those above.
+ * `isEnd` says that the change is one of that very field.
+ */
+export function follow(start: Base<unknown> | undefined, raw: RawChange, visit: (at: Base<unknown>, raw: RawChange, isEnd: boolean) => void, isKnown = false): void {
+  const { steps, before, after } = raw;
+  for (let up = start; up; up = up.up) {
+    if (!isKnown) up.up?.note(up.name);
+    visit(up, raw, up === start && steps.length === 0);
   }
-  for (const [depth, { tag, value }] of steps.entries()) {
-    if (at instanceof JsonRoot) return at.noteAt(steps.slice(depth));
+  let at = start;
+  for (let depth = 0; at && depth < steps.length; depth++) {
+    const { tag, value } = steps[depth] as RawStep;
+    if (at instanceof JsonRoot) return isKnown ? undefined : at.noteAt(steps.slice(depth));
     if (at instanceof LwwMap || tag === StepType.Element) {
+      if (isKnown) return;
       // What is there now may not be said, or be said of a field of another kind under the same name.
-      if (at?.core.isMixed(at) || after.tag === Observation.Crowded || (before.tag === Observation.Absent && after.tag === Observation.Absent)) at?.drop();
-      else at?.note(value, tag === StepType.Key ? after.values[0] : after.tag === Observation.Present ? value : undefined);
+      if (at.core.isMixed(at) || after.tag === Observation.Crowded || (before.tag === Observation.Absent && after.tag === Observation.Absent)) at.drop();
+      else at.note(value, tag === StepType.Key ? after.values[0] : after.tag === Observation.Present ? value : undefined);
       return;
     }
-    at?.note(value);
-    at = at?.below(value);
-    if (!at) return;
-    yield at;
+    if (!isKnown) at.note(value);
+    at = at.below(value);
+    if (at) visit(at, raw, depth === steps.length - 1);
   }
-  // All that is below it may be different. A text follows its splices instead.
-  if (after.tag !== Observation.Splices || at?.type.kind !== "text") at?.drop();
+  // All that is below it may be different. But a text follows its splices, and a move changes nothing in an item.
+  const isMove = before.tag === Observation.Present && after.tag === Observation.Present;
+  if (!isKnown && !isMove && (after.tag !== Observation.Splices || at?.type.kind !== "text")) at?.drop();
 }
 
 /**
@@ -142,34 +158,37 @@ export class Telling {
     const changes: Change[] = [];
     // Several records may change one element or item. Only how it was at first and how it is at last count.
     const groups = new Map<string, Group>();
+    let latest: readonly [Base<unknown>, Group] | undefined;
     const pending: (readonly [Group, ListStep])[] = [];
     const endMerge = () => {
       for (const [{ change }, step] of pending.splice(0).sort(([, one], [, other]) => turnOf(one) - turnOf(other))) change.steps?.push(step);
     };
     const note = (at: Base<unknown>, item: Value, { before, after }: RawChange) => {
-      let group = groups.get(idOf(at));
+      let group = latest?.[0] === at ? latest[1] : groups.get(idOf(at));
       if (!group) {
         const change = { path: at.path, added: [], removed: [], ...(at instanceof ListField ? { kind: "list", moved: [], steps: [] } : hasItems(at) ? { kind: "tree", moved: [] } : { kind: "set" }) };
         groups.set(idOf(at), (group = { change, items: new Map() }));
         changes.push(change as Change);
       }
+      latest = [at, group];
       if (before.index !== undefined) pending.push([group, { action: "remove", index: before.index, id: item as string }]);
       if (after.index !== undefined) pending.push([group, { action: "insert", index: after.index, id: item as string }]);
-      const key = hex(encodeValue(item));
+      const key = hasItems(at) ? (item as string) : hex(encodeValue(item));
       group.items.set(key, [item, group.items.get(key)?.[1] ?? before.tag === Observation.Present, after.tag === Observation.Present]);
     };
     const richTexts = new Set<string>();
     const maps = new Map<AnyMap, Set<string | number>>();
+    const way: Base<unknown>[] = [];
     for (const raw of raws) {
       if (pending.length > 0 && (isStepwise || (raw.before.tag === Observation.Absent && raw.after.tag === Observation.Absent))) endMerge();
-      const place = this.#find(raw, maps);
+      const place = this.#find(raw, maps, way);
       if (!place) continue;
-      const { at, element, entry } = place;
+      const { at, element, entry, item } = place;
       const [was, is] = [raw.before.tag, raw.after.tag];
       // A tombstone: only the keys above it may be different.
       if (was === Observation.Absent && is === Observation.Absent) continue;
-      if (hasItems(at.up) && element === undefined && was <= Observation.Present && is <= Observation.Present) {
-        note(at.up, at.name, raw);
+      if (item !== undefined) {
+        note(at, item, raw);
         continue;
       }
       if (was === Observation.Revision || is === Observation.Revision) {
@@ -197,10 +216,12 @@ export class Telling {
     return changes.filter((change) => !("added" in change) || change.added.length + change.removed.length > 0 || ("moved" in change && change.moved.length > 0));
   }
 
+  /** `way` has the items that the last changes led through, by depth: the changes of one item follow each other. */
   #find(
-    { handle, steps }: RawChange,
+    { handle, steps, before, after }: RawChange,
     maps: Map<AnyMap, Set<string | number>>,
-  ): { at: Base<unknown>; element?: Value; entry?: string } | undefined {
+    way: Base<unknown>[],
+  ): { at: Base<unknown>; element?: Value; entry?: string; item?: Value } | undefined {
     let at = this.#core.nodes.get(handle);
     const touch = (map: AnyMap, key: string | number) => {
       const keys = maps.get(map);
@@ -208,7 +229,8 @@ export class Telling {
       else maps.set(map, new Set([key]));
     };
     for (let below = at; below; below = below.up) if (below.up instanceof GrowMap) touch(below.up, below.name);
-    for (const [depth, { tag, value }] of steps.entries()) {
+    for (let depth = 0; depth < steps.length; depth++) {
+      const { tag, value } = steps[depth] as RawStep;
       if (at instanceof JsonRoot) return this.#noteJson(at, steps.slice(depth));
       if (tag === StepType.Element) return at && { at, element: value };
       if (at instanceof LwwMap) return typeof value === "string" ? { at, entry: value } : undefined;
@@ -217,7 +239,16 @@ export class Telling {
         touch(at, value);
         at = at.entry(value) as Base<unknown>;
       }
-      else if (tag === StepType.Item && hasItems(at)) at = at.entry(value as string) as Base<unknown>;
+      else if (tag === StepType.Item && hasItems(at)) {
+        if (depth === steps.length - 1 && before.tag <= Observation.Present && after.tag <= Observation.Present) return { at, item: value };
+        const last = way[depth];
+        if (last?.up === at && last.name === value) at = last;
+        else {
+          at = at.entry(value as string) as Base<unknown>;
+          // The keys of a map are told together only where one object stands for it.
+          if (!hasMap(at.type)) way[depth] = at;
+        }
+      }
       // What the schema does not name is kept and passed on, and not told.
       else return undefined;
     }

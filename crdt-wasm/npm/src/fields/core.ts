@@ -1,6 +1,6 @@
 import { hex, type Reader } from "../base/bytes.js";
 import type { Batch } from "./change.js";
-import { readChanges, Telling, touched } from "./changes.js";
+import { follow, type RawChange, readChanges, Telling } from "./changes.js";
 import { CrdtError } from "../base/errors.js";
 import type { Base } from "./base.js";
 import { BoundedCounter, Counter, GCounter, PnCounter } from "./counter.js";
@@ -103,6 +103,10 @@ export class Core {
    * gets into the snapshots that others hold.
    */
   shadow: Base<unknown> | undefined;
+  /** Whether there were edits in this batch that the fields have not followed yet. */
+  isBehind = false;
+  /** Whether the fields have followed some edits of this batch before its end. */
+  #hasFollowed = false;
   /** Called before each write that is no part of a commit. */
   beforeWrite: (() => void) | undefined;
   /** What records edits for undo, the newest first. */
@@ -224,17 +228,26 @@ export class Core {
 
   /** One or more edits as one. What was done before something was thrown stays, and is told. */
   step<R>(f: () => R, origin?: unknown): R {
+    this.begin(origin);
+    try {
+      return f();
+    } finally {
+      this.end();
+    }
+  }
+
+  /** The same without a function. Each call that returns needs one of {@link end}. */
+  begin(origin?: unknown): void {
     if (this.closed) throw new CrdtError("DISPOSED", "the document was disposed");
     if (this.#depth === 0) {
       ok(seam.begin(this.doc, steady(), Date.now()));
       this.#origin = origin;
     }
     this.#depth++;
-    try {
-      return f();
-    } finally {
-      if (--this.#depth === 0) this.#commit();
-    }
+  }
+
+  end(): void {
+    if (--this.#depth === 0) this.#commit();
   }
 
   /** Tries edits out, hands them to `propose`, and takes them back. Nobody is told of them. */
@@ -250,6 +263,7 @@ export class Core {
     } finally {
       this.#depth--;
       this.#group = this.shadow = undefined;
+      this.isBehind = this.#hasFollowed = false;
       this.machine.wake();
     }
   }
@@ -289,7 +303,11 @@ export class Core {
     this.#origin = undefined;
     // The edit may have disposed of it.
     if (!this.machine.usable) return;
-    const told = this.#telltale || this.eager || this.stores ? this.#finish(origin) : this.#end(origin);
+    // The report of the whole batch leaves out what was written and taken back.
+    const hasFollowed = this.#hasFollowed;
+    if (hasFollowed) this.#follow();
+    this.isBehind = this.#hasFollowed = false;
+    const told = this.#report !== Report.Nothing || this.eager || this.stores ? this.#finish(origin, hasFollowed) : this.#end(origin);
     const stale = this.histories.map((history) => history.ended());
     if (told || this.batches.length > 0) this.deliver();
     for (const listeners of stale) listeners?.emit();
@@ -297,20 +315,30 @@ export class Core {
     this.machine.wake();
   }
 
-  /** Ends an edit that nobody waits for and nobody listens to: what it changed was marked when it was edited. */
+  /** Ends an edit that nobody waits for, in a document of which no field keeps anything. */
   #end(origin: unknown): boolean {
     const last = ok(seam.end(this.doc));
     if (last > 0) this.committed({ last }, origin);
     return false;
   }
 
-  #finish(origin: unknown): boolean {
+  #finish(origin: unknown, hasFollowed: boolean): boolean {
     const from = answerOf(seam.commit(this.doc, this.eager ? 1 : 0));
     const ticket = from.float();
     from.skip(16);
     const [first, last] = [from.float(), from.float()];
     if (first <= last) this.committed({ last, edits: last - first + 1, ticket }, origin);
-    return this.#telltale && this.#take(from, origin, true);
+    return this.#report !== Report.Nothing && this.#take(from, origin, true, true, hasFollowed);
+  }
+
+  /** Brings the fields up to date in the middle of a batch. Listeners hear of all of it at its end. */
+  #follow(): void {
+    if (!this.isBehind) return;
+    this.isBehind = false;
+    if (this.#report === Report.Nothing) return;
+    this.#hasFollowed = true;
+    // A draft has fields of its own.
+    for (const raw of readChanges(answerOf(seam.changes_so_far(this.doc)))) follow(this.nodes.get(raw.handle)?.known(), raw, (at) => at.stale());
   }
 
   /** So much was read at once. When such reads add up, it is told what changes, as to read all of it again would cost more. */
@@ -331,6 +359,7 @@ export class Core {
   /** Somebody listens now, or nobody any more. */
   listen(): void {
     if (this.#wanted === this.#report || !this.#catchUp()) return;
+    this.#follow();
     const wanted = this.#wanted;
     ok(seam.set_changes(this.doc, wanted));
     if (!this.#telltale) this.#era++;
@@ -349,16 +378,13 @@ export class Core {
     return this.machine.usable;
   }
 
-  /** A field is about to keep something that it reads. */
+  /** A field is about to use or keep something that it has read. */
   remember(): void {
+    if (this.isBehind) this.#follow();
     if (this.#remembers) return;
     this.#catchUp();
     this.#remembers = true;
     this.listen();
-  }
-
-  get remembers(): boolean {
-    return this.#remembers;
   }
 
   /** Whether the fields were told of every change in the document. Asking Rust would spoil a draft. */
@@ -366,7 +392,7 @@ export class Core {
     return !this.#group && seam.changes_made(this.doc) === this.#taken;
   }
 
-  /** Whether Rust looks at what edits touch. */
+  /** Whether Rust says what others have changed, and not just where. */
   get #telltale(): boolean {
     return this.#report === Report.Changes || this.#report >= Report.Items;
   }
@@ -382,6 +408,7 @@ export class Core {
   /** Takes in what others changed. Listeners hear of it in {@link deliver}, once all that has arrived is taken in. */
   changed(from: Reader, origin: unknown): void {
     this.#taken++;
+    this.#follow();
     // A field of another kind may have arrived at a place that was not reported.
     if (!this.#take(from, origin, false)) for (const struct of this.#structs) struct.survey();
   }
@@ -403,23 +430,23 @@ export class Core {
     this.#take(from, origin, true, false);
   }
 
-  #take(from: Reader, origin: unknown, local: boolean, isKnown = local): boolean {
+  #take(from: Reader, origin: unknown, local: boolean, isKnown = local, hasFollowed = false): boolean {
     const raws = readChanges(from);
     if (raws.length === 0 && !this.#telling?.isBehind) return false;
     // One frame may bring several records, and each of them may change the same text.
     const changesAt = new Map<Base<unknown>, (readonly Splice[])[]>();
-    for (const raw of raws) {
-      for (const at of touched(this.nodes, raw)) {
-        if (!changesAt.has(at)) changesAt.set(at, []);
-        // Under the name of a text, a peer with another schema may have a list of texts.
-        if (at instanceof TextField && at.path.length === (this.nodes.get(raw.handle)?.path.length ?? 0) + raw.steps.length) changesAt.get(at)?.push(raw.after.splices);
-      }
-    }
+    const note = (at: Base<unknown>, raw: RawChange, isEnd: boolean) => {
+      let changes = changesAt.get(at);
+      if (!changes) changesAt.set(at, (changes = []));
+      // Under the name of a text, a peer with another schema may have a list of texts.
+      if (isEnd && at instanceof TextField) changes.push(raw.after.splices);
+    };
+    for (const raw of raws) follow(this.nodes.get(raw.handle), raw, note, hasFollowed);
     const places = new Map<Base<unknown>, readonly Splice[]>();
     for (const [at, changes] of changesAt) {
       const splices = compose(changes);
       places.set(at, splices);
-      at.stale();
+      if (!hasFollowed) at.stale();
       if (at instanceof TextField) at.follow(splices, local);
       if (!isKnown && at instanceof StructField) at.survey();
     }

@@ -74,6 +74,11 @@ export abstract class Entries<V, S, K extends string | number> extends Base<V> {
     return values;
   }
 
+  /** @internal Takes the snapshots of all entries, which were read with a container above. */
+  assumeEntries(keys: readonly K[], snapshots: readonly S[]): void {
+    this.#bare = { snapshots: new Map(keys.map((key, at) => [key, snapshots[at] as S])), isFresh: true };
+  }
+
   /** Forgets entries that nobody holds: seldom enough that it costs nothing for each. */
   #sweep(): void {
     if (this.#held.size < this.#sweepAt) return;

@@ -2,7 +2,7 @@ import { planItem } from "./plain/assign.js";
 import type { Base } from "./base.js";
 import { Entries } from "./entries.js";
 import { bytesOfId, counterOf, readId } from "./ids.js";
-import { Order } from "./order.js";
+import { idsOfSnapshots, Order } from "./order.js";
 import type { AssignOptions, Plain } from "./schema.js";
 import type { Value } from "../base/values.js";
 import { attempt } from "../base/host.js";
@@ -163,13 +163,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
   /** Removes an item, given by its index or id, with all that this replica has seen in it. @returns whether it was there. */
   remove(item: number | string): boolean {
     const index = typeof item === "string" ? this.indexOf(item) : this.#checked(item);
-    if (index < 0) return false;
-    const id = this.#idAt(index) as string;
-    return this.core.step(() => {
-      const removed = this.#arrange(index, -1) > 0;
-      this.known()?.below(id)?.drop();
-      return removed;
-    });
+    return index >= 0 && this.#arrange(index, -1) > 0;
   }
 
   /** Moves an item, given by its index or id. Afterwards it is at index `to`. @returns whether anything changed. */
@@ -180,24 +174,12 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   /** Removes all items that this replica has seen. */
   clear(): void {
-    this.edit((doc, handle) => {
-      const removed = seam.clear(doc, handle);
-      if (removed > 0) this.known()?.drop();
-      return removed;
-    });
+    this.edit(seam.clear);
   }
 
   #arrange(from: number, to: number): number {
-    return this.core.step(() => {
-      this.core.admit(this);
-      const id = from < 0 ? undefined : this.#idAt(from);
-      const beyond = () => `index ${Math.max(from, to)} is beyond the end of the list: its length is ${this.length}`;
-      const answer = this.ask((doc, handle) => seam.arrange(doc, handle, from, to), beyond);
-      if (answer === 0) return 0;
-      this.touch();
-      this.known()?.note(id ?? this.#ownId(answer));
-      return answer;
-    });
+    const beyond = () => `index ${Math.max(from, to)} is beyond the end of the list: its length is ${this.length}`;
+    return this.change((doc, handle) => seam.arrange(doc, handle, from, to), beyond);
   }
 
   #checked(index: number): number {
@@ -221,7 +203,13 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
   }
 
   /** @internal */
-  override make(): readonly S[] {
+  override assume(snapshot: readonly S[]): void {
+    super.assume(snapshot);
+    this.assumeEntries(idsOfSnapshots.get(snapshot) ?? [], snapshot);
+  }
+
+  /** @internal */
+  override make(last: readonly S[] | undefined): readonly S[] {
     this.#items ??= new Order({
       readAll: () => {
         const ids = this.#readOrder();
@@ -233,7 +221,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
         return index;
       },
       look: (id) => this.keep(id),
-    });
+    }, last);
     return this.#present(this.#items);
   }
 }

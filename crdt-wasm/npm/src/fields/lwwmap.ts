@@ -5,7 +5,7 @@ import type { AssignOptions } from "./schema.js";
 import { Sorted } from "./sorted.js";
 import { keysOf } from "./tree.js";
 import { Writer } from "../base/bytes.js";
-import { decodeValue, readValue, type Value } from "../base/values.js";
+import { readValue, type Value } from "../base/values.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 import { StepType } from "../ffi/tables.js";
 
@@ -37,12 +37,7 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
   /** Writes a value under a key. @throws `BAD_VALUE` or `TOO_LARGE` for what a document cannot hold. */
   set(key: string, value: T): void {
     const [name, bytes] = [this.encode(key, "key"), this.encode(value)];
-    this.edit((doc, handle) => {
-      const changed = seam.write_entry(doc, handle, name, bytes);
-      // It was written after all that is here was seen, so it is what is shown.
-      if (changed > 0) this.known()?.note(key, decodeValue(bytes));
-      return changed;
-    });
+    this.edit((doc, handle) => seam.write_entry(doc, handle, name, bytes));
   }
 
   /** Writes what differs from this object or `Map`, and removes the keys that it lacks. Refused data changes nothing. */
@@ -61,18 +56,13 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
     const bytes = this.encode(key, "key");
     return this.edit((doc, handle) => {
       const there = seam.has(doc, handle, bytes);
-      const removed = there > 0 ? seam.remove(doc, handle, bytes) : there;
-      if (removed > 0) this.known()?.note(key);
-      return removed;
+      return there > 0 ? seam.remove(doc, handle, bytes) : there;
     });
   }
 
   /** Removes all values that this replica has seen, in one edit. */
   clear(): void {
-    this.edit((doc, handle) => {
-      this.known()?.drop();
-      return seam.clear(doc, handle);
-    });
+    this.edit(seam.clear);
   }
 
   /** The number of keys whose values are shown. */

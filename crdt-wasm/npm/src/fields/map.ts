@@ -135,21 +135,11 @@ export class MapField<F, S, K extends string | number = string, L extends boolea
   /** Removes a key, with all that this replica has seen under it. @returns whether there was something. */
   delete(key: K): boolean {
     const bytes = this.bytesOf(key);
-    return this.edit((doc, handle) => {
-      const removed = seam.remove_keys(doc, handle, bytes);
-      const known = removed > 0 ? this.known() : undefined;
-      known?.note(key);
-      known?.below(key)?.drop();
-      return removed;
-    });
+    return this.edit((doc, handle) => seam.remove_keys(doc, handle, bytes));
   }
 
   /** Removes all keys, with all that this replica has seen under them. */
   clear(): void {
-    this.edit((doc, handle) => {
-      const removed = seam.remove_keys(doc, handle, new Uint8Array());
-      if (removed > 0) this.known()?.drop();
-      return removed;
-    });
+    this.edit((doc, handle) => seam.remove_keys(doc, handle, new Uint8Array()));
   }
 }

@@ -23,9 +23,15 @@ export class Order<V> {
   #values: V[] = [];
   /** Not there before the first read, and when nobody knows what changed. */
   #changed: Set<string> | undefined;
-  #shown: readonly V[] = Object.freeze([]);
+  #shown: readonly V[];
 
-  constructor(readonly source: Source<V>) {}
+  /** `shown` is given again if the first read finds the same values. */
+  constructor(
+    readonly source: Source<V>,
+    shown: readonly V[] = Object.freeze([]),
+  ) {
+    this.#shown = shown;
+  }
 
   /** This item was inserted, removed, moved or edited. */
   note(id: string): void {

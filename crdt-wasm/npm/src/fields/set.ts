@@ -20,11 +20,7 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
   /** Adds an element. @throws `BAD_VALUE` or `TOO_LARGE` for what a document cannot hold. */
   add(element: T): void {
     const bytes = this.encode(element);
-    this.edit((doc, handle) => {
-      const changed = seam.insert(doc, handle, bytes);
-      if (changed > 0) this.known()?.note(element, element);
-      return changed;
-    });
+    this.edit((doc, handle) => seam.insert(doc, handle, bytes));
   }
 
   /** Whether the set has this element. */
@@ -84,11 +80,7 @@ export class ValueSet<T extends Value> extends GrowSet<T> {
   /** Removes an element. @returns whether it was there. */
   delete(element: T): boolean {
     const bytes = this.encode(element);
-    return this.edit((doc, handle) => {
-      const removed = seam.remove(doc, handle, bytes);
-      if (removed > 0) this.known()?.note(element);
-      return removed;
-    });
+    return this.edit((doc, handle) => seam.remove(doc, handle, bytes));
   }
 
   /** Removes all elements that this replica has seen, in one edit. */

@@ -39,7 +39,7 @@ export class StructField extends Base<Plain> {
     const key = type.key ?? name;
     let part = this.#parts.get(key);
     if (!part) {
-      part = this.core.make(this as Base<unknown>, name, bytesOfKey(this.type, key), type);
+      part = this.core.make(this as Base<unknown>, name, partsOf(this.type).get(key)?.bytes as Uint8Array, type);
       this.#parts.set(key, part);
     }
     return part;
@@ -55,8 +55,8 @@ export class StructField extends Base<Plain> {
 
   /** The part with that name in the bytes, if the schema has one. */
   byKey(key: string): Base<unknown> | undefined {
-    const field = Object.entries(this.type.fields as Schema).find(([name, type]) => (type.key ?? name) === key);
-    return field && this.part(field[0]);
+    const name = partsOf(this.type).get(key)?.name;
+    return name === undefined ? undefined : this.part(name);
   }
 
   /** Looks for data of another type in the fields of the schema. Unless there are more fields than ever, it looks only at the newest keys. */
@@ -97,15 +97,15 @@ export class StructField extends Base<Plain> {
   }
 }
 
-/** The names of the parts in bytes, once for all structs of a type. */
-const keys = new WeakMap<AnyType, Map<string, Uint8Array>>();
+type Parts = ReadonlyMap<string, { readonly name: string; readonly bytes: Uint8Array }>;
 
-function bytesOfKey(struct: AnyType, key: string): Uint8Array {
-  let known = keys.get(struct);
-  if (!known) keys.set(struct, (known = new Map()));
-  let bytes = known.get(key);
-  if (!bytes) known.set(key, (bytes = utf8(key)));
-  return bytes;
+const parts = new WeakMap<AnyType, Parts>();
+
+/** The parts by their stored names, once for all structs of a type. */
+function partsOf(struct: AnyType): Parts {
+  let known = parts.get(struct);
+  if (!known) parts.set(struct, (known = new Map(Object.entries(struct.fields as Schema).map(([name, { key = name }]) => [key, { name, bytes: utf8(key) }]))));
+  return known;
 }
 
 type Face = new (struct: StructField) => object;

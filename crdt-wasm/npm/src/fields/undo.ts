@@ -18,7 +18,7 @@ export interface UndoOptions {
   steps?: number;
 }
 
-/** A step ends after so many edits. Else edits that never pause would fill the memory. */
+/** A step ends after so many edits have made it larger. Else edits that never pause would fill the memory. */
 const EDITS_MAX = 1_000;
 
 /** Takes back edits that were made here, and leaves those of others. Made by {@link Doc.undo}. */
@@ -29,10 +29,12 @@ export class UndoHistory {
   readonly #captureMs: number;
   readonly #steps: number;
   readonly #listeners = new Listeners<[]>();
+  /** @internal So many steps of a path decide whether it records an edit there. */
+  readonly depth: number;
   #handle = 0;
   /** What `history_can` said last. */
   #can = 0;
-  /** When the open step got its latest edit, and how many it has. */
+  /** When the open step got its latest edit, and how many have made it larger. */
   #editedAt = -Infinity;
   #edits = 0;
   #isInEdit = false;
@@ -43,6 +45,7 @@ export class UndoHistory {
     if (steps < 1 || steps !== steps >>> 0) throw new CrdtError("OUT_OF_RANGE", "steps must be a whole number above 0");
     this.#paths = fields?.map((field) => field?.path) ?? [[]];
     if (!this.#paths.every(Array.isArray)) throw new CrdtError("BAD_VALUE", "fields must be fields of the document");
+    this.depth = Math.max(0, ...this.#paths.map((path) => path.length));
     this.#core = core;
     this.#origins = origins;
     this.#captureMs = captureMs;
@@ -125,13 +128,13 @@ export class UndoHistory {
   }
 
   /** @internal A place is about to be edited: whether this history records that. */
-  takes({ path }: Base<unknown>, origin: unknown): boolean {
-    if (!this.covers(path, origin)) return false;
+  takes(at: Base<unknown>, origin: unknown): boolean {
+    if (!this.covers(this.depth > 0 ? at.path : [], origin)) return false;
     let joins = true;
     if (!this.#isInEdit) {
       const now = steady();
       joins = now - this.#editedAt < this.#captureMs && this.#edits < EDITS_MAX;
-      this.#edits = joins ? this.#edits + 1 : 1;
+      if (!joins) this.#edits = 0;
       this.#editedAt = now;
       this.#isInEdit = true;
     }
@@ -144,7 +147,8 @@ export class UndoHistory {
     const before = this.#can;
     this.#isInEdit = false;
     this.#can = ok(seam.history_can(this.#core.doc, this.#handle));
-    return this.#can === before ? undefined : this.#listeners;
+    if (this.#can >>> 2 !== before >>> 2) this.#edits++;
+    return (this.#can ^ before) & 3 ? this.#listeners : undefined;
   }
 }
 

@@ -19,9 +19,6 @@ export class WholeMap<F, S, K extends string | number = string, L extends boolea
     return this.core.step(() => {
       const write = planItem(this, key, data);
       this.edit((doc, handle) => seam.insert(doc, handle, bytes));
-      const known = this.known();
-      known?.note(key);
-      known?.below(key)?.drop();
       write?.(this.child(key));
       return this.get(key);
     });

@@ -14,6 +14,9 @@ const FEW: usize = 4;
 /// A leaf of a sequence that is loaded is left a quarter empty.
 const LOADED_MAX: usize = ELEMENTS_MAX - ELEMENTS_MAX / FEW;
 
+/// A long run of ASCII lies in leaves of this many elements. The first edit in one cuts it up.
+pub(super) const LARGE: usize = 16 * ELEMENTS_MAX;
+
 /// It has at least one span.
 #[derive(Clone, Default)]
 pub(super) struct Leaf {
@@ -27,6 +30,12 @@ pub(super) struct Leaf {
 impl Leaf {
     /// Takes spans off the front until a leaf is full enough. The leaf has no text yet.
     pub(super) fn take_from(rest: &mut &mut [Span]) -> Self {
+        // The end of the run goes into a usual leaf, as somebody may type there.
+        if rest[0].shown() >= LARGE + LOADED_MAX {
+            let spans = Vec::from([rest[0].take(LARGE as u32)]);
+            rest[0] = rest[0].skip(LARGE as u32);
+            return Self { spans, text: String::new(), len: Extent { len: LARGE, utf16: LARGE }, has_break: false };
+        }
         let (mut count, mut len) = (0, 0);
         while count < rest.len().min(SPANS_MAX - SPANS_MAX / FEW) && len < LOADED_MAX {
             len += rest[count].shown();
@@ -112,7 +121,14 @@ impl Leaf {
 
 #[inline]
 pub(super) fn has_break(text: &str) -> bool {
-    text.as_bytes().contains(&b'\n')
+    if !cfg!(crdt_small) {
+        return text.as_bytes().contains(&b'\n');
+    }
+    // The standard library goes by four bytes in WebAssembly.
+    const ONES: u64 = u64::MAX / 0xff;
+    let (words, rest) = text.as_bytes().as_chunks::<8>();
+    let has_zero = |word: u64| word.wrapping_sub(ONES) & !word & ONES << 7 != 0;
+    words.iter().any(|word| has_zero(u64::from_le_bytes(*word) ^ (ONES * 0x0a))) || rest.contains(&b'\n')
 }
 
 /// Where an element begins in the text of `all` elements.

@@ -1,8 +1,7 @@
 import type { Field } from "../../base/field.js";
-import { answerOf, seam } from "../../ffi/wasm.js";
 import { Base } from "../base.js";
 import { plan } from "../plain/assign.js";
-import { type RawStep, readPath } from "../plain/read.js";
+import type { RawStep } from "../plain/read.js";
 import { DataWriter } from "../plain/write.js";
 import type { AssignOptions } from "../schema.js";
 import { Spot } from "../spot.js";
@@ -57,18 +56,6 @@ export class JsonRoot extends Base<JsonObject> {
       write(value, at);
       return plan(this, at.shownAs(() => [...at.path, ...path]), Wish.SetIn, steps, value)(this);
     });
-  }
-
-  /** @internal Makes the next edit of a plan. @returns whether it removed a value. */
-  write(planned: number): boolean {
-    let hasRemoved = false;
-    this.edit((doc, handle) => {
-      const from = answerOf(seam.write_planned(doc, handle, planned, 1));
-      hasRemoved = from.byte() === 1;
-      (this.known() as JsonRoot | undefined)?.noteAt(readPath(from));
-      return 1;
-    });
-    return hasRemoved;
   }
 
   /** @internal */

@@ -12,13 +12,18 @@ import type { Item } from "../list.js";
 import type { AssignOptions, Plain } from "../schema.js";
 import { Outline, TOPS, type TreeSnapshot, type TreeTop } from "./outline.js";
 import type { TreeData } from "./data.js";
-import { TreeAction, TreeQuestion } from "../../ffi/tables.js";
+import { Top, TreeAction, TreeQuestion } from "../../ffi/tables.js";
 
 /** The id of a node, or one of the parents that are none. */
 export type TreeParent = TreeTop | (string & {});
 
 const isId = (id: string) => /^[0-9a-f]{32}:[1-9]\d*$/.test(id) && counterOf(id) <= 2 ** 48;
-const readParent = (from: Reader) => TOPS[from.byte()] ?? readId(from);
+const CODES: Record<TreeTop, Top> = { root: Top.Root, bin: Top.Bin, strays: Top.Strays };
+
+function readParent(from: Reader): string {
+  const code: Top = from.byte();
+  return TOPS.find((top) => CODES[top] === code) ?? readId(from);
+}
 
 /**
  * Nodes that hold a field each, and have children in order. `F` is the object that edits a node, `S` its snapshot.
@@ -137,11 +142,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
 
   /** Removes all nodes that this replica sees, also those in the bin. */
   clear(): void {
-    this.edit((doc, handle) => {
-      const removed = seam.clear(doc, handle);
-      if (removed > 0) this.known()?.drop();
-      return removed;
-    });
+    this.edit(seam.clear);
   }
 
   /**
@@ -161,19 +162,9 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
       return `${brief(index)} is no index there: the parent has ${this.#count(parent)} children`;
     };
     if (typeof index !== "number" || index !== index >>> 0) throw this.refusal("OUT_OF_RANGE", why());
-    return this.core.step(() => {
-      this.core.admit(this);
-      const [gone] = action >= TreeAction.Remove && this.core.remembers ? this.#descendants([node]) : [[] as string[]];
-      const answer = this.ask((doc, handle) => seam.tree_edit(doc, handle, action, this.#bytes(node), this.#bytes(parent), index), why);
-      if (answer === 0) return undefined;
-      const [id, known] = [action === TreeAction.Create ? `${this.core.writer}:${answer}` : node, this.known()];
-      this.touch();
-      for (const changed of action === TreeAction.EmptyBin ? gone : [id, ...gone]) {
-        known?.note(changed);
-        if (action >= TreeAction.Remove) known?.below(changed)?.drop();
-      }
-      return id;
-    });
+    const answer = this.change((doc, handle) => seam.tree_edit(doc, handle, action, this.#bytes(node), this.#bytes(parent), index), why);
+    if (answer === 0) return undefined;
+    return action === TreeAction.Create ? `${this.core.writer}:${answer}` : node;
   }
 
   /** Refuses a node in place of its id, or `trash(node)` would quietly do nothing. No id at all is just not in the tree. */
@@ -183,7 +174,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   }
 
   #bytes(parent: string): Uint8Array {
-    const top = TOPS.indexOf(parent as TreeTop);
+    const top = TOPS.includes(parent as TreeTop) ? CODES[parent as TreeTop] : -1;
     return top < 0 ? this.bytesOf(parent) : Uint8Array.of(top);
   }
 

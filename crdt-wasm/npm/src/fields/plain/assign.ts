@@ -1,28 +1,15 @@
-// crdt-core turns plain data into edits. They are made here through the fields, which keep snapshots and histories up to date.
-// New items and the places in JSON have no such objects: Rust keeps those edits, and makes each run of them in one call.
+// crdt-core turns plain data into edits, and makes them. Only rich texts are written here, as editors need that code in the page.
 import { Reader } from "../../base/bytes.js";
 import { readValue, type Value } from "../../base/values.js";
 import { answerOf, refused, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
-import type { Counter } from "../counter.js";
-import type { Flag } from "../flag.js";
 import { counterOf, readId } from "../ids.js";
-import type { JsonRoot } from "../json/field.js";
-import type { ListField } from "../list.js";
-import type { LwwMap } from "../lwwmap.js";
-import type { TreeField } from "../movable/field.js";
-import { TOPS } from "../movable/outline.js";
-import type { LwwRegister } from "../register.js";
 import { planRichText } from "../rich/assign.js";
 import type { RichTextField } from "../rich/field.js";
 import type { AssignOptions } from "../schema.js";
-import type { ValueSet } from "../set.js";
-import { readSplices } from "../splice.js";
 import { isPlainObject, Spot } from "../spot.js";
 import type { StructField } from "../struct.js";
-import type { TextField } from "../text.js";
 import type { Key } from "../tree.js";
-import type { WholeMap } from "../wholemap.js";
 import { pruned } from "./prune.js";
 import { assignable, named, type RawStep, readData, readIndex, readPath, readStep } from "./read.js";
 import { DataWriter } from "./write.js";
@@ -66,7 +53,9 @@ export function planItem(container: Base<unknown>, name: Key, data: unknown): Pl
 
 /** @throws if the data is refused. Nothing is written then. */
 export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWriter, next: DataWriter, dropped?: Dropped[]): Plan {
-  const from = asked.reach((handle) => answerOf(seam.plan(asked.core.doc, handle, wish, base.to.done(), next.to.done())));
+  const { core } = asked;
+  const scope = wish === Wish.Assign ? Math.max(0, ...core.histories.map(({ depth }) => depth - at.path.length)) : 0;
+  const from = asked.reach((handle) => answerOf(seam.plan(core.doc, handle, wish, scope, base.to.done(), next.to.done())));
   const code = from.byte();
   if (code !== 0) {
     const [why, [path]] = [from.blockText(), named(at.type, readValue(from) as Value[])];
@@ -75,8 +64,10 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
   const created: string[] = [];
   const idOf = (id: string) => (id.startsWith(NEW) ? (created[counterOf(id) - 1] ?? id) : id);
   const below = (field: Base<unknown>, { tag, value }: RawStep) =>
+    // The places in JSON and in maps of values have no objects.
+    field.type.json || !(field.type.item ?? field.type.fields) ? field :
     tag === StepType.Field ? ((field as StructField).byKey(value as string) as Base<unknown>) : field.child(tag === StepType.Item ? idOf(value as string) : (value as Key));
-  const writes: (readonly [RawStep[], Uint8Array | ((field: RichTextField) => void)])[] = [];
+  const writes: (readonly [RawStep[], number | ((field: RichTextField) => void)])[] = [];
   while (!from.done) {
     const [path, bytes] = [readPath(from), from.block()];
     if (bytes[0] === PlanOp.Dropped) {
@@ -86,7 +77,7 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
       continue;
     }
     if (bytes[0] !== PlanOp.Foreign) {
-      writes.push([path, bytes]);
+      writes.push([path, new Reader(bytes, 1).u32()]);
       continue;
     }
     const numbers = new Reader(bytes, 1);
@@ -99,46 +90,16 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
     for (const [path, write] of writes) {
       const field = path.reduce(below, root);
       if (typeof write === "function") write(field as RichTextField);
-      else if (write[0] === PlanOp.Json) hasRemoved = (field as JsonRoot).write(new Reader(write, 1).u32());
-      else edit(field, new Reader(write), idOf, created);
+      else {
+        const run = (doc: number, handle: number) => {
+          const made = answerOf(seam.write_planned(doc, handle, write));
+          hasRemoved = made.byte() === 1;
+          while (!made.done) created.push(readId(made));
+          return 0;
+        };
+        root.change(run, undefined, field);
+      }
     }
     return hasRemoved;
   };
-}
-
-function edit(field: Base<unknown>, from: Reader, idOf: (id: string) => string, created: string[]): unknown {
-  const [list, tree] = [field as ListField<unknown, unknown>, field.type.kind === "tree" ? (field as TreeField<unknown, unknown>) : undefined];
-  switch (from.byte()) {
-    case PlanOp.NewItems:
-      return field.edit((doc, handle) => {
-        const [made, known] = [answerOf(seam.write_planned(doc, handle, from.u32(), 0)), field.known()];
-        while (!made.done) {
-          created.push(readId(made));
-          if (made.byte() > 0) known?.note(created.at(-1) as string);
-        }
-        return 1;
-      });
-    case PlanOp.Add:
-      return (field as Counter).by(from.float());
-    case PlanOp.Flag:
-      return (field as Flag).set(from.byte() === 1);
-    case PlanOp.Write: {
-      const [register, value] = [field as LwwRegister<Value>, readData(from) as Value | undefined];
-      return value === undefined ? register.clear() : register.set(value);
-    }
-    case PlanOp.Splice:
-      return (field as TextField).apply(readSplices(new Reader(from.block())));
-    case PlanOp.Insert:
-      return field.type.whole ? (field as WholeMap<unknown, unknown, Key>).set(readValue(from) as Key) : (field as ValueSet<Value>).add(readValue(from));
-    case PlanOp.Put:
-      return (field as LwwMap<Value>).set(readStep(from).value as string, readData(from) as Value);
-    case PlanOp.Remove: {
-      const { tag, value } = readStep(from);
-      return tag === StepType.Item ? list.remove(value as string) : (field as ValueSet<Value>).delete(value);
-    }
-    default: {
-      const [moved, parent, index] = [readId(from), TOPS[from.byte()] ?? idOf(readId(from)), readIndex(from)];
-      return tree ? tree.move(moved, parent, index < 0 ? undefined : index) : list.move(moved, index);
-    }
-  }
 }

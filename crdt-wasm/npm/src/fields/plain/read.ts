@@ -123,11 +123,12 @@ export function assignable(type: AnyType | undefined, data: unknown): unknown {
   return Object.fromEntries(Object.entries(data).map(entry));
 }
 
-/** Containers are not here: they remember more than their snapshots. */
+/** Maps, sets, trees and rich texts are not here: they remember more than their snapshots. */
 const FLAT: readonly Kind[] = ["counter", "ewFlag", "lwwRegister", "text"];
 
 /** A value that fails its check needs its place, for the notice. */
-const isFlat = ({ kind, fields, check }: AnyType): boolean => (fields ? Object.values(fields).every(isFlat) : FLAT.includes(kind) && !check);
+const isFlat = ({ kind, fields, item, check }: AnyType): boolean =>
+  fields ? Object.values(fields).every(isFlat) : kind === "list" ? isFlat(item as AnyType) : FLAT.includes(kind) && !check;
 
 /** Reads all items of a list or tree with one call, and makes no objects for their places. Nothing if their type needs those. */
 export function readItems(container: Base<unknown>): unknown[] | undefined {

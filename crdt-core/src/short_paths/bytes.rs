@@ -1,0 +1,58 @@
+//! Deltas of one entry are written and read as all others are, also where their bytes are damaged.
+
+use std::prelude::rust_2024::*;
+
+use super::ShortPath;
+use super::histories::{Board, board, play, schema_of};
+use crate::codec::{Decoder, Encoder, Ids};
+use crate::types::sequence::tests::seeds;
+use crate::{Delta, Document, DotStore, ReplicaId};
+
+/// As a connection's table: not ascending, and without one of the writers.
+fn table() -> Ids {
+    let mut ids = Ids::with_seed(7);
+    [9, 3, 1].into_iter().for_each(|id| _ = ids.insert(ReplicaId::from_u128(id)));
+    ids
+}
+
+fn assert_alike<S: DotStore>(delta: &Delta<S>, seed: u64) {
+    let mut ids = table();
+    delta.own().runs().chain(delta.retired().runs()).for_each(|(id, ..)| _ = ids.insert(id));
+    let write = || {
+        let mut to = Encoder::new(&ids);
+        delta.write_to(&mut to);
+        (to.into_bytes(), delta.encode())
+    };
+    let (part, whole) = write();
+    assert_eq!((part.clone(), whole.clone()), ShortPath::Write.without(write), "seed {seed}");
+    let read_part = |bytes: &[u8]| {
+        let mut from = Decoder::new(bytes, &ids);
+        Delta::<S>::read_from(delta.own().clone(), &mut from).map(|read| (read.encode(), from.remaining()))
+    };
+    assert_eq!(read_part(&part), Ok((whole.clone(), 0)), "seed {seed}");
+    assert_eq!(Delta::<S>::decode(&whole).map(|read| read.encode()).as_ref(), Ok(&whole), "seed {seed}");
+    for at in 0..part.len() {
+        let with = |new: &[u8]| [&part[..at], new, &part[at + 1..]].concat();
+        let byte = part[at];
+        // The last is a longer spelling of the same number.
+        let changed =
+            [&[][..], &[0], &[byte ^ 1], &[byte ^ 2], &[byte.wrapping_add(1)], &[byte, 0], &[byte | 0x80, 0]].map(with);
+        for bytes in changed.iter().map(Vec::as_slice).chain([&part[..at]]) {
+            let general = ShortPath::Read.without(|| read_part(bytes));
+            assert_eq!(read_part(bytes), general, "seed {seed}: {part:?} as {bytes:?}");
+        }
+    }
+}
+
+#[test]
+fn a_single_entry_has_the_bytes_and_the_refusals_of_the_general_codec() {
+    let seeds = seeds(30);
+    for seed in seeds.clone() {
+        let edits = play::<Document>(&schema_of(seed), seed, 3);
+        edits.iter().filter(|it| it.delta.entry_count() == 1).for_each(|it| assert_alike(&it.delta, seed));
+        let edits = if seed % 8 == 0 { play::<Board>(&board(), seed, 3) } else { Vec::new() };
+        edits.iter().filter(|it| it.delta.entry_count() == 1).for_each(|it| assert_alike(&it.delta, seed));
+    }
+    let (taken, floor) = ([ShortPath::Write, ShortPath::Read].map(ShortPath::taken), 20 * seeds.count() as u64);
+    assert!(taken.iter().all(|taken| *taken > floor), "{taken:?} written and read");
+}

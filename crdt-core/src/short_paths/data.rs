@@ -1,0 +1,175 @@
+//! Random schemas, and random plain data for them.
+
+use std::format;
+use std::prelude::rust_2024::*;
+
+use crate::plain::{Shape, Type};
+use crate::types::sequence::tests::Chance;
+use crate::{Fields, Kind, Value};
+
+#[derive(Clone, Debug)]
+pub(super) enum Schema {
+    Leaf(Type),
+    Around(Type, Box<Schema>),
+    Struct(Vec<(&'static str, Schema)>),
+}
+
+const LEAVES: [Type; 11] = [
+    Type::Of(Kind::Counter),
+    Type::Of(Kind::EwFlag),
+    Type::Of(Kind::LwwRegister),
+    Type::Of(Kind::LwwRegister),
+    Type::Of(Kind::OrSet),
+    Type::Of(Kind::LwwMap),
+    Type::Of(Kind::Text),
+    Type::Of(Kind::Text),
+    Type::Of(Kind::RichText),
+    Type::Json,
+    Type::WholeJson,
+];
+const CONTAINERS: [Type; 5] =
+    [Type::Of(Kind::List), Type::WholeList, Type::Of(Kind::OrMap), Type::WholeMap, Type::Of(Kind::Tree)];
+const NAMES: [&str; 4] = ["a", "b", "c", "d"];
+
+impl Schema {
+    /// A struct with so many levels below it at most.
+    pub(super) fn random(levels: usize, chance: &mut Chance) -> Self {
+        Self::Struct(NAMES[..=chance.below(3)].iter().map(|name| (*name, Self::field(levels, chance))).collect())
+    }
+
+    fn field(levels: usize, chance: &mut Chance) -> Self {
+        match chance.below(2 * levels + 1) {
+            0 => Self::Leaf(LEAVES[chance.below(LEAVES.len())]),
+            kind => {
+                let item =
+                    if kind % 2 == 0 { Self::field(levels - 1, chance) } else { Self::random(levels - 1, chance) };
+                Self::Around(CONTAINERS[chance.below(CONTAINERS.len())], Box::new(item))
+            }
+        }
+    }
+
+    pub(super) fn shape(&self) -> Shape {
+        match self {
+            Self::Leaf(of) => Shape::new(*of),
+            Self::Around(of, item) => Shape::around(*of, item.shape()),
+            Self::Struct(fields) => {
+                Shape::record(fields.iter().map(|(name, it)| ((*name).into(), it.shape())).collect())
+            }
+        }
+    }
+
+    /// New data, or data that differs from the old one in one place.
+    pub(super) fn data(&self, old: Option<&Value>, chance: &mut Chance) -> Value {
+        match self {
+            Self::Struct(fields) => {
+                let changed = chance.below(fields.len());
+                record(fields.iter().enumerate().map(|(nth, (name, schema))| match field(old, name) {
+                    Some(old) if nth != changed => (*name, old.clone()),
+                    old => (*name, schema.data(old, chance)),
+                }))
+            }
+            Self::Around(Type::Of(Kind::List) | Type::WholeList, item) => {
+                list(old, chance, &|old, chance| item.data(old, chance))
+            }
+            Self::Around(Type::Of(Kind::Tree), item) => record([("root", nodes(item, field(old, "root"), chance))]),
+            Self::Around(_, item) => map(old, chance, &|old, chance| item.data(old, chance)),
+            Self::Leaf(Type::Of(Kind::Counter)) => (chance.below(9) as i64 - 3).into(),
+            Self::Leaf(Type::Of(Kind::EwFlag)) => (chance.below(3) > 0).into(),
+            Self::Leaf(Type::Of(Kind::OrSet)) => {
+                Value::List((0..4i64).filter(|_| chance.below(2) == 0).map(Value::from).collect())
+            }
+            Self::Leaf(Type::Of(Kind::LwwMap)) => map(old, chance, &|_, chance| scalar(chance)),
+            Self::Leaf(Type::Of(Kind::Text)) => text(old, chance),
+            Self::Leaf(Type::Of(Kind::RichText)) => {
+                let first =
+                    |list: Option<&Value>| if let Some(Value::List(all)) = list { all.first().cloned() } else { None };
+                let run = first(field(first(old).as_ref(), "content"));
+                let content = Value::List(Vec::from([record([("text", text(field(run.as_ref(), "text"), chance))])]));
+                Value::List(Vec::from([record([("attrs", record([])), ("content", content)])]))
+            }
+            Self::Leaf(Type::Json | Type::WholeJson) => map(old, chance, &|old, chance| json(old, 2, chance)),
+            Self::Leaf(_) => scalar(chance),
+        }
+    }
+}
+
+type Make<'m> = &'m dyn Fn(Option<&Value>, &mut Chance) -> Value;
+
+fn record<'n>(fields: impl IntoIterator<Item = (&'n str, Value)>) -> Value {
+    Fields::new(fields).expect("the names differ").into()
+}
+
+fn field<'v>(value: Option<&'v Value>, name: &str) -> Option<&'v Value> {
+    if let Some(Value::Record(fields)) = value { fields.get(name) } else { None }
+}
+
+fn scalar(chance: &mut Chance) -> Value {
+    match chance.below(3) {
+        0 => format!("word {}", chance.below(99)).as_str().into(),
+        1 => (chance.below(2) == 0).into(),
+        _ => (chance.below(999) as i64).into(),
+    }
+}
+
+fn text(old: Option<&Value>, chance: &mut Chance) -> Value {
+    let mut letters: Vec<char> =
+        if let Some(Value::Text(old)) = old { old.chars().collect() } else { "tea".chars().collect() };
+    match chance.below(4) {
+        0 if letters.len() > 1 => _ = letters.remove(chance.below(letters.len())),
+        _ => letters.insert(chance.below(letters.len() + 1), ['x', 'é', '字', '😀', 'y'][chance.below(5)]),
+    }
+    letters.into_iter().collect::<String>().as_str().into()
+}
+
+fn list(old: Option<&Value>, chance: &mut Chance, item: Make<'_>) -> Value {
+    let Some(Value::List(mut items)) = old.cloned() else {
+        return Value::List((0..chance.below(4)).map(|_| item(None, chance)).collect());
+    };
+    let at = chance.below(items.len().max(1));
+    match if items.is_empty() { 0 } else { chance.below(8) } {
+        0 | 1 => items.insert(chance.below(items.len() + 1), item(None, chance)),
+        2 => _ = items.remove(at),
+        3 => items[at..].rotate_left(1),
+        _ => items[at] = item(Some(&items[at]), chance),
+    }
+    Value::List(items)
+}
+
+fn map(old: Option<&Value>, chance: &mut Chance, item: Make<'_>) -> Value {
+    let changed = NAMES[chance.below(NAMES.len())];
+    record(NAMES.into_iter().filter_map(|name| {
+        let value = match field(old, name) {
+            kept if old.is_some() && name != changed => kept.cloned(),
+            kept => (chance.below(4) > usize::from(old.is_none())).then(|| item(kept, chance)),
+        };
+        Some((name, value?))
+    }))
+}
+
+/// The nodes of a tree, each behind its parent.
+fn nodes(item: &Schema, old: Option<&Value>, chance: &mut Chance) -> Value {
+    let node = |depth, data| record([("data", data), ("depth", Value::Int(depth))]);
+    let depth_of =
+        |node: Option<&Value>| if let Some(Value::Int(depth)) = field(node, "depth") { Some(*depth) } else { None };
+    let rows = list(old, chance, &|old, chance| {
+        let depth = depth_of(old).filter(|_| chance.below(4) > 0).unwrap_or_else(|| chance.below(3) as i128);
+        node(depth, item.data(field(old, "data"), chance))
+    });
+    let (Value::List(rows), mut depth) = (rows, -1) else { unreachable!() };
+    let fitted = rows.iter().map(|row| {
+        depth = depth_of(Some(row)).unwrap().min(depth + 1);
+        node(depth, field(Some(row), "data").unwrap().clone())
+    });
+    Value::List(fitted.collect())
+}
+
+fn json(old: Option<&Value>, levels: usize, chance: &mut Chance) -> Value {
+    let inner = |old: Option<&Value>, chance: &mut Chance| json(old, levels.saturating_sub(1), chance);
+    match (old, if levels == 0 { 2 } else { chance.below(3) }) {
+        (Some(Value::Record(_)), 0 | 1) => map(old, chance, &inner),
+        (Some(Value::List(_)), 0 | 1) => list(old, chance, &inner),
+        (_, 0) => map(None, chance, &inner),
+        (_, 1) => list(None, chance, &inner),
+        _ => scalar(chance),
+    }
+}

@@ -1,0 +1,214 @@
+//! Three writers assign random data, undo, redo and merge.
+#![allow(dead_code, unreachable_pub, reason = "a struct for tests does not use all that the macro makes")]
+
+use std::format;
+use std::prelude::rust_2024::*;
+
+use super::ShortPath;
+use super::data::Schema;
+use crate::plain::{Shape, Snapshot, Type};
+use crate::types::sequence::tests::{Chance, seeds};
+use crate::{
+    Causal, Change, Counter, Delta, Document, DotStore, EditError, EditOptions, History, Json, Kind, List, LwwRegister,
+    Merge, OrMap, Outline, ReplicaId, Reporting, Text, Timestamp, Tree, Value, WholeList, WholeMap, Writer,
+};
+
+crate::fields! {
+    pub struct Card { a: Text, b: LwwRegister<Value>, c: WholeList<Counter>, d: Json }
+}
+
+crate::fields! {
+    pub struct Board { a: List<Card>, b: OrMap<String, Card>, c: WholeMap<String, Card>, d: Tree<Card> }
+}
+
+pub(super) fn board() -> Schema {
+    let (leaf, around) = (|kind| Schema::Leaf(Type::Of(kind)), |of, item| Schema::Around(of, Box::new(item)));
+    let named = |fields: [Schema; 4]| Schema::Struct(["a", "b", "c", "d"].into_iter().zip(fields).collect());
+    let counters = around(Type::WholeList, leaf(Kind::Counter));
+    let card = named([leaf(Kind::Text), leaf(Kind::LwwRegister), counters, Schema::Leaf(Type::Json)]);
+    let containers = [Type::Of(Kind::List), Type::Of(Kind::OrMap), Type::WholeMap, Type::Of(Kind::Tree)];
+    named(containers.map(|of| around(of, card.clone())))
+}
+
+struct Person<S: DotStore> {
+    state: Causal<S>,
+    writer: Writer,
+    history: History<S>,
+    /// What it has assigned last.
+    data: Option<Value>,
+}
+
+/// What an edit did.
+pub(super) struct Edited<S: DotStore> {
+    pub(super) delta: Delta<S>,
+    reported: Vec<Change>,
+    /// What a replica with the same state is told when it merges the delta.
+    merged: Vec<Change>,
+    bytes: Vec<u8>,
+    value: Snapshot,
+}
+
+impl<S: DotStore> Person<S>
+where
+    for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
+{
+    fn edit(&mut self, shape: &Shape, f: &dyn Fn(&mut History<S>, &mut S::Cursor<'_>)) -> Edited<S> {
+        let reporting = Some(Reporting { outline: Outline::Nothing, is_in_order: false, has_paths: false });
+        let (options, mut twin) =
+            (EditOptions { reporting, has_entries: true, unchecked_max: usize::MAX }, self.state.clone());
+        let mut edit = |root: &mut S::Cursor<'_>| {
+            f(&mut self.history, root);
+            Ok::<(), EditError>(())
+        };
+        let (delta, report) = self.state.try_edit_with(&mut self.writer, options, &mut edit, &|_| Ok(())).unwrap();
+        let (merged, bytes) = (twin.merge_changes(&delta), self.state.encode());
+        assert!(twin.encode() == bytes, "the delta is not what the edit did");
+        Edited { delta, reported: report.changes, merged, bytes, value: shape.read(&*self.state) }
+    }
+}
+
+/// Only the first `writers` of three edit.
+pub(super) fn play<S: DotStore>(schema: &Schema, seed: u64, writers: usize) -> Vec<Edited<S>>
+where
+    for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
+{
+    let (shape, chance, mut edits) = (schema.shape(), &mut Chance::new(seed), Vec::new());
+    let mut people = [1, 2, 3].map(|id| Person::<S> {
+        state: Causal::new(),
+        writer: Writer::new(ReplicaId::from_u128(id)),
+        history: History::new(100),
+        data: None,
+    });
+    for time in 0..40 {
+        let (own, other) = (chance.below(writers), chance.below(writers));
+        let (theirs, data) = (people[other].state.to_delta(), people[other].data.clone());
+        let person = &mut people[own];
+        match chance.below(10) {
+            0 | 1 => {
+                person.state.merge(theirs);
+                person.data = data;
+            }
+            2 => edits.push(person.edit(&shape, &|history, root| _ = history.undo(root).keep())),
+            3 => edits.push(person.edit(&shape, &|history, root| _ = history.redo(root).keep())),
+            kind => {
+                let data = schema.data(person.data.as_ref(), chance);
+                edits.push(person.edit(&shape, &|history, root| {
+                    let noted = history.record(root, |root| shape.assign(root, Timestamp::new(time, 0), None, &data));
+                    if kind == 4 { noted.keep() } else { noted.join() }.unwrap();
+                }));
+                person.data = Some(data);
+            }
+        }
+    }
+    let first = &mut people[0];
+    while first.history.can_undo() {
+        edits.push(first.edit(&shape, &|history, root| _ = history.undo(root).keep()));
+    }
+    edits
+}
+
+pub(super) fn schema_of(seed: u64) -> Schema {
+    Schema::random(1 + seed as usize % 3, &mut Chance::new(!seed))
+}
+
+fn assert_bulk_is_general<S: DotStore>(schema: &Schema, seed: u64)
+where
+    for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
+{
+    let (short, general) = (play::<S>(schema, seed, 3), ShortPath::Bulk.without(|| play::<S>(schema, seed, 3)));
+    assert_eq!(short.len(), general.len(), "seed {seed}");
+    for (nth, (short, general)) in short.iter().zip(&general).enumerate() {
+        let at = format!("seed {seed}, edit {nth}, {schema:?}");
+        assert_eq!(short.value, general.value, "{at}");
+        assert_eq!(short.reported, general.reported, "{at}");
+        assert!(short.bytes == general.bytes && short.delta.encode() == general.delta.encode(), "bytes of {at}");
+    }
+}
+
+#[test]
+fn items_that_are_built_in_bulk_give_the_bytes_values_changes_and_undo_of_single_writes() {
+    let seeds = seeds(18);
+    seeds.clone().for_each(|seed| assert_bulk_is_general::<Document>(&schema_of(seed), seed));
+    assert!(ShortPath::Bulk.taken() > 10 * seeds.count() as u64, "{} in bulk", ShortPath::Bulk.taken());
+}
+
+#[test]
+fn so_do_those_of_a_struct() {
+    let seeds = seeds(8);
+    seeds.clone().for_each(|seed| assert_bulk_is_general::<Board>(&board(), seed));
+    assert!(ShortPath::Bulk.taken() > 10 * seeds.count() as u64, "{} in bulk", ShortPath::Bulk.taken());
+}
+
+#[test]
+fn an_edit_reports_what_the_merge_of_its_delta_does() {
+    let mut changes = 0;
+    for seed in seeds(30) {
+        for (nth, mut edited) in play::<Document>(&schema_of(seed), seed, 3).into_iter().enumerate() {
+            // A revision says only that a rich text differs.
+            let all = edited.reported.iter_mut().chain(&mut edited.merged);
+            for seen in all.flat_map(|change| [&mut change.before, &mut change.after]) {
+                if let crate::Observed::Revision(revision) = seen {
+                    *revision = 0;
+                }
+            }
+            for (reported, merged) in edited.reported.iter().zip(&edited.merged) {
+                assert_eq!(reported, merged, "seed {seed}, edit {nth}");
+            }
+            assert_eq!(edited.reported.len(), edited.merged.len(), "seed {seed}, edit {nth}");
+            changes += edited.reported.len();
+        }
+    }
+    assert!(changes > 1_000, "{changes} changes");
+}
+
+/// The undo writes fewer entries, so later items have other ids, and the bytes differ. With several writers, ids would decide orders.
+#[test]
+fn a_step_that_drops_its_overwrites_is_undone_and_redone_as_one_that_keeps_them() {
+    let seeds = seeds(80);
+    for seed in seeds.clone() {
+        // Most overwrites with something around them are in JSON.
+        let schema = match seed % 4 {
+            0 => schema_of(seed),
+            kind => {
+                Schema::Struct(Vec::from([("a", Schema::Leaf(if kind == 1 { Type::WholeJson } else { Type::Json }))]))
+            }
+        };
+        let values = || play::<Document>(&schema, seed, 1).iter().map(|it| without_ids(&it.value)).collect::<Vec<_>>();
+        let (short, general) = (values(), ShortPath::Overwrite.without(values));
+        for nth in 0..short.len().max(general.len()) {
+            assert_eq!(short.get(nth), general.get(nth), "seed {seed}, edit {nth}, {schema:?}");
+        }
+    }
+    assert!(ShortPath::Overwrite.taken() > seeds.count() as u64 / 2, "{} dropped", ShortPath::Overwrite.taken());
+}
+
+/// The nodes of trees show their ids.
+fn without_ids(snapshot: &Snapshot) -> Snapshot {
+    match snapshot {
+        Snapshot::List(items, _) => Snapshot::List(items.iter().map(without_ids).collect(), Vec::new()),
+        Snapshot::Map(entries) => {
+            let shown = entries.iter().filter(|(key, _)| *key != "id".into());
+            Snapshot::Map(shown.map(|(key, value)| (key.clone(), without_ids(value))).collect())
+        }
+        other => other.clone(),
+    }
+}
+
+#[test]
+fn an_object_comes_back_whose_replacement_was_overwritten_in_the_same_step() {
+    let shape = Shape::record(Vec::from([("a".into(), Shape::new(Type::Json))]));
+    let under = |name: &str, value: Value| Value::from(crate::Fields::new([(name, value)]).unwrap());
+    let (mut state, mut writer, mut history) =
+        (Causal::<Document>::new(), Writer::new(ReplicaId::from_u128(1)), History::new(9));
+    let values =
+        [under("x", true.into()), 1.into(), 2.into(), 3.into(), 4.into()].map(|value| under("a", under("k", value)));
+    for (data, time) in values.iter().zip(0..) {
+        let assign =
+            |root: &mut crate::Edit<'_, Document>| shape.assign(root, Timestamp::new(time, 0), None, data).unwrap();
+        let _ =
+            state.edit(&mut writer, |root| if time == 0 { assign(root) } else { history.record(root, assign).join() });
+    }
+    let _ = state.edit(&mut writer, |root| history.undo(root).keep());
+    assert_eq!(shape.read(&*state).to_value(), values[0]);
+    assert!(ShortPath::Overwrite.taken() > 0);
+}

@@ -1,0 +1,239 @@
+//! The reports of the edits of one batch, as one.
+
+use crdt_sync::crdt_core::small::{BTreeMap, Nested as _, Sort as _, hash_of};
+use crdt_sync::crdt_core::{Change, Dot, DotSet, Observed, Outline, Path, Report, Step};
+
+use crate::change::{self, class_of_change};
+
+/// What an edit takes away. Its changes are told in the order in which a reader met that.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Removes {
+    Nothing,
+    Data,
+    /// Nodes of the tree that it edits. Those go from the last to the first.
+    Nodes,
+}
+
+/// Each place has one change, and they stand in the order in which they were first written.
+#[derive(Default)]
+pub(crate) struct Batch {
+    places: Vec<Place>,
+    /// The places by their hashes. One whose hash is taken is told twice, which is just as true.
+    rows: BTreeMap<u64, usize>,
+    /// How many places are in the rows. A batch of one edit needs none.
+    hashed: usize,
+    /// Where items of lists were put in and taken out, in order.
+    steps: Vec<Change>,
+    /// Places of which it is said only that they were written: those in JSON, and those that show nothing.
+    written: Vec<Change>,
+    /// What [`news`](Self::news) has not told yet: these places, and the written ones from here on.
+    untold: (Vec<usize>, usize),
+    /// The first place that came while new things are outlined, as they are now.
+    first_outlined: Option<usize>,
+    pub(crate) has_removed: bool,
+}
+
+struct Place {
+    change: Change,
+    /// Whether it tells if an item, a key or an element is there.
+    is_presence: bool,
+    is_moved: bool,
+    is_told: bool,
+    /// Whether it is a new item or value that was reported without its content.
+    is_outlined: bool,
+}
+
+impl Batch {
+    /// Adds the report of an edit. If nothing is outlined, it also keeps the indexes at which items came and went.
+    pub(crate) fn add(&mut self, mut report: Report, removes: Removes, outline: Outline, seed: u64) {
+        report.changes.iter_mut().for_each(|change| forget_indexes(&mut change.path));
+        report.changes.retain(|change| !self.absorbs(&change.path, class_of_change(change), seed));
+        if removes != Removes::Nothing {
+            self.has_removed = true;
+            order_as_read(&mut report.changes, removes);
+        }
+        let is_first = self.places.is_empty();
+        for (nth, mut change) in report.changes.into_iter().enumerate() {
+            let is_moved = matches!((&change.before, &change.after), (Observed::Index(_), Observed::Index(_)));
+            if outline == Outline::Nothing && is_item(&change) {
+                // What goes after the first item is all of its list, from the front.
+                let before =
+                    if nth > 0 && change.after == Observed::Absent { &Observed::Index(0) } else { &change.before };
+                self.steps.push(Change { before: before.clone(), ..change.clone() });
+            }
+            for seen in [&mut change.before, &mut change.after] {
+                if let Observed::Index(_) = seen {
+                    *seen = Observed::Present;
+                }
+            }
+            let class = class_of_change(&change);
+            let row = if is_first { None } else { self.find(&change.path, class, seed) };
+            if let Some(place) = row.map(|row| &mut self.places[row]) {
+                place.change.after = change.after;
+                place.change.splices.append(&mut change.splices);
+                place.is_moved |= is_moved;
+                self.untold.0.extend(row.filter(|_| core::mem::take(&mut place.is_told)));
+            } else {
+                let is_presence = class == Some(change::PRESENCE);
+                let is_outlined = change.before == Observed::Absent
+                    && is_presence
+                    && match change.path.last() {
+                        Some(Step::Item { .. }) => outline != Outline::Nothing,
+                        Some(Step::Key(_)) => outline == Outline::ItemsAndValues,
+                        _ => false,
+                    };
+                if is_outlined {
+                    self.first_outlined.get_or_insert(self.places.len());
+                }
+                self.untold.0.push(self.places.len());
+                self.places.push(Place { change, is_presence, is_moved, is_told: false, is_outlined });
+            }
+        }
+        report.unseen.into_iter().for_each(|path| self.add_written(path, seed));
+    }
+
+    pub(crate) fn add_unmoved(&mut self, path: Path, index: usize, outline: Outline, seed: u64) {
+        let mut report = Report::default();
+        report.changes.push(Change {
+            before: Observed::Index(index),
+            after: Observed::Index(index),
+            ..change::at(path)
+        });
+        self.add(report, Removes::Nothing, outline, seed);
+    }
+
+    pub(crate) fn add_written(&mut self, mut path: Path, seed: u64) {
+        forget_indexes(&mut path);
+        if !self.absorbs(&path, None, seed) {
+            self.written.push(change::at(path));
+        }
+    }
+
+    /// From now on, what is written in the new things so far is reported.
+    pub(crate) fn end_outlines(&mut self) {
+        self.first_outlined = None;
+    }
+
+    /// Whether a place lies in something outlined that an earlier edit has made.
+    fn absorbs(&mut self, path: &[Step], class: Option<u8>, seed: u64) -> bool {
+        let Some(first) = self.first_outlined else { return false };
+        let ends = 1..path.len() + usize::from(class != Some(change::PRESENCE));
+        ends.filter(|end| !matches!(path[end - 1], Step::Field(_))).any(|end| {
+            let row = self.find(&path[..end], Some(change::PRESENCE), seed);
+            row.is_some_and(|row| row >= first && self.places[row].is_outlined)
+        })
+    }
+
+    fn find(&mut self, path: &[Step], class: Option<u8>, seed: u64) -> Option<usize> {
+        let hash = |path: &[Step], class: Option<u8>| hash_of(seed, path) ^ u64::from(class.unwrap_or(0));
+        for row in core::mem::replace(&mut self.hashed, self.places.len())..self.places.len() {
+            let change = &self.places[row].change;
+            self.rows.entry(hash(&change.path, class_of_change(change))).or_insert(row);
+        }
+        self.rows.get(&hash(path, class)).copied().filter(|row| self.places[*row].change.path == path)
+    }
+
+    /// Edits of others have arrived in the middle of the batch, and are told before it. So it must end with their values.
+    pub(crate) fn follow(&mut self, changes: &[Change], seed: u64) {
+        if self.places.is_empty() {
+            return;
+        }
+        for mut change in changes.iter().filter(|change| class_of_change(change) == Some(change::VALUES)).cloned() {
+            forget_indexes(&mut change.path);
+            if let Some(row) = self.find(&change.path, Some(change::VALUES), seed) {
+                self.places[row].change.after = change.after;
+            }
+        }
+    }
+
+    /// The places that were written since the last call, with what is there now.
+    pub(crate) fn news(&mut self) -> Vec<Change> {
+        let (rows, written) = core::mem::replace(&mut self.untold, (Vec::new(), self.written.len()));
+        let mut news = Vec::new();
+        for row in rows {
+            let Place { change: Change { path, before, after, .. }, is_told, is_outlined, .. } = &mut self.places[row];
+            // Fields may remember its content from now on.
+            (*is_told, *is_outlined) = (true, false);
+            news.push(Change { before: before.clone(), after: after.clone(), ..change::at(path.clone()) });
+        }
+        news.extend_from_slice(&self.written[written..]);
+        news
+    }
+
+    /// What differs after all edits.
+    pub(crate) fn changes(mut self) -> Vec<Change> {
+        let mut changes = Vec::with_capacity(self.places.len() + self.written.len() + self.steps.len());
+        // `passing` has the items that came and went.
+        let (mut rich, mut passing) = (Vec::new(), DotSet::new());
+        for Place { change, is_moved, is_presence, .. } in self.places {
+            let is_empty_field = change.after == Observed::Absent && matches!(change.path.last(), Some(Step::Field(_)));
+            let is_written = is_moved || !change.splices.is_empty();
+            if class_of_change(&change) == Some(change::REVISION) && change.before != change.after {
+                rich.push(change);
+            } else if change.before != change.after || change.before != Observed::Absent && is_written {
+                changes.push(change);
+            } else if let Some(Step::Item { id, .. }) = change.path.last() {
+                passing.extend((change.after == Observed::Absent && is_presence).then_some(*id));
+            } else if change.may_hide_a_key() && !is_empty_field {
+                self.written.push(change::at(change.path));
+            }
+        }
+        changes.append(&mut rich);
+        changes.append(&mut self.written);
+        if !passing.is_empty() {
+            let has_passed = |step: &Step| matches!(step, Step::Item { id, .. } if passing.contains(*id));
+            changes.retain(|change| !change.path.iter().any(has_passed));
+            // A list in which nothing else happened has no steps.
+            let list_of = |change: &Change| hash_of(0, &change.path[..change.path.len().saturating_sub(1)]);
+            let mut lists = changes.iter().map(list_of).into_vec();
+            lists.order();
+            self.steps.retain(|step| lists.binary_search(&list_of(step)).is_ok());
+        }
+        changes.append(&mut self.steps);
+        changes
+    }
+}
+
+fn is_item(change: &Change) -> bool {
+    matches!((&change.before, &change.after), (Observed::Index(_), _) | (_, Observed::Index(_)))
+}
+
+fn forget_indexes(path: &mut Path) {
+    for step in path {
+        if let Step::Item { index, .. } = step {
+            *index = None;
+        }
+    }
+}
+
+/// Fields, keys and elements are read by their order, and items by their indexes.
+fn order_as_read(changes: &mut [Change], removes: Removes) {
+    let (mut ranks, top) = (Vec::new(), changes.iter().map(|change| change.path.len()).min());
+    for (nth, Change { path, before, .. }) in changes.iter().enumerate() {
+        match (path.last(), before) {
+            (Some(Step::Item { id, .. }), Observed::Index(index)) => ranks.push((*id, *index)),
+            (Some(Step::Item { id, .. }), Observed::Node { .. })
+                if removes == Removes::Nodes && Some(path.len()) == top =>
+            {
+                ranks.push((*id, changes.len() - nth));
+            }
+            _ => {}
+        }
+    }
+    ranks.order();
+    let rank =
+        |id: &Dot| ranks.get(ranks.partition_point(|(other, _)| other < id)).filter(|it| it.0 == *id).map(|it| it.1);
+    let compare =
+        |one: &Change, other: &Change| match one.path.iter().zip(&other.path).find(|(one, other)| one != other) {
+            Some((Step::Item { id: one, .. }, Step::Item { id: other, .. })) => {
+                (rank(one), one).cmp(&(rank(other), other))
+            }
+            Some((one, other)) => one.cmp(other),
+            // An item comes before a value that is all of its data.
+            None => {
+                let key = |change: &Change| (change.path.len(), class_of_change(change) != Some(change::PRESENCE));
+                key(one).cmp(&key(other))
+            }
+        };
+    changes.order_by(compare);
+}
