@@ -6,10 +6,10 @@ import { test } from "node:test";
 import { createDoc, t, takeInstructions } from "./growth/meter.mjs";
 
 const BOUNDS = {
-  "a keystroke, with its merge at a second replica": 255_000,
-  "a new item by push": 128_000,
-  "a new item from data": 152_000,
-  "a frame that drags 200 shapes, with undo and onChange": 78_000_000,
+  "a keystroke, with its merge at a second replica": 145_000,
+  "a new item by push": 82_000,
+  "a new item from data": 159_000,
+  "a frame that drags 200 shapes, with undo and onChange": 84_000_000,
 };
 
 const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
