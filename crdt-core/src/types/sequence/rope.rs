@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use super::order::{Order, Point, ROOT};
 use crate::change::Extent;
 use crate::nested::Nested as _;
-use leaf::{ELEMENTS_MAX, LARGE, Leaf, has_break};
+use leaf::{ELEMENTS_MAX, LARGE, Leaf, has_break, may_stay_large};
 pub(crate) use leaf::{byte_at, extent};
 pub(crate) use span::Span;
 use sums::Sums;
@@ -493,8 +493,7 @@ impl Rope {
             let mut at = 0;
             while let Some(leaf) = block.leaves.get_mut(at) {
                 let (here, rest) = text.split_at(byte_at(text, left, leaf.len.len));
-                // Only in ASCII is a place found without a scan.
-                if leaf.len.len == LARGE && here.len() > LARGE {
+                if leaf.len.len == LARGE && !may_stay_large(here) {
                     let mut short = Self::of(&mut leaf.spans);
                     let mut after = block.leaves.split_off(at + 1);
                     block.leaves.pop();

@@ -14,7 +14,7 @@ const FEW: usize = 4;
 /// A leaf of a sequence that is loaded is left a quarter empty.
 const LOADED_MAX: usize = ELEMENTS_MAX - ELEMENTS_MAX / FEW;
 
-/// A long run of ASCII lies in leaves of this many elements. The first edit in one cuts it up.
+/// A long run [may lie](may_stay_large) in leaves of this many elements. The first edit in one cuts it up.
 pub(super) const LARGE: usize = 16 * ELEMENTS_MAX;
 
 /// It has at least one span.
@@ -129,6 +129,12 @@ pub(super) fn has_break(text: &str) -> bool {
     let (words, rest) = text.as_bytes().as_chunks::<8>();
     let has_zero = |word: u64| word.wrapping_sub(ONES) & !word & ONES << 7 != 0;
     words.iter().any(|word| has_zero(u64::from_le_bytes(*word) ^ (ONES * 0x0a))) || rest.contains(&b'\n')
+}
+
+/// Whether no look into a large leaf with this text takes a long scan: it is ASCII, and has no line breaks or has them all along.
+pub(super) fn may_stay_large(text: &str) -> bool {
+    let mut breaks = (0..LARGE).step_by(ELEMENTS_MAX).map(|at| has_break(&text[at..at + ELEMENTS_MAX]));
+    text.len() == LARGE && breaks.next().is_some_and(|first| breaks.all(|other| other == first))
 }
 
 /// Where an element begins in the text of `all` elements.
