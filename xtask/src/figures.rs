@@ -10,12 +10,14 @@ const BEGIN: &str = "<!-- figures: written by `cargo xtask bench`, compared by `
 const END: &str = "<!-- end of figures -->\n";
 
 /// How the rows for the README begin. They are named here, so that a row is shown whether it was won or lost.
-const HEADLINES: [&str; 8] = [
+const HEADLINES: [&str; 10] = [
     "a keystroke",
     "its bytes, ours",
     "its bytes, if each delta",
     "a keystroke with stores",
     "fill a list",
+    "fill a board",
+    "drag 200",
     "load and read the cards",
     "load and read 10 MB",
     "cold page to first edit",
