@@ -108,6 +108,7 @@ mod ordered;
 #[cfg(feature = "rayon")]
 mod parallel;
 pub mod plain;
+mod query;
 mod runs;
 #[cfg(feature = "serde")]
 mod serialize;
@@ -193,7 +194,7 @@ pub use delta::Delta;
 pub use dot::{Dot, DotRun, ReplicaId};
 pub use dot_set::DotSet;
 pub use edit::Edit;
-pub use edit::history::{History, Noted, Undoing};
+pub use edit::history::{History, Noted};
 pub use error::EditError;
 pub use merge::{Max, Merge, Min};
 pub use migration::Migration;
@@ -201,6 +202,7 @@ pub use migration::Migration;
 pub use mismatch::Mismatch;
 #[cfg(feature = "rayon")]
 pub use parallel::merge_all;
+pub use query::Undoing;
 pub use store::{DotStore, Place, Removable};
 pub use types::counter::{BoundedCounter, Counter, GCounter, PnCounter};
 pub use types::flag::{DwFlag, EwFlag};

@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use crate::edit::history::Task;
-use crate::{Causal, Delta, Dot, DotSet, DotStore, Path, Undoing, Value};
+use crate::query::Unfit;
+use crate::{Causal, Delta, Dot, DotSet, DotStore, Path, Value};
 
 /// What another program wrote into a field of a [struct](crate::fields), and the field's type cannot hold. It is stored and passed
 /// on, and reads skip it. To overwrite or remove its place removes it. A commit is refused if it overwrites one, as the
@@ -21,9 +21,8 @@ pub struct Mismatch {
 
 fn note<S: DotStore>(dot: Dot, mut entry: S::Entry, all: &mut Vec<Mismatch>) {
     // All containers pass this question on, also for items that they do not have.
-    let (mut asked, mut path) = (Undoing::new(Task::Reveal { going: 0 }), Path::new());
-    S::undo(&mut entry, None, None, &mut asked);
-    let Some(value) = asked.unfit else { return };
+    let Some(value) = Unfit::default().ask::<S>(&mut entry, None, None).0 else { return };
+    let mut path = Path::new();
     S::default().observe(&entry, &mut path);
     if all.last().is_none_or(|last| (&last.path, &last.value) != (&path, &value)) {
         all.push(Mismatch { path, value, dot });

@@ -7,8 +7,9 @@ use alloc::vec::Vec;
 
 use crate::change::{Extent, Observed, Path};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::edit::history::Moves;
 use crate::plain::{Shape, Type, Writing};
+use crate::query::Moves;
+use crate::query::Query;
 use crate::types::counter::Rights;
 use crate::{BoundedCounter, Dot, DotRun, DotSet, Edit, EditError, Timestamp, Undoing};
 
@@ -183,17 +184,17 @@ pub trait DotStore: Default + Clone + 'static {
     /// A store that passes this on must also pass on [`undo`](Self::undo), which finds the dots that cover each other.
     fn locate(&self, _dots: DotRun, _place: &Self::Place, _visit: &mut dyn FnMut(Extent, Extent, &str)) {}
 
-    /// Tells a [`History`](crate::History) how to undo the removal of an entry. `now` is this store in the state, and `removed`
-    /// is this store among the entries that the history holds.
+    /// Answers a query about an entry. Undo, change reports, the report of conflicts and erasure all ask here. `now` is this store
+    /// in the state, and `removed` is this store among the entries that a [`History`](crate::History) holds.
     ///
-    /// A store that holds others asks the one that the entry belongs to. A store whose writes replace each other calls
-    /// [`Undoing::rivals`]. By default, an undo writes the entry again as it was.
+    /// A store that holds others must pass every call on to the one that the entry belongs to. A store whose writes replace each
+    /// other calls [`Undoing::rivals`]. By default, an undo writes the entry again as it was.
     ///
     /// A [`Checkpoint`](crate::Checkpoint) calls this too, to move the entry to another id. It refuses a store that keeps the
     /// default. If your entries mean the same under any dot, an empty method allows it.
     fn undo(_entry: &mut Self::Entry, _now: Option<&Self>, _removed: Option<&Self>, undoing: &mut Undoing) {
-        if undoing.reissue().is_some() {
-            undoing.moves = Moves::Never;
+        if let Query::Reissue(reissue) = &mut undoing.query {
+            reissue.moves = Moves::Never;
         }
     }
 

@@ -13,10 +13,10 @@ use super::Causal;
 use crate::change::{self, Change, Observed, Outline, Path, Piece, Splice, Step};
 use crate::compose;
 use crate::edit::Observer;
-use crate::edit::history::Task;
 use crate::nested::Nested as _;
+use crate::query::{Overruled, Reveal, Sharers};
 use crate::sort::Sort as _;
-use crate::{Dot, DotRun, DotSet, DotStore, Kind, Undoing, hash};
+use crate::{Dot, DotRun, DotSet, DotStore, Kind, hash};
 
 /// Up to so many places are compared one by one.
 const SCANNED_MAX: usize = 8;
@@ -196,10 +196,10 @@ impl<S: DotStore> Reporter<S> {
             _ => false,
         };
         if may_reveal {
-            let mut asked = Undoing::new(Task::Reveal { going: if goes { going + count } else { 0 } });
-            S::undo(&mut entry.clone(), Some(&state.held.store), None, &mut asked);
-            self.dependents.union_with(&asked.dependents);
-            if kind == Kind::Tree && asked.dependents.len() > 1 {
+            let query = Reveal { going: if goes { going + count } else { 0 }, found: DotSet::new() };
+            let found = query.ask(&mut entry.clone(), Some(&state.held.store), None).found;
+            self.dependents.union_with(&found);
+            if kind == Kind::Tree && found.len() > 1 {
                 self.revealed.insert(place);
             }
         }
@@ -305,9 +305,8 @@ impl<S: DotStore> Reporter<S> {
         if matches!(turn, Turn::Stays(_) | Turn::Came(_)) {
             return;
         }
-        let mut asked = Undoing { rivals: text.sharers.take(), ..Undoing::new(Task::Share { dots, going }) };
-        S::undo(&mut entry.clone(), Some(&state.held.store), None, &mut asked);
-        text.sharers = asked.rivals;
+        let query = Sharers { dots, going, found: text.sharers.take() };
+        text.sharers = query.ask(&mut entry.clone(), Some(&state.held.store), None).found;
     }
 
     /// All turns of a step are noted, and the state is about to change.
@@ -499,9 +498,7 @@ fn observed_at(index: Option<usize>) -> Observed {
 impl<S: DotStore> Causal<S> {
     /// The overruled edges of the tree that this edge belongs to.
     fn overruled(&self, edge: &S::Entry) -> Vec<(Dot, Observed)> {
-        let mut asked = Undoing::new(Task::Overruled);
-        S::undo(&mut edge.clone(), Some(&self.held.store), None, &mut asked);
-        asked.overruled
+        Overruled::default().ask(&mut edge.clone(), Some(&self.held.store), None).0
     }
 
     /// The way to the place of an entry, and what a reader sees there.

@@ -3,8 +3,9 @@
 use alloc::vec::Vec;
 use core::fmt;
 
-use super::history::{Moves, Undoing};
 use crate::codec::DEPTH_MAX;
+use crate::query::Moves;
+use crate::query::Reissue;
 use crate::{COUNTER_MAX, Causal, Delta, Dot, DotRun, DotSet, DotStore, ReplicaId, Writer};
 
 /// A point in the life of a writer. The edits that it has made since can be issued again under another id.
@@ -190,9 +191,7 @@ impl<S: DotStore> Checkpoint<S> {
 }
 
 fn rename<S: DotStore>(entry: &mut S::Entry, dot: Dot, renaming: &Renaming, [totals, state]: [Option<&S>; 2]) -> Moves {
-    let mut undoing = Undoing::reissuing(dot, renaming.clone());
-    S::undo(entry, totals, state, &mut undoing);
-    undoing.moves
+    Reissue { dot, renaming: renaming.clone(), moves: Moves::Whole }.ask(entry, totals, state).moves
 }
 
 impl<S: DotStore> fmt::Debug for Checkpoint<S> {

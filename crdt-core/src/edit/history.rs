@@ -8,7 +8,6 @@
 //! copies.rs      which new dots stand for old ones
 //! origin.rs      the same for the copies that others made
 //! duplicates.rs  which entries share one copy
-//! undoing.rs     what all these ask the data types
 //! ```
 
 use core::fmt;
@@ -29,14 +28,11 @@ mod record;
 mod restore;
 #[cfg(test)]
 mod tests;
-mod undoing;
 
 use copies::Copies;
 use overwrites::Overwrites;
 use record::{Record, Recorder};
 pub(crate) use record::{first_entry, runs_among};
-pub use undoing::Undoing;
-pub(crate) use undoing::{Moves, Task};
 
 /// The edits of one writer, to undo and redo them. What others wrote stays.
 ///

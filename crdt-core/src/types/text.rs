@@ -13,8 +13,8 @@ use alloc::vec::Vec;
 use super::sequence::{Anchor, Branch, DEPTH_MAX, Name, Sequence, Side, columns, single};
 use crate::change::{Extent, Observed, Path};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
-use crate::edit::history::Task;
 use crate::nested::Nested as _;
+use crate::query::{Copies, Query, Restore, Sharers};
 use crate::small::SmallVec;
 use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, Undoing};
 
@@ -419,23 +419,23 @@ impl DotStore for Text {
         if let Some((dot, renaming)) = undoing.reissue() {
             entry.branch = Name::new(&entry.branch, dot).renamed(renaming).branch;
         }
-        match (undoing.task, now.and_then(|text| text.sequence.as_deref()), removed.map(Self::known)) {
-            (Task::Copy { dots, next, since }, now, Some(removed)) => {
+        match (&mut undoing.query, now.and_then(|text| text.sequence.as_deref()), removed.map(Self::known)) {
+            (&mut Query::Restore(Restore { dots, next, since, ref mut earlier, .. }), now, Some(removed)) => {
                 let slot = removed.find(&entry.branch).expect("the entry is one of the removed ones");
                 let mut dots = DotRun::known(dots.first(), dots.len().min(RUN_MAX.into()));
                 match now.and_then(|now| now.first_restored(dots, &entry.branch, since)) {
-                    Some((0, copy)) => return undoing.rivals = Some([copy].into_iter().collect()),
+                    Some((0, copy)) => return *earlier = Some(copy),
                     Some((before, _)) => dots = DotRun::known(dots.first(), before.into()),
                     None => {}
                 }
                 entry.text = Piece::of(&removed.text_of(dots, slot));
                 entry.branch = Name::new(&entry.branch, dots.first()).restoring(next);
             }
-            (Task::Copies(dots), Some(now), _) => {
-                now.add_sharers(dots, &entry.branch, usize::MAX, &mut undoing.dependents)
+            (Query::Copies(Copies { dots, known, .. }), Some(now), _) => {
+                now.add_sharers(*dots, &entry.branch, usize::MAX, known)
             }
-            (Task::Share { dots, going }, Some(now), _) => {
-                now.add_sharers(dots, &entry.branch, going, undoing.rivals.get_or_insert_default());
+            (Query::Sharers(Sharers { dots, going, found }), Some(now), _) => {
+                now.add_sharers(*dots, &entry.branch, *going, found.get_or_insert_default());
             }
             _ => {}
         }

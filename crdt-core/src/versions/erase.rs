@@ -3,10 +3,11 @@
 use alloc::vec::Vec;
 
 use super::archive::{Archive, Pool};
-use crate::edit::history::Task;
+use crate::query::Detail;
+use crate::query::Sharers;
 use crate::small::BTreeMap;
-use crate::visibility::{Detail, Located};
-use crate::{Causal, Dot, DotSet, DotStore, Kind, Observed, Path, Step, Undoing};
+use crate::visibility::Located;
+use crate::{Causal, Dot, DotSet, DotStore, Kind, Observed, Path, Step};
 
 impl<S: DotStore> Archive<S> {
     /// Erases from all versions what `state` has seen and no longer shows, at and below a path. So delete something in the state
@@ -95,9 +96,8 @@ impl<'s, S: DotStore> Present<'s, S> {
         let (path, kind) = place_of::<S>(entry);
         // A restored character stands at the place of its original.
         if matches!(kind, Kind::Text | Kind::RichText) {
-            let mut asked = Undoing::new(Task::Share { dots: dot.into(), going: 0 });
-            S::undo(&mut entry.clone(), Some(self.store), None, &mut asked);
-            if let Some(sharers) = asked.rivals {
+            let query = Sharers { dots: dot.into(), going: 0, found: None };
+            if let Some(sharers) = query.ask(&mut entry.clone(), Some(self.store), None).found {
                 return !sharers.is_empty();
             }
         }

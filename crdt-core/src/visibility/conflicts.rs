@@ -2,14 +2,15 @@
 
 use alloc::vec::Vec;
 
-use super::{Detail, Hidden, Located, add_near};
+use super::{Located, add_near};
 use crate::edit::history::first_entry;
 use crate::indexed::Indexed;
 use crate::nested::Nested as _;
 use crate::plain::{Shape, Snapshot, view};
+use crate::query::{Detail, Hidden};
 use crate::sort::Sort as _;
 use crate::types::json::shown::is_of_seed;
-use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Kind, Merge as _, Path, ReplicaId, Step, Undoing, Writer};
+use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Kind, Merge as _, Path, ReplicaId, Step, Writer};
 
 /// What one writer wrote at one place, and no reader sees because of a concurrent edit.
 ///
@@ -131,7 +132,7 @@ impl ConflictWatch {
     fn lost<S: DotStore>(&self, state: &Causal<S>, held: &Indexed<S>, dots: &DotSet, detail: Detail) -> Vec<Lost> {
         let mut lost = Vec::new();
         Located::each(held, dots, &self.shape, &mut |at| {
-            let (Undoing { sight, .. }, root) = at.ask(&state.held.store, detail);
+            let (sight, root) = at.ask(&state.held.store, detail);
             let root = || Located::<S>::new(at.dots, root, &self.shape).path;
             let is_told = detail == Detail::Around || at.fit.leaves_at.is_none() && !is_of_seed(at.dots.first());
             if is_told
@@ -174,7 +175,7 @@ impl ConflictWatch {
             let mut path = path[..group.iter().map(shared).min()?].to_vec();
             path.pop_if(|step| matches!(step, Step::Element(_)));
             let at = Located::<S>::new(*dots, first_entry(&state.held, *dots), &self.shape);
-            let sight = at.ask(&state.held.store, Detail::All).0.sight;
+            let sight = at.ask(&state.held.store, Detail::All).0;
             let kind = match (sight.hidden?, &sight.values) {
                 (_, Some(_)) if at.kind == Kind::RichText => ConflictKind::Styled,
                 (Hidden::Outranked, _) => ConflictKind::MovedAgain,

@@ -2,16 +2,17 @@
 
 use alloc::vec::Vec;
 
-use super::{Detail, Hidden, Located};
+use super::Located;
 use crate::edit::history::runs_among;
 use crate::indexed::Indexed;
 use crate::plain::Shape;
+use crate::query::{Detail, Hidden};
 use crate::sort::Sort as _;
 use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Edit, Kind, Merge as _, Path, ReplicaId, Step, Writer};
 
 /// The hidden entries of a state.
 pub(crate) struct Unseen<S: DotStore> {
-    /// Each with its [origin](super::Sight::origin).
+    /// Each with its [origin](super::Visibility::origin).
     entries: Vec<(Option<Dot>, DotRun)>,
     /// What stays of those that are hidden in part.
     rest: Vec<(DotRun, S::Entry)>,
@@ -36,12 +37,12 @@ impl<S: DotStore> Unseen<S> {
 
     fn add(&mut self, at: &Located<S>, store: &S) {
         let (mut asked, mut rest) = at.ask(store, Detail::Entry);
-        if asked.sight.hidden.is_none() && asked.sight.is_in_json {
+        if asked.hidden.is_none() && asked.is_in_json {
             (asked, rest) = at.ask(store, Detail::All);
         }
         // Where something was moved is no content, and a node may need it again.
-        let is_move = asked.sight.values.is_some() && at.kind != Kind::RichText;
-        let hidden = asked.sight.hidden.filter(|_| !is_move);
+        let is_move = asked.values.is_some() && at.kind != Kind::RichText;
+        let hidden = asked.hidden.filter(|_| !is_move);
         // The last step may be the secret.
         let own = at.path.len() - usize::from(matches!(at.kind, Kind::LwwMap | Kind::GSet | Kind::OrSet | Kind::RwSet));
         let mut keep = |steps: usize| self.kept.push(at.path[..steps.min(own)].to_vec());
@@ -54,8 +55,8 @@ impl<S: DotStore> Unseen<S> {
             keep(own);
             self.rest.push((at.dots, rest));
         } else if hidden.is_some() {
-            self.entries.push((asked.sight.origin, at.dots));
-        } else if let Some(steps) = at.fit.leaves_at.or(asked.sight.is_unclear.then_some(1))
+            self.entries.push((asked.origin, at.dots));
+        } else if let Some(steps) = at.fit.leaves_at.or(asked.is_unclear.then_some(1))
             && !matches!(at.path.first(), Some(Step::Field(name)) if name == "$authors" || name == crate::Document::VOTERS)
         {
             keep(steps);
@@ -100,8 +101,7 @@ impl<S: DotStore> Edit<'_, S> {
 fn add_remains<S: DotStore>(store: &S, remains: &mut Vec<(Dot, DotRun)>) {
     let shape = S::plain_shape();
     store.visit(&mut |dots, place| {
-        let sight =
-            Located::<S>::new(dots, store.entry(dots.first(), &place), &shape).ask(store, Detail::Around).0.sight;
+        let sight = Located::<S>::new(dots, store.entry(dots.first(), &place), &shape).ask(store, Detail::Around).0;
         remains.extend((sight.hidden == Some(Hidden::Removed)).then(|| (sight.origin.unwrap_or(dots.first()), dots)));
     });
 }

@@ -27,7 +27,7 @@ pub(crate) struct Fit {
     /// Whether the shape has another type there. If not, it does not know the name.
     pub(crate) is_other_type: bool,
     pub(crate) is_red: bool,
-    /// See [`Sight::json_depth`](super::Sight::json_depth).
+    /// See [`Visibility::json_depth`](super::Visibility::json_depth).
     pub(super) json_depth: Option<usize>,
 }
 

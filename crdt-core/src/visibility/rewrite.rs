@@ -2,11 +2,12 @@
 
 use alloc::vec::Vec;
 
-use super::{Conflict, ConflictKind, Detail, Hidden, Located, add_near};
+use super::{Conflict, ConflictKind, Located, add_near};
 use crate::codec::DEPTH_MAX;
 use crate::edit::history::runs_among;
 use crate::plain::{Op, Shape, Snapshot, Sweep, Write};
-use crate::{Causal, Dot, DotSet, DotStore, Edit, EditError, Timestamp, Undoing};
+use crate::query::{Detail, Hidden};
+use crate::{Causal, Dot, DotSet, DotStore, Edit, EditError, Timestamp};
 
 /// The hidden entries and those that were removed around them: the length of the first state in four bytes, and both states.
 pub(super) fn encode<S: DotStore>([own, around]: &[Causal<S>; 2]) -> Vec<u8> {
@@ -123,8 +124,7 @@ impl<S: DotStore> Edit<'_, S> {
             // Each round uncovers one level.
             for round in 0.. {
                 let Some(entry) = self.held().entry(run.first()) else { break };
-                let (Undoing { sight, .. }, root) =
-                    Located::<S>::new(run, entry.clone(), shape).ask(&self.held().store, Detail::All);
+                let (sight, root) = Located::<S>::new(run, entry.clone(), shape).ask(&self.held().store, Detail::All);
                 let blockers = runs_among(self.held(), &sight.blockers.difference(&all));
                 match sight.hidden {
                     None | Some(Hidden::Tombstone | Hidden::InPart) => break,

@@ -6,8 +6,8 @@
 use alloc::vec::Vec;
 
 use super::record::{first_entry, runs_among};
-use super::{Task, Undoing};
 use crate::indexed::Indexed;
+use crate::query::Identity;
 use crate::sort::Sort as _;
 use crate::{Dot, DotSet, DotStore, Path, ReplicaId};
 
@@ -18,9 +18,8 @@ pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[R
     let (empty, mut all) = (S::with_seed(0), Vec::new());
     for dots in runs_among(held, dots).into_iter().filter(|dots| !own.contains(&dots.first().replica())) {
         for dot in dots.iter() {
-            let (mut entry, mut asked) = (first_entry(held, dot.into()), Undoing::new(Task::Identify(dot)));
-            S::undo(&mut entry, None, Some(&held.store), &mut asked);
-            let Some(key) = asked.key else { break };
+            let mut entry = first_entry(held, dot.into());
+            let Some(key) = Identity { dot, key: None }.ask(&mut entry, None, Some(&held.store)).key else { break };
             let mut path = Path::new();
             empty.observe(&entry, &mut path);
             all.push(((key, path, dot), entry));

@@ -1,6 +1,5 @@
 //! Makes the opposite of an edit.
 
-use super::Task;
 use super::copies::Copies;
 use super::duplicates::duplicates;
 use super::origin::copies_of;
@@ -8,7 +7,8 @@ use super::record::{Record, Recorder, Way, first_entry, first_of, runs_among, se
 use crate::edit::{Ledger as _, Scope as _};
 use crate::indexed::Indexed;
 use crate::plain::{Shape, Type};
-use crate::types::json::sight::Tag;
+use crate::query::Tag;
+use crate::query::{Label, Removal, Restore, Total};
 use crate::visibility::Located;
 use crate::{Dot, DotRun, DotSet, DotStore, EditError};
 
@@ -22,7 +22,7 @@ impl<S: DotStore> Recorder<'_, S> {
         copies: &mut Copies,
     ) {
         let mut outdated = DotSet::new();
-        let look = |dots| self.ask(Task::Look, &mut first_entry(removed, dots), None);
+        let look = |dots| self.context(first_entry(removed, dots));
         for (dots, left) in &record.homes {
             // What a step wrote and removed again is forgotten.
             if runs_among(removed, &set_of(*dots)).pop().is_some_and(|held| look(held).items_there < *left) {
@@ -71,12 +71,12 @@ impl<S: DotStore> Recorder<'_, S> {
     fn take_out(&mut self, added: &DotSet) {
         let (mut going, mut staying, mut dependents) = (added.clone(), DotSet::new(), DotSet::new());
         for dots in runs_among(whole(self.root), added) {
-            let asked = self.ask(Task::Remove(dots), &mut first_entry(whole(self.root), dots), None);
+            let asked = Removal::of(dots).ask(&mut first_entry(whole(self.root), dots), self.store(), None);
             // What this undo has put back there was hidden before a restore brought the item back.
             dependents.union_with(&asked.dependents.difference(self.added()));
             going.union_with(&asked.copies.difference(self.added()));
             staying.union_with(&asked.staying);
-            if asked.hidden_in.is_some() {
+            if asked.is_hidden {
                 self.retire_hidden(dots);
             }
         }
@@ -109,15 +109,19 @@ impl<S: DotStore> Recorder<'_, S> {
             let mut entry = first_entry(removed, dots);
             let next = self.next_dot(dots.len()).ok_or(EditError::Exhausted)?;
             if way_of::<S>(&entry) == Way::ByAmount {
-                let replaced = self.ask(Task::Total(next), &mut entry, None).rivals.ok_or(EditError::Overflow)?;
+                let replaced = Total { next, replaced: None }
+                    .ask(&mut entry, self.store(), None)
+                    .replaced
+                    .ok_or(EditError::Overflow)?;
                 self.put(entry);
                 self.retire_set(&replaced);
                 done += 1;
             } else {
                 let since = first_of(self.added()).unwrap_or(next);
-                let asked = self.ask(Task::Copy { dots, next, since }, &mut entry, Some(&removed.store));
+                let query = Restore { dots, next, since, stamp: self.stamp, earlier: None, label: None };
+                let asked = query.ask(&mut entry, self.store(), Some(&removed.store));
                 // Several dots of one character come back as one, or they would double with each concurrent undo.
-                if let Some(copy) = asked.rivals.as_ref().and_then(first_of) {
+                if let Some(copy) = asked.earlier {
                     copies.note(first.into(), copy);
                     done += 1;
                     continue;
@@ -125,7 +129,7 @@ impl<S: DotStore> Recorder<'_, S> {
                 if let Some(label) = asked.label {
                     for part in [0, label, -label] {
                         let mut entry = entry.clone();
-                        self.ask(Task::Label(part), &mut entry, None);
+                        Label(part).ask(&mut entry, self.store(), None);
                         self.put(entry);
                     }
                 }

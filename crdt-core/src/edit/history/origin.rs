@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::{Task, Undoing};
 use crate::indexed::Indexed;
+use crate::query::Copies;
 use crate::{DotRun, DotSet, DotStore, Kind};
 
 /// The live dots that say the same as these, at the same place.
@@ -23,7 +23,7 @@ pub(super) fn copies_of<S: DotStore>(
     let ((equals, asked), mut kinds) = (ask(held, Some(&written.store), dots, entry), Vec::new());
     S::kinds_of(entry, &mut kinds);
     let most = match kinds.pop() {
-        Some(Kind::Counter) if asked.rivals.is_none() => return asked.copies,
+        Some(Kind::Counter) if asked.rivals.is_none() => return asked.labelled,
         Some(Kind::Counter) => dots.len() as usize,
         Some(Kind::MvRegister | Kind::OrSet | Kind::RwSet | Kind::EwFlag | Kind::DwFlag) if asked.rivals.is_some() => {
             usize::MAX
@@ -33,10 +33,9 @@ pub(super) fn copies_of<S: DotStore>(
     equals.difference(known).iter().filter(|dot| asked.restorers.last(dot.replica()) > 0).take(most).collect()
 }
 
-fn ask<S: DotStore>(held: &Indexed<S>, written: Option<&S>, dots: DotRun, entry: &S::Entry) -> (DotSet, Undoing) {
-    let mut asked = Undoing::new(Task::Copies(dots));
-    S::undo(&mut entry.clone(), Some(&held.store), written, &mut asked);
-    let mut equals = core::mem::take(&mut asked.dependents);
+fn ask<S: DotStore>(held: &Indexed<S>, written: Option<&S>, dots: DotRun, entry: &S::Entry) -> (DotSet, Copies) {
+    let mut asked = Copies::of(dots).ask(&mut entry.clone(), Some(&held.store), written);
+    let mut equals = core::mem::take(&mut asked.known);
     if let Some(rivals) = &asked.rivals {
         equals.extend(rivals.iter().filter(|dot| held.entry(*dot).as_ref() == Some(entry)));
     }

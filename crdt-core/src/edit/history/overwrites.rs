@@ -9,9 +9,9 @@ use super::record::{Record, first_of};
 use super::{Step, forget};
 use crate::indexed::Indexed;
 use crate::nested::Nested as _;
+use crate::query::Tag;
 use crate::small::BTreeMap;
 use crate::sort::Sort as _;
-use crate::types::json::sight::Tag;
 use crate::{Dot, DotRun, DotSet, DotStore};
 
 /// The overwrites of the latest step that its records do not know of yet.

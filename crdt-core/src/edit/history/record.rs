@@ -4,12 +4,13 @@ use core::mem;
 
 use alloc::vec::Vec;
 
-use super::{News, Step, Task, Undoing, Undone, forget};
+use super::{News, Step, Undone, forget};
 use crate::edit::{Built, Edit, Ledger, Reach, Scope};
 use crate::entries::Entries;
 use crate::indexed::Indexed;
 use crate::nested::Nested as _;
-use crate::types::json::sight::Tag;
+use crate::query::Tag;
+use crate::query::{Amount, Context};
 use crate::{Dot, DotRun, DotSet, DotStore, EditError, Kind, ReplicaId, Timestamp};
 
 /// What one edit did.
@@ -119,7 +120,7 @@ pub(super) fn whole<S: DotStore>(root: &dyn Scope<S>) -> &Indexed<S> {
 pub(super) struct Recorder<'a, S: DotStore> {
     pub(super) root: &'a mut dyn Scope<S>,
     record: Record<S>,
-    /// See [`Undoing::stamp`].
+    /// See [`Restore::stamp`](crate::query::Restore::stamp).
     pub(super) stamp: Option<Timestamp>,
     /// The ids under which its history has written copies.
     pub(super) writers: &'a [ReplicaId],
@@ -150,11 +151,9 @@ impl<'a, S: DotStore> Recorder<'a, S> {
         Edit { reach: Reach::Root(self) }.into()
     }
 
-    /// Gives a task to the data type of an entry.
-    pub(super) fn ask(&self, task: Task, entry: &mut S::Entry, removed: Option<&S>) -> Undoing {
-        let mut undoing = Undoing { stamp: self.stamp, ..Undoing::new(task) };
-        S::undo(entry, self.store(), removed, &mut undoing);
-        undoing
+    /// Describes the place of an entry as it is now.
+    pub(super) fn context(&self, mut entry: S::Entry) -> Context {
+        Context::default().ask(&mut entry, self.store(), None)
     }
 
     /// What the open record has written.
@@ -169,8 +168,8 @@ impl<'a, S: DotStore> Recorder<'a, S> {
             few => few.among(&record.removed).into_iter().into_vec(),
         };
         for dots in removed {
-            let left = self.ask(Task::Look, &mut self.removed.get(dots.first()).expect("it was found"), None);
-            record.removes_items |= left.items_gone > 0;
+            let left = self.context(self.removed.get(dots.first()).expect("it was found"));
+            record.removes_items |= left.lacks_item;
             if left.items_there > 0 {
                 record.homes.push((dots, left.items_there));
             }
@@ -226,7 +225,7 @@ impl<S: DotStore> Scope<S> for Recorder<'_, S> {
             }
             (Some(next), Way::ByAmount) => {
                 let mut amount = entry.clone();
-                self.ask(Task::Amount(next), &mut amount, None);
+                Amount(next).ask(&mut amount, self.store(), None);
                 self.record.removed.insert(next);
                 self.removed.put(next, amount, self.seed);
             }
@@ -283,8 +282,8 @@ impl<S: DotStore> Ledger for Recorder<'_, S> {
 
     /// An undo needs hidden entries only where they kept an item there.
     fn retire_hidden(&mut self, dots: DotRun) {
-        let asked = whole(self.root).entry(dots.first()).map(|mut entry| self.ask(Task::Look, &mut entry, None));
-        if asked.is_some_and(|asked| asked.hidden_in.is_some() && asked.keeps_item) {
+        let asked = whole(self.root).entry(dots.first()).map(|entry| self.context(entry));
+        if asked.is_some_and(|asked| asked.is_hidden && asked.keeps_item) {
             self.retire_run(dots);
         } else {
             self.root.ledger().retire_hidden(dots);

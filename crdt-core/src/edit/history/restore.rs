@@ -8,8 +8,9 @@ use super::record::{Recorder, Way, first_entry, runs_among, way_of};
 use crate::indexed::Indexed;
 use crate::plain::view::{self, TOO_LARGE};
 use crate::plain::{Shape, View};
+use crate::query::{Detail, Hidden};
 use crate::sort::Sort as _;
-use crate::visibility::{Detail, Hidden, Located};
+use crate::visibility::Located;
 use crate::{Causal, DotSet, DotStore, Edit, EditError, Kind, Path, Step, Timestamp};
 
 impl<S: DotStore> Causal<S> {
@@ -57,7 +58,7 @@ impl<S: DotStore> Causal<S> {
             Located::each(own, &own.live.to_dot_set(), shape, &mut |at| {
                 let [(here, own_root), (there, root)] = [own, other].map(|held| at.ask(&held.store, Detail::Around));
                 // Another writer may sweep hidden entries away. So an item comes and goes with all of its entries.
-                let [is_gone_here, is_gone_there] = [&here, &there].map(|it| it.sight.hidden == Some(Hidden::Removed));
+                let [is_gone_here, is_gone_there] = [&here, &there].map(|it| it.hidden == Some(Hidden::Removed));
                 let mut dots = DotSet::from_iter([at.dots]);
                 if is_gone_here == is_gone_there {
                     dots.subtract(
@@ -75,15 +76,13 @@ impl<S: DotStore> Causal<S> {
                     path.pop_if(|step| matches!(step, Step::Element(_)));
                     return skipped.push(path);
                 }
-                let is_shared = here.sight.hidden.is_none() && there.sight.hidden.is_none();
-                let root =
-                    Located::<S>::new(at.dots, if there.sight.hidden.is_some() { root } else { own_root }, shape);
+                let is_shared = here.hidden.is_none() && there.hidden.is_none();
+                let root = Located::<S>::new(at.dots, if there.hidden.is_some() { root } else { own_root }, shape);
                 // Where an item stands belongs to its list.
                 let place = &root.path[..root.path.len() - usize::from(matches!(root.kind, Kind::List | Kind::Tree))];
                 // What the shape does not show comes and goes only with an item that it shows.
-                let has_home = |steps: usize| {
-                    is_shared && there.items_gone == 0 || has(&changed, &at.path[..steps.saturating_sub(1)])
-                };
+                let has_home =
+                    |steps: usize| is_shared && !there.lacks_item || has(&changed, &at.path[..steps.saturating_sub(1)]);
                 if is_equal(place) || at.fit.leaves_at.is_some_and(has_home) {
                     return;
                 }

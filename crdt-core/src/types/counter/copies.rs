@@ -7,7 +7,7 @@
 use alloc::vec::Vec;
 
 use super::Counter;
-use crate::edit::history::Task;
+use crate::query::{Identity, Query};
 use crate::small::BTreeSet;
 use crate::{Dot, DotRun, DotStore as _, ReplicaId, Undoing};
 
@@ -73,37 +73,38 @@ impl Counter {
     /// See [`DotStore::undo`](crate::DotStore::undo).
     pub(super) fn answer(entry: &mut i64, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
         let old_label = |dot: Dot| Some(removed?.copies_among(dot.into()).pop()?.0);
-        match (undoing.task, now.and_then(|now| now.copies.as_deref())) {
-            (Task::Label(part), _) => *entry = part,
+        match (&mut undoing.query, now.and_then(|now| now.copies.as_deref())) {
+            (Query::Label(part), _) => *entry = part.0,
             // The entries of a copy come back as they are.
-            (Task::Copy { dots, .. }, _) if old_label(dots.first()).is_none() => {
-                undoing.label = Some(label_of(dots.first()));
+            (Query::Restore(restore), _) if old_label(restore.dots.first()).is_none() => {
+                restore.label = Some(label_of(restore.dots.first()));
             }
             // Equal amounts are different increments, unless they have the same label.
-            (Task::Identify(dot), _) => {
-                undoing.key = removed.filter(|removed| removed.copies.is_some()).map(|removed| {
-                    let copy = removed.copies_among(dot.into()).pop();
+            (Query::Identity(Identity { dot, key }), _) => {
+                *key = removed.filter(|removed| removed.copies.is_some()).map(|removed| {
+                    let copy = removed.copies_among((*dot).into()).pop();
                     copy.map_or([0, 0, dot.counter() as i64], |(label, amount, first)| {
                         [label, amount, (dot.counter() - first.counter()) as i64]
                     })
                 });
             }
             // A label goes with its amount.
-            (Task::Remove(dots), Some(_)) => {
-                for (.., first) in now.map(|now| now.copies_among(dots)).unwrap_or_default() {
-                    undoing.copies.insert_dots(DotRun::known(first, LABEL_LEN + 1));
+            (Query::Removal(removal), Some(_)) => {
+                for (.., first) in now.map(|now| now.copies_among(removal.dots)).unwrap_or_default() {
+                    removal.copies.insert_dots(DotRun::known(first, LABEL_LEN + 1));
                 }
             }
-            _ if undoing.restorers.is_empty() => {}
-            (Task::Copies(dots), Some(copies)) => {
-                for dot in dots.iter() {
+            (Query::Copies(query), _) if query.restorers.is_empty() => {}
+            (Query::Copies(query), Some(copies)) => {
+                for dot in query.dots.iter() {
                     for (_, first) in copies.labelled(old_label(dot).unwrap_or(label_of(dot)), i64::MIN) {
-                        undoing.copies.insert_dots(DotRun::known(first, LABEL_LEN + 1));
+                        query.labelled.insert_dots(DotRun::known(first, LABEL_LEN + 1));
                     }
                 }
             }
             // An earlier release has written them back, without labels.
-            _ => undoing.rivals_in(now),
+            (Query::Copies(_), None) => undoing.rivals_in(now),
+            _ => {}
         }
     }
 }

@@ -3,9 +3,10 @@
 use alloc::vec::Vec;
 
 use super::totals::{Part, Total, Totals, is_totals};
+use crate::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder};
-use crate::edit::history::Task;
 use crate::nested::Nested as _;
+use crate::query::{self, Amount, Query};
 use crate::{Edit, EditError, ReplicaId, Undoing};
 
 /// A counter that goes up and down. Each replica has two running totals: one of its increments and one of its
@@ -174,15 +175,17 @@ is_totals!(PnCounter, UpDown, {
     // Totals only grow. So an undo counts down what the edit counted up, and the other way round.
     fn undo(entry: &mut UpDown, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
         Totals::reissue(entry, now.map(|counter| &counter.totals), undoing);
-        let (Task::Amount(next) | Task::Total(next)) = undoing.task else { return };
+        let (Query::Amount(Amount(next)) | Query::Total(query::Total { next, .. })) = undoing.query else { return };
         let me = next.replica();
         let (total, observed) =
             now.map_or_else(Default::default, |counter| (counter.totals.of(me), counter.totals.dots_of(me)));
-        if let Task::Amount(_) = undoing.task {
+        let Query::Total(query) = &mut undoing.query else {
             *entry = UpDown { up: entry.down.saturating_sub(total.down), down: entry.up.saturating_sub(total.up) };
-        } else if let Ok(total) = total.checked_add(entry.up, entry.down) {
+            return;
+        };
+        if let Ok(total) = total.checked_add(entry.up, entry.down) {
             *entry = total;
-            undoing.rivals(|rivals| rivals.extend(observed));
+            query.replaced.insert(DotSet::new()).extend(observed);
         }
     }
 });

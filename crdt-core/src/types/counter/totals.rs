@@ -8,9 +8,10 @@ use alloc::vec::Vec;
 use crate::codec::{
     DecodeError, DecodeErrorKind, DecodeLimits, Decoder, ENTRIES_PER_BYTE, Encoder, Form, Kind, read, write,
 };
-use crate::edit::history::Moves;
 use crate::nested::Nested as _;
 use crate::ordered::{At, Ordered};
+use crate::query::Moves;
+use crate::query::{Query, Reissue};
 use crate::small::SmallVec;
 use crate::{Dot, DotRun, ReplicaId, Undoing};
 pub(super) use parts::Part;
@@ -268,8 +269,9 @@ impl<T: Total> Totals<T> {
 
     /// Takes what stays with the old id out of a total that is issued again. Returns its old dot if it does.
     pub(super) fn reissue(total: &mut T, before: Option<&Self>, undoing: &mut Undoing) -> Option<Dot> {
-        let (dot, _) = undoing.reissue().filter(|(dot, renaming)| dot.replica() == renaming.first.replica())?;
-        undoing.moves = Moves::InPart;
+        let Query::Reissue(Reissue { dot, renaming, moves }) = &mut undoing.query else { return None };
+        let dot = Some(*dot).filter(|dot| dot.replica() == renaming.first.replica())?;
+        *moves = Moves::InPart;
         *total = total.since(&|part| before.map_or(0, |rows| rows.amount(dot.replica(), part)));
         Some(dot)
     }

@@ -111,8 +111,8 @@ impl DotStore for DwFlag {
     }
 
     fn undo(enables: &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
-        if let Some(flag) = undoing.judged().and(now).filter(|_| *enables) {
-            flag.calls.sorted().into_iter().filter(|call| !call.1).for_each(|call| undoing.sight.overrule(call.0));
+        if let (Some(sight), Some(flag), true) = (undoing.visibility(), now, *enables) {
+            flag.calls.sorted().into_iter().filter(|call| !call.1).for_each(|call| sight.overrule(call.0));
         }
         undoing.rivals_in(now);
     }

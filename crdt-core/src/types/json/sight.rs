@@ -5,27 +5,11 @@ use alloc::vec::Vec;
 use super::array::PACKED_MAX;
 use super::shown::{Shown, marker, parts};
 use super::sweep::{dot_of, owns};
-use crate::edit::history::Task;
 use crate::nested::Nested as _;
+use crate::query::{Detail, Hidden, Visibility};
+use crate::query::{Query, Tag};
 use crate::types::record::{NodeEntry, Slot};
-use crate::visibility::{Detail, Hidden, Sight};
 use crate::{DocumentMap, DotSet, Fields, Kind, LwwRegister, Node, Timestamp, Undoing, Value};
-
-/// A write beside a container on the way to an entry. A copy has the stamp of its original.
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) struct Tag {
-    depth: usize,
-    stamp: Timestamp,
-    pub(crate) is_owner: bool,
-}
-
-impl Tag {
-    /// Whether an entry would still lie in the containers that it lay in, and whether nobody has written where those were removed.
-    pub(crate) fn are_same(before: &[Self], now: &[Self]) -> bool {
-        let stays = |depth| before.iter().any(|tag| tag.depth == depth && tag.is_owner && now.contains(tag));
-        before.iter().chain(now).all(|tag| before.contains(tag) && now.contains(tag) || stays(tag.depth))
-    }
-}
 
 fn add(node: Option<&Node>, dots: &mut DotSet) {
     node.into_iter().for_each(|node| node.visit(&mut |run, _| _ = dots.insert_dots(run)));
@@ -46,21 +30,20 @@ fn key_in(entry: &NodeEntry) -> Option<Option<&Value>> {
     }
 }
 
-/// Does a task for an entry under a name. Returns whether that is all.
+/// Answers a query for an entry under a name. Returns whether that is all.
 pub(crate) fn answer(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, undoing: &mut Undoing) -> bool {
-    match (undoing.task, key_in(entry)) {
-        (Task::Look, Some(key)) => {
+    match (&mut undoing.query, key_in(entry)) {
+        (Query::Context(context), Some(key)) => {
             for (_, (stamp, tag)) in slot.register().into_iter().through(LwwRegister::writes) {
-                undoing.tags.push(Tag { depth: depth_of(entry), stamp: *stamp, is_owner: owns(tag, key) });
+                context.tags.push(Tag { depth: depth_of(entry), stamp: *stamp, is_owner: owns(tag, key) });
             }
         }
-        (Task::Near { .. }, None) if matches!(entry.kind(), Kind::LwwRegister | Kind::EwFlag) => {
+        (Query::Near(near), None) if matches!(entry.kind(), Kind::LwwRegister | Kind::EwFlag) => {
             [Kind::OrMap, Kind::List, Kind::LwwRegister]
                 .into_iter()
-                .for_each(|kind| add(slot.get(kind), &mut undoing.dependents));
+                .for_each(|kind| add(slot.get(kind), &mut near.found));
         }
-        (Task::Sight(_, detail), _) => {
-            let sight = &mut undoing.sight;
+        (Query::Visibility(sight), _) => {
             sight.is_in_json = sight.is_in_json
                 || *name == marker()
                 || match sight.json_depth {
@@ -69,7 +52,7 @@ pub(crate) fn answer(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, un
                 };
             sight.is_unclear |= sight.json_depth.is_none() && !sight.is_in_json && slot.nodes().count() > 1;
             if sight.is_in_json && !matches!(name, Value::Bytes(_)) && entry.kind() != Kind::EwFlag {
-                judge(slot, matches!(name, Value::Int(_)), entry, detail, sight);
+                judge(slot, matches!(name, Value::Int(_)), entry, sight);
             }
             return sight.hidden.is_some();
         }
@@ -78,7 +61,8 @@ pub(crate) fn answer(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, un
     false
 }
 
-fn judge(slot: Slot<'_, '_>, is_packed: bool, entry: &mut NodeEntry, detail: Detail, sight: &mut Sight) {
+fn judge(slot: Slot<'_, '_>, is_packed: bool, entry: &mut NodeEntry, sight: &mut Visibility) {
+    let detail = sight.detail;
     if let Some(removal) = slot.get(Kind::EwFlag).filter(|_| is_packed) {
         add(Some(removal), &mut sight.blockers);
         (sight.hidden, sight.winner) = (Some(Hidden::Removed), sight.blockers.iter().next());

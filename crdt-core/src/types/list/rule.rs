@@ -11,9 +11,9 @@ use alloc::vec::Vec;
 
 use super::entry::{ItemEntry, What};
 use super::items::Items;
-use crate::edit::history::Task;
+use crate::query::{Near, Query, Removal, Reveal};
 use crate::types::sequence::{Branch, Name};
-use crate::{COUNTER_MAX, Dot, DotRun, DotSet, DotStore, Edit, Removable, Undoing};
+use crate::{COUNTER_MAX, Dot, DotRun, DotSet, DotStore, Edit, Removable};
 
 /// The numbers are part of the format.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -100,19 +100,23 @@ impl<M: Removable> Items<M> {
     }
 
     /// Adds the dots that a reader sees or does not see together with a whole item.
-    pub(super) fn add_dependents(&self, item: &Name, undoing: &mut Undoing) {
-        let mut add = |dots, _| _ = undoing.dependents.insert_dots(dots);
+    pub(super) fn add_dependents(&self, item: &Name, query: &mut Query) {
         let keepers = self.find(item).map(|slot| self.items.at(slot).1);
         let keepers = keepers
             .map_or(0, |item| usize::from(item.is_inserted) + item.kept.as_ref().map_or(0, |kept| kept.enables()));
-        match (undoing.task, Rule::of(&item.branch)) {
-            (Task::Reveal { going }, _) if keepers > going => {}
-            (Task::Reveal { .. } | Task::Near { .. }, Rule::Value) => self.visit(&mut add),
-            (Task::Reveal { .. } | Task::Remove(_), Rule::Whole | Rule::Value)
-            | (Task::Near { is_gone: true, .. }, _) => {
-                self.find(item).into_iter().for_each(|slot| self.visit_item(slot, &mut add));
-            }
-            _ => {}
+        let (found, is_all_items) = match (query, Rule::of(&item.branch)) {
+            (Query::Reveal(reveal), _) if keepers > reveal.going => return,
+            (Query::Reveal(Reveal { found, .. }) | Query::Near(Near { found, .. }), Rule::Value) => (found, true),
+            (Query::Reveal(Reveal { found, .. }), Rule::Whole)
+            | (Query::Removal(Removal { dependents: found, .. }), Rule::Whole | Rule::Value)
+            | (Query::Near(Near { is_gone: true, found, .. }), _) => (found, false),
+            _ => return,
+        };
+        let mut add = |dots, _| _ = found.insert_dots(dots);
+        if is_all_items {
+            self.visit(&mut add);
+        } else if let Some(slot) = self.find(item) {
+            self.visit_item(slot, &mut add);
         }
     }
 

@@ -3,20 +3,15 @@
 use super::entry::What;
 use super::items::Items;
 use super::rule::Rule;
+use crate::query::{Detail, Hidden, Visibility};
 use crate::types::json::array::packed_index;
 use crate::types::sequence::Name;
-use crate::visibility::{Detail, Hidden, Sight};
-use crate::{Anchor, Dot, Fields, Removable, Value};
+use crate::{Anchor, Fields, Removable, Value};
 
 impl<M: Removable> Items<M> {
     /// Returns whether the entry is hidden at this level.
-    pub(super) fn judge(
-        list: Option<&Self>,
-        item: &Name,
-        what: &mut What<M::Entry>,
-        (dot, detail): (Dot, Detail),
-        sight: &mut Sight,
-    ) -> bool {
+    pub(super) fn judge(list: Option<&Self>, item: &Name, what: &mut What<M::Entry>, sight: &mut Visibility) -> bool {
+        let (dot, detail) = (sight.dot, sight.detail);
         let (rule, is_there) = (Rule::of(&item.branch), Self::has(list, item));
         let winner = list.filter(|_| rule == Rule::Value).and_then(|list| Some((list, list.winner()?)));
         if let Some((list, winner)) = winner.filter(|(list, winner)| list.find(item) != Some(*winner)) {

@@ -7,10 +7,11 @@ use super::entry::{ItemEntry, ItemPlace, What};
 use super::items::{Items, content_of};
 use super::moves::Moves;
 use super::rule::Rule;
+use crate::DotSet;
 use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::edit::history::Task;
 use crate::keyed::Keyed;
+use crate::query::{Copies, Identity, Query, Restore};
 use crate::small::BTreeSet;
 use crate::types::sequence::{DEPTH_MAX, Name, Point, Sequence, single};
 use crate::{Dot, DotRun, DotStore, Edit, EwFlag, Removable, Undoing};
@@ -263,57 +264,68 @@ impl<M: Removable> DotStore for Items<M> {
                 What::Data(data) => M::undo(data, None, None, undoing),
             };
         }
-        if let Task::Sight(dot, detail) = undoing.task
-            && Self::judge(now, item, what, (dot, detail), &mut undoing.sight)
+        if let Query::Visibility(sight) = &mut undoing.query
+            && Self::judge(now, item, what, sight)
         {
             return;
         }
-        if let Task::Copies(_) = undoing.task
-            && let Some((list, slot)) = now.and_then(|list| Some((list, list.find(item)?)))
-        {
-            list.visit_keepers(slot, &mut |dots, (_, place)| match (&*what, place) {
-                (What::Inserted | What::Kept, _) => _ = undoing.dependents.insert_dots(dots),
-                (_, ItemPlace::Kept(_)) => _ = undoing.restorers.insert_dots(dots),
-                _ => {}
-            });
-        }
-        if Self::has(now, item) {
-            undoing.items_there += 1;
-            undoing.keeps_item |= now.is_some_and(|list| list.rests_on_data(item));
-        } else {
-            undoing.items_gone += 1;
-            if Rule::of(&item.branch).is_whole() && matches!(undoing.task, Task::Look | Task::Remove(_)) {
-                undoing.hidden_in = Some(item.id());
-                return undoing.rivals(|rivals| Self::add_rivals_of_removed(now, item, rivals));
+        match &mut undoing.query {
+            Query::Copies(copies) => {
+                if let Some((list, slot)) = now.and_then(|list| Some((list, list.find(item)?))) {
+                    list.visit_keepers(slot, &mut |dots, (_, place)| match (&*what, place) {
+                        (What::Inserted | What::Kept, _) => _ = copies.known.insert_dots(dots),
+                        (_, ItemPlace::Kept(_)) => _ = copies.restorers.insert_dots(dots),
+                        _ => {}
+                    });
+                }
             }
+            Query::Context(context) if Self::has(now, item) => {
+                context.items_there += 1;
+                context.keeps_item |= now.is_some_and(|list| list.rests_on_data(item));
+            }
+            Query::Context(context) => {
+                context.lacks_item = true;
+                if Rule::of(&item.branch).is_whole() {
+                    context.is_hidden = true;
+                    return Self::add_rivals_of_removed(now, item, context.rivals.insert(DotSet::new()));
+                }
+            }
+            Query::Removal(removal) if Rule::of(&item.branch).is_whole() && !Self::has(now, item) => {
+                return removal.is_hidden = true;
+            }
+            Query::Visibility(sight) if Self::has(now, item) => {
+                sight.keeps_item |= now.is_some_and(|list| list.rests_on_data(item));
+            }
+            Query::Visibility(sight) => sight.lacks_item = true,
+            _ => {}
         }
-        match (&mut *what, undoing.task) {
+        match (&mut *what, &mut undoing.query) {
             (What::Data(data), _) => {
                 M::undo(data, now.and_then(|list| list.named(item)), removed.and_then(|list| list.named(item)), undoing)
             }
-            (What::Inserted | What::Kept, Task::Remove(_) | Task::Reveal { .. } | Task::Near { .. }) => {
-                now.into_iter().for_each(|list| list.add_dependents(item, undoing));
+            (What::Inserted | What::Kept, query @ (Query::Removal(_) | Query::Reveal(_) | Query::Near(_))) => {
+                now.into_iter().for_each(|list| list.add_dependents(item, query));
             }
-            (What::Kept, Task::Identify(_)) => undoing.key = Some([0; 3]),
-            (What::Moved(branch), Task::Identify(dot)) => {
+            (What::Kept, Query::Identity(identity)) => identity.key = Some([0; 3]),
+            (What::Moved(branch), &mut Query::Identity(Identity { dot, ref mut key })) => {
                 // Copies of a move have different places, so they are compared by their original. Deeply nested copies
                 // do not know their original. They all count as equal, and only the winning one comes back.
                 let original = Name::new(branch, dot).original();
                 *branch = Rule::Whole.branch(if original == dot { item.id() } else { original });
-                undoing.key = Some([0; 3]);
+                *key = Some([0; 3]);
             }
             // A second insertion would make another item.
             (What::Inserted | What::Kept, _) => *what = What::Kept,
-            (What::Moved(branch), Task::Copy { dots, next, .. }) => {
+            (What::Moved(branch), &mut Query::Restore(Restore { dots, next, .. })) => {
                 let place = Name::new(branch, dots.first());
                 let follows = |list: Option<&Self>| list?.aside.next_after(&place, list?.sequence.as_ref()?);
                 *branch = place.branch_of_copy(next, &|| [follows(now), follows(removed)]);
             }
-            (What::Moved(branch), Task::Copies(dots)) => {
+            (What::Moved(branch), Query::Copies(Copies { dots, known, .. })) => {
                 let Some((list, slot)) = now.and_then(|list| Some((list, list.find(item)?))) else { return };
                 let original = Name::new(branch, dots.first()).original();
                 let copies = list.moves.of(slot).filter(|(_, place)| list.order().name(*place).original() == original);
-                undoing.dependents.extend(copies.map(|(dot, _)| dot));
+                known.extend(copies.map(|(dot, _)| dot));
             }
             (What::Moved(_), _) => undoing.rivals(|rivals| {
                 if let Some(list) = now {

@@ -12,9 +12,9 @@ use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Enco
 use crate::keyed::Keyed;
 use crate::nested::Nested as _;
 use crate::ordered::Ordered;
+use crate::query::Hidden;
 use crate::small::SmallVec;
 use crate::types::siblings;
-use crate::visibility::Hidden;
 use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Timestamp, Undoing};
 
 /// A map in which the last write wins, separately for each key. Removing a key counts as a write.
@@ -238,11 +238,13 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
     }
 
     fn undo((key, stamp, value): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
-        *stamp = undoing.stamp.unwrap_or(*stamp);
-        match undoing.judged().and_then(|_| winner(now?.writes.get(&*key)?)) {
-            Some(winner) if winner.value != *value => undoing.sight.overrule(winner.dot),
-            Some(_) if value.is_none() => undoing.sight.hidden = Some(Hidden::Tombstone),
-            _ => {}
+        undoing.restamp(stamp);
+        if let Some(sight) = undoing.visibility() {
+            match now.and_then(|map| winner(map.writes.get(&*key)?)) {
+                Some(winner) if winner.value != *value => sight.overrule(winner.dot),
+                Some(_) if value.is_none() => sight.hidden = Some(Hidden::Tombstone),
+                _ => {}
+            }
         }
         undoing.rivals(|rivals| {
             if let Some(writes) = now.and_then(|map| map.writes.get(&*key)) {

@@ -11,8 +11,8 @@ use super::columns::{self, Columns};
 use super::node::{Node, NodeEntry, NodePlace};
 use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind, NAME_BYTES_MAX};
-use crate::edit::history::Task;
 use crate::keyed::Keyed;
+use crate::query::Query;
 use crate::small::{BTreeMap, BTreeSet};
 use crate::sort::Sort as _;
 use crate::twins::Twins;
@@ -414,7 +414,8 @@ impl<K: Name> DotStore for Nodes<K> {
 
     fn undo((name, entry): &mut Self::Entry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
         let is_in_map = <K as Name>::KIND == Kind::OrMap;
-        if matches!((undoing.task, is_in_map), (Task::Sight(..), _) | (Task::Look | Task::Near { .. }, true)) {
+        if matches!((&undoing.query, is_in_map), (Query::Visibility(_), _) | (Query::Context(_) | Query::Near(_), true))
+        {
             let key = name.to_value();
             if sight::answer(now.map_or(Slot::Empty, |nodes| Slot::of(nodes, &key)), &key, entry, undoing) {
                 return;

@@ -9,10 +9,10 @@ use alloc::vec::Vec;
 
 use super::{Columns, Document, Node, NodeEntry};
 use crate::codec::{DEPTH_MAX, DecodeError, DecodeErrorKind, Decoder, Typing, recode};
-use crate::edit::history::Task;
 use crate::edit::unfit::Which;
 use crate::plain::Shape;
 use crate::plain::view::untyped;
+use crate::query::Query;
 use crate::{Dot, DotRun, DotSet, DotStore, Kind, Observed, Path, Step, Undoing, Value};
 
 /// For the macro, whose caller may have no `alloc`.
@@ -72,21 +72,21 @@ impl Original {
 
     /// Follows its entry to a new dot or time; see [`DotStore::undo`].
     pub fn undo(&mut self, undoing: &mut Undoing) {
-        undoing.unfit = self.is_unfit.then(|| self.entry.leaf_value());
         let mut alone = Node::empty(self.entry.kind(), 0);
-        let task = match undoing.task {
-            Task::Copy { dots, next, since } => {
-                alone.graft(dots.first(), self.entry.clone());
+        let query = match &mut undoing.query {
+            Query::Unfit(unfit) => return unfit.0 = self.is_unfit.then(|| self.entry.leaf_value()),
+            Query::Restore(restore) => {
+                alone.graft(restore.dots.first(), self.entry.clone());
                 // Each dot has its own original, so they come back one by one.
-                undoing.task = Task::Copy { dots: dots.first().into(), next, since };
-                undoing.task
+                restore.dots = restore.dots.first().into();
+                Query::Restore(*restore)
             }
-            Task::Identify(_) => return self.entry.undo(None, None, undoing),
-            Task::Reissue | Task::Label(_) => undoing.task,
+            Query::Identity(_) => return self.entry.undo(None, None, undoing),
+            Query::Reissue(reissue) => Query::Reissue(reissue.clone()),
+            Query::Label(label) => Query::Label(*label),
             _ => return,
         };
-        let mut own = Undoing { stamp: undoing.stamp, reissue: undoing.reissue.clone(), ..Undoing::new(task) };
-        self.entry.undo(None, Some(&alone), &mut own);
+        self.entry.undo(None, Some(&alone), &mut Undoing { query });
     }
 }
 

@@ -217,10 +217,11 @@ impl<T: Element> DotStore for LwwRegister<T> {
     }
 
     fn undo((stamp, value): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
-        *stamp = undoing.stamp.unwrap_or(*stamp);
-        if let Some((winner, _)) = undoing.judged().and_then(|_| now?.winner()).filter(|(_, (_, shown))| shown != value)
+        undoing.restamp(stamp);
+        if let Some(sight) = undoing.visibility()
+            && let Some((winner, _)) = now.and_then(Self::winner).filter(|(_, (_, shown))| shown != value)
         {
-            undoing.sight.overrule(*winner);
+            sight.overrule(*winner);
         }
         undoing.rivals_in(now);
     }

@@ -11,7 +11,6 @@ use serde::de::DeserializeOwned;
 
 use super::MvRegister;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::edit::history::Task;
 use crate::value::custom::read::Read;
 use crate::value::custom::spell::Spell;
 use crate::{Dot, DotRun, DotStore, Edit, Merge, Observed, Path, Removable, Undoing, Value};
@@ -227,9 +226,11 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> DotStore for Merged<T> {
     }
 
     fn undo(value: &mut Value, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
-        // `Causal::mismatches` asks with this task.
-        if matches!(undoing.task, Task::Reveal { .. }) && decode::<T>(value).is_none() {
-            undoing.unfit = Some(value.clone());
+        #[cfg(not(crdt_small))]
+        if let crate::query::Query::Unfit(unfit) = &mut undoing.query
+            && decode::<T>(value).is_none()
+        {
+            unfit.0 = Some(value.clone());
         }
         MvRegister::undo(value, now.map(|it| &it.register), removed.map(|it| &it.register), undoing);
     }

@@ -7,8 +7,8 @@ use super::style::{Held, IDS, Shape, Style};
 use super::window::{WHOLE, Window};
 use super::{Axis, Flow, FlowId, RichText};
 use crate::nested::Nested as _;
+use crate::query::{Hidden, Visibility};
 use crate::types::sequence::Name;
-use crate::visibility::{Hidden, Sight};
 use crate::{Anchor, Dot, Fields, Value};
 
 impl Flow {
@@ -30,7 +30,13 @@ impl Flow {
 }
 
 impl RichText {
-    pub(super) fn judge(&self, flow: &Flow, dot: Dot, (style, names): (&mut Arc<Style>, &[Name]), sight: &mut Sight) {
+    pub(super) fn judge(
+        &self,
+        flow: &Flow,
+        dot: Dot,
+        (style, names): (&mut Arc<Style>, &[Name]),
+        sight: &mut Visibility,
+    ) {
         let window = flow.window_at(names);
         if window.originals.iter().any(|(_, held)| held.dot == dot) || flow.copies_of(style) > 0 {
             return;

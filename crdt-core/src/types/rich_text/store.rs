@@ -7,7 +7,7 @@ use super::style::{Shape, Style};
 use super::{Flow, FlowId, RichText, bytes};
 use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::edit::history::Task;
+use crate::query::{Detail, Near, Query, Removal};
 use crate::types::sequence::{DEPTH_MAX, Name};
 use crate::types::text::TextEntry;
 use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Text, Undoing, hash};
@@ -195,29 +195,32 @@ impl DotStore for RichText {
             let flow = now.and_then(|all| all.flow(&entry.flow));
             let [now, removed] = [now, removed].map(|all| all?.flow(&entry.flow).map(Flow::text));
             Text::undo(text, now, removed, undoing);
-            if let (Task::Remove(dots), Some(flow)) = (undoing.task, flow) {
-                flow.add_used_blocks(dots, &text.place(dots.first()), &mut undoing.staying);
+            if let (Query::Removal(Removal { dots, staying, .. }), Some(flow)) = (&mut undoing.query, flow) {
+                flow.add_used_blocks(*dots, &text.place(dots.first()), staying);
             }
         }
         if let Some((all, flow)) =
             now.and_then(|all| Some((all, all.flow(&entry.flow).filter(|flow| !flow.styles.is_empty())?)))
         {
             let near = |names: &[Name]| flow.styles_near(names).into_iter().map(|held| held.dot).collect();
-            match (&mut entry.part, undoing.task, undoing.judged()) {
-                (Part::Style(style, names), _, Some(dot)) => all.judge(flow, dot, (style, names), &mut undoing.sight),
-                (Part::Style(style, names), Task::Remove(dots), _) => {
-                    flow.add_copies(dots.first(), style, names, &mut undoing.copies)
+            match (&mut entry.part, &mut undoing.query) {
+                (Part::Style(style, names), Query::Visibility(sight)) if sight.detail > Detail::Around => {
+                    all.judge(flow, sight.dot, (style, names), sight);
                 }
-                (Part::Style(_, names), Task::Near { .. } | Task::Copies(_), _) => undoing.rivals = Some(near(names)),
-                (Part::Text(text), Task::Near { dots, is_gone: true }, _) => {
-                    undoing.rivals = Some(near(&[dots.first(), dots.last()].map(|dot| text.place(dot))));
+                (Part::Style(style, names), Query::Removal(removal)) => {
+                    flow.add_copies(removal.dots.first(), style, names, &mut removal.copies);
+                }
+                (Part::Style(_, names), Query::Copies(copies)) => copies.rivals = Some(near(names)),
+                (Part::Style(_, names), Query::Near(query)) => _ = query.found.union_with(&near(names)),
+                (Part::Text(text), Query::Near(Near { dots, is_gone: true, found })) => {
+                    found.union_with(&near(&[dots.first(), dots.last()].map(|dot| text.place(dot))));
                 }
                 _ => {}
             }
         }
-        if let (Part::Style(..), Task::Identify(_)) = (&entry.part, undoing.task) {
+        if let (Part::Style(..), Query::Identity(identity)) = (&entry.part, &mut undoing.query) {
             // All styles of a flow have one path. The hash saves comparing each with all others.
-            undoing.key = Some([hash::of(0, entry) as i64, 0, 0]);
+            identity.key = Some([hash::of(0, entry) as i64, 0, 0]);
         }
         let Some((_, renaming)) = undoing.reissue() else { return };
         entry.flow = entry.flow.renamed(renaming);

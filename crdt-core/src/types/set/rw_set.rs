@@ -194,12 +194,12 @@ impl<T: Element> DotStore for RwSet<T> {
     }
 
     fn undo((element, inserts): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
-        match undoing.judged().and_then(|_| now?.calls.get(&*element)) {
-            Some(calls) if *inserts => {
-                calls.iter().filter(|call| !call.1).for_each(|call| undoing.sight.overrule(call.0))
+        if let Some(sight) = undoing.visibility() {
+            match now.and_then(|set| set.calls.get(&*element)) {
+                Some(calls) if *inserts => calls.iter().filter(|call| !call.1).for_each(|call| sight.overrule(call.0)),
+                Some(_) => sight.hidden = Some(crate::query::Hidden::Tombstone),
+                None => {}
             }
-            Some(_) => undoing.sight.hidden = Some(crate::visibility::Hidden::Tombstone),
-            None => {}
         }
         undoing.rivals(|rivals| {
             if let Some(calls) = now.and_then(|set| set.calls.get(&*element)) {

@@ -5,7 +5,7 @@ use super::forest::Forest;
 use super::position::{DIGITS_MAX, Position};
 use super::shape::slot_of;
 use crate::plain::{TOPS, spell_id};
-use crate::visibility::{Hidden, Sight};
+use crate::query::{Hidden, Visibility};
 use crate::{Dot, Fields, Removable, Value};
 
 impl<M: Removable> Forest<M> {
@@ -19,7 +19,7 @@ impl<M: Removable> Forest<M> {
     }
 
     /// A move keeps up to two earlier ones of its node. So only the ranks tell which of those its writer had seen.
-    pub(super) fn judge(&self, node: u32, own: &Edge, sight: &mut Sight) {
+    pub(super) fn judge(&self, node: u32, own: &Edge, sight: &mut Visibility) {
         let (graph, shown) = (&self.graph, self.edge_of(node));
         let weight = |edge: &Edge| (edge.rank, edge.position.origin());
         let writer = |edge: &Edge| edge.position.origin().replica();

@@ -6,12 +6,13 @@ use super::entry::{Edge, Parent, TreeEntry, TreePlace, What};
 use super::forest::Forest;
 use super::graph::Graph;
 use super::shape::{LazyShape, slot_of};
+use crate::DotSet;
 use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::edit::history::Task;
 use crate::ordered::Ordered;
+use crate::query::{Detail, Hidden};
+use crate::query::{Near, Overruled, Query, Reveal};
 use crate::small::BTreeSet;
-use crate::visibility::{Detail, Hidden};
 use crate::{COUNTER_MAX, Dot, DotRun, DotStore, Edit, Removable, Undoing};
 
 /// What a dot takes in the bytes if its replica is not in the table, about.
@@ -78,37 +79,38 @@ impl<M: Removable> Forest<M> {
     }
 
     /// Does a task for an edge of a node.
-    fn answer(&self, id: Dot, edge: &Edge, undoing: &mut Undoing) {
+    fn answer(&self, id: Dot, edge: &Edge, query: &mut Query) {
         let (graph, is_birth) = (&self.graph, edge.is_birth());
         let (node, edges) = (graph.nodes.slot(&id), |node: u32| graph.edges_of(node).map(|edge| graph.dot(edge)));
         let has_birth =
             |nth| node.and_then(|node| graph.edges_of(node).nth(nth)).is_some_and(|it| graph.edge(it).is_birth());
-        match undoing.task {
-            Task::Reveal { going } if has_birth(going) => {}
-            Task::Remove(_) | Task::Reveal { .. } if is_birth => {
-                if let Some(node) = node {
-                    self.visit_node(node, &mut |dots, _| _ = undoing.dependents.insert_dots(dots));
-                }
-                if matches!(undoing.task, Task::Reveal { .. }) {
-                    for node in self.shape().dependents(graph, id) {
-                        undoing.dependents.extend(graph.edges_of(node).next().map(|birth| graph.dot(birth)));
-                    }
+        let add_entries = |found: &mut DotSet| {
+            if let Some(node) = node {
+                self.visit_node(node, &mut |dots, _| _ = found.insert_dots(dots));
+            }
+        };
+        match query {
+            Query::Removal(removal) if is_birth => add_entries(&mut removal.dependents),
+            Query::Reveal(Reveal { going, found }) if is_birth && !has_birth(*going) => {
+                add_entries(found);
+                for node in self.shape().dependents(graph, id) {
+                    found.extend(graph.edges_of(node).next().map(|birth| graph.dot(birth)));
                 }
             }
-            Task::Sight(_, Detail::Entry | Detail::All) => {
-                node.into_iter().for_each(|node| self.judge(node, edge, &mut undoing.sight))
+            Query::Visibility(sight) if sight.detail > Detail::Around => {
+                node.into_iter().for_each(|node| self.judge(node, edge, sight))
             }
-            Task::Copies(_) => undoing.rivals = node.map(|node| edges(node).collect()),
-            Task::Near { .. } => {
-                if let Some(node) = node.filter(|node| !graph.exists(*node)) {
-                    self.visit_node(node, &mut |dots, _| _ = undoing.dependents.insert_dots(dots));
+            Query::Copies(copies) => copies.rivals = node.map(|node| edges(node).collect()),
+            Query::Near(Near { found, .. }) => {
+                if node.is_some_and(|node| !graph.exists(node)) {
+                    add_entries(found);
                 }
-                node.iter().chain(self.shape().unswept.iter()).for_each(|node| undoing.dependents.extend(edges(*node)));
+                node.iter().chain(self.shape().unswept.iter()).for_each(|node| found.extend(edges(*node)));
             }
-            Task::Overruled => {
+            Query::Overruled(Overruled(found)) => {
                 for node in self.shape().overruled.iter() {
                     let first = graph.edges_of(*node).rfind(|edge| slot_of(graph, graph.edge(*edge).parent).is_some());
-                    undoing.overruled.extend(first.map(|edge| (graph.dot(edge), graph.edge(edge).observed())));
+                    found.extend(first.map(|edge| (graph.dot(edge), graph.edge(edge).observed())));
                 }
             }
             _ => {}
@@ -254,34 +256,37 @@ impl<M: Removable> DotStore for Forest<M> {
                 What::Data(data) => M::undo(data, None, None, undoing),
             };
         }
-        if let Some((graph, slot)) = now.and_then(|tree| Some((&tree.graph, tree.graph.find(*node)?))) {
-            undoing.items_there += 1;
-            if let Task::Copies(_) = undoing.task {
-                let births = graph.edges_of(slot).take_while(|edge| graph.edge(*edge).is_birth());
-                undoing.restorers.extend(births.map(|birth| graph.dot(birth)).filter(|birth| birth != node));
+        match (&mut undoing.query, now.and_then(|tree| Some((&tree.graph, tree.graph.find(*node)?)))) {
+            (Query::Context(context), Some(_)) => context.items_there += 1,
+            (Query::Context(context), None) => {
+                (context.lacks_item, context.is_hidden) = (true, true);
+                // As for a whole item: all entries have this rival while the node is gone, so all come back or none.
+                context.rivals.insert(DotSet::new()).insert(Dot::known(node.replica(), COUNTER_MAX));
+                return;
             }
-        } else {
-            undoing.items_gone += 1;
-            if let Task::Sight(_, detail) = undoing.task {
-                (undoing.sight.hidden, undoing.sight.origin) = (Some(Hidden::Removed), Some(*node));
-                if let Some(birth) = Self::new_birth(now.filter(|_| detail == Detail::All), *node) {
+            (Query::Copies(copies), Some((graph, slot))) => {
+                let births = graph.edges_of(slot).take_while(|edge| graph.edge(*edge).is_birth());
+                copies.restorers.extend(births.map(|birth| graph.dot(birth)).filter(|birth| birth != node));
+            }
+            (Query::Visibility(sight), None) => {
+                (sight.hidden, sight.origin, sight.lacks_item) = (Some(Hidden::Removed), Some(*node), true);
+                if let Some(birth) = Self::new_birth(now.filter(|_| sight.detail == Detail::All), *node) {
                     *what = What::Edge(birth);
                 }
                 return;
             }
-            if matches!(undoing.task, Task::Look | Task::Remove(_)) {
-                undoing.hidden_in = Some(*node);
-                // As for a whole item: all entries have this rival while the node is gone, so all come back or none.
-                return undoing.rivals(|rivals| _ = rivals.insert(Dot::known(node.replica(), COUNTER_MAX)));
-            }
+            (Query::Removal(removal), None) => return removal.is_hidden = true,
+            _ => {}
         }
         match what {
             What::Data(data) => {
                 let [now, removed] = [now, removed].map(|tree| tree?.stored(*node));
                 M::undo(data, now, removed, undoing);
             }
-            What::Edge(_) if matches!(undoing.task, Task::Identify(_)) => undoing.key = Some([0; 3]),
-            What::Edge(edge) => now.into_iter().for_each(|tree| tree.answer(*node, edge, undoing)),
+            What::Edge(edge) => match &mut undoing.query {
+                Query::Identity(identity) => identity.key = Some([0; 3]),
+                query => now.into_iter().for_each(|tree| tree.answer(*node, edge, query)),
+            },
         }
     }
 

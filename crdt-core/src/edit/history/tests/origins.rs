@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::prelude::rust_2024::*;
 
-use super::super::{Task, Undone};
+use super::super::Undone;
 use super::{All, Person};
-use crate::{Causal, Delta, Dot, DotSet, DotStore, Kind, Path, Step, Undoing};
+use crate::query::Context;
+use crate::{Causal, Delta, Dot, DotSet, DotStore, Kind, Path, Step};
 
 /// For each copy, the dots that it was made from. Equal entries can share a copy.
 #[derive(Default)]
@@ -43,8 +44,8 @@ impl Origins {
     /// An edit that empties an item that somebody has removed writes a copy of the item's insertion.
     pub(super) fn note_kept_items(&mut self, state: &Causal<All>, written: &DotSet) {
         for (dot, entry) in written.iter().filter_map(|dot| Some((dot, state.held.entry(dot)?))) {
-            let (mut path, mut copy, mut asked) = (Path::new(), entry.clone(), Undoing::new(Task::Look));
-            All::undo(&mut copy, None, None, &mut asked);
+            let (mut path, mut copy) = (Path::new(), entry.clone());
+            let asked = Context::default().ask::<All>(&mut copy, None, None);
             state.held.store.observe(&entry, &mut path);
             if let Some(Step::Item { id, .. }) = path.last()
                 && kind_of(&entry) == Some(Kind::List)
