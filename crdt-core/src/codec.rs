@@ -23,18 +23,14 @@
 //! value. There is one exception: it also reads more than 256 structs with more than 256 fields as release `b7c24c6`
 //! spells them.
 
-mod buffer;
 mod column;
 mod decode;
 mod dots;
 mod encode;
 mod error;
 mod extreme;
-mod flagged;
 mod ids;
 mod packed;
-mod parts;
-mod single;
 
 pub use column::ColumnTag;
 pub use decode::{DecodeLimits, Decoder};
@@ -42,8 +38,7 @@ pub use encode::Encoder;
 pub use error::{DecodeError, DecodeErrorKind};
 pub use ids::Ids;
 
-pub use buffer::{Canonical, decode};
-pub(crate) use buffer::{Form, read, read_store, recode, write};
+pub use crate::state::bytes::{Canonical, decode};
 pub(crate) use decode::Typing;
 pub(crate) use dots::ENTRIES_PER_BYTE;
 

@@ -53,7 +53,6 @@
 //! ```text
 //!   replica A                                        replica B
 //!   edit ──► delta ──► bytes ═══ any order ═══► delta ──► merge ──► change
-//!   edit.rs  delta.rs  codec.rs                           causal.rs change.rs
 //! ```
 //!
 //! 1. Replica A keeps its state in a [`Causal`]. [`Causal::edit`] changes it and returns a [`Delta`]: only what is new.
@@ -77,58 +76,31 @@ extern crate alloc;
 #[cfg(any(test, feature = "std"))]
 extern crate std;
 
-mod by_id;
-mod causal;
-mod change;
 mod clock;
 pub mod codec;
-mod compose;
-mod delta;
-mod dot;
-mod dot_set;
-mod edit;
-mod entries;
-mod equivocation;
+mod collections;
+mod data;
 mod error;
 #[doc(hidden)]
 pub mod estimate;
-mod hash;
-mod hints;
-mod indexed;
-mod keyed;
+mod history;
 #[cfg(feature = "laws")]
 pub mod laws;
-mod live;
 mod merge;
 mod migration;
-#[cfg(not(crdt_small))]
-mod mismatch;
-mod nested;
-mod ordered;
 #[cfg(feature = "rayon")]
 mod parallel;
 pub mod plain;
-mod query;
-mod runs;
 #[cfg(feature = "serde")]
 mod serialize;
 #[cfg(test)]
 mod short_paths;
-mod slab;
-#[doc(hidden)]
-pub mod small;
-mod sort;
-#[cfg(test)]
-mod steps;
-mod store;
+mod state;
 pub mod textbook;
-mod twins;
 pub mod types;
 mod value;
-mod version;
 mod versions;
 mod visibility;
-mod writer;
 
 /// What an application needs to declare, edit and merge its data.
 pub mod prelude {
@@ -147,23 +119,31 @@ pub mod prelude {
 
 // For crdt-sync and for bindings to other languages.
 #[doc(hidden)]
-pub use {
-    causal::Invalid, causal::Moves, delta::Effect, dot::COUNTER_MAX, edit::checkpoint::Checkpoint, edit::draft::Draft,
-};
+pub use clock::dot::COUNTER_MAX;
+#[doc(hidden)]
+pub use state::causal::{Invalid, Moves};
+#[doc(hidden)]
+pub use state::delta::Effect;
+#[doc(hidden)]
+pub use state::edit::checkpoint::Checkpoint;
+#[doc(hidden)]
+pub use state::edit::draft::Draft;
 
 #[doc(hidden)]
-pub use {
-    causal::EditOptions,
-    causal::report::{Report, Reporting},
-    edit::detached::{Built, Detached},
-};
-
-pub use causal::{Causal, Summary};
+pub use state::causal::EditOptions;
 #[doc(hidden)]
-pub use change::Outline;
-pub use change::{Change, Extent, Observed, Path, Splice, Step};
-pub use clock::{HybridClock, Skew, Timestamp};
+pub use state::causal::report::{Report, Reporting};
+#[doc(hidden)]
+pub use state::edit::detached::{Built, Detached};
+
+pub use clock::dot::{Dot, DotRun, ReplicaId};
+pub use clock::dot_set::DotSet;
+pub use clock::hybrid::{HybridClock, Skew, Timestamp};
+pub use clock::vector::{Causality, VersionVector};
+pub use clock::writer::Writer;
 pub use codec::{Canonical, DecodeError, DecodeErrorKind, Kind, decode};
+#[doc(hidden)]
+pub use collections::small;
 /// Makes a struct of data types a data type itself (feature `derive`). It gets the methods and the bytes that [`fields!`] gives.
 ///
 /// ```
@@ -190,20 +170,23 @@ pub use codec::{Canonical, DecodeError, DecodeErrorKind, Kind, decode};
 ///
 #[cfg(feature = "derive")]
 pub use crdt_core_derive::Crdt;
-pub use delta::Delta;
-pub use dot::{Dot, DotRun, ReplicaId};
-pub use dot_set::DotSet;
-pub use edit::Edit;
-pub use edit::history::{History, Noted};
+#[doc(hidden)]
+pub use data::change::Outline;
+pub use data::change::{Change, Extent, Observed, Path, Splice, Step};
+#[cfg(feature = "serde")]
+pub use data::custom::Custom;
+pub use data::parent::Parent;
 pub use error::EditError;
+pub use history::{History, Noted};
 pub use merge::{Max, Merge, Min};
 pub use migration::Migration;
-#[cfg(not(crdt_small))]
-pub use mismatch::Mismatch;
 #[cfg(feature = "rayon")]
 pub use parallel::merge_all;
-pub use query::Undoing;
-pub use store::{DotStore, Place, Removable};
+pub use state::causal::{Causal, Summary};
+pub use state::delta::Delta;
+pub use state::edit::Edit;
+pub use state::query::Undoing;
+pub use state::store::{DotStore, Place, Removable};
 pub use types::counter::{BoundedCounter, Counter, GCounter, PnCounter};
 pub use types::flag::{DwFlag, EwFlag};
 pub use types::list::{Items, List, WholeList};
@@ -215,12 +198,10 @@ pub use types::register::{LwwRegister, MvRegister, Resolver, Siblings};
 pub use types::rich_text::RichText;
 pub use types::set::{GSet, OrSet, RwSet};
 pub use types::text::Text;
-pub use types::tree::{DocumentTree, Forest, Parent, Tree};
+pub use types::tree::{DocumentTree, Forest, Tree};
 pub use types::{Anchor, Json, Red, Side, WholeJson};
-#[cfg(feature = "serde")]
-pub use value::Custom;
 pub use value::{Element, Fields, Float, Value};
-pub use version::{Causality, VersionVector};
 pub use versions::{Archive, ArchiveFull, Authors, Retention, Version};
+#[cfg(not(crdt_small))]
+pub use visibility::mismatch::Mismatch;
 pub use visibility::{Conflict, ConflictKind, ConflictWatch};
-pub use writer::Writer;

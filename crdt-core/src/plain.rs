@@ -31,78 +31,63 @@
 //! | rich text | its [blocks](crate::RichText::to_value). What is empty may be left out, and a string stands for plain text |
 //!
 //! ```text
-//! shape.rs       the types that a caller expects
-//! resolve.rs     whether a shape has a path
-//! snapshot.rs    plain data, with the ids of its items
-//! view.rs        what a shape shows of a store
 //! survey.rs      whether a store holds other types than its shape
 //! plan.rs        which edits lead to some data
-//! matching.rs    which item is which; `resemblance.rs` for items whose strings were edited
-//! diff.rs        what differs between two texts
-//! align.rs       common subsequences, for both
-//! graphemes.rs   where a text may be cut
-//! patch.rs       the planned edits
-//! convert.rs     values for Rust types; `structs.rs` for serde, `json.rs` for JSON, `ids.rs` for ids
+//! structs.rs     serde types; `json.rs` for JSON
 //! base.rs        what a serde type shows of a snapshot
 //! item_ids.rs    the ids of items in the rows of a serde type
 //! text.rs        whole texts, and UTF-16
-//! apply.rs       each type's shape, and its part in a patch
 //! ```
 
-mod align;
-pub(crate) mod apply;
 #[cfg(feature = "serde")]
 mod base;
-pub(crate) mod convert;
-mod diff;
-mod error;
-mod graphemes;
-mod ids;
 #[cfg(feature = "serde")]
 pub(crate) mod item_ids;
 #[cfg(feature = "json")]
 mod json;
-mod matching;
-mod patch;
 mod plan;
-mod resemblance;
-mod resolve;
-mod shape;
-mod snapshot;
 #[cfg(feature = "serde")]
 mod structs;
 mod survey;
 mod text;
-pub(crate) mod view;
 
-pub use diff::splices_between;
-pub use error::{PlainError, PlainErrorKind};
+#[doc(hidden)]
+pub use crate::collections::align::rising;
+#[cfg(feature = "serde")]
+pub use crate::data::convert_error::ConvertError;
+pub use crate::data::diff::splices_between;
+pub use crate::data::error::{PlainError, PlainErrorKind};
+#[doc(hidden)]
+pub use crate::data::matching::sources;
+#[doc(hidden)]
+pub use crate::data::parent::TOPS;
+#[cfg(feature = "markdown")]
+pub use crate::data::shape::Format;
+pub use crate::data::shape::{Keys, Shape, Type};
+pub use crate::data::snapshot::Snapshot;
+#[doc(hidden)]
+pub use crate::data::snapshot::{parse_id, spell_id};
+#[doc(hidden)]
+pub use crate::state::patch::{Op, Patch, Sweep, Write, Writing};
+#[doc(hidden)]
+pub use crate::types::json::array::packed_id;
+#[doc(hidden)]
+pub use crate::types::view::{Stored, View};
 #[cfg(feature = "json")]
 pub use json::{assign_json, to_json};
-#[cfg(feature = "markdown")]
-pub use shape::Format;
-pub use shape::{Keys, Shape, Type};
-pub use snapshot::Snapshot;
-pub(crate) use snapshot::integer;
+#[doc(hidden)]
+pub use plan::Planner;
 #[cfg(feature = "serde")]
 #[doc(hidden)]
 pub use structs::assign_rows;
 #[cfg(feature = "serde")]
-pub use structs::{ConvertError, assign_serde, assign_serde_from, read_as};
+pub use structs::{assign_serde, assign_serde_from, read_as};
 #[doc(hidden)]
-pub use {
-    crate::types::json::array::packed_id,
-    align::rising,
-    matching::sources,
-    patch::{Op, Patch, Sweep, Write, Writing},
-    plan::Planner,
-    snapshot::{parse_id, spell_id},
-    survey::Survey,
-    view::{Stored, TOPS, View},
-};
+pub use survey::Survey;
 
 use alloc::vec::Vec;
 
+use crate::types::view;
 use crate::{Conflict, DotStore, Edit, Timestamp};
 
 /// Reads a data type as plain data. Takes time in its size.

@@ -23,7 +23,6 @@
 
 mod canonical;
 mod dots;
-pub(crate) mod number;
 mod octets;
 mod time;
 mod value;

@@ -35,8 +35,12 @@
 //! The last column says whether the type may be the value of an [`OrMap`](crate::OrMap), whose keys can be removed.
 //! [`Removable`](crate::Removable) explains why some types may not.
 
+pub(crate) mod apply;
+mod constructors;
+mod convert;
 pub mod counter;
 pub mod flag;
+mod hints;
 pub(crate) mod json;
 pub mod list;
 pub mod map;
@@ -49,6 +53,8 @@ pub mod set;
 mod siblings;
 pub mod text;
 pub mod tree;
+pub(crate) mod twins;
+pub(crate) mod view;
 
 pub use json::{Json, WholeJson};
 pub use red::{Red, RedCursor};

@@ -1,5 +1,9 @@
 //! What sets, registers and map keys can hold.
 
+pub(crate) mod convert;
+#[cfg(feature = "serde")]
+pub(crate) mod number;
+
 use core::cmp::Ordering;
 use core::fmt;
 use core::hash::{Hash, Hasher};
@@ -12,13 +16,9 @@ use crate::ReplicaId;
 use crate::codec::{
     Canonical, ColumnTag, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, VALUE_BYTES_MAX,
 };
-use crate::nested::Nested as _;
+use crate::collections::nested::Nested as _;
 
-#[cfg(feature = "serde")]
-pub(crate) mod custom;
 mod fields;
-#[cfg(feature = "serde")]
-pub use custom::Custom;
 pub use fields::Fields;
 
 /// A plain value whose type is known only at run time. [`Document`](crate::Document), browsers and relays work with
@@ -51,7 +51,7 @@ pub enum Value {
 /// `2` and `2.0` hash alike, so a page, which cannot tell them apart, finds either in one step.
 impl Hash for Value {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        if let Some(int) = crate::plain::integer(self) {
+        if let Some(int) = convert::integer(self) {
             return (core::mem::discriminant(&Self::Int(0)), int).hash(state);
         }
         core::mem::discriminant(self).hash(state);
@@ -174,7 +174,7 @@ pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     /// Like [`from_value`](Self::from_value), but it takes other spellings, such as `2` for a float.
     #[doc(hidden)]
     fn from_any_spelling(value: &Value) -> Option<Self> {
-        Self::from_value(value.clone()).or_else(|| Self::from_value(crate::plain::convert::respelled(value)?))
+        Self::from_value(value.clone()).or_else(|| Self::from_value(convert::respelled(value)?))
     }
 
     /// The value with the floats of a `Custom` type as texts. Outside of structs, where no page reads it and no original can be

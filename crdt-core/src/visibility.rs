@@ -11,14 +11,16 @@
 mod conflicts;
 mod erase;
 mod fit;
+#[cfg(not(crdt_small))]
+pub(crate) mod mismatch;
 mod rewrite;
 
 pub use conflicts::{Conflict, ConflictKind, ConflictWatch};
 pub(crate) use fit::Located;
 
-use crate::edit::history::{first_entry, runs_among};
-use crate::indexed::Indexed;
-use crate::query::{Detail, Hidden, Near, Visibility};
+use crate::state::indexed::Indexed;
+use crate::state::indexed::{first_entry, runs_among};
+use crate::state::query::{Detail, Hidden, Near, Visibility};
 use crate::{DotSet, DotStore};
 
 impl<S: DotStore> Located<S> {

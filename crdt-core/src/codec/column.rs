@@ -213,7 +213,7 @@ impl Decoder<'_> {
         let tag = self.tag()?;
         if count > 0 && self.typing == super::Typing::Converting && !cfg!(crdt_small) {
             let elements =
-                Value::read_column(count, tag, self)?.iter().map(crate::plain::convert::element).collect::<Option<_>>();
+                Value::read_column(count, tag, self)?.iter().map(crate::value::convert::element).collect::<Option<_>>();
             return elements.ok_or_else(|| self.error(DecodeErrorKind::OtherType));
         }
         if count == 0 { Ok(Vec::new()) } else { T::read_column(count, tag, self) }

@@ -17,7 +17,7 @@ pub struct Decoder<'b> {
     bytes: &'b [u8],
     at: usize,
     ids: &'b Ids,
-    pub(super) origin: Option<Origin>,
+    pub(crate) origin: Option<Origin>,
     depth: usize,
     pub(super) limits: DecodeLimits,
     /// How many more dots of entries may come.

@@ -5,9 +5,9 @@ use alloc::vec::Vec;
 use super::ids::Origin;
 use super::packed::Frame;
 use super::{DecodeError, DecodeErrorKind, Decoder, Encoder};
-use crate::dot::COUNTER_MAX;
-use crate::nested::Nested as _;
-use crate::small::SmallVec;
+use crate::clock::dot::COUNTER_MAX;
+use crate::collections::nested::Nested as _;
+use crate::collections::small::SmallVec;
 use crate::{Dot, DotRun, DotSet};
 
 /// How many entries one byte can stand for at most; what a decoder allocates follows from it.

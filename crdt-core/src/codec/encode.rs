@@ -7,13 +7,13 @@ use crate::{Dot, Kind, ReplicaId};
 
 /// Writes values as bytes. A replica id is written as its index in a table, which the caller provides.
 pub struct Encoder<'t> {
-    pub(super) out: Vec<u8>,
+    pub(crate) out: Vec<u8>,
     ids: &'t Ids,
     /// Where columns of dots start.
-    pub(super) origin: Option<Origin>,
+    pub(crate) origin: Option<Origin>,
     pub(crate) has_sequence: bool,
     /// Wide structs are [flagged](super::flagged) while their flags fit in so many bytes.
-    pub(super) flags_left: usize,
+    pub(crate) flags_left: usize,
     /// See [`Element::to_released_value`](crate::Element::to_released_value).
     pub(crate) is_in_struct: bool,
     version: u8,

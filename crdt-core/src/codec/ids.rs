@@ -2,9 +2,9 @@
 
 use alloc::vec::Vec;
 
-use crate::by_id::ById;
-use crate::nested::Nested as _;
-use crate::sort::Sort as _;
+use crate::clock::by_id::ById;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
 use crate::{Dot, ReplicaId};
 
 /// A table of replica ids. [`Encoder`](super::Encoder) and [`Decoder`](super::Decoder) write an id as its index in this
@@ -45,7 +45,7 @@ impl Default for Index {
 
 /// Where a column of dots starts: before the first dot of the table's first id, unless something else is known.
 #[derive(Clone, Copy)]
-pub(super) struct Origin {
+pub(crate) struct Origin {
     pub(super) replica: ReplicaId,
     pub(super) last: u64,
 }

@@ -7,11 +7,11 @@ use alloc::vec::Vec;
 use serde::Serialize;
 use serde::de::{DeserializeOwned, Error as _};
 
-use super::matching::sources;
 use super::plan::indexes_of;
 use super::{ConvertError, Snapshot};
 use crate::Value;
-use crate::value::custom::spell::{STRUCT, Spell};
+use crate::data::custom::spell::{STRUCT, Spell};
+use crate::data::matching::sources;
 
 const NO_ID: &str = "serde cannot read `$itemId` within `flatten`, or within an enum that is untagged or has a `tag`";
 

@@ -3,12 +3,8 @@
 use alloc::vec::Vec;
 
 use super::{Patch, Snapshot, spell_id};
+use crate::data::custom::{ITEM_ID, OFFERED_ID};
 use crate::{Dot, Value};
-
-/// The name of that field.
-pub(crate) const ITEM_ID: &str = "$itemId";
-/// Its name while an item is read. Only a struct that has [`ITEM_ID`] sees it.
-pub(crate) const OFFERED_ID: &str = "\0itemId";
 
 /// The id of each row that is no item yet.
 pub(super) fn new_row() -> Dot {

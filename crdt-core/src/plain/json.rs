@@ -8,7 +8,8 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value as Json, json};
 
 use super::PlainErrorKind::BadValue;
-use super::{PlainError, Shape, Snapshot, Type, integer};
+use super::{PlainError, Shape, Snapshot, Type};
+use crate::value::convert::integer;
 use crate::{DotStore, Edit, Fields, Float, Kind, Step, Timestamp, Value};
 
 /// The largest integer that every reader of JSON takes exactly.

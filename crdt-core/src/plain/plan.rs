@@ -16,10 +16,10 @@ use alloc::vec::Vec;
 #[cfg(feature = "serde")]
 pub(super) use self::list::indexes_of;
 use super::PlainErrorKind::{BadValue, Missing, OtherType, Schema, TooDeep};
-use super::snapshot::{ABSENT, name_of};
-use super::view::item;
 use super::{Op, Patch, PlainError, Snapshot, Stored, Type, View};
 use crate::codec::DEPTH_MAX;
+use crate::data::snapshot::{ABSENT, name_of};
+use crate::types::view::item;
 use crate::{Dot, Kind, Parent, Path, Step, Value};
 
 type Planned<T = ()> = Result<T, PlainError>;

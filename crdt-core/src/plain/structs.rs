@@ -1,17 +1,14 @@
 //! Plain data as the user's own types (feature `serde`).
 
-use core::fmt;
-
-use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{PlainError, PlainErrorKind, Snapshot};
-use crate::value::custom::read::Read;
-use crate::value::custom::spell::Spell;
-use crate::{Conflict, DotStore, Edit, EditError, Timestamp, Value};
+use super::{ConvertError, PlainError, Snapshot};
+use crate::data::custom::read::Read;
+use crate::data::custom::spell::Spell;
+use crate::{Conflict, DotStore, Edit, Timestamp, Value};
 
 /// Reads a data type into a type of your own.
 ///
@@ -138,55 +135,5 @@ impl Snapshot {
             };
             ConvertError { value: error.path.iter().try_fold(self.to_value(), below), ..error }
         })
-    }
-}
-
-/// Plain data and a type do not fit each other.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct ConvertError {
-    /// The names, keys and indexes that lead to the part that does not fit.
-    pub path: Vec<Value>,
-    /// That part, if it was being read.
-    pub value: Option<Value>,
-    why: String,
-}
-
-impl ConvertError {
-    pub(crate) fn under(mut self, step: Value) -> Self {
-        self.path.insert(0, step);
-        self
-    }
-}
-
-impl From<PlainError> for ConvertError {
-    fn from(mut error: PlainError) -> Self {
-        Self { path: core::mem::take(&mut error.path), value: None, why: error.to_string() }
-    }
-}
-
-impl From<EditError> for ConvertError {
-    fn from(error: EditError) -> Self {
-        PlainError::from(error).into()
-    }
-}
-
-impl fmt::Display for ConvertError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", PlainError { path: self.path.clone(), ..PlainErrorKind::BadValue.because("") }, self.why)
-    }
-}
-
-impl core::error::Error for ConvertError {}
-
-impl serde::ser::Error for ConvertError {
-    fn custom<T: fmt::Display>(message: T) -> Self {
-        Self { path: Vec::new(), value: None, why: message.to_string() }
-    }
-}
-
-impl serde::de::Error for ConvertError {
-    fn custom<T: fmt::Display>(message: T) -> Self {
-        serde::ser::Error::custom(message)
     }
 }

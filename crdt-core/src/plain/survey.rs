@@ -2,11 +2,11 @@
 
 use alloc::vec::Vec;
 
-use super::view::item;
 use super::{Shape, Stored, Type, View};
-use crate::nested::Nested as _;
+use crate::collections::nested::Nested as _;
 use crate::types::json::shown::{self, Shown};
 use crate::types::record::Slot;
+use crate::types::view::item;
 use crate::{DocumentMap, Kind, Node, Step};
 
 /// What samples of a place hold.

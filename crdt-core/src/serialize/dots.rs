@@ -6,8 +6,8 @@ use core::fmt;
 use serde::de::{Error, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::clock::dot::COUNTER_MAX;
 use crate::codec::DecodeErrorKind;
-use crate::dot::COUNTER_MAX;
 use crate::{Dot, DotSet, ReplicaId, Summary, VersionVector};
 
 impl Serialize for ReplicaId {

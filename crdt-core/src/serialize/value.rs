@@ -11,9 +11,9 @@ use serde::de::{DeserializeSeed, Deserializer, EnumAccess, Error, MapAccess, Seq
 use serde::ser::{SerializeMap, Serializer};
 use serde::{Deserialize, Serialize};
 
-use super::number::Int;
 use super::octets;
 use crate::codec::{DEPTH_MAX, DecodeErrorKind};
+use crate::value::number::Int;
 use crate::{Fields, Value};
 
 const NAME: &str = "Value";

@@ -5,6 +5,7 @@ mod copies;
 mod exact;
 mod g_counter;
 mod pn_counter;
+mod rights;
 mod totals;
 
 pub use bounded_counter::{BoundedCounter, Rights};

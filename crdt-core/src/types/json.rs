@@ -4,14 +4,14 @@
 //! shown.rs   how it is stored, and what a reader sees
 //! array.rs   the order of an array
 //! write.rs   one edit
-//! sight.rs   what it hides
+//! visibility.rs   what it hides
 //! sweep.rs   what is left of removed containers
 //! ```
 
 pub(crate) mod array;
 pub(crate) mod shown;
-pub(crate) mod sight;
 mod sweep;
+pub(crate) mod visibility;
 mod write;
 
 use core::fmt;
@@ -20,10 +20,15 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::codec::{DecodeError, Decoder, Kind};
-use crate::nested::Nested as _;
-use crate::plain::apply::Written;
-use crate::plain::{Op, Patch, PlainErrorKind, Planner, Shape, Snapshot, Stored, Sweep, Type, View, Writing};
-use crate::store::store_around;
+use crate::collections::nested::Nested as _;
+use crate::data::error::PlainErrorKind;
+use crate::data::shape::{Shape, Type};
+use crate::data::snapshot::Snapshot;
+use crate::plain::Planner;
+use crate::state::patch::Written;
+use crate::state::patch::{Op, Patch, Sweep, Writing};
+use crate::state::store::store_around;
+use crate::types::view::{Stored, View};
 use crate::{DocumentMap, DotStore, Edit, EditError, Parent, Path, Removable, Step, Timestamp, Value};
 
 /// A JSON object of any shape, in which each object and array is one thing. Objects merge by key, and arrays by item. Places are

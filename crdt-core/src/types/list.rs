@@ -6,7 +6,7 @@
 //! moves.rs   where items were moved to
 //! rule.rs    whether an edit brings a removed item back
 //! whole.rs   lists whose items it does not bring back
-//! sight.rs   what a list hides
+//! visibility.rs   what a list hides
 //! edit.rs    the cursor
 //! store.rs   adds and removes entries
 //! bytes.rs   the bytes
@@ -22,10 +22,10 @@ mod entry;
 mod items;
 mod moves;
 mod rule;
-mod sight;
 mod store;
 #[cfg(test)]
 mod tests;
+mod visibility;
 mod whole;
 
 #[doc(hidden)]

@@ -6,7 +6,7 @@ use core::ops::{Deref, DerefMut};
 use alloc::vec::Vec;
 
 use crate::codec::{DecodeError, Decoder, Kind};
-use crate::store::store_around;
+use crate::state::store::store_around;
 use crate::{DotStore, Edit};
 
 /// Data that only edits in one agreed order can write. All replicas read it, and edit everything beside it on their own.
@@ -96,7 +96,7 @@ impl<S: DotStore> DotStore for Red<S> {
     const KIND: Kind = S::KIND;
     const HAS_RED: bool = true;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     store_around!(data: S);
 

@@ -30,12 +30,12 @@ mod links;
 mod paint;
 mod parts;
 mod plain;
-mod sight;
 mod store;
 mod style;
 mod table;
 #[cfg(test)]
 mod tests;
+mod visibility;
 mod window;
 
 use core::fmt;
@@ -54,7 +54,7 @@ pub use store::RichTextEntry;
 pub use style::Expand;
 pub use table::{Axis, Table};
 
-use crate::small::BTreeMap;
+use crate::collections::small::BTreeMap;
 use journal::Journal;
 
 /// The character that stands for an embed.

@@ -26,8 +26,8 @@ use core::ops::Range;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::change::Extent;
-use crate::small::{SmallVec, Sort as _};
+use crate::collections::small::{SmallVec, Sort as _};
+use crate::data::change::Extent;
 use crate::{Dot, DotRun};
 
 mod anchor;
@@ -48,12 +48,12 @@ pub(crate) mod single;
 #[cfg(test)]
 pub(crate) mod tests;
 
+use crate::collections::utf8::byte_at;
 pub use anchor::{Anchor, Side};
 pub(crate) use branch::{Branch, Name};
 pub(crate) use order::Point;
 use order::{Order, ROOT};
 use restored::Covered;
-pub(crate) use rope::byte_at;
 use rope::{Gap, Rope, Span};
 
 /// How deep branches may hang on each other. A writer stays above that; see [`Sequence::branch_at`].

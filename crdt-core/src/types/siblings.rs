@@ -2,9 +2,9 @@
 
 use alloc::vec::Vec;
 
-use crate::slab::Slab;
-use crate::small::SmallVec;
-use crate::sort::Sort as _;
+use crate::collections::slab::Slab;
+use crate::collections::small::SmallVec;
+use crate::collections::sort::Sort as _;
 use crate::{Dot, DotRun};
 
 /// Entries of one place, each under its dot. One needs no allocation; each of a thousand concurrent ones costs as much

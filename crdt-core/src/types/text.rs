@@ -11,11 +11,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::sequence::{Anchor, Branch, DEPTH_MAX, Name, Sequence, Side, columns, single};
-use crate::change::{Extent, Observed, Path};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
-use crate::nested::Nested as _;
-use crate::query::{Copies, Query, Restore, Sharers};
-use crate::small::SmallVec;
+use crate::collections::nested::Nested as _;
+use crate::collections::small::SmallVec;
+use crate::data::change::{Extent, Observed, Path};
+use crate::state::query::{Copies, Query, Restore, Sharers};
 use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, Undoing};
 
 /// Text that several replicas can edit at the same time, letter by letter. What each of them typed stays together.
@@ -339,7 +339,7 @@ impl DotStore for Text {
 
     const KIND: Kind = Kind::Text;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         Self { sequence: None, seed }

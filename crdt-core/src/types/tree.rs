@@ -6,7 +6,7 @@
 //! graph.rs     all edges, also those that are not in force
 //! shape.rs     which edge of each node is in force
 //! forest.rs    what a reader sees
-//! sight.rs     what a reader does not see
+//! visibility.rs     what a reader does not see
 //! edit.rs      the cursor
 //! store.rs     adds and removes entries
 //! bytes.rs     the bytes
@@ -21,10 +21,11 @@ mod forest;
 mod graph;
 mod position;
 mod shape;
-mod sight;
 mod store;
+mod visibility;
 
-pub use entry::{Parent, TreeEntry, TreePlace};
+pub use crate::data::parent::Parent;
+pub use entry::{TreeEntry, TreePlace};
 pub use forest::Forest;
 
 /// Nodes that hold a data type each, and have children in order. A node keeps its id and its data when it is moved.

@@ -5,7 +5,7 @@ use core::fmt;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::nested::Nested as _;
+use crate::collections::nested::Nested as _;
 use crate::{Causal, Delta, DotSet, DotStore, Merge as _, Summary};
 
 /// Saved versions of one state. It holds each entry once, however many versions have it.

@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use crate::nested::Nested as _;
-use crate::sort::Sort as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
 use crate::{Dot, DotSet, DotStore as _, Edit, Element, GSet, Text};
 
 /// Leads from dots to users. A replica id alone does not, as several users may write under it, one after the other.

@@ -3,9 +3,9 @@
 use alloc::vec::Vec;
 
 use super::archive::{Archive, Pool};
-use crate::query::Detail;
-use crate::query::Sharers;
-use crate::small::BTreeMap;
+use crate::collections::small::BTreeMap;
+use crate::state::query::Detail;
+use crate::state::query::Sharers;
 use crate::visibility::Located;
 use crate::{Causal, Dot, DotSet, DotStore, Kind, Observed, Path, Step};
 

@@ -3,13 +3,15 @@
 use alloc::vec::Vec;
 
 use super::{Located, add_near};
-use crate::edit::history::first_entry;
-use crate::indexed::Indexed;
-use crate::nested::Nested as _;
-use crate::plain::{Shape, Snapshot, view};
-use crate::query::{Detail, Hidden};
-use crate::sort::Sort as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
+use crate::data::shape::Shape;
+use crate::data::snapshot::Snapshot;
+use crate::state::indexed::Indexed;
+use crate::state::indexed::first_entry;
+use crate::state::query::{Detail, Hidden};
 use crate::types::json::shown::is_of_seed;
+use crate::types::view;
 use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Kind, Merge as _, Path, ReplicaId, Step, Writer};
 
 /// What one writer wrote at one place, and no reader sees because of a concurrent edit.
@@ -132,16 +134,16 @@ impl ConflictWatch {
     fn lost<S: DotStore>(&self, state: &Causal<S>, held: &Indexed<S>, dots: &DotSet, detail: Detail) -> Vec<Lost> {
         let mut lost = Vec::new();
         Located::each(held, dots, &self.shape, &mut |at| {
-            let (sight, root) = at.ask(&state.held.store, detail);
+            let (visibility, root) = at.ask(&state.held.store, detail);
             let root = || Located::<S>::new(at.dots, root, &self.shape).path;
             let is_told = detail == Detail::Around || at.fit.leaves_at.is_none() && !is_of_seed(at.dots.first());
             if is_told
-                && sight.hidden.is_some_and(|hidden| hidden != Hidden::Tombstone)
-                && sight.origin.is_none_or(|origin| state.seen.contains(origin))
+                && visibility.hidden.is_some_and(|hidden| hidden != Hidden::Tombstone)
+                && visibility.origin.is_none_or(|origin| state.seen.contains(origin))
             {
                 lost.push(Lost {
                     root: root(),
-                    alone: sight.values.map(|_| at.dots.first()),
+                    alone: visibility.values.map(|_| at.dots.first()),
                     dots: at.dots,
                     path: at.path,
                 });
@@ -175,8 +177,8 @@ impl ConflictWatch {
             let mut path = path[..group.iter().map(shared).min()?].to_vec();
             path.pop_if(|step| matches!(step, Step::Element(_)));
             let at = Located::<S>::new(*dots, first_entry(&state.held, *dots), &self.shape);
-            let sight = at.ask(&state.held.store, Detail::All).0;
-            let kind = match (sight.hidden?, &sight.values) {
+            let visibility = at.ask(&state.held.store, Detail::All).0;
+            let kind = match (visibility.hidden?, &visibility.values) {
                 (_, Some(_)) if at.kind == Kind::RichText => ConflictKind::Styled,
                 (Hidden::Outranked, _) => ConflictKind::MovedAgain,
                 (_, Some(_)) => ConflictKind::Moved,
@@ -189,9 +191,9 @@ impl ConflictWatch {
             let parts = [part_of(&state.held, &dots_of(group)), part_of(gone, &dots_of(around))];
             let edit = super::rewrite::encode(&parts);
             let [own, _] = parts;
-            let read = || [own, part_of(&state.held, &sight.blockers)].map(|part| self.read(part, &path));
-            let [written, shown] = sight.values.map_or_else(read, |values| values.map(Snapshot::from));
-            let winner = sight.winner.or(remover.filter(|_| !around.is_empty()));
+            let read = || [own, part_of(&state.held, &visibility.blockers)].map(|part| self.read(part, &path));
+            let [written, shown] = visibility.values.map_or_else(read, |values| values.map(Snapshot::from));
+            let winner = visibility.winner.or(remover.filter(|_| !around.is_empty()));
             (written != shown || kind == ConflictKind::Removed).then_some(Conflict {
                 kind,
                 path,

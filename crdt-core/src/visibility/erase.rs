@@ -3,11 +3,11 @@
 use alloc::vec::Vec;
 
 use super::Located;
-use crate::edit::history::runs_among;
-use crate::indexed::Indexed;
-use crate::plain::Shape;
-use crate::query::{Detail, Hidden};
-use crate::sort::Sort as _;
+use crate::collections::sort::Sort as _;
+use crate::data::shape::Shape;
+use crate::state::indexed::Indexed;
+use crate::state::indexed::runs_among;
+use crate::state::query::{Detail, Hidden};
 use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Edit, Kind, Merge as _, Path, ReplicaId, Step, Writer};
 
 /// The hidden entries of a state.
@@ -101,8 +101,11 @@ impl<S: DotStore> Edit<'_, S> {
 fn add_remains<S: DotStore>(store: &S, remains: &mut Vec<(Dot, DotRun)>) {
     let shape = S::plain_shape();
     store.visit(&mut |dots, place| {
-        let sight = Located::<S>::new(dots, store.entry(dots.first(), &place), &shape).ask(store, Detail::Around).0;
-        remains.extend((sight.hidden == Some(Hidden::Removed)).then(|| (sight.origin.unwrap_or(dots.first()), dots)));
+        let visibility =
+            Located::<S>::new(dots, store.entry(dots.first(), &place), &shape).ask(store, Detail::Around).0;
+        remains.extend(
+            (visibility.hidden == Some(Hidden::Removed)).then(|| (visibility.origin.unwrap_or(dots.first()), dots)),
+        );
     });
 }
 

@@ -2,9 +2,9 @@
 
 use alloc::vec::Vec;
 
-use crate::edit::history::{first_entry, runs_among};
-use crate::indexed::Indexed;
-use crate::plain::{Shape, Type};
+use crate::data::shape::{Shape, Type};
+use crate::state::indexed::Indexed;
+use crate::state::indexed::{first_entry, runs_among};
 use crate::types::json::shown::marker;
 use crate::types::json::shown_path;
 use crate::{DotRun, DotSet, DotStore, Kind, Observed, Path, Step, WholeJson};

@@ -4,9 +4,11 @@ use alloc::vec::Vec;
 
 use super::{Conflict, ConflictKind, Located, add_near};
 use crate::codec::DEPTH_MAX;
-use crate::edit::history::runs_among;
-use crate::plain::{Op, Shape, Snapshot, Sweep, Write};
-use crate::query::{Detail, Hidden};
+use crate::data::shape::Shape;
+use crate::data::snapshot::Snapshot;
+use crate::state::indexed::runs_among;
+use crate::state::patch::{Op, Sweep, Write};
+use crate::state::query::{Detail, Hidden};
 use crate::{Causal, Dot, DotSet, DotStore, Edit, EditError, Timestamp};
 
 /// The hidden entries and those that were removed around them: the length of the first state in four bytes, and both states.
@@ -124,19 +126,20 @@ impl<S: DotStore> Edit<'_, S> {
             // Each round uncovers one level.
             for round in 0.. {
                 let Some(entry) = self.held().entry(run.first()) else { break };
-                let (sight, root) = Located::<S>::new(run, entry.clone(), shape).ask(&self.held().store, Detail::All);
-                let blockers = runs_among(self.held(), &sight.blockers.difference(&all));
-                match sight.hidden {
+                let (visibility, root) =
+                    Located::<S>::new(run, entry.clone(), shape).ask(&self.held().store, Detail::All);
+                let blockers = runs_among(self.held(), &visibility.blockers.difference(&all));
+                match visibility.hidden {
                     None | Some(Hidden::Tombstone | Hidden::InPart) => break,
                     _ if round > 4 * DEPTH_MAX => return Err(EditError::NoSuchNode),
                     _ if !blockers.is_empty() => _ = self.retire_runs(&blockers),
                     // Another part of the same edit has won.
-                    _ if !sight.blockers.is_empty() => break,
+                    _ if !visibility.blockers.is_empty() => break,
                     _ if root == entry => return Err(EditError::NoSuchNode),
                     _ => {
                         all.extend(self.next_dot(1));
                         self.put(root);
-                        if sight.values.is_some() {
+                        if visibility.values.is_some() {
                             self.retire_run(run);
                         }
                     }

@@ -1,5 +1,7 @@
 //! Who may import whom. `docs/architecture.md` has the picture.
 
+mod core;
+
 use std::fs;
 use std::path::Path;
 

@@ -42,7 +42,7 @@ impl Enrolled for RichText {
 
     // Every write is a change.
     fn looks_alike(one: &Self, other: &Self) -> bool {
-        let dots = |text| crate::edit::dots_of::<Self>(text).into_iter().collect::<DotSet>();
+        let dots = |text| crate::state::edit::dots_of::<Self>(text).into_iter().collect::<DotSet>();
         dots(one) == dots(other)
     }
 }

@@ -4,13 +4,13 @@ use alloc::vec::Vec;
 
 use super::{Planned, Planner, items_of};
 use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
-use crate::nested::Nested as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
+use crate::data::diff::{merged, splices_between};
+use crate::data::matching::Members;
 use crate::plain::PlainErrorKind::{BadValue, OutOfRange, Schema, TooDeep, TooLarge};
-use crate::plain::diff::{merged, splices_between};
-use crate::plain::matching::Members;
-use crate::plain::snapshot::integer;
 use crate::plain::{Op, Snapshot, Stored, View};
-use crate::sort::Sort as _;
+use crate::value::convert::integer;
 use crate::{Element as _, Kind, Step, Value};
 
 impl Planner {

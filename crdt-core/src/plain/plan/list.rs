@@ -5,12 +5,13 @@ use alloc::vec::Vec;
 
 use super::unknown::{has_unknown, read_all};
 use super::{Planned, Planner, items_of};
-use crate::nested::Nested as _;
-use crate::plain::align::{Index, rising};
-use crate::plain::matching::Matching;
-use crate::plain::view::item;
+use crate::collections::align::{Index, rising};
+use crate::collections::hash;
+use crate::collections::nested::Nested as _;
+use crate::data::matching::Matching;
 use crate::plain::{Op, Patch, Snapshot, View};
-use crate::{Dot, Kind, Parent, hash};
+use crate::types::view::item;
+use crate::{Dot, Kind, Parent};
 
 impl Planner {
     pub(super) fn list(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {

@@ -5,12 +5,12 @@ use alloc::vec::Vec;
 
 use super::list::{Row, indexes_of};
 use super::{Planned, Planner, entries_of, items_of};
-use crate::nested::Nested as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::small::BTreeMap;
+use crate::data::snapshot::ABSENT;
 use crate::plain::PlainErrorKind::BadValue;
-use crate::plain::snapshot::ABSENT;
-use crate::plain::view::item;
 use crate::plain::{Op, Patch, PlainError, Snapshot, Stored, TOPS, View, parse_id, rising};
-use crate::small::BTreeMap;
+use crate::types::view::item;
 use crate::{DocumentTree, Dot, DotSet, Parent, Value};
 
 /// A node of an outline, or one of the three tops.

@@ -4,11 +4,12 @@ use alloc::vec::Vec;
 
 use super::items_of;
 use super::list::indexes_of;
-use crate::plain::matching::print;
-use crate::plain::shape::ANY;
-use crate::plain::snapshot::name_of;
+use crate::Value;
+use crate::collections::hash;
+use crate::data::matching::print;
+use crate::data::shape::ANY;
+use crate::data::snapshot::name_of;
 use crate::plain::{Snapshot, View};
-use crate::{Value, hash};
 
 /// Reads a place with the fields that its shape does not have.
 pub(super) fn read_all(place: View<'_>) -> Snapshot {

@@ -10,8 +10,8 @@ use alloc::vec::Vec;
 
 use super::totals::{Part, Total, Totals, is_totals};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
-use crate::ordered::Ordered;
-use crate::small::{Nested as _, Sort as _};
+use crate::collections::ordered::Ordered;
+use crate::collections::small::{Nested as _, Sort as _};
 use crate::{Dot, Edit, EditError, ReplicaId, Undoing};
 use books::Books;
 

@@ -7,8 +7,8 @@
 use alloc::vec::Vec;
 
 use super::Counter;
-use crate::query::{Identity, Query};
-use crate::small::BTreeSet;
+use crate::collections::small::BTreeSet;
+use crate::state::query::{Identity, Query};
 use crate::{Dot, DotRun, DotStore as _, ReplicaId, Undoing};
 
 /// How many entries stand before the amount of a copy.

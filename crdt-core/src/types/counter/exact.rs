@@ -6,10 +6,10 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::copies::{Copies, LABEL_LEN};
-use crate::change::{Observed, Path};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
-use crate::nested::Nested as _;
-use crate::ordered::Ordered;
+use crate::collections::nested::Nested as _;
+use crate::collections::ordered::Ordered;
+use crate::data::change::{Observed, Path};
 use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, ReplicaId};
 
 /// A counter that can be the value of an [`OrMap`](crate::OrMap). Each increment has its own dot, so removing the key
@@ -235,7 +235,7 @@ impl DotStore for Counter {
 
     const KIND: Kind = Kind::Counter;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(_: u64) -> Self {
         Self::default()

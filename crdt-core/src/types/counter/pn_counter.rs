@@ -5,8 +5,9 @@ use alloc::vec::Vec;
 use super::totals::{Part, Total, Totals, is_totals};
 use crate::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder};
-use crate::nested::Nested as _;
-use crate::query::{self, Amount, Query};
+use crate::collections::nested::Nested as _;
+use crate::state::query;
+use crate::state::query::{Amount, Query};
 use crate::{Edit, EditError, ReplicaId, Undoing};
 
 /// A counter that goes up and down. Each replica has two running totals: one of its increments and one of its

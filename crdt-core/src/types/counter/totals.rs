@@ -5,14 +5,13 @@ mod parts;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use crate::codec::{
-    DecodeError, DecodeErrorKind, DecodeLimits, Decoder, ENTRIES_PER_BYTE, Encoder, Form, Kind, read, write,
-};
-use crate::nested::Nested as _;
-use crate::ordered::{At, Ordered};
-use crate::query::Moves;
-use crate::query::{Query, Reissue};
-use crate::small::SmallVec;
+use crate::codec::{DecodeError, DecodeErrorKind, DecodeLimits, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
+use crate::collections::nested::Nested as _;
+use crate::collections::ordered::{At, Ordered};
+use crate::collections::small::SmallVec;
+use crate::state::bytes::{Form, read, write};
+use crate::state::query::Moves;
+use crate::state::query::{Query, Reissue};
 use crate::{Dot, DotRun, ReplicaId, Undoing};
 pub(super) use parts::Part;
 use parts::Parts;
@@ -460,7 +459,7 @@ macro_rules! is_totals {
 
             const KIND: $crate::Kind = $crate::Kind::$counter;
 
-            $crate::plain::apply::plain_methods!();
+            $crate::types::apply::plain_methods!();
 
             fn with_seed(_: u64) -> Self {
                 Self::default()

@@ -4,9 +4,9 @@ use core::fmt;
 
 use alloc::vec::Vec;
 
-use crate::change::{Observed, Path};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
-use crate::nested::Nested as _;
+use crate::collections::nested::Nested as _;
+use crate::data::change::{Observed, Path};
 use crate::types::siblings::{self, Siblings};
 use crate::{Dot, DotRun, DotStore, Edit, Undoing};
 
@@ -78,7 +78,7 @@ impl DotStore for DwFlag {
 
     const KIND: Kind = Kind::DwFlag;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(_: u64) -> Self {
         Self::default()
@@ -111,8 +111,8 @@ impl DotStore for DwFlag {
     }
 
     fn undo(enables: &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
-        if let (Some(sight), Some(flag), true) = (undoing.visibility(), now, *enables) {
-            flag.calls.sorted().into_iter().filter(|call| !call.1).for_each(|call| sight.overrule(call.0));
+        if let (Some(visibility), Some(flag), true) = (undoing.visibility(), now, *enables) {
+            flag.calls.sorted().into_iter().filter(|call| !call.1).for_each(|call| visibility.overrule(call.0));
         }
         undoing.rivals_in(now);
     }

@@ -4,9 +4,9 @@ use core::fmt;
 
 use alloc::vec::Vec;
 
-use crate::change::{Observed, Path};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::nested::Nested as _;
+use crate::collections::nested::Nested as _;
+use crate::data::change::{Observed, Path};
 use crate::types::siblings::Siblings;
 use crate::{Dot, DotRun, DotStore, Edit, Removable, Undoing};
 
@@ -76,7 +76,7 @@ impl DotStore for EwFlag {
 
     const KIND: Kind = Kind::EwFlag;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(_: u64) -> Self {
         Self::default()

@@ -15,6 +15,7 @@
 use alloc::string::String;
 
 use super::array::packed_index;
+use crate::data::change::is_bare_tag;
 use crate::types::record::Slot;
 use crate::{DocumentList, DocumentMap, Dot, Kind, LwwRegister, Node, Step, Value};
 
@@ -33,12 +34,6 @@ pub(super) fn parts(tag: &Value) -> (Option<&Value>, &Value) {
         Value::List(parts) if matches!(parts[..], [Value::Bytes(_), _]) => (Some(&parts[0]), &parts[1]),
         _ => (None, tag),
     }
-}
-
-/// Whether a value is a tag without id or numbers.
-pub(crate) fn is_bare_tag(value: &Value) -> bool {
-    matches!(value, Value::Record(fields) if fields.is_empty())
-        || matches!(value, Value::List(items) if items.is_empty())
 }
 
 /// Whether a `Json` writes such a value into a register.

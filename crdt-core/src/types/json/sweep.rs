@@ -3,9 +3,10 @@
 use alloc::vec::Vec;
 
 use super::shown::{Container, could_be_json, parts};
-use crate::plain::Sweep;
+use crate::collections::hash;
+use crate::state::patch::Sweep;
 use crate::types::record::Slot;
-use crate::{DocumentMap, Dot, DotRun, Kind, Node, ReplicaId, Timestamp, Value, hash};
+use crate::{DocumentMap, Dot, DotRun, Kind, Node, ReplicaId, Timestamp, Value};
 
 /// On average, a write looks at so many stored keys of each object on its way. So remains stay a small part of an object.
 const KEYS_MEAN: usize = 16;

@@ -2,7 +2,7 @@
 
 use core::cmp::Ordering;
 
-use crate::ordered::{At, Ordered};
+use crate::collections::ordered::{At, Ordered};
 use crate::types::sequence::{Name, Point, Sequence};
 
 /// The places of all moves, and the names of the items that do not stand there. With the places where items stand, these are all

@@ -17,8 +17,8 @@ use alloc::vec::{IntoIter, Vec};
 
 use super::items::{Item, Items, content_of};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
-use crate::nested::Nested as _;
-use crate::sort::Sort as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
 use crate::types::sequence::{Point, Sequence, columns};
 use crate::{DotStore as _, EwFlag, Removable};
 

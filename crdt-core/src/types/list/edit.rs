@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use super::entry::{ItemEntry, What};
 use super::items::Items;
 use super::rule::Rule;
-use crate::nested::Nested as _;
-use crate::sort::Sort as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
 use crate::types::sequence::{Branch, Name, Sequence};
 use crate::types::text::bounds;
 use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable};
@@ -25,7 +25,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
             let ids = self
                 .view()
                 .map(|list| list.slots_from(start).take(end - start).map(|slot| list.id_of(slot)).into_vec());
-            ids.into_iter().flatten().for_each(|id| self.retire_unfit(|| Some(crate::plain::view::item(id)), false));
+            ids.into_iter().flatten().for_each(|id| self.retire_unfit(|| Some(crate::types::view::item(id)), false));
         }
         let mut dots = self.view().map(|list| list.dots_in(start, end - start)).unwrap_or_default();
         dots.order_by_key(|run| run.first());

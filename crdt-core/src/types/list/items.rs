@@ -8,8 +8,8 @@ use alloc::boxed::Box;
 use super::aside::Aside;
 use super::moves::Moves;
 use super::rule::Rule;
-use crate::keyed::Keyed;
-use crate::small::BTreeSet;
+use crate::collections::keyed::Keyed;
+use crate::collections::small::BTreeSet;
 use crate::types::sequence::{Anchor, Name, Point, Sequence, Side};
 use crate::{Dot, DotRun, DotStore as _, EwFlag, Place, Removable};
 

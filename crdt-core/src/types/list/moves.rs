@@ -1,6 +1,6 @@
 //! Where items were moved to.
 
-use crate::small::BTreeMap;
+use crate::collections::small::BTreeMap;
 use crate::types::sequence::Point;
 use crate::{Dot, ReplicaId};
 

@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 
 use super::entry::{ItemEntry, What};
 use super::items::Items;
-use crate::query::{Near, Query, Removal, Reveal};
+use crate::state::query::{Near, Query, Removal, Reveal};
 use crate::types::sequence::{Branch, Name};
 use crate::{COUNTER_MAX, Dot, DotRun, DotSet, DotStore, Edit, Removable};
 

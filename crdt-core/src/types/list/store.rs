@@ -8,11 +8,11 @@ use super::items::{Items, content_of};
 use super::moves::Moves;
 use super::rule::Rule;
 use crate::DotSet;
-use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::keyed::Keyed;
-use crate::query::{Copies, Identity, Query, Restore};
-use crate::small::BTreeSet;
+use crate::collections::keyed::Keyed;
+use crate::collections::small::BTreeSet;
+use crate::data::change::{Extent, Observed, Path, Step};
+use crate::state::query::{Copies, Identity, Query, Restore};
 use crate::types::sequence::{DEPTH_MAX, Name, Point, Sequence, single};
 use crate::{Dot, DotRun, DotStore, Edit, EwFlag, Removable, Undoing};
 
@@ -81,7 +81,7 @@ impl<M: Removable> DotStore for Items<M> {
 
     const KIND: Kind = Kind::List;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         Self {
@@ -264,8 +264,8 @@ impl<M: Removable> DotStore for Items<M> {
                 What::Data(data) => M::undo(data, None, None, undoing),
             };
         }
-        if let Query::Visibility(sight) = &mut undoing.query
-            && Self::judge(now, item, what, sight)
+        if let Query::Visibility(visibility) = &mut undoing.query
+            && Self::judge(now, item, what, visibility)
         {
             return;
         }
@@ -293,10 +293,10 @@ impl<M: Removable> DotStore for Items<M> {
             Query::Removal(removal) if Rule::of(&item.branch).is_whole() && !Self::has(now, item) => {
                 return removal.is_hidden = true;
             }
-            Query::Visibility(sight) if Self::has(now, item) => {
-                sight.keeps_item |= now.is_some_and(|list| list.rests_on_data(item));
+            Query::Visibility(visibility) if Self::has(now, item) => {
+                visibility.keeps_item |= now.is_some_and(|list| list.rests_on_data(item));
             }
-            Query::Visibility(sight) => sight.lacks_item = true,
+            Query::Visibility(visibility) => visibility.lacks_item = true,
             _ => {}
         }
         match (&mut *what, &mut undoing.query) {

@@ -379,8 +379,11 @@ fn steps_at(len: usize) -> Vec<(&'static str, u64)> {
     for (name, operation) in operations {
         let mut deltas = Vec::new();
         let edit = |_| state.edit(&mut me, |list| operation(list, chance.below(list.len()))).0;
-        steps.push((name, crate::steps::of(|| deltas.extend((0..30).map(edit)))));
-        steps.push((name, crate::steps::of(|| deltas.iter().for_each(|delta| drop(other.merge_changes(delta))))));
+        steps.push((name, crate::collections::steps::of(|| deltas.extend((0..30).map(edit)))));
+        steps.push((
+            name,
+            crate::collections::steps::of(|| deltas.iter().for_each(|delta| drop(other.merge_changes(delta)))),
+        ));
     }
     steps
 }
@@ -403,7 +406,7 @@ fn whole_steps_at(len: u32) -> u64 {
         }
     });
     let mut other = state.clone();
-    let steps = crate::steps::of(|| {
+    let steps = crate::collections::steps::of(|| {
         for key in 0..30u32 {
             let (edit, ()) = other.edit(&mut peer, |doc| {
                 doc.list("list").at(50).counter(()).add(1);

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 
 use super::{ItemEntry, List, Rule};
 use crate::codec::{DecodeError, Decoder, Kind};
-use crate::nested::Nested as _;
-use crate::store::store_around;
+use crate::collections::nested::Nested as _;
+use crate::state::store::store_around;
 use crate::types::sequence::Name;
 use crate::{DotStore, Edit, Removable};
 
@@ -134,7 +134,7 @@ impl<V: Removable> DotStore for WholeList<V> {
 
     const KIND: Kind = Kind::List;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     store_around!(items: List<V>);
 

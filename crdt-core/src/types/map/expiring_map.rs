@@ -12,12 +12,14 @@ use alloc::vec::Vec;
 
 use self::dated::{Dated, DatedPlace};
 use super::GMap;
-use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::edit::dots_of;
-use crate::indexed::Indexed;
-use crate::plain::apply::{Written, element};
-use crate::plain::{Op, Shape, Writing};
+use crate::data::change::{Extent, Observed, Path, Step};
+use crate::data::shape::Shape;
+use crate::state::edit::dots_of;
+use crate::state::indexed::Indexed;
+use crate::state::patch::Written;
+use crate::state::patch::{Op, Writing};
+use crate::types::apply::element;
 use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Removable, Timestamp, Undoing, Value};
 
 /// A map in which each key has a deadline, for sessions, caches and the windows of a rate limiter. Refreshing a key wins

@@ -6,11 +6,12 @@ use core::hash::Hash;
 
 use alloc::vec::Vec;
 
-use crate::change::{Extent, Observed, Path, Step};
-use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind, read_store};
-use crate::keyed::Keyed;
-use crate::twins::Twins;
+use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
+use crate::collections::keyed::Keyed;
+use crate::data::change::{Extent, Observed, Path, Step};
+use crate::state::bytes::read_store;
 use crate::types::counter::Rights;
+use crate::types::twins::Twins;
 use crate::{BoundedCounter, Dot, DotRun, DotSet, DotStore, Edit, Element, Timestamp, Undoing};
 
 /// A map whose keys cannot be removed, so that its values may be of any data type: also counters that never fall below
@@ -150,7 +151,7 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
     const HAS_RED: bool = V::HAS_RED;
     const HAS_DEADLINES: bool = V::HAS_DEADLINES;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn map_key(key: &dyn core::any::Any) -> Option<crate::Value> {
         key.downcast_ref::<K>().map(K::to_value)

@@ -7,13 +7,13 @@ use core::hash::Hash;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use crate::change::{Observed, Path, Step};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
-use crate::keyed::Keyed;
-use crate::nested::Nested as _;
-use crate::ordered::Ordered;
-use crate::query::Hidden;
-use crate::small::SmallVec;
+use crate::collections::keyed::Keyed;
+use crate::collections::nested::Nested as _;
+use crate::collections::ordered::Ordered;
+use crate::collections::small::SmallVec;
+use crate::data::change::{Observed, Path, Step};
+use crate::state::query::Hidden;
 use crate::types::siblings;
 use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Timestamp, Undoing};
 
@@ -178,7 +178,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
 
     const KIND: Kind = Kind::LwwMap;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         Self { writes: Keyed::with_seed(seed), crowded: None, present: 0 }
@@ -239,10 +239,10 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
 
     fn undo((key, stamp, value): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
         undoing.restamp(stamp);
-        if let Some(sight) = undoing.visibility() {
+        if let Some(visibility) = undoing.visibility() {
             match now.and_then(|map| winner(map.writes.get(&*key)?)) {
-                Some(winner) if winner.value != *value => sight.overrule(winner.dot),
-                Some(_) if value.is_none() => sight.hidden = Some(Hidden::Tombstone),
+                Some(winner) if winner.value != *value => visibility.overrule(winner.dot),
+                Some(_) if value.is_none() => visibility.hidden = Some(Hidden::Tombstone),
                 _ => {}
             }
         }

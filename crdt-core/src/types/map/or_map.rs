@@ -9,9 +9,9 @@ use alloc::vec::Vec;
 
 use super::GMap;
 use crate::codec::{DecodeError, Decoder, Kind};
-use crate::edit::dots_of;
-use crate::nested::Nested as _;
-use crate::store::store_around;
+use crate::collections::nested::Nested as _;
+use crate::state::edit::dots_of;
+use crate::state::store::store_around;
 use crate::{DotStore, Edit, Element, Removable};
 
 /// A map whose values are themselves data types, such as counters, sets or other maps. Editing a value wins over
@@ -166,7 +166,7 @@ impl<K: Element, V: Removable> DotStore for OrMap<K, V> {
 
     const KIND: Kind = Kind::OrMap;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn map_key(key: &dyn core::any::Any) -> Option<crate::Value> {
         key.downcast_ref::<K>().map(K::to_value)

@@ -8,9 +8,9 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::GMap;
-use crate::change::{Extent, Observed, Path};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::nested::Nested as _;
+use crate::collections::nested::Nested as _;
+use crate::data::change::{Extent, Observed, Path};
 use crate::types::list::{ItemEntry, Remains};
 use crate::types::sequence::Name;
 use crate::{Dot, DotRun, DotStore, Edit, Element, List, Removable, Undoing};
@@ -189,7 +189,7 @@ impl<K: Element, V: Removable> DotStore for WholeMap<K, V> {
 
     const KIND: Kind = Kind::OrMap;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn map_key(key: &dyn core::any::Any) -> Option<crate::Value> {
         key.downcast_ref::<K>().or(key.downcast_ref::<(K, Name)>().map(|(key, _)| key)).map(K::to_value)

@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 
 use crate::DotStore;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
-use crate::sort::Sort as _;
+use crate::collections::sort::Sort as _;
 
 fn is_sparse(fields: usize, structs: usize) -> bool {
     fields.min(structs) > 256

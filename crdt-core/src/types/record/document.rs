@@ -9,18 +9,19 @@ use alloc::vec::Vec;
 use super::Slot;
 use super::columns::{self, Columns};
 use super::node::{Node, NodeEntry, NodePlace};
-use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind, NAME_BYTES_MAX};
-use crate::keyed::Keyed;
-use crate::query::Query;
-use crate::small::{BTreeMap, BTreeSet};
-use crate::sort::Sort as _;
-use crate::twins::Twins;
+use crate::collections::hash;
+use crate::collections::keyed::Keyed;
+use crate::collections::small::{BTreeMap, BTreeSet};
+use crate::collections::sort::Sort as _;
+use crate::data::change::is_bare_tag;
+use crate::data::change::{Extent, Observed, Path, Step};
+use crate::state::query::Query;
 use crate::types::counter::Rights;
-use crate::types::json::shown::is_bare_tag;
-use crate::types::json::sight;
+use crate::types::json::visibility;
 use crate::types::list::Remains;
-use crate::{BoundedCounter, Dot, DotRun, DotStore, Edit, Element, Removable, Undoing, Value, hash};
+use crate::types::twins::Twins;
+use crate::{BoundedCounter, Dot, DotRun, DotStore, Edit, Element, Removable, Undoing, Value};
 
 /// A record whose fields are known only at run time: data types of any kind under text names.
 ///
@@ -302,7 +303,7 @@ impl<K: Name> DotStore for Nodes<K> {
 
     const KIND: Kind = <K as Name>::KIND;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         Self { nodes: Keyed::with_seed(seed), twins: Twins::default(), recent: 0, unswept: None }
@@ -417,7 +418,7 @@ impl<K: Name> DotStore for Nodes<K> {
         if matches!((&undoing.query, is_in_map), (Query::Visibility(_), _) | (Query::Context(_) | Query::Near(_), true))
         {
             let key = name.to_value();
-            if sight::answer(now.map_or(Slot::Empty, |nodes| Slot::of(nodes, &key)), &key, entry, undoing) {
+            if visibility::answer(now.map_or(Slot::Empty, |nodes| Slot::of(nodes, &key)), &key, entry, undoing) {
                 return;
             }
         }

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 
 use super::document::DocumentMap;
 use crate::codec::{DecodeError, Decoder, Kind};
-use crate::nested::Nested as _;
-use crate::store::store_around;
+use crate::collections::nested::Nested as _;
+use crate::state::store::store_around;
 use crate::{DotStore, Edit};
 
 /// A [`GMap`](crate::GMap) whose keys and values have types that are known only at run time. It holds data of every kind,
@@ -42,7 +42,7 @@ impl DotStore for DocumentGrowMap {
 
     const KIND: Kind = Kind::GMap;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     store_around!(nodes: DocumentMap);
 

@@ -4,8 +4,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::document::{Name as Named, Nodes};
-use crate::change::Step;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::data::change::Step;
 use crate::types::list::{ItemEntry, Items, Rule};
 use crate::types::sequence::Name;
 use crate::{Dot, Edit, Element, Removable, Value};

@@ -8,9 +8,9 @@ use alloc::vec::Vec;
 use super::document::{DocumentMap, Nodes};
 use super::grow_map::DocumentGrowMap;
 use super::list::DocumentList;
-use crate::change::{Extent, Observed, Path};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::nested::Nested as _;
+use crate::collections::nested::Nested as _;
+use crate::data::change::{Extent, Observed, Path};
 use crate::types::counter::{BoundedCounter, Counter, GCounter, PnCounter, Rights};
 use crate::types::flag::{DwFlag, EwFlag};
 use crate::types::map::LwwMap;
@@ -334,7 +334,7 @@ impl<S: DotStore> DotStore for Box<S> {
     const HAS_RED: bool = S::HAS_RED;
     const HAS_DEADLINES: bool = S::HAS_DEADLINES;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn is_red(entry: &Self::Entry) -> bool {
         S::is_red(entry)

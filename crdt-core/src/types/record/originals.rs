@@ -8,11 +8,12 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use super::{Columns, Document, Node, NodeEntry};
-use crate::codec::{DEPTH_MAX, DecodeError, DecodeErrorKind, Decoder, Typing, recode};
-use crate::edit::unfit::Which;
-use crate::plain::Shape;
-use crate::plain::view::untyped;
-use crate::query::Query;
+use crate::codec::{DEPTH_MAX, DecodeError, DecodeErrorKind, Decoder, Typing};
+use crate::data::shape::Shape;
+use crate::state::bytes::recode;
+use crate::state::edit::unfit::Which;
+use crate::state::query::Query;
+use crate::types::view::untyped;
 use crate::{Dot, DotRun, DotSet, DotStore, Kind, Observed, Path, Step, Undoing, Value};
 
 /// For the macro, whose caller may have no `alloc`.

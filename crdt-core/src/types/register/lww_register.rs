@@ -4,13 +4,13 @@ use core::fmt;
 
 use alloc::vec::Vec;
 
-use crate::change::{Observed, Path};
 use crate::codec::{
-    Canonical, DEPTH_MAX, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, ENTRIES_PER_BYTE, Encoder, Form, Kind,
-    read, write,
+    Canonical, DEPTH_MAX, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, ENTRIES_PER_BYTE, Encoder, Kind,
 };
-use crate::nested::Nested as _;
-use crate::sort::Sort as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
+use crate::data::change::{Observed, Path};
+use crate::state::bytes::{Form, read, write};
 use crate::types::siblings::{self, Siblings};
 use crate::{Dot, DotRun, DotStore, Edit, Element, Merge, Removable, ReplicaId, Timestamp, Undoing};
 
@@ -177,7 +177,7 @@ impl<T: Element> DotStore for LwwRegister<T> {
 
     const KIND: Kind = Kind::LwwRegister;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(_: u64) -> Self {
         Self::default()
@@ -218,10 +218,10 @@ impl<T: Element> DotStore for LwwRegister<T> {
 
     fn undo((stamp, value): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
         undoing.restamp(stamp);
-        if let Some(sight) = undoing.visibility()
+        if let Some(visibility) = undoing.visibility()
             && let Some((winner, _)) = now.and_then(Self::winner).filter(|(_, (_, shown))| shown != value)
         {
-            sight.overrule(*winner);
+            visibility.overrule(*winner);
         }
         undoing.rivals_in(now);
     }

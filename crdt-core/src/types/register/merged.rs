@@ -11,8 +11,8 @@ use serde::de::DeserializeOwned;
 
 use super::MvRegister;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::value::custom::read::Read;
-use crate::value::custom::spell::Spell;
+use crate::data::custom::read::Read;
+use crate::data::custom::spell::Spell;
 use crate::{Dot, DotRun, DotStore, Edit, Merge, Observed, Path, Removable, Undoing, Value};
 
 /// Makes a type of your own a field that is stored and synced (feature `serde`). Reading gives the merge of all
@@ -191,7 +191,7 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> DotStore for Merged<T> {
 
     const KIND: Kind = Kind::MvRegister;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(_: u64) -> Self {
         Self::default()
@@ -227,7 +227,7 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> DotStore for Merged<T> {
 
     fn undo(value: &mut Value, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
         #[cfg(not(crdt_small))]
-        if let crate::query::Query::Unfit(unfit) = &mut undoing.query
+        if let crate::state::query::Query::Unfit(unfit) = &mut undoing.query
             && decode::<T>(value).is_none()
         {
             unfit.0 = Some(value.clone());

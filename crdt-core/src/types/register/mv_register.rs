@@ -4,9 +4,9 @@ use core::fmt;
 
 use alloc::vec::Vec;
 
-use crate::change::{Observed, Path};
 use crate::codec::{DecodeError, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
-use crate::nested::Nested as _;
+use crate::collections::nested::Nested as _;
+use crate::data::change::{Observed, Path};
 use crate::types::siblings::{self, Siblings as Entries};
 use crate::{Dot, DotRun, DotSet, DotStore, Edit, Element, Removable, Undoing};
 
@@ -130,7 +130,7 @@ impl<T: Element> DotStore for MvRegister<T> {
 
     const KIND: Kind = Kind::MvRegister;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(_: u64) -> Self {
         Self::default()

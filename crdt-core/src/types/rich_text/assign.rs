@@ -16,7 +16,9 @@ use super::style::{GONE, TABLE};
 use super::table::SPAN;
 use super::window::{WHOLE, Window};
 use super::{Axis, Expand, Flow, FlowEdit, FlowId, Passage, RichText};
-use crate::plain::{Snapshot, rising, sources};
+use crate::collections::align::rising;
+use crate::data::matching::sources;
+use crate::data::snapshot::Snapshot;
 use crate::{Edit, EditError, Value};
 
 /// What is there, what the data was made from, and the data.

@@ -10,8 +10,8 @@ use super::style::TABLE;
 use super::table::{HERE, SPAN};
 use super::{EMBED, Table};
 use crate::codec::VALUE_BYTES_MAX;
-use crate::plain::PlainError;
-use crate::plain::PlainErrorKind::{BadValue, TooDeep, TooLarge};
+use crate::data::error::PlainError;
+use crate::data::error::PlainErrorKind::{BadValue, TooDeep, TooLarge};
 use crate::{Element as _, Value};
 
 /// Attributes or marks. None is null.

@@ -18,8 +18,8 @@ use alloc::vec::Vec;
 use super::style::{Held, Shape, Style};
 use super::{Flow, FlowId, RichText};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, VALUE_BYTES_MAX};
-use crate::nested::Nested as _;
-use crate::sort::Sort as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
 use crate::types::sequence::{Name, Point, Sequence, columns};
 use crate::{DotStore, Text};
 

@@ -12,8 +12,8 @@ use super::store::{Part, RichTextEntry};
 use super::style::{Held, Shape, Style};
 use super::window::{WHOLE, Window};
 use super::{EMBED, Expand, Flow, FlowId, Rewrite, RichText};
-use crate::nested::Nested as _;
-use crate::sort::Sort as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
 use crate::types::text::bounds;
 use crate::{Dot, DotSet, Edit, EditError, Text, Value};
 

@@ -17,7 +17,7 @@ use super::intervals::compare;
 use super::style::{GONE, Held, Shape, Style};
 use super::window::Window;
 use super::{Flow, FlowEdit};
-use crate::nested::Nested as _;
+use crate::collections::nested::Nested as _;
 use crate::types::sequence::Name;
 use crate::{Dot, DotSet, Fields, ReplicaId, Value};
 

@@ -16,8 +16,10 @@ use alloc::vec::Vec;
 
 use super::RichText;
 use super::blocks::{Attrs, Block, Inline, Parser, plain_blocks};
-use crate::plain::PlainErrorKind::TooLarge;
-use crate::plain::{self, Format, PlainError};
+use crate::data::error::PlainError;
+use crate::data::error::PlainErrorKind::TooLarge;
+use crate::data::shape::Format;
+use crate::plain::{self};
 use crate::{Edit, Timestamp, Value};
 
 /// These need the feature `markdown`. They know the names of blocks and marks in TipTap, ProseMirror, Milkdown and BlockNote.

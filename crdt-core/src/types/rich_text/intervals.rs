@@ -9,7 +9,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::style::{Held, Shape};
-use crate::slab::Slab;
+use crate::collections::slab::Slab;
 use crate::types::sequence::{Point, Sequence};
 
 /// None stands before all places.

@@ -6,8 +6,9 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::{FlowId, RichText};
+use crate::DotRun;
+use crate::collections::hash;
 use crate::types::sequence::{Anchor, Name};
-use crate::{DotRun, hash};
 
 const NOTES_MAX: usize = 128;
 

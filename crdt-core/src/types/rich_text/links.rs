@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use super::blocks::{Attrs, Block, Inline, path_of, plain_path};
 use super::style::TABLE;
 use crate::Value;
-use crate::plain::splices_between;
+use crate::data::diff::splices_between;
 
 /// For each new token, the old one that it goes on from.
 pub(super) type Links = Vec<Option<usize>>;

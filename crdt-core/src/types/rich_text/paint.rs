@@ -9,9 +9,9 @@ use super::parts::joined;
 use super::style::{Held, Style};
 use super::window::Window;
 use super::{EMBED, Mark, Passage};
-use crate::nested::Nested as _;
-use crate::small::BTreeSet;
-use crate::sort::Sort as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::small::BTreeSet;
+use crate::collections::sort::Sort as _;
 use crate::{Dot, Fields, Text, Value};
 
 /// Characters on which a mark wins. Lists of strokes go by key, then by position.

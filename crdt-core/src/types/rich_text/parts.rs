@@ -7,7 +7,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::style::Style;
-use crate::{Value, hash};
+use crate::Value;
+use crate::collections::hash;
 
 const TAG: &str = "\0part";
 const PART_BYTES: usize = 480 << 10;

@@ -8,8 +8,9 @@ use super::first::is_gone;
 use super::style::{GONE, IDS, TABLE};
 use super::table::{HERE, SPAN};
 use super::{Axis, Flow, RichText};
-use crate::nested::Nested as _;
-use crate::{DotStore as _, Element, Fields, Value, hash};
+use crate::collections::hash;
+use crate::collections::nested::Nested as _;
+use crate::{DotStore as _, Element, Fields, Value};
 
 /// A table inside so many others is shown like one without an embed.
 pub(super) const NESTING_MAX: usize = 8;

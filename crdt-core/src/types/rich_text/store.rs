@@ -5,12 +5,13 @@ use alloc::vec::Vec;
 
 use super::style::{Shape, Style};
 use super::{Flow, FlowId, RichText, bytes};
-use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::query::{Detail, Near, Query, Removal};
+use crate::collections::hash;
+use crate::data::change::{Extent, Observed, Path, Step};
+use crate::state::query::{Detail, Near, Query, Removal};
 use crate::types::sequence::{DEPTH_MAX, Name};
 use crate::types::text::TextEntry;
-use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Text, Undoing, hash};
+use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Text, Undoing};
 
 /// Characters, a mark or an attribute, with the id of their flow.
 #[derive(Clone, PartialEq, Hash, Debug)]
@@ -95,7 +96,7 @@ impl DotStore for RichText {
 
     const KIND: Kind = Kind::RichText;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         Self { main: Flow::empty(FlowId::default(), seed), seed, ..Self::default() }
@@ -204,8 +205,8 @@ impl DotStore for RichText {
         {
             let near = |names: &[Name]| flow.styles_near(names).into_iter().map(|held| held.dot).collect();
             match (&mut entry.part, &mut undoing.query) {
-                (Part::Style(style, names), Query::Visibility(sight)) if sight.detail > Detail::Around => {
-                    all.judge(flow, sight.dot, (style, names), sight);
+                (Part::Style(style, names), Query::Visibility(visibility)) if visibility.detail > Detail::Around => {
+                    all.judge(flow, visibility.dot, (style, names), visibility);
                 }
                 (Part::Style(style, names), Query::Removal(removal)) => {
                     flow.add_copies(removal.dots.first(), style, names, &mut removal.copies);

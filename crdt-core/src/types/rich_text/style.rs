@@ -5,7 +5,7 @@ use alloc::sync::Arc;
 
 use super::id::{renamed_table, renamed_track};
 use super::table::SPAN;
-use crate::edit::checkpoint::Renaming;
+use crate::state::edit::checkpoint::Renaming;
 use crate::types::sequence::Point;
 use crate::{Dot, Value};
 

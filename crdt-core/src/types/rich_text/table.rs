@@ -8,9 +8,9 @@ use alloc::vec::Vec;
 use super::id::{new_table, track_between};
 use super::style::TABLE;
 use super::{Flow, FlowEdit, FlowId, RichText};
-use crate::edit::dots_of;
-use crate::nested::Nested as _;
-use crate::sort::Sort as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
+use crate::state::edit::dots_of;
 use crate::types::text::bounds;
 use crate::{Edit, EditError, Value};
 

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use super::Flow;
 use super::intervals::{Search, Styles, compare};
 use super::style::{Class, Held, Shape};
-use crate::sort::Sort as _;
+use crate::collections::sort::Sort as _;
 use crate::types::sequence::Point;
 
 /// The margin that takes in the whole of the first and the last block.

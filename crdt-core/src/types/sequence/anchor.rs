@@ -7,7 +7,8 @@ use alloc::vec::Vec;
 use super::branch::Name;
 use super::order::Point;
 use super::{Sequence, columns};
-use crate::codec::{Canonical, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Form, read, write};
+use crate::codec::{Canonical, DecodeError, DecodeErrorKind, DecodeLimits, Decoder};
+use crate::state::bytes::{Form, read, write};
 
 /// Where an anchor is if something is inserted exactly there.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -162,7 +162,7 @@ impl Branch {
 
     /// A hash of where it lies in memory.
     pub(crate) fn address_hash(&self) -> u64 {
-        crate::hash::of(0, &Arc::as_ptr(&self.0).addr())
+        crate::collections::hash::of(0, &Arc::as_ptr(&self.0).addr())
     }
 
     /// This one, and all above it.

@@ -6,8 +6,8 @@ use super::Sequence;
 use super::grouped::Grouped;
 use super::order::ROOT;
 use super::rope::{Rope, Span};
-use crate::nested::Nested as _;
-use crate::sort::Sort as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
 
 /// So many elements fill several leaves of the rope.
 const LONG: u32 = 1_024;

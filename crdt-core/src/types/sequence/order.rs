@@ -11,8 +11,9 @@ use hashbrown::HashTable;
 use super::DEPTH_MAX;
 use super::branch::{Branch, Hook};
 use super::rope::Span;
-use crate::small::SmallVec;
-use crate::{Dot, ReplicaId, by_id};
+use crate::clock::by_id;
+use crate::collections::small::SmallVec;
+use crate::{Dot, ReplicaId};
 
 /// The slot of the root: a branch with one element, number 0, which nobody sees. Everything hangs on it.
 pub(crate) const ROOT: u32 = 0;
@@ -83,7 +84,7 @@ impl Order {
     #[cfg_attr(crdt_small, inline(always))]
     fn node(&self, slot: u32) -> &Node {
         #[cfg(test)]
-        crate::steps::count();
+        crate::collections::steps::count();
         &self.nodes.as_slice()[slot as usize]
     }
 

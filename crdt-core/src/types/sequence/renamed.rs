@@ -2,7 +2,7 @@
 
 use super::branch::{Branch, END, Hook, Name, Side};
 use crate::Dot;
-use crate::edit::checkpoint::Renaming;
+use crate::state::edit::checkpoint::Renaming;
 
 impl Name {
     /// The new name of this element. All elements keep their order.

@@ -14,7 +14,7 @@ use super::branch::{Branch, Hook, Name, Side};
 use super::grouped::Grouped;
 use super::order::Point;
 use super::rope::Span;
-use crate::small::{BTreeMap, Nested as _, Sort as _};
+use crate::collections::small::{BTreeMap, Nested as _, Sort as _};
 use crate::{Dot, DotRun, DotSet, ReplicaId};
 
 /// For each covered element: its place and dot, the branch in [`Span::restored`], and its character.
@@ -91,7 +91,7 @@ impl Sequence {
         (element.first(), self.dots(&element).first())
     }
 
-    /// Keeps elements out of sight. Their text is empty while the sequence is loaded.
+    /// Keeps elements out of visibility. Their text is empty while the sequence is loaded.
     pub(super) fn cover(&mut self, span: Span, text: &str) {
         let mut text = text.chars();
         for element in each(span) {

@@ -11,10 +11,11 @@ use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use alloc::vec::Vec;
 
 use super::order::{Order, Point, ROOT};
-use crate::change::Extent;
-use crate::nested::Nested as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::utf8::byte_at;
+use crate::data::change::Extent;
+pub(crate) use leaf::extent;
 use leaf::{ELEMENTS_MAX, LARGE, Leaf, has_break, may_stay_large};
-pub(crate) use leaf::{byte_at, extent};
 pub(crate) use span::Span;
 use sums::Sums;
 
@@ -242,7 +243,7 @@ impl Rope {
     #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn after(&self, gap: Gap) -> Option<(Gap, Span)> {
         #[cfg(test)]
-        crate::steps::count();
+        crate::collections::steps::count();
         let leaves = &self.blocks.get(gap.block)?.leaves;
         let span = leaves[gap.leaf].spans[gap.span];
         if gap.offset < span.len {

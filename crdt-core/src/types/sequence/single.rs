@@ -8,7 +8,7 @@ use super::branch::{Branch, Hook, Side};
 use super::columns::{BRANCH_BYTES_MIN, read_hook, write_hook};
 use super::{DEPTH_MAX, Name};
 use crate::codec::{Decoder, Encoder};
-use crate::sort::Sort as _;
+use crate::collections::sort::Sort as _;
 use crate::{Dot, ReplicaId};
 
 /// How a branch says that it has no elements, only the first one, or one run of them.

@@ -4,10 +4,10 @@ use alloc::vec::{self, Vec};
 use core::iter::Peekable;
 
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder};
-use crate::nested::Nested as _;
-use crate::small::BTreeMap;
-use crate::small::SmallVec;
-use crate::sort::Sort as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::small::BTreeMap;
+use crate::collections::small::SmallVec;
+use crate::collections::sort::Sort as _;
 use crate::{Dot, DotRun, Element};
 
 /// Stands before the elements where some have several dots: each repeat's place, and how far back the element stands.

@@ -7,13 +7,12 @@ use core::hash::Hash;
 use alloc::vec::Vec;
 
 use super::column::{self, Entries, Found};
-use crate::change::{Observed, Path, Step};
-use crate::codec::{
-    Canonical, DEPTH_MAX, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Form, Kind, read, write,
-};
-use crate::keyed::Keyed;
-use crate::nested::Nested as _;
-use crate::ordered::Ordered;
+use crate::codec::{Canonical, DEPTH_MAX, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Kind};
+use crate::collections::keyed::Keyed;
+use crate::collections::nested::Nested as _;
+use crate::collections::ordered::Ordered;
+use crate::data::change::{Observed, Path, Step};
+use crate::state::bytes::{Form, read, write};
 use crate::{Dot, DotRun, DotStore, Edit, Element, Merge};
 
 /// A set from which nothing is ever removed.
@@ -159,7 +158,7 @@ impl<T: Element> DotStore for GSet<T> {
 
     const KIND: Kind = Kind::GSet;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         Self { elements: Keyed::with_seed(seed) }

@@ -8,12 +8,12 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::column::{self, Entries, Found};
-use crate::change::{Observed, Path, Step};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
-use crate::keyed::Keyed;
-use crate::nested::Nested as _;
-use crate::ordered::{At, Ordered};
-use crate::small::SmallVec;
+use crate::collections::keyed::Keyed;
+use crate::collections::nested::Nested as _;
+use crate::collections::ordered::{At, Ordered};
+use crate::collections::small::SmallVec;
+use crate::data::change::{Observed, Path, Step};
 use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Undoing};
 
 /// A set in which insert wins over a concurrent remove (the observed-remove set).
@@ -219,7 +219,7 @@ impl<T: Element> DotStore for OrSet<T> {
 
     const KIND: Kind = Kind::OrSet;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         Self { elements: Keyed::with_seed(seed) }

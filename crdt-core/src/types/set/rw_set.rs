@@ -7,13 +7,13 @@ use core::hash::Hash;
 use alloc::vec::Vec;
 
 use super::column::{self, Entries, Found};
-use crate::change::{Observed, Path, Step};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
-use crate::keyed::Keyed;
-use crate::nested::Nested as _;
-use crate::ordered::{At, Ordered};
-use crate::small::SmallVec;
-use crate::sort::Sort as _;
+use crate::collections::keyed::Keyed;
+use crate::collections::nested::Nested as _;
+use crate::collections::ordered::{At, Ordered};
+use crate::collections::small::SmallVec;
+use crate::collections::sort::Sort as _;
+use crate::data::change::{Observed, Path, Step};
 use crate::{Dot, DotRun, DotStore, Edit, Element, Undoing};
 
 /// A set in which remove wins over a concurrent insert. Use it for what must not come back by accident, such as access
@@ -147,7 +147,7 @@ impl<T: Element> DotStore for RwSet<T> {
 
     const KIND: Kind = Kind::RwSet;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         Self { calls: Keyed::with_seed(seed), len: 0 }
@@ -194,10 +194,12 @@ impl<T: Element> DotStore for RwSet<T> {
     }
 
     fn undo((element, inserts): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
-        if let Some(sight) = undoing.visibility() {
+        if let Some(visibility) = undoing.visibility() {
             match now.and_then(|set| set.calls.get(&*element)) {
-                Some(calls) if *inserts => calls.iter().filter(|call| !call.1).for_each(|call| sight.overrule(call.0)),
-                Some(_) => sight.hidden = Some(crate::query::Hidden::Tombstone),
+                Some(calls) if *inserts => {
+                    calls.iter().filter(|call| !call.1).for_each(|call| visibility.overrule(call.0))
+                }
+                Some(_) => visibility.hidden = Some(crate::state::query::Hidden::Tombstone),
                 None => {}
             }
         }

@@ -15,12 +15,13 @@
 
 use alloc::vec::Vec;
 
-use super::entry::{Edge, Parent};
+use super::entry::Edge;
 use super::forest::Forest;
 use super::position::{DIGITS_MAX, Digit, Position, WHOLE};
+use crate::Parent;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Ids};
-use crate::nested::Nested as _;
-use crate::sort::Sort as _;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
 use crate::{Dot, DotStore as _, Removable, ReplicaId};
 
 const MOVE: u64 = 1 << 2;

@@ -2,11 +2,12 @@
 
 use alloc::vec::Vec;
 
-use super::entry::{Edge, Parent, TreeEntry, What};
+use super::entry::{Edge, TreeEntry, What};
 use super::forest::Forest;
 use super::position::{DIGITS_MAX, Position};
 use super::shape::slot_of;
-use crate::nested::Nested as _;
+use crate::Parent;
+use crate::collections::nested::Nested as _;
 use crate::types::list::Remains;
 use crate::{Dot, Edit, EditError, Removable};
 
@@ -125,7 +126,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
                 tree.visit_node(slot, &mut |run, _| dots.push(run));
             }
             self.retire_runs(&dots);
-            self.retire_unfit(|| Some(crate::plain::view::item(node)), false);
+            self.retire_unfit(|| Some(crate::types::view::item(node)), false);
         }
     }
 

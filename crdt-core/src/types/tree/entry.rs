@@ -1,23 +1,7 @@
 //! What is written of a node.
 
 use super::position::Position;
-use crate::{Dot, Place};
-
-/// What a node of a [`Tree`](crate::Tree) is a child of.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
-#[non_exhaustive]
-pub enum Parent {
-    /// The top of the tree.
-    Root,
-    /// The nodes that were trashed. They can be read, edited and moved like all others.
-    Bin,
-    /// The nodes whose parents were removed by somebody who did not know of them, or have not arrived yet. They are ordered by
-    /// their ids. Nodes can be moved out of here, but not in.
-    Strays,
-    /// The node with this id.
-    Node(Dot),
-}
+use crate::{Dot, Parent, Place};
 
 /// An entry of a tree: the birth of a node, a move, or an entry of its data.
 #[derive(Clone, PartialEq, Debug)]

@@ -4,13 +4,15 @@ use core::fmt;
 
 use alloc::vec::Vec;
 
-use super::entry::{Edge, Parent};
+use super::entry::Edge;
 use super::graph::Graph;
 use super::shape::{LazyShape, Shape, slot_of};
-use crate::nested::Nested as _;
-use crate::ordered::Ordered;
-use crate::small::BTreeSet;
-use crate::{Dot, DotStore as _, Observed, Removable, hash};
+use crate::Parent;
+use crate::collections::hash;
+use crate::collections::nested::Nested as _;
+use crate::collections::ordered::Ordered;
+use crate::collections::small::BTreeSet;
+use crate::{Dot, DotStore as _, Observed, Removable};
 
 /// The nodes of a [`Tree`](crate::Tree) or a [`DocumentTree`](crate::DocumentTree).
 ///

@@ -4,9 +4,9 @@ use core::iter::successors;
 
 use super::entry::Edge;
 use crate::Dot;
-use crate::keyed::Keyed;
-use crate::ordered::{At, Ordered};
-use crate::slab::Slab;
+use crate::collections::keyed::Keyed;
+use crate::collections::ordered::{At, Ordered};
+use crate::collections::slab::Slab;
 
 #[derive(Clone)]
 pub(super) struct Graph {

@@ -15,12 +15,12 @@ use alloc::vec::Vec;
 
 use spin::Once;
 
-use super::entry::Parent;
 use super::graph::Graph;
 use crate::Dot;
-use crate::nested::Nested as _;
-use crate::ordered::Ordered;
-use crate::small::BTreeSet;
+use crate::Parent;
+use crate::collections::nested::Nested as _;
+use crate::collections::ordered::Ordered;
+use crate::collections::small::BTreeSet;
 
 /// Without a limit, many edges that close one long cycle again and again would cost their product.
 const CYCLES_MAX: u16 = 256;

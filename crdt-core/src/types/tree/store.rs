@@ -2,17 +2,18 @@
 
 use alloc::vec::Vec;
 
-use super::entry::{Edge, Parent, TreeEntry, TreePlace, What};
+use super::entry::{Edge, TreeEntry, TreePlace, What};
 use super::forest::Forest;
 use super::graph::Graph;
 use super::shape::{LazyShape, slot_of};
 use crate::DotSet;
-use crate::change::{Extent, Observed, Path, Step};
+use crate::Parent;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::ordered::Ordered;
-use crate::query::{Detail, Hidden};
-use crate::query::{Near, Overruled, Query, Reveal};
-use crate::small::BTreeSet;
+use crate::collections::ordered::Ordered;
+use crate::collections::small::BTreeSet;
+use crate::data::change::{Extent, Observed, Path, Step};
+use crate::state::query::{Detail, Hidden};
+use crate::state::query::{Near, Overruled, Query, Reveal};
 use crate::{COUNTER_MAX, Dot, DotRun, DotStore, Edit, Removable, Undoing};
 
 /// What a dot takes in the bytes if its replica is not in the table, about.
@@ -97,8 +98,8 @@ impl<M: Removable> Forest<M> {
                     found.extend(graph.edges_of(node).next().map(|birth| graph.dot(birth)));
                 }
             }
-            Query::Visibility(sight) if sight.detail > Detail::Around => {
-                node.into_iter().for_each(|node| self.judge(node, edge, sight))
+            Query::Visibility(visibility) if visibility.detail > Detail::Around => {
+                node.into_iter().for_each(|node| self.judge(node, edge, visibility))
             }
             Query::Copies(copies) => copies.rivals = node.map(|node| edges(node).collect()),
             Query::Near(Near { found, .. }) => {
@@ -126,7 +127,7 @@ impl<M: Removable> DotStore for Forest<M> {
 
     const KIND: Kind = Kind::Tree;
 
-    crate::plain::apply::plain_methods!();
+    crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         let (graph, shape) = (Graph::with_seed(seed), LazyShape::default());
@@ -268,9 +269,10 @@ impl<M: Removable> DotStore for Forest<M> {
                 let births = graph.edges_of(slot).take_while(|edge| graph.edge(*edge).is_birth());
                 copies.restorers.extend(births.map(|birth| graph.dot(birth)).filter(|birth| birth != node));
             }
-            (Query::Visibility(sight), None) => {
-                (sight.hidden, sight.origin, sight.lacks_item) = (Some(Hidden::Removed), Some(*node), true);
-                if let Some(birth) = Self::new_birth(now.filter(|_| sight.detail == Detail::All), *node) {
+            (Query::Visibility(visibility), None) => {
+                (visibility.hidden, visibility.origin, visibility.lacks_item) =
+                    (Some(Hidden::Removed), Some(*node), true);
+                if let Some(birth) = Self::new_birth(now.filter(|_| visibility.detail == Detail::All), *node) {
                     *what = What::Edge(birth);
                 }
                 return;

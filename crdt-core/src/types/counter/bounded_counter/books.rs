@@ -2,7 +2,7 @@
 
 use super::Part;
 use crate::ReplicaId;
-use crate::ordered::Ordered;
+use crate::collections::ordered::Ordered;
 
 #[derive(Clone, Default)]
 pub(crate) struct Books {

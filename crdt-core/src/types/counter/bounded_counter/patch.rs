@@ -4,7 +4,7 @@
 //! and spent, and only the transfers that change. Every release reads that, as the greatest amount among a replica's rows counts.
 
 use super::{BoundedCounter, Part, Rights, Total, Totals};
-use crate::small::SmallVec;
+use crate::collections::small::SmallVec;
 use crate::{Dot, EditError, ReplicaId, Undoing};
 
 /// A replica with more transfers writes patches.

@@ -2,7 +2,7 @@
 
 use super::{Row, Total};
 use crate::ReplicaId;
-use crate::ordered::Ordered;
+use crate::collections::ordered::Ordered;
 
 /// One of the numbers that a total is made of.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -6,12 +6,14 @@
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
-use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
-use crate::plain::apply::{Written, element};
-use crate::plain::{Op, Shape, Writing};
-use crate::small::SmallVec;
-use crate::sort::Sort as _;
+use crate::collections::small::SmallVec;
+use crate::collections::sort::Sort as _;
+use crate::data::change::{Extent, Observed, Path, Step};
+use crate::data::shape::Shape;
+use crate::state::patch::Written;
+use crate::state::patch::{Op, Writing};
+use crate::types::apply::element;
 use crate::types::map::grow_map::encode_pairs;
 use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, GMap, OrMap, Place, Removable, Undoing, Value};
 

@@ -12,8 +12,8 @@ use super::super::plain::record;
 use super::markdown::{BLANK, EMBED_TAG, ROWS};
 use super::names::Names;
 use super::outline::{MARKS, key_of};
-use crate::plain::PlainError;
-use crate::plain::PlainErrorKind::{TooDeep, TooLarge};
+use crate::data::error::PlainError;
+use crate::data::error::PlainErrorKind::{TooDeep, TooLarge};
 use crate::{Element as _, Value};
 
 /// Each piece of text repeats its link, and each block its path. Beyond a first MiB, they may take so many times the Markdown.

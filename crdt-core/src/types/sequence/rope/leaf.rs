@@ -4,7 +4,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::{Gap, Span};
-use crate::change::Extent;
+use crate::collections::utf8::byte_at;
+use crate::data::change::Extent;
 
 /// A leaf is halved when it has more spans or more elements than this. Both are searched or moved one by one.
 const SPANS_MAX: usize = 32;
@@ -135,20 +136,6 @@ pub(super) fn has_break(text: &str) -> bool {
 pub(super) fn may_stay_large(text: &str) -> bool {
     let mut breaks = (0..LARGE).step_by(ELEMENTS_MAX).map(|at| has_break(&text[at..at + ELEMENTS_MAX]));
     text.len() == LARGE && breaks.next().is_some_and(|first| breaks.all(|other| other == first))
-}
-
-/// Where an element begins in the text of `all` elements.
-#[inline]
-pub(crate) fn byte_at(text: &str, all: usize, element: usize) -> usize {
-    if text.len() == all {
-        return element;
-    }
-    if element == all {
-        return text.len();
-    }
-    // `Chars` skips many bytes at a time, which `CharIndices` does not.
-    let mut rest = text.chars();
-    rest.nth(element).map_or(text.len(), |found| text.len() - rest.as_str().len() - found.len_utf8())
 }
 
 /// The length of that many elements with this text.

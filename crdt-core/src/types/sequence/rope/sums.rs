@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::Block;
-use crate::change::Extent;
+use crate::data::change::Extent;
 
 /// A Fenwick tree over the lengths of all blocks but the last. So a short rope needs none, and appending costs nothing here.
 ///

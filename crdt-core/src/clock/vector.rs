@@ -1,0 +1,252 @@
+//! Version vectors: how many events of each replica were seen without a gap.
+
+use core::cmp::Ordering;
+use core::fmt;
+use core::hash::{Hash, Hasher};
+
+use crate::clock::dot::COUNTER_MAX;
+use crate::collections::ordered::{At, Ordered};
+use crate::{Merge, ReplicaId};
+
+/// A version vector: for each replica, how many of its events were seen without a gap (Parker et al. 1983). A missing
+/// entry means 0.
+///
+/// Two versions may be concurrent, so versions are only partially ordered. [`compare`](Self::compare) has four
+/// outcomes; `<`, `>` and `partial_cmp` agree with it.
+///
+/// ```
+/// use crdt_core::{Causality, ReplicaId, VersionVector};
+///
+/// let [a, c] = [1, 3].map(ReplicaId::from_u128);
+/// let left: VersionVector = [(a, 1)].into_iter().collect();
+/// let right: VersionVector = [(a, 1), (c, 5)].into_iter().collect();
+/// assert_eq!(left.compare(&right), Causality::Before);           // a missing entry counts as 0
+/// assert_eq!(left.compare(&left), Causality::Equal);             // equal is not "before"
+/// ```
+#[derive(Clone, Default)]
+#[doc(alias = "VClock", alias = "VectorClock")]
+pub struct VersionVector {
+    // By replica. Never holds a 0, so equal versions have equal entries.
+    entries: Ordered<Entry>,
+    // Where the entry lay that was raised last. Mostly the same replica counts again.
+    recent: At,
+}
+
+/// How one version relates to another in causal order.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+pub enum Causality {
+    /// Both have seen the same events.
+    Equal,
+    /// The other version has seen all events of this one, and more.
+    Before,
+    /// This version has seen all events of the other one, and more.
+    After,
+    /// Each version has seen an event that the other has not.
+    Concurrent,
+}
+
+impl VersionVector {
+    /// Makes a version that has seen nothing.
+    #[must_use]
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Returns how many events of a replica were seen without a gap.
+    #[must_use]
+    pub fn get(&self, replica: ReplicaId) -> u64 {
+        self.entries.get(self.position(replica)).filter(|(found, _)| *found == replica).map_or(0, |(_, count)| *count)
+    }
+
+    /// Where the entry of a replica lies, or would go.
+    fn position(&self, replica: ReplicaId) -> At {
+        match self.entries.get(self.recent) {
+            Some((found, _)) if *found == replica => self.recent,
+            _ => self.entries.find(|(other, _)| *other < replica),
+        }
+    }
+
+    /// Counts one more event of a replica. Returns its new count.
+    ///
+    /// ```
+    /// use crdt_core::{ReplicaId, VersionVector};
+    ///
+    /// let (me, mut clock) = (ReplicaId::from_u128(1), VersionVector::new());
+    /// let before = clock.clone();
+    /// assert_eq!([clock.increment(me), clock.increment(me)], [1, 2]);
+    /// assert!(before < clock);
+    /// ```
+    ///
+    /// # Panics
+    /// If the count is [`COUNTER_MAX`] already.
+    pub fn increment(&mut self, replica: ReplicaId) -> u64 {
+        let count = self.get(replica) + 1;
+        self.raise(replica, count);
+        count
+    }
+
+    /// Raises a replica's entry to `count`. Returns true if it was lower; otherwise nothing changes.
+    ///
+    /// # Panics
+    /// If `count` is above [`COUNTER_MAX`].
+    pub fn raise(&mut self, replica: ReplicaId, count: u64) -> bool {
+        assert!(count <= COUNTER_MAX, "a replica makes at most 2^48 edits");
+        self.recent = self.position(replica);
+        match self.entries.get_mut(self.recent) {
+            Some((found, mine)) if *found == replica => keep_greater(mine, count),
+            _ if count == 0 => false,
+            _ => {
+                self.entries.insert(self.recent, (replica, count));
+                true
+            }
+        }
+    }
+
+    /// Iterates over the entries above 0, ordered by replica.
+    pub fn iter(&self) -> impl Iterator<Item = (ReplicaId, u64)> + '_ {
+        self.entries.iter().copied()
+    }
+
+    /// Returns whether no event was seen.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// Compares two versions by causal order.
+    #[must_use]
+    pub fn compare(&self, other: &Self) -> Causality {
+        match self.cover_each_other(other) {
+            (true, true) => Causality::Equal,
+            (false, true) => Causality::Before,
+            (true, false) => Causality::After,
+            (false, false) => Causality::Concurrent,
+        }
+    }
+
+    /// Whether this version has seen all that the other has, and whether the other has seen all of this one.
+    fn cover_each_other(&self, other: &Self) -> (bool, bool) {
+        let covers = |left: &Self, right: &Self| right.iter().all(|(replica, count)| count <= left.get(replica));
+        match self.entries.len().cmp(&other.entries.len()) {
+            Ordering::Less => (false, covers(other, self)),
+            Ordering::Greater => (covers(self, other), false),
+            // Only if both have the same replicas can one cover the other, and that takes no search.
+            Ordering::Equal => match (self.entries.as_slice(), other.entries.as_slice()) {
+                (Some(mine), Some(theirs)) => cover_in_turn(mine.iter().zip(theirs)),
+                _ => cover_in_turn(self.entries.iter().zip(other.entries.iter())),
+            },
+        }
+    }
+}
+
+type Entry = (ReplicaId, u64);
+
+/// Whether the first entry of each pair covers the second, and whether the second covers the first.
+fn cover_in_turn<'e>(mut pairs: impl Iterator<Item = (&'e Entry, &'e Entry)>) -> (bool, bool) {
+    let covered = pairs.try_fold((true, true), |(here, there), ((replica, mine), (same, theirs))| {
+        let (here, there) = (here && mine >= theirs, there && theirs >= mine);
+        (replica == same && (here || there)).then_some((here, there))
+    });
+    covered.unwrap_or_default()
+}
+
+/// Returns whether `mine` grew.
+fn keep_greater(mine: &mut u64, theirs: u64) -> bool {
+    let grew = theirs > *mine;
+    *mine = theirs.max(*mine);
+    grew
+}
+
+impl PartialEq for VersionVector {
+    fn eq(&self, other: &Self) -> bool {
+        self.entries == other.entries
+    }
+}
+
+impl Eq for VersionVector {}
+
+impl Hash for VersionVector {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.entries.len().hash(state);
+        self.iter().for_each(|entry| entry.hash(state));
+    }
+}
+
+impl PartialOrd for VersionVector {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        match self.compare(other) {
+            Causality::Equal => Some(Ordering::Equal),
+            Causality::Before => Some(Ordering::Less),
+            Causality::After => Some(Ordering::Greater),
+            Causality::Concurrent => None,
+        }
+    }
+}
+
+impl FromIterator<(ReplicaId, u64)> for VersionVector {
+    fn from_iter<I: IntoIterator<Item = (ReplicaId, u64)>>(entries: I) -> Self {
+        let mut version = Self::new();
+        for (replica, count) in entries {
+            version.raise(replica, count);
+        }
+        version
+    }
+}
+
+impl Merge<&VersionVector> for VersionVector {
+    fn merge(&mut self, other: &VersionVector) -> bool {
+        let (mut theirs, mut grew) = (other.iter().peekable(), false);
+        // Mostly both have the same replicas. As far as they do, it takes no search.
+        for (replica, mine) in self.entries.chunks_mut().flatten() {
+            let Some((_, count)) = theirs.next_if(|(same, _)| same == replica) else { break };
+            grew |= keep_greater(mine, count);
+        }
+        theirs.fold(grew, |grew, (replica, count)| self.raise(replica, count) | grew)
+    }
+}
+
+impl Merge for VersionVector {
+    fn merge(&mut self, other: VersionVector) -> bool {
+        self.merge(&other)
+    }
+}
+
+impl fmt::Debug for VersionVector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_map().entries(self.iter()).finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_large_version_is_the_same_in_whatever_order_it_was_raised() {
+        let entry = |nth: u64| (ReplicaId::from_u128(nth.into()), nth + 1);
+        let [ascending, scattered] =
+            [1, 1_777].map(|step| VersionVector::from_iter((0..6_000).map(|nth| entry(nth / 2 * step % 3_000))));
+        assert_eq!(scattered.compare(&ascending), Causality::Equal);
+        assert!(scattered.iter().eq((0..3_000).map(entry)));
+        assert!((0..3_000).map(entry).all(|(replica, count)| scattered.get(replica) == count));
+        assert_eq!(
+            (&scattered, crate::collections::hash::of(0, &scattered)),
+            (&ascending, crate::collections::hash::of(0, &ascending))
+        );
+    }
+
+    #[test]
+    fn all_small_versions_compare_and_merge_entry_by_entry() {
+        let ids = [1, 2, 3, 4].map(ReplicaId::from_u128);
+        let counts = |number: u64| [1, 3, 9, 27].map(|digit| number / digit % 3);
+        let version = |counts: [u64; 4]| VersionVector::from_iter(ids.into_iter().zip(counts));
+        for (left, right) in (0..81).flat_map(|left| (0..81).map(move |right| (counts(left), counts(right)))) {
+            let most: [u64; 4] = core::array::from_fn(|at| left[at].max(right[at]));
+            let (mut mine, theirs) = (version(left), version(right));
+            assert_eq!((mine >= theirs, mine <= theirs), (left == most, right == most), "{left:?} {right:?}");
+            assert_eq!(mine.merge(&theirs), left != most);
+            assert_eq!(mine, version(most));
+        }
+    }
+}

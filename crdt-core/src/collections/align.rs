@@ -1,0 +1,121 @@
+//! Common subsequences, in time that is about linear whatever the input.
+
+use alloc::vec;
+use alloc::vec::Vec;
+
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
+
+/// The hash of an element, and its index.
+pub(crate) type Token = (u64, usize);
+
+/// One search looks for so many differences.
+const DIFFERENCES_MAX: usize = 256;
+
+/// Which of these numbers are in a longest rising subsequence.
+#[must_use]
+pub fn rising(numbers: &[Option<usize>]) -> Vec<bool> {
+    let (mut ends, mut before) = (Vec::<usize>::new(), vec![None; numbers.len()]);
+    for (at, number) in numbers.iter().enumerate().filter(|(_, number)| number.is_some()) {
+        let length = ends.partition_point(|end| numbers[*end] < *number);
+        before[at] = ends[..length].last().copied();
+        match ends.get_mut(length) {
+            Some(end) => *end = at,
+            None => ends.push(at),
+        }
+    }
+    let mut found = vec![false; numbers.len()];
+    core::iter::successors(ends.last().copied(), |at| before[*at]).for_each(|at| found[at] = true);
+    found
+}
+
+/// Tokens by their hashes.
+pub(crate) struct Index(Vec<Token>);
+
+impl Index {
+    pub(crate) fn new(mut tokens: Vec<Token>) -> Self {
+        tokens.order();
+        Self(tokens)
+    }
+
+    /// The tokens of each hash, ascending.
+    pub(crate) fn groups(&self) -> impl Iterator<Item = &[Token]> {
+        self.0.chunk_by(|one, other| one.0 == other.0)
+    }
+
+    pub(crate) fn get(&self, hash: u64) -> &[Token] {
+        &self.0[self.0.partition_point(|token| token.0 < hash)..self.0.partition_point(|token| token.0 <= hash)]
+    }
+}
+
+/// Pairs the indexes of equal tokens, ascending on both sides.
+///
+/// With few differences, this is a longest common subsequence (Myers 1986). With more, the tokens that each side has once hold
+/// the sides together, as in patience diff.
+pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
+    let [olds, news] = [old, new].map(|side| Index::new(side.to_vec()));
+    let shared =
+        |side: &[Token], other: &Index| side.iter().copied().filter(|it| !other.get(it.0).is_empty()).into_vec();
+    let (old, new, mut pairs) = (shared(old, &news), shared(new, &olds), Vec::new());
+    if search(&old, &new, &mut pairs) == (old.len(), new.len()) {
+        return pairs;
+    }
+    pairs.clear();
+    let only = |(hash, _): &Token| match (olds.get(*hash), news.get(*hash)) {
+        ([(_, was)], [_]) => Some(old.partition_point(|token| token.1 < *was)),
+        _ => None,
+    };
+    let mut anchors = new.iter().map(only).into_vec();
+    anchors.push(Some(old.len()));
+    let (mut x, mut y) = (0, 0);
+    for (is, holds) in rising(&anchors).into_iter().enumerate() {
+        let Some(was) = anchors[is].filter(|_| holds) else { continue };
+        while x < was && y < is {
+            let (right, down) = search(&old[x..was], &new[y..is], &mut pairs);
+            (x, y) = (x + right, y + down);
+        }
+        (x, y) = (was, is);
+    }
+    pairs
+}
+
+/// Adds the pairs on the way that leads furthest within the bound, and returns where it ends.
+fn search(old: &[Token], new: &[Token], pairs: &mut Vec<(usize, usize)>) -> (usize, usize) {
+    /// Where a way is after its last difference and the equal tokens behind that.
+    #[derive(Clone, Copy)]
+    struct End {
+        x: usize,
+        y: usize,
+        equal: usize,
+        previous: usize,
+    }
+    let slide = |x: usize, y: usize, previous| {
+        let equal = old.iter().skip(x).zip(new.iter().skip(y)).take_while(|(one, other)| one.0 == other.0).count();
+        End { x: x + equal, y: y + equal, equal, previous }
+    };
+    let progress = |end: &End| if end.x <= old.len() && end.y <= new.len() { end.x + end.y } else { 0 };
+    let (mut ends, mut best) = (Vec::from([slide(0, 0, 0)]), 0);
+    for differences in 1..=DIFFERENCES_MAX {
+        if progress(&ends[best]) == old.len() + new.len() {
+            break;
+        }
+        let row = ends.len() - differences;
+        for removed in 0..=differences {
+            let inserts = removed == 0 || removed < differences && ends[row + removed - 1].x < ends[row + removed].x;
+            let previous = row + removed - usize::from(!inserts);
+            let end =
+                slide(ends[previous].x + usize::from(!inserts), ends[previous].y + usize::from(inserts), previous);
+            if progress(&end) > progress(&ends[best]) {
+                best = ends.len();
+            }
+            ends.push(end);
+        }
+    }
+    let start = pairs.len();
+    for at in core::iter::successors(Some(best), |at| (*at > 0).then(|| ends[*at].previous)) {
+        let End { x, y, equal, .. } = ends[at];
+        (1..=equal).for_each(|back| pairs.push((old[x - back].1, new[y - back].1)));
+    }
+    pairs[start..].reverse();
+    (ends[best].x, ends[best].y)
+}

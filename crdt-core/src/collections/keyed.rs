@@ -1,0 +1,356 @@
+//! Items found by key and by slot: what sets and maps are made of.
+
+use alloc::vec::Vec;
+use core::borrow::Borrow;
+use core::hash::Hash;
+
+use hashbrown::HashTable;
+use hashbrown::hash_table::Entry;
+
+use crate::collections::hash;
+use crate::collections::nested::Nested as _;
+use crate::collections::slab::Slab;
+use crate::collections::sort::Sort as _;
+
+/// Up to so many keys are compared one by one. Each item of a list is such a map, and so are most structs.
+const SCANNED_KEYS_MAX: usize = 4;
+
+/// key → item, where each pair sits in a slot that a dot can name. The hash is keyed, so nobody outside can choose keys
+/// that collide; nothing that leaves depends on the layout.
+///
+/// Keys and items lie apart: a question about a key touches keys only, which lie denser.
+pub(crate) struct Keyed<K, V> {
+    keys: Slab<K>,
+    /// By slot. That of a free slot is what its last user left.
+    items: Vec<V>,
+    /// Empty as long as the keys are scanned.
+    table: HashTable<Found>,
+    seed: u64,
+}
+
+/// A copy keeps the spare room, so that its first new key does not move all items.
+impl<K: Clone, V: Clone> Clone for Keyed<K, V> {
+    fn clone(&self) -> Self {
+        let mut items = Vec::with_capacity(self.items.capacity());
+        items.extend_from_slice(&self.items);
+        Self { keys: self.keys.clone(), items, table: self.table.clone(), seed: self.seed }
+    }
+}
+
+/// A slot, and the low half of its key's hash. The half costs 4 bytes and saves looking at the key in its slot, most
+/// likely a cache miss, while the table grows and where keys are absent.
+#[derive(Clone, Copy)]
+struct Found {
+    half: u32,
+    slot: u32,
+}
+
+impl Found {
+    /// No closure, so that all tables grow by the same code.
+    #[inline]
+    fn hash(&self) -> u64 {
+        Half(self.half).hash()
+    }
+}
+
+/// What the table knows a key by: its hash, cut to what is kept. The table picks a bucket by the low bits and tells
+/// neighbours apart by the highest seven, so the half is spread over both.
+#[derive(Clone, Copy)]
+struct Half(u32);
+
+impl Half {
+    fn hash(self) -> u64 {
+        u64::from(self.0) << 32 | u64::from(self.0)
+    }
+}
+
+impl<K: Eq + Hash, V> Keyed<K, V> {
+    pub(crate) fn with_seed(seed: u64) -> Self {
+        Self { keys: Slab::default(), items: Vec::new(), table: HashTable::new(), seed }
+    }
+
+    /// Makes one of `len` pairs. None if a key is there twice.
+    pub(crate) fn of(pairs: impl Iterator<Item = (K, V)>, len: usize, seed: u64) -> Option<Self> {
+        let mut keyed = Self::with_seed(seed);
+        keyed.reserve(len);
+        for (key, item) in pairs {
+            keyed.keys.insert(key);
+            keyed.items.push(item);
+        }
+        let are_distinct = if keyed.len() > SCANNED_KEYS_MAX {
+            keyed.fill_table()
+        } else {
+            keyed.keys.iter().all(|(slot, key)| keyed.scan(key) == Some(slot))
+        };
+        are_distinct.then_some(keyed)
+    }
+
+    /// Puts all keys into the empty table. False if one is there twice.
+    #[inline(never)]
+    fn fill_table(&mut self) -> bool {
+        // If the user's hash panics, the keys are still scanned.
+        let mut table = core::mem::take(&mut self.table);
+        // Each insert misses the cache. In a loop of their own, the processor waits for many at once.
+        for (slot, key) in self.keys.iter() {
+            let half = self.half(key);
+            let is_it = |found: &Found| found.half == half.0 && self.keys.get(found.slot) == key;
+            let Entry::Vacant(room) = table.entry(half.hash(), is_it, Found::hash) else { return false };
+            room.insert(Found { half: half.0, slot });
+        }
+        self.table = table;
+        true
+    }
+
+    /// What is in so many slots from one on, going round.
+    pub(crate) fn window(&self, first: usize, count: usize) -> impl Iterator<Item = (&K, &V)> {
+        let slots =
+            (0..count.min(self.items.len())).map(move |nth| (first % self.items.len() + nth) % self.items.len());
+        slots.filter_map(|slot| Some((self.keys.peek(slot as u32)?, &self.items[slot])))
+    }
+
+    /// A key that hashes like this one, and passes a test.
+    pub(crate) fn find(&self, like: &K, is_it: &dyn Fn(&K) -> bool) -> Option<&K> {
+        let half = self.half(like);
+        if self.table.is_empty() {
+            return self.keys.iter().map(|(_, key)| key).find(|key| self.half(*key).0 == half.0 && is_it(key));
+        }
+        Some(
+            self.keys.get(
+                self.table.find(half.hash(), |found| found.half == half.0 && is_it(self.keys.get(found.slot)))?.slot,
+            ),
+        )
+    }
+
+    pub(crate) fn seed(&self) -> u64 {
+        self.seed
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.keys.len()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.keys.is_empty()
+    }
+
+    #[inline]
+    fn half<Q: Hash + ?Sized>(&self, key: &Q) -> Half {
+        Half(hash::of(self.seed, key) as u32)
+    }
+
+    pub(crate) fn reserve(&mut self, additional: usize) {
+        if self.len() + additional <= SCANNED_KEYS_MAX {
+            return self.items.reserve_exact(additional);
+        }
+        self.table.reserve(additional, Found::hash);
+        self.keys.reserve(additional);
+        self.items.reserve(self.keys.capacity().saturating_sub(self.items.len()));
+    }
+
+    #[cfg_attr(not(crdt_small), inline(always))]
+    pub(crate) fn slot<Q>(&self, key: &Q) -> Option<u32>
+    where
+        K: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
+        if self.table.is_empty() {
+            return self.scan(key);
+        }
+        let half = self.half(key);
+        let is_it = |found: &Found| found.half == half.0 && self.keys.get(found.slot).borrow() == key;
+        self.table.find(half.hash(), is_it).map(|found| found.slot)
+    }
+
+    /// Apart, so that a look into the table stays short enough to be inlined.
+    #[inline(never)]
+    fn scan<Q: Eq + ?Sized>(&self, key: &Q) -> Option<u32>
+    where
+        K: Borrow<Q>,
+    {
+        (0..self.items.len() as u32).find(|slot| self.keys.peek(*slot).map(K::borrow) == Some(key))
+    }
+
+    /// Whether a key is in a slot. Any number may be asked for.
+    #[inline]
+    pub(crate) fn is_at(&self, key: &K, slot: u32) -> bool {
+        self.keys.peek(slot) == Some(key)
+    }
+
+    /// The slot of a key; where it is absent, `make` fills a new one.
+    #[inline]
+    pub(crate) fn slot_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> u32 {
+        let mut room = None;
+        if self.table.is_empty() {
+            match self.scan(&key) {
+                Some(slot) => return slot,
+                None if self.len() == SCANNED_KEYS_MAX => _ = self.fill_table(),
+                None => self.items.reserve_exact(1),
+            }
+        }
+        if !self.table.is_empty() {
+            let half = self.half(&key);
+            let is_it = |found: &Found| found.half == half.0 && *self.keys.get(found.slot) == key;
+            match self.table.entry(half.hash(), is_it, Found::hash) {
+                Entry::Occupied(found) => return found.get().slot,
+                Entry::Vacant(vacant) => room = Some((vacant, half)),
+            }
+        }
+        let slot = self.keys.insert(key);
+        match self.items.get_mut(slot as usize) {
+            Some(item) => *item = make(),
+            None => self.items.push(make()),
+        }
+        if let Some((room, Half(half))) = room {
+            room.insert(Found { half, slot });
+        }
+        slot
+    }
+
+    /// Forgets the key in a slot. Its item stays until the slot is used again: empty it before.
+    pub(crate) fn remove_slot(&mut self, slot: u32) {
+        if !self.table.is_empty() {
+            let half = self.half(self.keys.get(slot));
+            forget(&mut self.table, half, slot);
+        }
+        self.keys.remove(slot);
+        if self.keys.is_empty() {
+            self.items = Vec::new();
+        }
+    }
+
+    #[inline]
+    pub(crate) fn at(&self, slot: u32) -> (&K, &V) {
+        (self.keys.get(slot), &self.items[slot as usize])
+    }
+
+    #[inline]
+    pub(crate) fn at_mut(&mut self, slot: u32) -> &mut V {
+        &mut self.items[slot as usize]
+    }
+
+    #[inline]
+    pub(crate) fn get<Q>(&self, key: &Q) -> Option<&V>
+    where
+        K: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
+        self.slot(key).map(|slot| &self.items[slot as usize])
+    }
+
+    /// All pairs with their slots: only where order cannot be seen.
+    pub(crate) fn slots(&self) -> impl Iterator<Item = (u32, (&K, &V))> + Clone {
+        let slots = self.keys.iter().map(|(slot, key)| (slot, (key, &self.items[slot as usize])));
+        #[cfg(test)]
+        let slots = slots.inspect(|_| crate::collections::steps::count());
+        slots
+    }
+
+    /// All values, also those that were left in free slots.
+    pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {
+        self.items.iter_mut()
+    }
+
+    /// All pairs, by key.
+    pub(crate) fn sorted(&self) -> Vec<(&K, &V)>
+    where
+        K: Ord,
+    {
+        let mut pairs: Vec<_> = self.slots().map(|(_, pair)| pair).into_vec();
+        pairs.order_by_key(|(key, _)| *key);
+        pairs
+    }
+
+    pub(crate) fn heap_bytes(&self) -> usize {
+        self.keys.heap_bytes() + self.items.capacity() * size_of::<V>() + self.table.allocation_size()
+    }
+}
+
+#[cfg_attr(not(crdt_small), inline(always))]
+fn forget(table: &mut HashTable<Found>, half: Half, slot: u32) {
+    let found = table.find_entry(half.hash(), |found| found.slot == slot);
+    found.unwrap_or_else(|_| unreachable!("every full slot is in the table")).remove();
+    // A table that grew for many keys and holds few now gives its room back.
+    if table.len() * 8 < table.capacity() && table.capacity() > 64 {
+        table.shrink_to(table.len() * 2, Found::hash);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::collections::{BTreeMap, BTreeSet};
+
+    use super::*;
+
+    /// Of 200 000 keys some share the half of their hash that the table knows them by.
+    #[test]
+    fn keys_that_look_alike_to_the_table_are_told_apart() {
+        let mut keyed = Keyed::<u64, u64>::with_seed(0);
+        let mut halves: Vec<(u32, u64)> = (0..200_000).map(|key| (keyed.half(&key).0, key)).collect();
+        halves.sort_unstable();
+        let alike: Vec<[u64; 2]> =
+            halves.windows(2).filter(|pair| pair[0].0 == pair[1].0).map(|pair| [pair[0].1, pair[1].1]).collect();
+        assert!(!alike.is_empty());
+        (0..=SCANNED_KEYS_MAX as u64).for_each(|nth| _ = keyed.slot_or_insert_with(!nth, || 0));
+        for [one, other] in alike {
+            let slot = keyed.slot_or_insert_with(one, || one);
+            assert_eq!(keyed.slot(&other), None);
+            let another = keyed.slot_or_insert_with(other, || other);
+            assert_eq!((keyed.get(&one), keyed.get(&other)), (Some(&one), Some(&other)));
+            keyed.remove_slot(slot);
+            assert_eq!((keyed.slot(&one), keyed.slot(&other)), (None, Some(another)));
+        }
+    }
+
+    #[test]
+    fn keys_keep_their_slots_while_the_table_comes_and_goes() {
+        fn holds(start: Vec<u8>, steps: Vec<(bool, u8)>) -> bool {
+            const KEYS: u8 = SCANNED_KEYS_MAX as u8 + 2;
+            let start = Vec::from_iter(start.iter().take(start.len() % 7).map(|key| key % KEYS));
+            let mut slots = BTreeMap::from_iter(start.iter().copied().zip(0..));
+            let Some(mut keyed) = Keyed::of(start.iter().map(|key| (*key, *key)), start.len(), 0) else {
+                return slots.len() < start.len();
+            };
+            steps.into_iter().all(|(comes, key)| {
+                let key = key % KEYS;
+                if comes {
+                    slots.entry(key).or_insert(keyed.slot_or_insert_with(key, || key));
+                } else if let Some(slot) = slots.remove(&key) {
+                    keyed.remove_slot(slot);
+                }
+                keyed.len() == slots.len()
+                    && (0..KEYS).all(|key| keyed.slot(&key) == slots.get(&key).copied())
+                    && slots.keys().all(|key| keyed.get(key) == Some(key) && keyed.find(key, &|_| true) == Some(key))
+            })
+        }
+        quickcheck::QuickCheck::new().tests(500).quickcheck(holds as fn(_, _) -> bool);
+    }
+
+    #[test]
+    fn one_more_key_moves_no_items_of_a_copy_or_of_what_was_read() {
+        let read = Keyed::of((0..1_000u64).map(|key| (key, key)), 1_000, 0).unwrap();
+        for mut keyed in [read.clone(), read] {
+            let before = keyed.heap_bytes();
+            keyed.slot_or_insert_with(1_000, || 0);
+            assert_eq!(keyed.heap_bytes(), before);
+        }
+    }
+
+    /// foldhash multiplied one word that was keyed by another one that was not. Keys with its own constant there made the
+    /// product 0, whatever the seed.
+    #[test]
+    fn keys_cannot_be_chosen_to_collide_without_the_seed() {
+        for seed in [1, 7, 0x1234_5678_9abc_def0] {
+            let keyed = Keyed::<u64, u64>::with_seed(seed);
+            let apart = |half: &dyn Fn(u64) -> Half| (0..1_000).map(|n| half(n).0).collect::<BTreeSet<u32>>().len();
+            let number = |n| (0xc0ac_29b7_c97c_50dd << 64 | u128::from(n)).cast_signed();
+            let bytes = |n: u64| [n.to_ne_bytes(), 0x3f84_d5b5_b547_0917_u64.to_ne_bytes()].concat();
+            let long = |n: u64| [n, n, 0xc0ac_29b7_c97c_50dd, 0xc0ac_29b7_c97c_50dd].map(u64::to_ne_bytes).concat();
+            let found = [
+                apart(&|n| keyed.half(&number(n))),
+                apart(&|n| keyed.half(&bytes(n))),
+                apart(&|n| keyed.half(&long(n))),
+            ];
+            assert!(found.iter().all(|apart| *apart > 990), "{found:?} with seed {seed}");
+        }
+    }
+}

@@ -1,0 +1,25 @@
+//! Collections that are fast, or take little code. Only for the crates of this workspace.
+//!
+//! The usual ones are compiled anew for each type of item, and a page has to load them all. With `--cfg crdt_small`,
+//! as `cargo xtask wasm` has it, plainer ones stand in under the same names. They have just the methods that are used.
+//! Sets of dots use the one in `vec.rs` in all builds.
+
+#[cfg(any(crdt_small, test))]
+pub mod map;
+#[cfg(any(crdt_small, test))]
+pub mod set;
+#[cfg(test)]
+mod tests;
+pub mod vec;
+
+#[cfg(not(crdt_small))]
+pub use {
+    alloc::collections::{BTreeMap, BTreeSet},
+    smallvec::SmallVec,
+};
+#[cfg(crdt_small)]
+pub use {map::Map as BTreeMap, set::Set as BTreeSet, vec::OneOrMore as SmallVec};
+
+pub use crate::collections::hash::of as hash_of;
+pub use crate::collections::nested::Nested;
+pub use crate::collections::sort::Sort;

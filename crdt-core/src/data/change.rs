@@ -1,0 +1,239 @@
+//! What a reader notices after a merge.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::ops::{Add, AddAssign, Sub, SubAssign};
+
+use crate::collections::small::BTreeSet;
+use crate::collections::sort::Sort as _;
+use crate::{Dot, Parent, Value};
+
+/// What a merge reports as one change if it is new, whatever it holds.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Outline {
+    /// Every place is reported.
+    Nothing,
+    /// Items of lists and nodes of trees that the state has never seen.
+    Items,
+    /// Those, and the values of whole maps whose keys were absent.
+    ItemsAndValues,
+}
+
+/// The path from the root of a state to a place in it: field names, map keys, list items and set elements.
+pub type Path = Vec<Step>;
+
+/// One step of a [`Path`].
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+pub enum Step {
+    /// A field of a struct or document, by its name.
+    Field(String),
+    /// A key of a map.
+    Key(Value),
+    /// An element of a set.
+    Element(Value),
+    /// An item of a list, or a node of a tree. The path to a node does not name its ancestors.
+    Item {
+        /// Its id, which never changes.
+        id: Dot,
+        /// Its index after the merge. None if it is not in the list then.
+        index: Option<usize>,
+    },
+}
+
+/// What a reader sees at one place of a state.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+#[non_exhaustive]
+pub enum Observed {
+    /// There is nothing at this place.
+    Absent,
+    /// The place is a set element, and the element is in the set.
+    Present,
+    /// Whether the flag is set.
+    Flag(bool),
+    /// The value of a counter. An `i128` is wide enough for any sum of increments.
+    Number(#[cfg_attr(feature = "serde", serde(with = "crate::value::number"))] i128),
+    /// The value of a register. After concurrent writes to an [`MvRegister`](crate::MvRegister) there are several.
+    Values(Vec<Value>),
+    /// The place is an item of a list, and this is its index. To follow a list, first take out all items at the indexes before
+    /// the merge, from the last to the first. Then put in those at the indexes after it, from the first to the last. Items
+    /// that moved are among both. One of them may have the same index before and after.
+    Index(usize),
+    /// The place is a text, and this is its length in characters. [`Change::splices`] says what changed in it.
+    Length(usize),
+    /// The place is a register, or a key of an [`LwwMap`](crate::LwwMap), with more than [`WRITES_MAX`](Self::WRITES_MAX)
+    /// concurrent writes. It was not read, because each further write would cost as much as all of them. Every write there is
+    /// reported as a change. Read the place if you need its value.
+    Crowded,
+    /// The place is a node of a [`Tree`](crate::Tree). To follow a tree, first take all nodes that have such a change from their
+    /// parents. Then put them under their new ones, by the ascending indexes in their paths.
+    #[non_exhaustive]
+    Node {
+        /// What it is a child of.
+        parent: Parent,
+        /// Tells two places under one parent apart. It means nothing on other replicas.
+        place: u64,
+    },
+    /// The place is a flow of a [`RichText`](crate::RichText), and this is the [revision](crate::RichText::revision) of that.
+    /// Every write there is reported as a change, also one that loses.
+    Revision(u64),
+}
+
+impl Observed {
+    /// The most concurrent writes to one register that a [`Change`] looks at.
+    pub const WRITES_MAX: usize = 256;
+}
+
+/// One element, key or value that a reader sees differently after a merge.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+pub struct Change {
+    /// The place that changed.
+    pub path: Path,
+    /// What a reader saw there before the merge.
+    pub before: Observed,
+    /// What a reader sees there now.
+    pub after: Observed,
+    /// What was replaced, if the place is a text. Applied in order, the splices turn the text from before the merge into
+    /// the one after it. They cost time in what changed, not in the length of the text.
+    pub splices: Vec<Splice>,
+}
+
+impl Change {
+    /// Whether this place looks as before, but a write there may have made a key above it come or go.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn may_hide_a_key(&self) -> bool {
+        // The path of an element ends with its own step. The path of a flag ends with the step above it.
+        let above = match &self.after {
+            after if *after != self.before => return false,
+            Observed::Absent => &self.path[..self.path.len().saturating_sub(1)],
+            Observed::Flag(false) | Observed::Number(0) => &self.path[..],
+            // In JSON, an equal tag may stand for other content.
+            Observed::Values(values) => return values.iter().any(is_bare_tag),
+            _ => &[],
+        };
+        above.iter().any(|step| matches!(step, Step::Key(_)))
+    }
+}
+
+/// A piece of a text that was replaced by another one. Either may be empty.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+pub struct Splice {
+    /// What stands before the piece, once the splices before this one were applied.
+    pub at: Extent,
+    /// How much is removed.
+    pub removed: Extent,
+    /// How much is inserted.
+    pub inserted: Extent,
+    /// The inserted text.
+    pub text: String,
+}
+
+/// The length of a piece of text, in two units.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+pub struct Extent {
+    /// The number of characters (Unicode scalar values).
+    pub len: usize,
+    /// The number of UTF-16 code units, as JavaScript counts.
+    pub utf16: usize,
+}
+
+impl Add for Extent {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        Self { len: self.len + other.len, utf16: self.utf16 + other.utf16 }
+    }
+}
+
+impl Sub for Extent {
+    type Output = Self;
+
+    fn sub(self, other: Self) -> Self {
+        Self { len: self.len - other.len, utf16: self.utf16 - other.utf16 }
+    }
+}
+
+impl AddAssign for Extent {
+    fn add_assign(&mut self, other: Self) {
+        *self = *self + other;
+    }
+}
+
+impl SubAssign for Extent {
+    fn sub_assign(&mut self, other: Self) {
+        *self = *self - other;
+    }
+}
+
+/// Leaves out places that look as before.
+///
+/// An item that moved may have the index that it had. If another item of the list has a new one, it is told nevertheless:
+/// whoever follows the list takes out and puts in all that moved.
+pub(crate) fn leave_out_unchanged(changes: &mut Vec<Change>) {
+    let differs = |change: &Change| {
+        change.before != change.after || !change.splices.is_empty() || change.after == Observed::Crowded
+    };
+    let mut lists = BTreeSet::<Path>::new();
+    for change in changes.iter().filter(|change| differs(change)) {
+        if [&change.before, &change.after].iter().any(|observed| matches!(observed, Observed::Index(_)))
+            && let Some((_, list)) = change.path.split_last()
+            && !lists.contains(list)
+        {
+            lists.insert(list.to_vec());
+        }
+    }
+    changes.retain(|change| {
+        let is_item = matches!(change.after, Observed::Index(_));
+        differs(change) || is_item && change.path.split_last().is_some_and(|(_, list)| lists.contains(list))
+    });
+}
+
+/// A piece of a text: what is before it, its length, and what it says.
+pub(crate) type Piece = (Extent, Extent, String);
+
+/// What turns a text into another one, if these pieces are taken out of the first one and those are in the second.
+///
+/// If `may_stay` is set, a piece can be in both lists only because another dot shows it now. That is no change.
+pub(crate) fn splices(mut gone: Vec<Piece>, mut new: Vec<Piece>, may_stay: bool) -> Vec<Splice> {
+    gone.order_by_key(|(at, ..)| at.len);
+    new.order_by_key(|(at, ..)| at.len);
+    let (mut gone, mut new) = (gone.into_iter().peekable(), new.into_iter().peekable());
+    // How far both texts were compared.
+    let (mut before, mut after) = (Extent::default(), Extent::default());
+    let mut splices = Vec::new();
+    loop {
+        let kept = [gone.peek().map(|piece| piece.0 - before), new.peek().map(|piece| piece.0 - after)];
+        let Some(kept) = kept.into_iter().flatten().min_by_key(|kept| kept.len) else { return splices };
+        before += kept;
+        after += kept;
+        let mut splice =
+            Splice { at: after, removed: Extent::default(), inserted: Extent::default(), text: String::new() };
+        let mut removed = String::new();
+        while let Some((_, len, text)) = gone.next_if(|piece| piece.0 == before) {
+            removed.push_str(&text);
+            splice.removed += len;
+            before += len;
+        }
+        while let Some((_, len, text)) = new.next_if(|piece| piece.0 == after) {
+            splice.inserted += len;
+            splice.text.push_str(&text);
+            after += len;
+        }
+        if !may_stay || splice.text != removed {
+            splices.push(splice);
+        }
+    }
+}
+
+/// Whether a value is a tag of JSON without id or numbers.
+pub(crate) fn is_bare_tag(value: &Value) -> bool {
+    matches!(value, Value::Record(fields) if fields.is_empty())
+        || matches!(value, Value::List(items) if items.is_empty())
+}

@@ -1,0 +1,59 @@
+//! The error of a conversion between plain data and a serde type (feature `serde`).
+
+use core::fmt;
+
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use super::error::{PlainError, PlainErrorKind};
+use crate::{EditError, Value};
+
+/// Plain data and a type do not fit each other.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ConvertError {
+    /// The names, keys and indexes that lead to the part that does not fit.
+    pub path: Vec<Value>,
+    /// That part, if it was being read.
+    pub value: Option<Value>,
+    pub(crate) why: String,
+}
+
+impl ConvertError {
+    pub(crate) fn under(mut self, step: Value) -> Self {
+        self.path.insert(0, step);
+        self
+    }
+}
+
+impl From<PlainError> for ConvertError {
+    fn from(mut error: PlainError) -> Self {
+        Self { path: core::mem::take(&mut error.path), value: None, why: error.to_string() }
+    }
+}
+
+impl From<EditError> for ConvertError {
+    fn from(error: EditError) -> Self {
+        PlainError::from(error).into()
+    }
+}
+
+impl fmt::Display for ConvertError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", PlainError { path: self.path.clone(), ..PlainErrorKind::BadValue.because("") }, self.why)
+    }
+}
+
+impl core::error::Error for ConvertError {}
+
+impl serde::ser::Error for ConvertError {
+    fn custom<T: fmt::Display>(message: T) -> Self {
+        Self { path: Vec::new(), value: None, why: message.to_string() }
+    }
+}
+
+impl serde::de::Error for ConvertError {
+    fn custom<T: fmt::Display>(message: T) -> Self {
+        serde::ser::Error::custom(message)
+    }
+}

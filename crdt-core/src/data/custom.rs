@@ -1,0 +1,103 @@
+//! User types as elements.
+
+use core::fmt::Debug;
+use core::hash::Hash;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::{Element, Value};
+
+pub(crate) mod read;
+pub(crate) mod spell;
+
+/// Lets sets, registers and map keys hold a type of your own. After deriving serde's traits, this takes one line.
+///
+/// ```
+/// use crdt_core::{Causal, Custom, Merge, MvRegister, OrSet, ReplicaId, Writer};
+/// use serde::{Deserialize, Serialize};
+///
+/// #[derive(Serialize, Deserialize, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+/// enum Shape {
+///     Dot,
+///     Circle { radius: u32 },
+/// }
+///
+/// impl Custom for Shape {}
+///
+/// let mut me = Writer::new(ReplicaId::from_u128(1));
+/// let mut drawing = Causal::<OrSet<Shape>>::new();
+/// let (delta, _) = drawing.edit(&mut me, |shapes| shapes.insert(Shape::Circle { radius: 5 }));
+///
+/// let mut copy = Causal::<OrSet<Shape>>::decode(&drawing.encode()).unwrap();
+/// assert!(copy.contains(&Shape::Circle { radius: 5 }));
+/// assert!(!copy.merge(delta));
+/// ```
+///
+/// # How it is encoded
+///
+/// As the [`Value`] that a reader without the Rust type would expect:
+///
+/// | in Rust | as a value |
+/// |---|---|
+/// | integers | `Int`; a `u128` above `i128::MAX` as 16 bytes, the highest first |
+/// | floats | `Float`; what is not finite as the text `NaN`, `inf` or `-inf` |
+/// | `bool`, `char`, texts, bytes | `Bool`, `Text`, `Text`, `Bytes` |
+/// | `()`, unit structs, `None` | `Null`; `Some(x)` as x, inside a list where x could be mistaken for `None` |
+/// | sequences and tuples | `List` |
+/// | structs, maps with texts for keys | `Record`, ascending by name |
+/// | other maps | `List` of pairs, ascending by key |
+/// | newtype structs | what they hold |
+/// | variants of enums | `Text` with the name; with content, `Record` of one field: the name and the content |
+///
+/// Some types tell serde to write them differently for humans and for machines. Here they are written as for humans:
+/// only that form can be read back from flattened structs and untagged enums.
+///
+/// # What the type must guarantee
+///
+/// `Eq`, `Ord` and `Hash` agree, equal values are encoded alike, and every value reads back as an equal one. Types with
+/// derived traits guarantee all of this, with these exceptions:
+///
+/// - A float type that distinguishes 0 from −0, or one NaN from another, loses the difference. Store its bits instead.
+/// - An `Option<Option<T>>`, a `u128` or a map whose keys are not texts cannot be read back from *inside* a flattened
+///   field, or an untagged or internally tagged enum. The same is true of JSON.
+/// - A value that is nested deeper than 64 levels or longer than 512 KiB is refused when it is written.
+///
+/// In a field of a [struct](crate::fields), the type can change: stored values stay as they are, and are read as serde reads them.
+/// Elsewhere, mark a new field `#[serde(default, skip_serializing_if = "…")]`, or old values are refused.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a type that sets, registers and keys may hold",
+    label = "not an `Element`",
+    note = "for a type of your own, derive serde's `Serialize` and `Deserialize`, and write `impl crdt_core::Custom for {Self} {{}}`",
+    note = "for a float, use `crdt_core::Float`, which has an order",
+    note = "for a type with its own `Merge`, use `crdt_core::Merged<{Self}>` instead of a register"
+)]
+pub trait Custom: Serialize + DeserializeOwned + Clone + Ord + Hash + Debug + 'static {
+    /// Writes each [`Float`](crate::Float) in it as a text. Set this while Rust programs of the release `aa4dc88` share the data:
+    /// they stop at a number there. Outside of [structs](crate::fields), it is always stored as a text.
+    const FLOATS_AS_TEXT: bool = false;
+}
+
+impl<T: Custom> Element for T {
+    /// # Panics
+    /// If the type's own `Serialize` returns an error for this value. Derived implementations never do.
+    fn to_value(&self) -> Value {
+        self.serialize(spell::Spell { floats_as_text: T::FLOATS_AS_TEXT, marks_structs: false })
+            .expect("a custom element can be written")
+    }
+
+    fn to_released_value(&self) -> Value {
+        self.serialize(spell::Spell { floats_as_text: true, marks_structs: false })
+            .expect("a custom element can be written")
+    }
+
+    fn from_value(value: Value) -> Option<Self> {
+        Self::deserialize(read::Read(value)).ok()
+    }
+}
+
+/// The name of the field in which a row has the id of its item.
+pub(crate) const ITEM_ID: &str = "$itemId";
+
+/// Its name while an item is read. Only a struct that has [`ITEM_ID`] sees it.
+pub(crate) const OFFERED_ID: &str = "\0itemId";

@@ -1,0 +1,140 @@
+//! What differs between two texts: first by lines, then by words.
+
+use core::ops::Range;
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::graphemes::is_grapheme_edge;
+use crate::collections::align::align;
+use crate::collections::hash;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
+use crate::{Extent, Splice};
+
+/// The bytes of the old text that go, and those of the new one that come.
+type Hunk = [Range<usize>; 2];
+
+/// Longer runs of letters are cut.
+const WORD_BYTES_MAX: usize = 128;
+
+/// Returns the splices that turn one text into another. They replace whole words, and never cut a grapheme.
+#[must_use]
+pub fn splices_between(before: &str, after: &str) -> Vec<Splice> {
+    let extent = |text: &str| Extent { len: text.chars().count(), utf16: text.encode_utf16().count() };
+    let (mut at, mut done) = (Extent::default(), 0);
+    let splice = |[gone, come]: Hunk| {
+        at += extent(&after[core::mem::replace(&mut done, come.start)..come.start]);
+        Splice { at, removed: extent(&before[gone]), inserted: extent(&after[come.clone()]), text: after[come].into() }
+    };
+    hunks([before, after]).into_iter().map(splice).into_vec()
+}
+
+/// The text with the changes of both sides. A change that both made counts once.
+pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> String {
+    if base == theirs {
+        return mine.into();
+    }
+    let mut changes = Vec::new();
+    for (nth, side) in [theirs, mine].into_iter().enumerate() {
+        hunks([base, side]).into_iter().for_each(|[gone, come]| changes.push((gone.start, gone.end, nth, &side[come])));
+    }
+    changes.order_by_key(|(start, end, nth, _)| (*start, *end, *nth));
+    changes.dedup_by_key(|(start, end, _, text)| (*start, *end, *text));
+    let (mut merged, mut done) = (String::new(), 0);
+    for (start, end, _, text) in changes {
+        merged.push_str(&base[done..start.max(done)]);
+        merged.push_str(text);
+        done = done.max(end);
+    }
+    merged + &base[done..]
+}
+
+fn hunks(texts: [&str; 2]) -> Vec<Hunk> {
+    let is_line_start = |text: &str, at: usize| at == 0 || at == text.len() || text.as_bytes()[at - 1] == b'\n';
+    let mut hunks = Vec::new();
+    for lines in between_equal(texts, trimmed(texts, &texts.map(|text| 0..text.len()), is_line_start), line_end) {
+        for words in between_equal(texts, narrowed(texts, &lines), word_end) {
+            hunks.push(narrowed(texts, &words));
+        }
+    }
+    hunks
+}
+
+/// Leaves out the equal ends, as far as both texts may be cut there.
+fn trimmed(texts: [&str; 2], [old, new]: &Hunk, may_cut: fn(&str, usize) -> bool) -> Hunk {
+    let (one, other) = (&texts[0].as_bytes()[old.clone()], &texts[1].as_bytes()[new.clone()]);
+    let mut head = one.iter().zip(other).take_while(|(one, other)| one == other).count();
+    while head > 0 && !(may_cut(texts[0], old.start + head) && may_cut(texts[1], new.start + head)) {
+        head -= 1;
+    }
+    let mut tail =
+        one[head..].iter().rev().zip(other[head..].iter().rev()).take_while(|(one, other)| one == other).count();
+    while tail > 0 && !(may_cut(texts[0], old.end - tail) && may_cut(texts[1], new.end - tail)) {
+        tail -= 1;
+    }
+    [old.start + head..old.end - tail, new.start + head..new.end - tail]
+}
+
+/// A replacement takes whole words. Else two at once could leave a word or a number that nobody wrote, and that looks right.
+fn narrowed(texts: [&str; 2], hunk: &Hunk) -> Hunk {
+    let least = trimmed(texts, hunk, is_grapheme_edge);
+    if least.iter().any(Range::is_empty) {
+        return least;
+    }
+    let words = trimmed(texts, hunk, is_word_edge);
+    if words[0].len() > least[0].len() + 2 * WORD_BYTES_MAX { least } else { words }
+}
+
+/// Cuts both sides into tokens, and returns what differs between those that stay. Blank ones say too little to count.
+fn between_equal(texts: [&str; 2], hunk: Hunk, token_end: fn(&str, usize) -> usize) -> Vec<Hunk> {
+    let tokens = |side: usize| {
+        let (mut at, mut ranges, mut tokens) = (hunk[side].start, Vec::new(), Vec::new());
+        while at < hunk[side].end && !hunk[1 - side].is_empty() {
+            let range = at..token_end(texts[side], at).min(hunk[side].end);
+            at = range.end;
+            let token = &texts[side][range.clone()];
+            if !token.trim_ascii().is_empty() {
+                tokens.push((hash::of(0, token), ranges.len()));
+                ranges.push(range);
+            }
+        }
+        ranges.push(hunk[side].end..hunk[side].end);
+        (ranges, tokens)
+    };
+    let [(were, old), (are, new)] = [0, 1].map(tokens);
+    let is_equal = |[old, new]: &Hunk| texts[0][old.clone()] == texts[1][new.clone()];
+    let (mut pairs, mut done, mut hunks) = (align(&old, &new), (hunk[0].start, hunk[1].start), Vec::new());
+    pairs.push((old.len(), new.len()));
+    for [was, is] in pairs.into_iter().map(|(was, is)| [were[was].clone(), are[is].clone()]).filter(is_equal) {
+        let gap = [done.0..was.start, done.1..is.start];
+        if !is_equal(&gap) {
+            hunks.push(gap);
+        }
+        done = (was.end, is.end);
+    }
+    hunks
+}
+
+/// Line breaks are tokens of their own, so the last line is like any other.
+fn line_end(text: &str, start: usize) -> usize {
+    let (rest, is_break) = (&text.as_bytes()[start..], |byte: &u8| matches!(byte, b'\r' | b'\n'));
+    start + rest.iter().take_while(|byte| is_break(byte) == is_break(&rest[0])).count()
+}
+
+fn word_end(text: &str, start: usize) -> usize {
+    let is_end =
+        |at: &usize| if at - start < WORD_BYTES_MAX { is_word_edge(text, *at) } else { is_grapheme_edge(text, *at) };
+    (start + 1..text.len()).find(is_end).unwrap_or(text.len())
+}
+
+/// In scripts without spaces, each grapheme is a word.
+fn is_word_edge(text: &str, at: usize) -> bool {
+    let is_letter = |character: char| match u32::from(character) {
+        ..0x80 => character.is_ascii_alphanumeric(),
+        0xd7 | 0xf7 => false,
+        code => matches!(code, 0xc0..0xe00 | 0x10a0..0x1780 | 0x1e00..0x2000 | 0xac00..0xd800),
+    };
+    is_grapheme_edge(text, at)
+        && !(text[..at].chars().next_back().is_some_and(is_letter) && text[at..].chars().next().is_some_and(is_letter))
+}

@@ -1,0 +1,86 @@
+//! Which dots are copies of which, as the writers of the copies know it. An undo elsewhere has to infer that from the entries.
+
+use std::collections::BTreeMap;
+use std::prelude::rust_2024::*;
+
+use super::super::Undone;
+use super::{All, Person};
+use crate::state::query::Context;
+use crate::{Causal, Delta, Dot, DotSet, DotStore, Kind, Path, Step};
+
+/// For each copy, the dots that it was made from. Equal entries can share a copy.
+#[derive(Default)]
+pub(super) struct Origins(BTreeMap<Dot, DotSet>);
+
+impl Origins {
+    /// Undoes or redoes a step, and notes the copies. Returns the delta, and the dots that the step had written.
+    pub(super) fn invert(&mut self, person: &mut Person, redo: bool) -> (Delta<All>, DotSet) {
+        let Person { state, writer, history } = person;
+        let (delta, noted) = state.edit(writer, |all| if redo { history.redo(all) } else { history.undo(all) });
+        let Undone { stack, left, copies } = noted.news.undone.as_ref().unwrap();
+        let mut undone = DotSet::new();
+        for record in noted.history.stacks[*stack].range(*left..).flatten() {
+            // `written` also has what the step removed again. Somebody else may have seen that, and restored it.
+            undone.union_with(&record.written);
+            undone.union_with(&record.added);
+        }
+        for original in state.seen().iter() {
+            for copy in copies.followed(&DotSet::from_iter([original])).iter().filter(|copy| *copy != original) {
+                self.0.entry(copy).or_default().insert(original);
+            }
+        }
+        // The entries of a label belong to the copy of an amount that follows them.
+        for (label, next) in delta.own().iter().zip(delta.own().iter().skip(1)) {
+            if !self.0.contains_key(&label)
+                && state.held.entry(label).and_then(|it| kind_of(&it)) == Some(Kind::Counter)
+            {
+                self.0.insert(label, DotSet::from_iter([next]));
+            }
+        }
+        assert_eq!(noted.keep(), !delta.is_empty());
+        (delta, undone)
+    }
+
+    /// An edit that empties an item that somebody has removed writes a copy of the item's insertion.
+    pub(super) fn note_kept_items(&mut self, state: &Causal<All>, written: &DotSet) {
+        for (dot, entry) in written.iter().filter_map(|dot| Some((dot, state.held.entry(dot)?))) {
+            let (mut path, mut copy) = (Path::new(), entry.clone());
+            let asked = Context::default().ask::<All>(&mut copy, None, None);
+            state.held.store.observe(&entry, &mut path);
+            if let Some(Step::Item { id, .. }) = path.last()
+                && kind_of(&entry) == Some(Kind::List)
+                && copy == entry
+                && asked.rivals.is_none()
+            {
+                self.0.entry(dot).or_default().insert(*id);
+            }
+        }
+    }
+
+    /// Whether a dot is a copy of one of these, or of what one of these is a copy of.
+    pub(super) fn is_copy_of_any(&self, dot: Dot, dots: &DotSet) -> bool {
+        self.0.contains_key(&dot) && dots.iter().any(|other| !self.first(other).is_disjoint(&self.first(dot)))
+    }
+
+    /// The dots under which an entry was first written.
+    fn first(&self, dot: Dot) -> DotSet {
+        let Some(originals) = self.0.get(&dot) else { return DotSet::from_iter([dot]) };
+        originals.iter().flat_map(|original| Vec::from_iter(self.first(original).iter())).collect()
+    }
+}
+
+fn kind_of(entry: &<All as DotStore>::Entry) -> Option<Kind> {
+    let mut kinds = Vec::new();
+    All::kinds_of(entry, &mut kinds);
+    kinds.pop()
+}
+
+#[test]
+fn a_restored_edit_is_a_copy_of_that_edit_alone() {
+    let ([mut alice, mut bob], mut origins) = (super::people(), Origins::default());
+    let [first, second] = ["a", "b"].map(|word| alice.record(false, &mut |all| all.text().push(word)));
+    alice.meet(&mut bob);
+    bob.edit(|all| all.text().remove(..1));
+    let copy = origins.invert(&mut bob, false).0.own().iter().next().unwrap();
+    assert!(origins.is_copy_of_any(copy, first.own()) && !origins.is_copy_of_any(copy, second.own()));
+}

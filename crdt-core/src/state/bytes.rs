@@ -1,0 +1,397 @@
+//! Whole buffers: a header, the ids, and a state, a delta or a set of dots.
+
+mod flagged;
+mod parts;
+mod single;
+
+use alloc::vec::Vec;
+
+use crate::codec::{DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, Kind, VERSION_MAX};
+use crate::state::causal::Invalid;
+use crate::state::entries::Entries;
+use crate::{Causal, Delta, DotSet, DotStore, ReplicaId, Summary, VersionVector};
+
+/// 0xC, the format; 1, its version.
+const FORMAT: u8 = 0xC1;
+
+/// What a buffer holds: the high three bits of its second byte.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[repr(u8)]
+pub(crate) enum Form {
+    State = 0,
+    Delta = 1,
+    /// A delta that creates what its entries name, and retires nothing: the dots are not written a second time.
+    Additions = 2,
+    Dots = 3,
+    Version = 4,
+    Summary = 5,
+    /// A value that merges by itself, without having seen anything.
+    Plain = 6,
+    /// A position in a text or list.
+    Anchor = 7,
+}
+
+const FORMS: [Form; 8] =
+    [Form::State, Form::Delta, Form::Additions, Form::Dots, Form::Version, Form::Summary, Form::Plain, Form::Anchor];
+
+/// The low five bits of the second byte, where there are more ids than they can say: the rest follows as a varint.
+const MANY_IDS: usize = 31;
+
+/// A value with a canonical encoding: equal values have equal bytes, on every platform.
+pub trait Canonical: Sized {
+    /// Encodes the value.
+    #[must_use]
+    fn encode(&self) -> Vec<u8>;
+
+    /// Decodes a value.
+    ///
+    /// The bytes may come from anyone. Decoding never panics. It allocates at most a fixed multiple of their length,
+    /// apart from copies of field names, for which [`DecodeLimits::of_len`] sets the limit.
+    ///
+    /// # Errors
+    /// If the bytes are not the canonical encoding of a value of this type; see [`DecodeErrorKind`].
+    fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        Self::decode_within(bytes, DecodeLimits::of_len(bytes.len()))
+    }
+
+    /// Decodes a value, like [`decode`](Self::decode), with limits of your own. If an attacker could choose keys or ids
+    /// that collide in a hash table, pass a random [`seed`](DecodeLimits::seed).
+    ///
+    /// # Errors
+    /// If the bytes are not the canonical encoding of a value of this type, or exceed the limits.
+    fn decode_within(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+        decode_canonical(bytes, limits)
+    }
+
+    /// Reads without checking the spelling.
+    #[doc(hidden)]
+    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError>;
+}
+
+fn decode_canonical<T: Canonical>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
+    let value = T::read(bytes, limits)?;
+    // One spelling per value: what is read must be what would be written.
+    check_spelling(&value.encode(), bytes).map(|()| value)
+}
+
+/// Decodes a state or delta of the store `S`, in the spelling of any release.
+fn decode_with_root<T: Canonical, S: DotStore>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
+    decode_canonical(bytes, limits)
+        .or_else(|error| decode_canonical(&flagged::respell::<S>(bytes, limits).ok_or(error)?, limits))
+}
+
+/// Compares by words: in WebAssembly, `==` on slices takes a step for each byte.
+pub(crate) fn check_spelling(again: &[u8], given: &[u8]) -> Result<(), DecodeError> {
+    let (words, others, mut at) = (again.as_chunks().0, given.as_chunks().0, 0);
+    while at < words.len() && at < others.len() && u64::from_le_bytes(words[at]) == u64::from_le_bytes(others[at]) {
+        at += 1;
+    }
+    at *= 8;
+    at += again[at..].iter().zip(&given[at..]).take_while(|(again, given)| again == given).count();
+    if at == again.len().max(given.len()) {
+        Ok(())
+    } else {
+        Err(DecodeError { at, kind: DecodeErrorKind::NotCanonical })
+    }
+}
+
+/// Decodes a value; see [`Canonical::decode`].
+///
+/// # Errors
+/// If the bytes are not the canonical encoding of a value of this type.
+pub fn decode<T: Canonical>(bytes: &[u8]) -> Result<T, DecodeError> {
+    T::decode(bytes)
+}
+
+pub(crate) fn write(
+    form: Form,
+    ids: impl IntoIterator<Item = ReplicaId>,
+    body: impl FnOnce(&mut Encoder<'_>),
+) -> Vec<u8> {
+    let table = Ids::ascending(ids);
+    let mut to = begin(form, &table);
+    body(&mut to);
+    to.out[0] = FORMAT & 0xf0 | to.version();
+    to.into_bytes()
+}
+
+/// What every buffer begins with: its form and its ids.
+fn begin(form: Form, table: &Ids) -> Encoder<'_> {
+    let mut to = Encoder::new(table);
+    to.byte(FORMAT);
+    to.byte((form as u8) << 5 | table.len().min(MANY_IDS) as u8);
+    if table.len() >= MANY_IDS {
+        to.varint((table.len() - MANY_IDS) as u64);
+    }
+    for id in table.as_slice() {
+        to.raw(&id.to_bytes());
+    }
+    to
+}
+
+/// Reads a buffer of one of these forms.
+pub(crate) fn read<T>(
+    bytes: &[u8],
+    limits: DecodeLimits,
+    wanted: &[Form],
+    body: impl FnOnce(Form, &mut Decoder<'_>) -> Result<T, DecodeError>,
+) -> Result<T, DecodeError> {
+    let (form, ids, position) = open(bytes, &limits, wanted)?;
+    let mut from = Decoder::within(bytes, position, &ids, limits);
+    let value = body(form, &mut from)?;
+    if from.remaining() > 0 {
+        return Err(from.error(DecodeErrorKind::TooLong));
+    }
+    from.check_version(bytes[0] & 0x0f)?;
+    Ok(value)
+}
+
+/// Reads the bytes of one type as another of the same kind, as in a field of a struct.
+pub(crate) fn recode<T>(
+    dots: &DotSet,
+    kind: Kind,
+    encode: &dyn Fn(&mut Encoder<'_>),
+    decode: impl FnOnce(&mut Decoder<'_>) -> Result<T, DecodeError>,
+) -> Option<T> {
+    let bytes = write(Form::State, ids_of(dots), |to| {
+        to.is_in_struct = true;
+        to.kind(kind);
+        encode(to);
+    });
+    let limits = DecodeLimits {
+        copied_bytes_max: u64::MAX,
+        seed: crate::collections::hash::of(0, &bytes),
+        ..DecodeLimits::default()
+    };
+    read(&bytes, limits, &[Form::State], |_, from| from.kind().and_then(|_| decode(from))).ok()
+}
+
+/// Reads what every buffer begins with, and where its body begins.
+fn open(bytes: &[u8], limits: &DecodeLimits, wanted: &[Form]) -> Result<(Form, Ids, usize), DecodeError> {
+    let mut ids = Ids::with_seed(limits.seed);
+    let no_ids = Ids::default();
+    let mut from = Decoder::new(bytes, &no_ids);
+    let format = from.byte()?;
+    if format >> 4 != FORMAT >> 4 || format < FORMAT {
+        return Err(DecodeError { at: 0, kind: DecodeErrorKind::NotOurs });
+    }
+    if format & 0x0f > VERSION_MAX {
+        return Err(DecodeError { at: 0, kind: DecodeErrorKind::NewerVersion(format & 0x0f) });
+    }
+    let byte = from.byte()?;
+    let form = FORMS.into_iter().find(|form| *form as u8 == byte >> 5 && wanted.contains(form));
+    let Some(form) = form else {
+        return Err(DecodeError { at: 1, kind: DecodeErrorKind::OtherForm });
+    };
+    let mut count = usize::from(byte & 0x1f);
+    if count == MANY_IDS {
+        count = from.count(16)?.saturating_add(MANY_IDS);
+    }
+    for _ in 0..count {
+        let id = from.raw(16)?.try_into().expect("16 bytes");
+        if !ids.insert(ReplicaId::from_bytes(id)) {
+            return Err(from.error(DecodeErrorKind::NotCanonical));
+        }
+    }
+    let position = from.position();
+    Ok((form, ids, position))
+}
+
+pub(crate) fn write_root<S: DotStore>(store: &S, to: &mut Encoder<'_>) {
+    if store.is_bottom() {
+        return to.byte(0);
+    }
+    to.kind(S::KIND);
+    S::encode_many(&[store], to);
+}
+
+pub(crate) fn read_root<S: DotStore>(from: &mut Decoder<'_>) -> Result<S, DecodeError> {
+    if from.peek() == Some(0) {
+        from.byte()?;
+        return Ok(S::with_seed(from.seed()));
+    }
+    read_store::<S>(1, from)?.pop().ok_or_else(|| from.error(DecodeErrorKind::TooShort))
+}
+
+/// A kind, and a column of that many stores.
+pub(crate) fn read_store<S: DotStore>(count: usize, from: &mut Decoder<'_>) -> Result<Vec<S>, DecodeError> {
+    let kind: Kind = from.kind()?;
+    if kind != S::KIND {
+        return Err(from.error(DecodeErrorKind::OtherKind));
+    }
+    let stores = from.deeper(|from| S::decode_many(count, from))?;
+    // An absent key and an empty value are the same, and absence is how it is written.
+    if stores.iter().any(DotStore::is_bottom) {
+        return Err(from.error(DecodeErrorKind::NotCanonical));
+    }
+    Ok(stores)
+}
+
+fn ids_of(set: &DotSet) -> impl Iterator<Item = ReplicaId> + '_ {
+    set.rows().map(|(replica, _)| replica)
+}
+
+fn invalid(from: &Decoder<'_>, fault: Invalid) -> DecodeError {
+    from.error(match fault {
+        Invalid::NotSeen(_) => DecodeErrorKind::NotSeen,
+        _ => DecodeErrorKind::DotTwice,
+    })
+}
+
+impl<S: DotStore> Canonical for Causal<S> {
+    fn encode(&self) -> Vec<u8> {
+        write(Form::State, ids_of(&self.seen), |to| {
+            to.dot_set(&self.seen);
+            write_root(&self.held.store, to);
+        })
+    }
+
+    fn decode_within(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+        decode_with_root::<Self, S>(bytes, limits)
+    }
+
+    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+        read(bytes, limits, &[Form::State], |_, from| {
+            let seen = from.dot_set()?;
+            let store = read_root(from)?;
+            Self::from_parts(store, seen, from.seed()).map_err(|fault| invalid(from, fault))
+        })
+    }
+}
+
+impl<S: DotStore> Causal<S> {
+    /// Encodes the state; see [`Canonical::encode`].
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        Canonical::encode(self)
+    }
+
+    /// Reads only the seen dots of an encoded state, not its data. A replica that has seen all of them need not decode
+    /// the rest.
+    ///
+    /// # Errors
+    /// If the bytes do not start like an encoded state.
+    pub fn peek_seen(bytes: &[u8]) -> Result<DotSet, DecodeError> {
+        let limits = DecodeLimits::of_len(bytes.len());
+        let (_, ids, position) = open(bytes, &limits, &[Form::State])?;
+        Decoder::within(bytes, position, &ids, limits).dot_set()
+    }
+
+    /// Decodes a state.
+    ///
+    /// # Errors
+    /// See [`Canonical::decode`].
+    pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        Canonical::decode(bytes)
+    }
+
+    /// Decodes a state, with limits of your own.
+    ///
+    /// # Errors
+    /// See [`Canonical::decode_within`].
+    pub fn decode_within(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+        Canonical::decode_within(bytes, limits)
+    }
+}
+
+impl<S: DotStore> Canonical for Delta<S> {
+    fn encode(&self) -> Vec<u8> {
+        if self.only_adds() {
+            return write(Form::Additions, ids_of(&self.own), |to| self.entries.write(to));
+        }
+        write(Form::Delta, ids_of(&self.own).chain(ids_of(&self.retired)), |to| {
+            to.dot_set(&self.own);
+            to.dot_set(&self.retired);
+            self.entries.write(to);
+        })
+    }
+
+    fn decode_within(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+        decode_with_root::<Self, S>(bytes, limits)
+    }
+
+    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+        read(bytes, limits, &[Form::Delta, Form::Additions], |form, from| {
+            let mut own = DotSet::with_seed(from.seed());
+            let mut retired = DotSet::with_seed(from.seed());
+            if form == Form::Delta {
+                own = from.dot_set()?;
+                retired = from.dot_set()?;
+            }
+            let (entries, live) = Entries::read(from)?;
+            if form == Form::Additions {
+                own = live;
+            } else if !live.is_subset(&own) {
+                return Err(from.error(DecodeErrorKind::NotSeen));
+            }
+            // What it creates and has no entry for is retired at birth; to name it twice is another spelling.
+            if !own.intersection(&retired).is_empty() {
+                return Err(from.error(DecodeErrorKind::NotCanonical));
+            }
+            Ok(Self { entries, own, retired })
+        })
+    }
+}
+
+impl<S: DotStore> Delta<S> {
+    /// Encodes the delta; see [`Canonical::encode`].
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        Canonical::encode(self)
+    }
+
+    /// Decodes a delta.
+    ///
+    /// # Errors
+    /// See [`Canonical::decode`].
+    pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        Canonical::decode(bytes)
+    }
+
+    /// Decodes a delta, with limits of your own.
+    ///
+    /// # Errors
+    /// See [`Canonical::decode_within`].
+    pub fn decode_within(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+        Canonical::decode_within(bytes, limits)
+    }
+}
+
+impl Canonical for DotSet {
+    fn encode(&self) -> Vec<u8> {
+        write(Form::Dots, ids_of(self), |to| to.dot_set(self))
+    }
+
+    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+        read(bytes, limits, &[Form::Dots], |_, from| from.dot_set())
+    }
+}
+
+impl Canonical for VersionVector {
+    fn encode(&self) -> Vec<u8> {
+        write(Form::Version, self.iter().map(|(replica, _)| replica), |to| to.dot_set(&DotSet::from(self)))
+    }
+
+    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+        read(bytes, limits, &[Form::Version], |_, from| from.dot_set().map(|set| set.version()))
+    }
+}
+
+impl Canonical for Summary {
+    fn encode(&self) -> Vec<u8> {
+        write(Form::Summary, ids_of(&self.seen), |to| {
+            to.dot_set(&self.seen);
+            to.dot_set(&self.live);
+        })
+    }
+
+    fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+        read(bytes, limits, &[Form::Summary], |_, from| {
+            let (seen, live) = (from.dot_set()?, from.dot_set()?);
+            if !live.is_subset(&seen) {
+                return Err(from.error(DecodeErrorKind::NotSeen));
+            }
+            Ok(Self { seen, live })
+        })
+    }
+}

@@ -1,0 +1,134 @@
+//! Deltas as a part of something larger, which has its own table of ids and names the dots that the delta creates.
+
+use alloc::boxed::Box;
+
+use super::flagged;
+use super::{check_spelling, read_root, write_root};
+use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
+use crate::state::entries::Entries;
+use crate::state::indexed::Indexed;
+use crate::{Delta, Dot, DotSet, DotStore};
+
+impl<S: DotStore> Delta<S> {
+    /// Writes the delta without the dots it creates ([`own`](Self::own)), for a message that names these dots itself.
+    /// An insert takes its key and three or four bytes.
+    ///
+    /// Read it with [`read_from`](Self::read_from).
+    pub fn write_to(&self, to: &mut Encoder<'_>) {
+        to.few_dots(&self.retired);
+        match first_of(&self.own) {
+            Some(first) => to.starting_at(first, |to| self.entries.write(to)),
+            None => self.entries.write(to),
+        }
+    }
+
+    /// Writes only the entries. Dots without an entry and retired dots are lost. So use this only for a delta that only
+    /// adds, such as one from [`Causal::restrict`](crate::Causal::restrict).
+    ///
+    /// Read it with [`read_entries_from`](Self::read_entries_from).
+    pub fn write_entries_to(&self, to: &mut Encoder<'_>) {
+        self.entries.write(to);
+    }
+
+    /// Reads a delta that [`write_to`](Self::write_to) wrote. `own` are the dots that the delta creates.
+    ///
+    /// # Errors
+    /// If the bytes are damaged or not canonical, if an entry's dot is not in `own`, or if the delta retires a dot of
+    /// `own`.
+    pub fn read_from(own: DotSet, from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
+        let retired = from.few_dots()?;
+        if !own.is_disjoint(&retired) {
+            return Err(from.error(DecodeErrorKind::NotCanonical));
+        }
+        let (entries, live) = match first_of(&own) {
+            Some(first) => from.starting_at(first, Entries::read_part)?,
+            None => Entries::read_part(from)?,
+        };
+        if !live.is_subset(&own) {
+            return Err(from.error(DecodeErrorKind::NotSeen));
+        }
+        Ok(Self { entries, own, retired })
+    }
+
+    /// Reads a delta that [`write_entries_to`](Self::write_entries_to) wrote.
+    ///
+    /// # Errors
+    /// If the bytes are damaged or not canonical.
+    pub fn read_entries_from(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
+        let (entries, own) = Entries::read_part(from)?;
+        Ok(Self { entries, own, retired: DotSet::new() })
+    }
+}
+
+fn first_of(own: &DotSet) -> Option<Dot> {
+    own.only_run().or_else(|| own.runs().next()).and_then(|(replica, first, _)| Dot::new(replica, first))
+}
+
+impl<S: DotStore> Entries<S> {
+    pub(crate) fn write(&self, to: &mut Encoder<'_>) {
+        if self.write_single(to) {
+            return;
+        }
+        match self {
+            Entries::Few(row) if row.is_empty() => to.byte(0),
+            Entries::Few(row) => {
+                let mut store = S::default();
+                store.reserve(row.len());
+                row.iter().for_each(|(dot, entry)| drop(store.graft(*dot, entry.clone())));
+                write_root(&store, to);
+            }
+            Entries::Many(held) => write_root(&held.store, to),
+        }
+    }
+
+    /// Reads entries, and says which dots they stand under.
+    pub(crate) fn read(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
+        Self::read_single(from).map_or_else(|| Self::of(read_root(from)?, from), Ok)
+    }
+
+    /// The same inside something larger, in the spelling of any release.
+    fn read_part(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
+        if let Some(single) = Self::read_single(from) {
+            return Ok(single);
+        }
+        if from.remaining() < flagged::BYTES_MIN {
+            return Self::read_canonical(from);
+        }
+        let start = from.fork();
+        Self::read_canonical(from).or_else(|error| {
+            *from = start;
+            Self::of(flagged::root(from).ok_or(error)?, from)
+        })
+    }
+
+    /// That the spelling is the canonical one is checked by writing it again.
+    fn read_canonical(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
+        let start = from.position();
+        let store: S = read_root(from)?;
+        let mut again = Encoder::new(from.table());
+        again.origin = from.origin;
+        write_root(&store, &mut again);
+        let read = Self::of(store, from)?;
+        check_spelling(&again.into_bytes(), from.between(start, from.position()))
+            .map_err(|error| DecodeError { at: start + error.at, ..error })?;
+        Ok(read)
+    }
+
+    /// The entries of a store that was just read, and their dots.
+    fn of(store: S, from: &Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
+        let (mut len, mut last) = (0, None);
+        store.visit(&mut |dots, place| (len, last) = (len + dots.len(), Some((dots.first(), place))));
+        // Most deltas have one entry. An index would cost them more than the entry.
+        if len < 2 {
+            let (mut entries, mut dots) = (Self::new(), DotSet::with_seed(from.seed()));
+            if let Some((dot, place)) = last {
+                entries.put(dot, store.entry(dot, &place), from.seed());
+                dots.insert(dot);
+            }
+            return Ok((entries, dots));
+        }
+        let held = Indexed::of(store, from.seed()).map_err(|_| from.error(DecodeErrorKind::DotTwice))?;
+        let dots = held.live.to_dot_set();
+        Ok((Entries::Many(Box::new(held)), dots))
+    }
+}

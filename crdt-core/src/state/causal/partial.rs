@@ -1,0 +1,48 @@
+//! An edit that makes only what its caller uses.
+
+use super::Causal;
+use super::report::{Report, Reporter, Reporting};
+use crate::state::edit::{Observer, Transaction};
+use crate::{Delta, DotStore, EditError, Writer};
+
+/// What [`Causal::try_edit_with`] makes beside the edit.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct EditOptions {
+    /// What its report says. Without this, the report is empty.
+    pub reporting: Option<Reporting>,
+    /// Whether the delta has its entries. One without says only which dots were taken and retired, and must never be merged.
+    pub has_entries: bool,
+    /// The delta is checked only if an entry [weighs](DotStore::weigh) more than this.
+    pub unchecked_max: usize,
+}
+
+impl<S: DotStore> Causal<S> {
+    /// Like [`try_edit_if`](Self::try_edit_if). The report says what merging the delta into the earlier state would have reported.
+    ///
+    /// # Errors
+    /// As [`try_edit_if`](Self::try_edit_if).
+    #[doc(hidden)]
+    pub fn try_edit_with<E: From<EditError>>(
+        &mut self,
+        writer: &mut Writer,
+        options: EditOptions,
+        f: &mut dyn FnMut(&mut S::Cursor<'_>) -> Result<(), E>,
+        allow: &dyn Fn(&Delta<S>) -> Result<(), E>,
+    ) -> Result<(Delta<S>, Report), E> {
+        let mut reporter = options.reporting.map(|wanted| Reporter::new(self, wanted, true));
+        let mut delta = Delta::with_seed(self.hash_seed());
+        let mut transaction = Transaction::new(self, writer, &mut delta, true);
+        transaction.observer = reporter.as_mut().map(|reporter| reporter as &mut dyn Observer<S>);
+        transaction.has_entries = options.has_entries;
+        f(&mut transaction.cursor())?;
+        if let Some(error) = transaction.refusal() {
+            return Err(error.into());
+        }
+        if transaction.heaviest > options.unchecked_max {
+            allow(&transaction.entries())?;
+        }
+        transaction.commit();
+        Ok((delta, reporter.map(|reporter| reporter.finish(self)).unwrap_or_default()))
+    }
+}

@@ -1,0 +1,119 @@
+//! An edit that is made in several calls, and then taken back.
+
+use core::{fmt, mem};
+
+use super::{Observer, Transaction};
+use crate::state::causal::report::{Report, Reporter, Reporting};
+use crate::state::entries::Entries;
+use crate::{Causal, Delta, DotStore, EditError, Writer};
+
+/// An edit that is tried out in several steps. It ends with its delta, and with the state as it was before.
+///
+/// This is for bindings to other languages, whose edits do not fit into one closure. The draft holds the state and copies
+/// nothing of it: a step costs as much as an edit, and so does undoing it.
+///
+/// ```
+/// use crdt_core::{Causal, Draft, Merge, OrSet, ReplicaId, Writer};
+///
+/// let mut draft = Draft::new(Causal::<OrSet<u64>>::new(), Writer::new(ReplicaId::from_u128(1)));
+/// draft.edit(|set| set.insert(7u64))?;
+/// draft.edit(|set| set.insert(8u64))?;
+/// assert_eq!(draft.view().len(), 2);
+///
+/// let (mut state, delta) = draft.end();
+/// assert_eq!(state, Causal::new());
+/// state.merge(delta?);
+/// assert_eq!(state.len(), 2);
+/// # Ok::<(), crdt_core::EditError>(())
+/// ```
+#[must_use = "the state is in it"]
+pub struct Draft<S: DotStore> {
+    state: Causal<S>,
+    writer: Writer,
+    started_at: u64,
+    delta: Delta<S>,
+    taken: Entries<S>,
+    refused: Option<EditError>,
+}
+
+impl<S: DotStore> Draft<S> {
+    /// Begins a draft on this state.
+    pub fn new(state: Causal<S>, writer: Writer) -> Self {
+        let delta = Delta::with_seed(state.held.live.seed());
+        Self { started_at: writer.last(), state, writer, delta, taken: Entries::new(), refused: None }
+    }
+
+    /// Returns the data with all steps so far.
+    #[must_use]
+    pub fn view(&self) -> &S {
+        &self.state.held.store
+    }
+
+    /// Returns the writer of the draft.
+    #[must_use]
+    pub fn writer(&self) -> &Writer {
+        &self.writer
+    }
+
+    /// Makes one more step. Returns the result of the closure, and whether it changed anything. A panic undoes all steps.
+    ///
+    /// # Errors
+    /// As [`Causal::try_edit`]. All later steps and the [`end`](Self::end) then have the same error.
+    pub fn edit<R>(&mut self, f: impl FnOnce(&mut S::Cursor<'_>) -> R) -> Result<(R, bool), EditError> {
+        self.step(None, f)
+    }
+
+    /// The same, with a report of the step.
+    ///
+    /// # Errors
+    /// As [`edit`](Self::edit).
+    #[doc(hidden)]
+    pub fn edit_reporting<R>(
+        &mut self,
+        wanted: Option<Reporting>,
+        f: impl FnOnce(&mut S::Cursor<'_>) -> R,
+    ) -> Result<(R, bool, Report), EditError> {
+        let mut reporter = wanted.map(|wanted| Reporter::new(&self.state, wanted, true));
+        let (answer, has_changed) = self.step(reporter.as_mut().map(|reporter| reporter as &mut dyn Observer<S>), f)?;
+        Ok((answer, has_changed, reporter.map(|reporter| reporter.finish(&self.state)).unwrap_or_default()))
+    }
+
+    fn step<R>(
+        &mut self,
+        observer: Option<&mut dyn Observer<S>>,
+        f: impl FnOnce(&mut S::Cursor<'_>) -> R,
+    ) -> Result<(R, bool), EditError> {
+        // A write takes a dot, and a removal leaves fewer live ones.
+        let mark = |draft: &Self| (draft.writer.last(), draft.state.live_len());
+        let before = mark(self);
+        let mut transaction = self.resume();
+        transaction.observer = observer.map(|observer| observer as &mut dyn Observer<S>);
+        let answer = f(&mut transaction.cursor());
+        let (taken, refused) = (transaction.taken.take(), transaction.refused);
+        // To drop it would end the edit. It owns nothing any more.
+        mem::forget(transaction);
+        (self.taken, self.refused) = (taken.unwrap_or_else(Entries::new), refused);
+        refused.map_or(Ok((answer, mark(self) != before)), Err)
+    }
+
+    /// Undoes all steps. Returns the state, and the delta that makes them again.
+    pub fn end(mut self) -> (Causal<S>, Result<Delta<S>, EditError>) {
+        let mut transaction = self.resume();
+        let delta = transaction.refusal().map_or_else(|| Ok(transaction.delta().clone()), Err);
+        drop(transaction);
+        (self.state, delta)
+    }
+
+    fn resume(&mut self) -> Transaction<'_, S> {
+        let Self { state, writer, started_at, delta, taken, refused } = self;
+        let taken = Some(mem::replace(taken, Entries::new()));
+        let (started_at, refused) = (*started_at, *refused);
+        Transaction { state, writer, started_at, delta, taken, refused, observer: None, has_entries: true, heaviest: 0 }
+    }
+}
+
+impl<S: DotStore> fmt::Debug for Draft<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Draft").field("writer", &self.writer).finish_non_exhaustive()
+    }
+}

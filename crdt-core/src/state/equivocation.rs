@@ -1,0 +1,55 @@
+//! Two entries under one dot. That happens only if two replicas write under one id.
+
+use alloc::vec::Vec;
+
+use crate::codec::DEPTH_MAX;
+use crate::collections::nested::Nested as _;
+use crate::state::entries::Entries;
+use crate::{Delta, Dot, DotRun, DotStore};
+
+/// Comparing two entries copies their keys. A delta of 200 kB can have 65,536 entries under one key of 150 kB. So one merge
+/// stops comparing after this many bytes.
+const COMPARED_BYTES_MAX: usize = 64 << 20;
+/// So many bytes of each entry do not count.
+const COMPARED_BYTES_FREE: usize = 1 << 10;
+
+/// A dot, its entry here, and the other entry that has arrived.
+pub(crate) type Clash<S> = (Dot, <S as DotStore>::Entry, <S as DotStore>::Entry);
+
+/// Finds the entry that a dot has here.
+type Mine<'m, S> = &'m dyn Fn(Dot) -> Option<<S as DotStore>::Entry>;
+
+/// The clashes among these dots.
+pub(crate) fn differing<S: DotStore>(dots: &[DotRun], mine: Mine<'_, S>, theirs: &Entries<S>) -> Vec<Clash<S>> {
+    let (mut room, mut clashes) = (COMPARED_BYTES_MAX, Vec::new());
+    for dot in dots.iter().through(|dots| dots.iter()) {
+        let Some(mine) = mine(dot) else { continue };
+        let Some(theirs) = theirs.get(dot) else { continue };
+        let weight = S::weigh(&mine, DEPTH_MAX).max(S::weigh(&theirs, DEPTH_MAX)).unwrap_or(0);
+        room = room.saturating_sub(weight.saturating_sub(COMPARED_BYTES_FREE));
+        if room == 0 {
+            break;
+        }
+        if mine != theirs {
+            clashes.push((dot, mine, theirs));
+        }
+    }
+    clashes
+}
+
+/// The clashes among these dots that the arriving entry wins.
+pub(crate) fn outranked<S: DotStore>(dots: &[DotRun], mine: Mine<'_, S>, theirs: &Entries<S>) -> Vec<Clash<S>> {
+    let mut clashes = differing(dots, mine, theirs);
+    clashes.retain(|(dot, mine, theirs)| outranks::<S>(*dot, theirs, mine));
+    clashes
+}
+
+/// Whether `theirs` is the entry that stays. All replicas must decide alike, so the greater one by canonical bytes does.
+pub(crate) fn outranks<S: DotStore>(dot: Dot, theirs: &S::Entry, mine: &S::Entry) -> bool {
+    mine != theirs && entry_bytes::<S>(dot, mine) < entry_bytes::<S>(dot, theirs)
+}
+
+/// The canonical bytes of one entry with its path.
+fn entry_bytes<S: DotStore>(dot: Dot, entry: &S::Entry) -> Vec<u8> {
+    Delta::<S>::of_entry(dot, entry.clone()).encode()
+}

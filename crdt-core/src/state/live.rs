@@ -1,0 +1,692 @@
+//! The dots that are still in the store, each with the place of its entry.
+
+use alloc::borrow::Cow;
+use alloc::vec::Vec;
+
+use crate::clock::by_id::ById;
+use crate::collections::nested::Nested as _;
+use crate::collections::ordered::{At, Ordered};
+use crate::collections::runs::{Run, Runs};
+use crate::{Dot, DotRun, DotSet, Place, ReplicaId};
+
+const WORDS: usize = 4;
+/// Dots per page. With four words of bits a page of small places is one cache line, and a whole page of equal dots is
+/// skipped by comparing those words.
+const PAGE: u64 = 64 * WORDS as u64;
+
+/// Where this many times more dots were live once, the store is worth being put in again.
+const SPARSE_FACTOR: usize = 8;
+/// Below this there is too little to be gained.
+const SPARSE_PEAK_MIN: usize = 1_024;
+
+type Bits = [u64; WORDS];
+
+type Visit<'v, P> = &'v mut dyn FnMut(DotRun, &P);
+
+/// dot → place, as pages of bits that vanish when empty: what is kept follows what is live, never what once was.
+///
+/// A place is found in O(log pages), in O(1) where no page is missing. Two of these are compared page by page.
+#[derive(Clone)]
+pub(crate) struct Live<P> {
+    rows: ById<Pages<P>>,
+    len: usize,
+    /// The most there ever were.
+    peak: usize,
+    digest: u64,
+}
+
+#[derive(Clone)]
+struct Pages<P>(Ordered<Page<P>>);
+
+#[derive(Clone)]
+struct Page<P> {
+    /// The page holds the counters `number * PAGE ..`.
+    number: u64,
+    bits: Bits,
+    places: Places<P>,
+}
+
+/// The places of a page's dots.
+#[derive(Clone)]
+enum Places<P> {
+    /// That of bit `n` is `n` steps from the origin along the axis. So lie the entries that one replica made in turn,
+    /// and they need no memory but this.
+    Line { origin: P, axis: u8 },
+    /// That of a bit is the one of the last stretch that begins at it or before it. So lie the letters that one replica
+    /// types here and there.
+    Stretches(Vec<(u8, P)>),
+    /// One per set bit, in order.
+    Each(Vec<P>),
+}
+
+/// Places are kept by stretches where these are at most a quarter as many, and one by one again from a half on.
+const STRETCH: usize = 4;
+
+impl<P> Default for Pages<P> {
+    fn default() -> Self {
+        Self(Ordered::default())
+    }
+}
+
+fn split(counter: u64) -> (u64, usize) {
+    (counter / PAGE, (counter % PAGE) as usize)
+}
+
+fn count(bits: &Bits) -> usize {
+    bits.iter().map(|word| word.count_ones() as usize).sum()
+}
+
+/// How many bits are set before `at`.
+fn rank(bits: &Bits, at: usize) -> usize {
+    // Where one value is overwritten again and again, most words are empty.
+    let whole: u32 = bits[..at / 64].iter().filter(|word| **word != 0).map(|word| word.count_ones()).sum();
+    (whole + (bits[at / 64] & ((1 << (at % 64)) - 1)).count_ones()) as usize
+}
+
+fn set_bits(bits: Bits) -> SetBits {
+    SetBits { bits, word: 0 }
+}
+
+/// The numbers of the bits that are set. A type with a name has its code once, whoever walks it.
+struct SetBits {
+    bits: Bits,
+    word: usize,
+}
+
+impl Iterator for SetBits {
+    type Item = usize;
+
+    #[inline]
+    fn next(&mut self) -> Option<usize> {
+        while let Some(word) = self.bits.get_mut(self.word) {
+            if *word != 0 {
+                let bit = word.trailing_zeros() as usize;
+                *word &= *word - 1;
+                return Some(self.word * 64 + bit);
+            }
+            self.word += 1;
+        }
+        None
+    }
+}
+
+/// Bits that are set beside each other: the first, and how many there are.
+fn bit_runs(mut bits: Bits) -> impl Iterator<Item = (usize, usize)> {
+    core::iter::from_fn(move || {
+        let word = bits.iter().position(|word| *word != 0)?;
+        let first = word * 64 + bits[word].trailing_zeros() as usize;
+        let mut end = first;
+        while end < PAGE as usize {
+            let (word, at) = (end / 64, end % 64);
+            let ones = (bits[word] >> at).trailing_ones() as usize;
+            if ones > 0 {
+                bits[word] &= !(u64::MAX >> (64 - ones) << at);
+            }
+            end += ones;
+            if ones == 0 || !end.is_multiple_of(64) {
+                break;
+            }
+        }
+        Some((first, end - first))
+    })
+}
+
+/// The bits of a page whose counters are in `runs`.
+fn mask(runs: &Runs, number: u64) -> Bits {
+    if let Some(run) = runs.only() {
+        return mask_of(run, number);
+    }
+    let mut bits = [0; WORDS];
+    for run in runs.iter_from(number * PAGE).take_while(|run| run.first < (number + 1) * PAGE) {
+        bits.iter_mut().zip(mask_of(run, number)).for_each(|(bits, more)| *bits |= more);
+    }
+    bits
+}
+
+/// The bits of a page whose counters are in `run`.
+fn mask_of(run: Run, number: u64) -> Bits {
+    if run.first <= number * PAGE && run.last >= number * PAGE + (PAGE - 1) {
+        return [u64::MAX; WORDS];
+    }
+    // The bits of a word whose counters are below `end`.
+    let below = |end: u64, word: usize| {
+        let count = end.saturating_sub(number * PAGE + word as u64 * 64);
+        if count < 64 { (1 << count) - 1 } else { u64::MAX }
+    };
+    core::array::from_fn(|word| below(run.last + 1, word) & !below(run.first, word))
+}
+
+impl<P: Place> Places<P> {
+    #[inline]
+    fn get(&self, bits: &Bits, at: usize) -> Cow<'_, P> {
+        match self {
+            Places::Line { origin, axis: 0 } => Cow::Borrowed(origin),
+            Places::Line { origin, axis } => Cow::Owned(origin.along(*axis, at as u32)),
+            Places::Stretches(stretches) => {
+                let after = stretches.partition_point(|(first, _)| usize::from(*first) <= at);
+                Cow::Borrowed(&stretches[after - 1].1)
+            }
+            Places::Each(places) => Cow::Borrowed(&places[rank(bits, at)]),
+        }
+    }
+
+    /// `bits` are those before the insert.
+    #[inline]
+    fn insert(&mut self, bits: &Bits, at: usize, place: P) {
+        match self {
+            Places::Line { origin, axis } if origin.along(*axis, at as u32) == place => {}
+            _ => self.insert_off_line(bits, at, place),
+        }
+    }
+
+    /// Apart, so that the common case above is a few instructions in its callers.
+    #[inline(never)]
+    fn insert_off_line(&mut self, bits: &Bits, at: usize, place: P) {
+        match self {
+            Places::Line { .. } => *self = self.bent(bits, at, place),
+            Places::Stretches(all) if all.last().is_some_and(|last| usize::from(last.0) <= at && last.1 == place) => {}
+            Places::Stretches(_) => self.stretch(bits, at, at, place),
+            Places::Each(places) => {
+                places.insert(rank(bits, at), place);
+                if places.len() == places.capacity() {
+                    self.gather(bits, at);
+                }
+            }
+        }
+    }
+
+    /// The bits from `first` to `last` lie at one place from now on. None of them is set.
+    fn stretch(&mut self, bits: &Bits, first: usize, last: usize, place: P) {
+        let Places::Stretches(stretches) = self else { return };
+        let begins_by = |at: usize| stretches.partition_point(|(first, _)| usize::from(*first) < at);
+        let is_last = stretches.last().is_none_or(|(begin, _)| usize::from(*begin) < first);
+        let (from, to) =
+            if is_last { (stretches.len(), stretches.len()) } else { (begins_by(first), begins_by(last + 1)) };
+        let end = stretches.get(to).map_or(PAGE as usize, |(first, _)| usize::from(*first));
+        // What follows in the same stretch keeps its place.
+        let between = || mask_of(Run { first: last as u64 + 1, last: end as u64 - 1 }, 0);
+        let follows = last + 1 < end && bits.iter().zip(between()).any(|(held, between)| held & between != 0);
+        let rest = if follows { to.checked_sub(1).map(|before| stretches[before].1.clone()) } else { None };
+        let rest = rest.filter(|rest| *rest != place).map(|rest| ((last + 1) as u8, rest));
+        let goes_on = from.checked_sub(1).is_some_and(|before| stretches[before].1 == place);
+        let new = (!goes_on).then_some((first as u8, place));
+        stretches.drain(from..to);
+        for stretch in [rest, new].into_iter().flatten() {
+            stretches.insert(from, stretch);
+        }
+        if stretches.len() * STRETCH / 2 > count(bits) + last - first + 1 {
+            let mut all = *bits;
+            (first..=last).for_each(|at| all[at / 64] |= 1 << (at % 64));
+            *self = self.one_by_one(&all);
+        }
+    }
+
+    #[cold]
+    fn one_by_one(&self, bits: &Bits) -> Self {
+        Places::Each(set_bits(*bits).map(|at| self.get(bits, at).into_owned()).collect())
+    }
+
+    /// Looks whether places that were kept one by one form stretches by now. `at` was added to the bits.
+    #[cold]
+    fn gather(&mut self, bits: &Bits, at: usize) {
+        let Places::Each(places) = self else { return };
+        let changes = places.windows(2).filter(|pair| pair[0] != pair[1]).count();
+        if (changes + 1) * STRETCH > places.len() {
+            return;
+        }
+        let mut all = *bits;
+        all[at / 64] |= 1 << (at % 64);
+        let mut stretches: Vec<(u8, P)> = Vec::with_capacity(changes + 2);
+        for (at, place) in set_bits(all).zip(places.drain(..)) {
+            if stretches.last().is_none_or(|(_, last)| *last != place) {
+                stretches.push((at as u8, place));
+            }
+        }
+        *self = Places::Stretches(stretches);
+    }
+
+    /// What becomes of a line when a place is added that does not lie on it.
+    #[cold]
+    fn bent(&self, bits: &Bits, at: usize, place: P) -> Self {
+        let before = count(bits);
+        if before == 1 {
+            let only = set_bits(*bits).next().expect("one bit is set");
+            let held = self.get(bits, only);
+            for axis in 1..=P::AXES {
+                let origin = held.along(axis, (only as u32).wrapping_neg());
+                if origin.along(axis, at as u32) == place {
+                    return Places::Line { origin, axis };
+                }
+            }
+        }
+        let mut places = Vec::with_capacity((before + 1).next_power_of_two().max(4));
+        places.extend(set_bits(*bits).map(|at| self.get(bits, at).into_owned()));
+        places.insert(rank(bits, at), place);
+        let mut places = Places::Each(places);
+        places.gather(bits, at);
+        places
+    }
+
+    #[inline]
+    fn remove(&mut self, bits: &Bits, at: usize) -> P {
+        match self {
+            Places::Line { origin, axis } => origin.along(*axis, at as u32),
+            Places::Stretches(_) => self.get(bits, at).into_owned(),
+            Places::Each(places) => {
+                let place = places.remove(rank(bits, at));
+                // A page that was full once and is nearly empty now gives its room back.
+                if places.len() * 4 < places.capacity() {
+                    places.shrink_to(places.len() * 2);
+                }
+                place
+            }
+        }
+    }
+}
+
+impl<P: Place> Page<P> {
+    /// The place of all its dots, if it is full, they share one, and all are wanted.
+    fn only_place(&self, wanted: Bits) -> Option<&P> {
+        let Places::Line { origin, axis: 0 } = &self.places else { return None };
+        (0..WORDS).all(|word| self.bits[word] & wanted[word] == u64::MAX).then_some(origin)
+    }
+
+    fn has(&self, at: usize) -> bool {
+        self.bits[at / 64] >> (at % 64) & 1 == 1
+    }
+
+    #[inline]
+    fn insert(&mut self, at: usize, place: P) {
+        self.places.insert(&self.bits, at, place);
+        self.bits[at / 64] |= 1 << (at % 64);
+    }
+
+    #[inline]
+    fn remove(&mut self, at: usize) -> P {
+        let place = self.places.remove(&self.bits, at);
+        self.bits[at / 64] &= !(1 << (at % 64));
+        place
+    }
+}
+
+impl<P: Place> Pages<P> {
+    /// `Ok` with the place of a page, `Err` with where it would go.
+    #[inline]
+    fn position(&self, number: u64) -> Result<At, At> {
+        self.0.find_number(number, |page| page.number)
+    }
+
+    fn get(&self, counter: u64) -> Option<Cow<'_, P>> {
+        let (number, at) = split(counter);
+        let page = self.0.get(self.position(number).ok()?)?;
+        page.has(at).then(|| page.places.get(&page.bits, at))
+    }
+
+    /// False if the dot was there already.
+    #[inline]
+    fn insert(&mut self, counter: u64, place: P) -> bool {
+        let (number, at) = split(counter);
+        let page = match self.0.last_mut() {
+            Some(last) if last.number == number => last,
+            _ => match self.position(number) {
+                Ok(position) => self.0.get_mut(position).expect("a page that was found"),
+                Err(position) => {
+                    let mut bits = [0; WORDS];
+                    bits[at / 64] = 1 << (at % 64);
+                    self.0.insert(position, Page { number, bits, places: Places::Line { origin: place, axis: 0 } });
+                    return true;
+                }
+            },
+        };
+        let is_new = !page.has(at);
+        if is_new {
+            page.insert(at, place);
+        }
+        is_new
+    }
+
+    /// The same for counters of one place. False if one was there already, and then some may be missing.
+    fn insert_run(&mut self, run: Run, place: &P) -> bool {
+        for number in run.first / PAGE..=run.last / PAGE {
+            let bits = mask_of(run, number);
+            let position = match self.position(number) {
+                Ok(position) => position,
+                Err(position) => {
+                    let places = Places::Line { origin: place.clone(), axis: 0 };
+                    self.0.insert(position, Page { number, bits, places });
+                    continue;
+                }
+            };
+            let page = self.0.get_mut(position).expect("a page that was found");
+            if page.bits.iter().zip(bits).any(|(held, new)| held & new != 0) {
+                return false;
+            }
+            if let Places::Line { origin, axis: 0 } = &page.places
+                && origin != place
+            {
+                page.places = Places::Stretches(Vec::from([(0, origin.clone())]));
+            }
+            match &page.places {
+                Places::Line { axis: 0, .. } => {
+                    page.bits.iter_mut().zip(bits).for_each(|(held, new)| *held |= new);
+                }
+                Places::Stretches(_) => {
+                    let at = |counter: u64| (counter.clamp(number * PAGE, number * PAGE + (PAGE - 1)) % PAGE) as usize;
+                    page.places.stretch(&page.bits, at(run.first), at(run.last), place.clone());
+                    page.bits.iter_mut().zip(bits).for_each(|(held, new)| *held |= new);
+                }
+                _ => set_bits(bits).for_each(|at| page.insert(at, place.clone())),
+            }
+        }
+        true
+    }
+
+    #[inline]
+    fn remove(&mut self, counter: u64) -> Option<P> {
+        let (number, at) = split(counter);
+        let position = self.position(number).ok()?;
+        let page = self.0.get_mut(position).filter(|page| page.has(at))?;
+        let place = page.remove(at);
+        if page.bits == [0; WORDS] {
+            self.0.remove(position);
+        }
+        Some(place)
+    }
+
+    /// Takes out those dots of a run that are here, and visits them with their places. Returns their number and their digest.
+    fn drain(&mut self, replica: ReplicaId, run: Run, visit: Visit<'_, P>) -> (usize, u64) {
+        let (mut len, mut digest, mut number) = (0, 0u64, run.first / PAGE);
+        while number <= run.last / PAGE {
+            let (Ok(position) | Err(position)) = self.position(number);
+            let Some(page) = self.0.get_mut(position).filter(|page| page.number <= run.last / PAGE) else { break };
+            let wanted = mask_of(run, page.number);
+            let gone: Bits = core::array::from_fn(|word| page.bits[word] & wanted[word]);
+            visit_bits(replica, page, gone, visit);
+            for (first, count) in bit_runs(gone) {
+                let dots = DotRun::known(Dot::known(replica, page.number * PAGE + first as u64), count as u64);
+                (len, digest) = (len + count, digest.wrapping_add(dots.digest()));
+            }
+            match page.places {
+                Places::Each(_) => set_bits(gone).for_each(|at| drop(page.remove(at))),
+                _ => page.bits.iter_mut().zip(gone).for_each(|(held, gone)| *held &= !gone),
+            }
+            number = page.number + 1;
+            if page.bits == [0; WORDS] {
+                self.0.remove(position);
+            }
+        }
+        (len, digest)
+    }
+
+    /// Visits the dots of a run, at the cost of the pages it covers here, not of its length.
+    fn within(&self, replica: ReplicaId, run: Run, visit: Visit<'_, P>) {
+        // What most removals take out.
+        if run.first == run.last {
+            if let Some(place) = self.get(run.first) {
+                visit(Dot::known(replica, run.first).into(), &place);
+            }
+            return;
+        }
+        let (Ok(from) | Err(from)) = self.position(run.first / PAGE);
+        for page in self.0.iter_from(from).take_while(|page| page.number <= run.last / PAGE) {
+            visit_bits(replica, page, mask_of(run, page.number), visit);
+        }
+    }
+}
+
+/// Visits those of the wanted dots of a page that are here.
+fn visit_bits<P: Place>(
+    replica: ReplicaId,
+    page: &Page<P>,
+    wanted: Bits,
+    visit: &mut (impl FnMut(DotRun, &P) + ?Sized),
+) {
+    let chosen = core::array::from_fn(|word| page.bits[word] & wanted[word]);
+    if chosen == [0; WORDS] {
+        return;
+    }
+    let dot = |at: usize| Dot::known(replica, page.number * PAGE + at as u64);
+    match &page.places {
+        Places::Line { origin, axis: 0 } => {
+            bit_runs(chosen).for_each(|(first, len)| visit(DotRun::known(dot(first), len as u64), origin));
+        }
+        Places::Stretches(stretches) => {
+            let mut next = 1;
+            for (mut first, len) in bit_runs(chosen) {
+                let end = first + len;
+                while first < end {
+                    let begin_of = |next: usize| stretches.get(next).map_or(usize::MAX, |(at, _)| usize::from(*at));
+                    while begin_of(next) <= first {
+                        next += 1;
+                    }
+                    let until = end.min(begin_of(next));
+                    visit(DotRun::known(dot(first), (until - first) as u64), &stretches[next - 1].1);
+                    first = until;
+                }
+            }
+        }
+        Places::Line { origin, axis } => {
+            set_bits(chosen).for_each(|at| visit(dot(at).into(), &origin.along(*axis, at as u32)))
+        }
+        places => set_bits(chosen).for_each(|at| visit(dot(at).into(), &places.get(&page.bits, at))),
+    }
+}
+
+impl<P: Place> Live<P> {
+    pub(crate) fn with_seed(seed: u64) -> Self {
+        Self { rows: ById::with_seed(seed), len: 0, peak: 0, digest: 0 }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.len
+    }
+
+    pub(crate) fn seed(&self) -> u64 {
+        self.rows.seed()
+    }
+
+    /// Whether so few dots are left of so many that their places lie far apart.
+    #[inline]
+    pub(crate) fn is_sparse(&self) -> bool {
+        self.len * SPARSE_FACTOR < self.peak && self.peak > SPARSE_PEAK_MIN
+    }
+
+    /// The sum of the live dots' hashes, kept up to date.
+    pub(crate) fn digest(&self) -> u64 {
+        self.digest
+    }
+
+    pub(crate) fn get(&self, dot: Dot) -> Option<Cow<'_, P>> {
+        self.rows.get(dot.replica())?.get(dot.counter())
+    }
+
+    /// False, and nothing changed, if the dot was live already.
+    #[inline]
+    pub(crate) fn insert(&mut self, dot: Dot, place: P) -> bool {
+        let new = self.rows.entry(dot.replica()).insert(dot.counter(), place);
+        if new {
+            self.len += 1;
+            self.peak = self.peak.max(self.len);
+            self.digest = self.digest.wrapping_add(dot.digest());
+        }
+        new
+    }
+
+    /// The same for dots whose entries lie at one place. If it answers false, some may be missing.
+    #[cfg_attr(not(crdt_small), inline(always))]
+    pub(crate) fn insert_run(&mut self, dots: DotRun, place: P) -> bool {
+        if dots.len() == 1 { self.insert(dots.first(), place) } else { self.insert_several(dots, place) }
+    }
+
+    #[inline(never)]
+    fn insert_several(&mut self, dots: DotRun, place: P) -> bool {
+        let new = self.rows.entry(dots.first().replica()).insert_run(run_of(dots), &place);
+        if new {
+            self.len += dots.len() as usize;
+            self.peak = self.peak.max(self.len);
+            self.digest = self.digest.wrapping_add(dots.digest());
+        }
+        new
+    }
+
+    /// Takes out those of these dots that are here, and visits them with their places. Costs the pages that it finds, not the
+    /// length of the run.
+    pub(crate) fn drain(&mut self, dots: DotRun, visit: Visit<'_, P>) {
+        let replica = dots.first().replica();
+        let Some(pages) = self.rows.get_mut(replica) else { return };
+        let (len, digest) = pages.drain(replica, run_of(dots), visit);
+        self.len -= len;
+        self.digest = self.digest.wrapping_sub(digest);
+    }
+
+    #[inline]
+    pub(crate) fn remove(&mut self, dot: Dot) -> Option<P> {
+        let place = self.rows.get_mut(dot.replica())?.remove(dot.counter())?;
+        self.len -= 1;
+        self.digest = self.digest.wrapping_sub(dot.digest());
+        Some(place)
+    }
+
+    /// Every live dot and its place, by replica, then by counter.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (Dot, Cow<'_, P>)> {
+        self.rows.sorted().into_iter().through(|(replica, pages)| {
+            pages.0.iter().through(move |page| {
+                set_bits(page.bits).map(move |at| {
+                    (Dot::known(replica, page.number * PAGE + at as u64), page.places.get(&page.bits, at))
+                })
+            })
+        })
+    }
+
+    pub(crate) fn to_dot_set(&self) -> DotSet {
+        let mut set = DotSet::with_seed(self.rows.seed());
+        for (replica, pages) in self.rows.iter() {
+            // Runs that touch are joined here, or a long text would take an insertion for each page.
+            let mut open = 0..0;
+            for page in pages.0.iter() {
+                for (first, len) in bit_runs(page.bits) {
+                    let first = page.number * PAGE + first as u64;
+                    if first != open.end {
+                        (!open.is_empty()).then(|| set.insert_run(replica, open.start, open.end - 1));
+                        open.start = first;
+                    }
+                    open.end = first + len as u64;
+                }
+            }
+            (!open.is_empty()).then(|| set.insert_run(replica, open.start, open.end - 1));
+        }
+        set
+    }
+
+    /// How many runs there are.
+    pub(crate) fn runs_len(&self) -> usize {
+        let mut begun = 0;
+        for (_, pages) in self.rows.iter() {
+            // The number of the page that would go on, and whether its run does.
+            let mut goes_on = (0, 0);
+            for page in pages.0.iter() {
+                let mut before = if goes_on.0 == page.number { goes_on.1 } else { 0 };
+                for word in page.bits {
+                    // A run begins at a bit before which there is none.
+                    begun += (word & !(word << 1 | before)).count_ones() as usize;
+                    before = word >> 63;
+                }
+                goes_on = (page.number + 1, before);
+            }
+        }
+        begun
+    }
+
+    /// Visits the dots that are live here and were not seen there.
+    pub(crate) fn unseen_by(&self, seen: &DotSet, mut visit: impl FnMut(DotRun, &P)) {
+        self.by_seen(seen, u64::MAX, &mut visit as Visit<'_, P>);
+    }
+
+    /// Visits the dots that are live here and were seen there.
+    pub(crate) fn seen_by(&self, seen: &DotSet, mut visit: impl FnMut(DotRun, &P)) {
+        self.by_seen(seen, 0, &mut visit as Visit<'_, P>);
+    }
+
+    /// [`unseen_by`](Self::unseen_by) with code of its own for this visitor, which makes a merge of states a sixth faster. The
+    /// small build does without.
+    pub(crate) fn unseen_by_inlined(&self, seen: &DotSet, mut visit: impl FnMut(DotRun, &P)) {
+        if cfg!(crdt_small) { self.unseen_by(seen, visit) } else { self.by_seen(seen, u64::MAX, &mut visit) }
+    }
+
+    fn by_seen(&self, seen: &DotSet, turned: u64, visit: &mut (impl FnMut(DotRun, &P) + ?Sized)) {
+        for (replica, pages) in self.rows.iter() {
+            let seen = seen.row(replica);
+            // Nothing is unseen before the first gap.
+            let skipped = seen.filter(|_| turned != 0).map_or(0, Runs::prefix);
+            let (Ok(from) | Err(from)) = pages.position(skipped / PAGE);
+            let wanted = |page: &Page<P>| {
+                let seen = seen.map_or([0; WORDS], |runs| mask(runs, page.number));
+                seen.map(|word| word ^ turned)
+            };
+            let mut pages = pages.0.iter_from(from).peekable();
+            while let Some(page) = pages.next() {
+                let bits = wanted(page);
+                let Some(place) = page.only_place(bits) else {
+                    visit_bits(replica, page, bits, visit);
+                    continue;
+                };
+                // A long text is copied as one run, and not page by page.
+                let mut end = page.number + 1;
+                while pages.next_if(|next| next.number == end && next.only_place(wanted(next)) == Some(place)).is_some()
+                {
+                    end += 1;
+                }
+                visit(DotRun::known(Dot::known(replica, page.number * PAGE), (end - page.number) * PAGE), place);
+            }
+        }
+    }
+
+    /// The dots that are live here, were seen there, and are no longer live there. The dots of a run may lie at several places.
+    pub(crate) fn retired_by(&self, seen: &DotSet, live: &Self) -> Vec<DotRun> {
+        let mut retired = Vec::new();
+        for (replica, pages, seen) in self.rows.common(seen.by_id()) {
+            let mut theirs = live.rows.get(replica).into_iter().through(|pages| pages.0.iter()).peekable();
+            for page in pages.0.iter() {
+                while theirs.next_if(|other| other.number < page.number).is_some() {}
+                let live = theirs.next_if(|other| other.number == page.number).map_or([0; WORDS], |other| other.bits);
+                // Equal stretches are skipped before anything is computed for them.
+                if live != page.bits {
+                    let seen = mask(seen, page.number);
+                    let gone = core::array::from_fn(|word| page.bits[word] & seen[word] & !live[word]);
+                    let dot = |at: usize| Dot::known(replica, page.number * PAGE + at as u64);
+                    retired.extend(bit_runs(gone).map(|(first, len)| DotRun::known(dot(first), len as u64)));
+                }
+            }
+        }
+        retired
+    }
+
+    /// The dots that are live here and in `dots`, with their places.
+    pub(crate) fn among(&self, dots: &DotSet, mut visit: impl FnMut(DotRun, &P)) {
+        for (replica, runs) in dots.rows() {
+            let Some(pages) = self.rows.get(replica) else { continue };
+            for run in runs.iter() {
+                pages.within(replica, run, &mut visit);
+            }
+        }
+    }
+
+    pub(crate) fn heap_bytes(&self) -> usize {
+        let pages = |pages: &Pages<P>| {
+            let places = pages.0.iter().map(|page| match &page.places {
+                Places::Line { .. } => 0,
+                Places::Stretches(stretches) => stretches.capacity() * size_of::<(u8, P)>(),
+                Places::Each(places) => places.capacity() * size_of::<P>(),
+            });
+            pages.0.heap_bytes() + places.sum::<usize>()
+        };
+        self.rows.heap_bytes() + self.rows.iter().map(|(_, row)| pages(row)).sum::<usize>()
+    }
+}
+
+fn run_of(dots: DotRun) -> Run {
+    Run { first: dots.first().counter(), last: dots.last().counter() }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,329 @@
+//! Each type's shape, and its part in a patch.
+
+use alloc::boxed::Box;
+
+use crate::data::elements::Elements;
+use crate::data::shape::{Shape, Type};
+use crate::state::patch::Written;
+use crate::state::patch::{Op, Writing};
+use crate::types::list::{ItemEntry, Rule};
+use crate::types::record::{Name, NodeEntry, Nodes};
+use crate::{
+    BoundedCounter, Counter, Document, DocumentGrowMap, DocumentMap, Dot, DotStore, DwFlag, Edit, EditError, Element,
+    EwFlag, Forest, GCounter, GMap, GSet, Items, Kind, List, LwwMap, LwwRegister, MvRegister, Node, OrMap, OrSet,
+    PnCounter, Red, Removable, RichText, RwSet, Splice, Step, Text, Value, WholeList, WholeMap,
+};
+
+/// The patch was planned for another store.
+const UNFIT: EditError = EditError::NoSuchNode;
+
+pub(crate) trait Plain: DotStore {
+    fn shape() -> Shape {
+        Shape::new(Type::Of(Self::KIND))
+    }
+
+    fn write(_: &mut Edit<'_, Self>, _: Writing<'_>) -> Written {
+        Err(UNFIT)
+    }
+}
+
+impl Writing<'_> {
+    /// A value that takes one write gains nothing from being built.
+    fn fill_value<S: DotStore>(self, edit: &mut Edit<'_, S>) -> Written {
+        if S::KIND == Kind::Record { self.fill(edit) } else { S::write_plain(edit, self) }
+    }
+}
+
+/// The methods of a [`DotStore`] that is [`Plain`].
+macro_rules! plain_methods {
+    () => {
+        fn plain_shape() -> $crate::data::shape::Shape {
+            <Self as $crate::types::apply::Plain>::shape()
+        }
+
+        fn write_plain(
+            edit: &mut $crate::Edit<'_, Self>,
+            at: $crate::state::patch::Writing<'_>,
+        ) -> $crate::state::patch::Written {
+            <Self as $crate::types::apply::Plain>::write(edit, at)
+        }
+    };
+}
+pub(crate) use plain_methods;
+
+pub(crate) fn element<T: Element>(value: &Value) -> Result<T, EditError> {
+    crate::value::convert::element(value).ok_or(UNFIT)
+}
+
+macro_rules! leaves {
+    ($($store:ident $(<$element:ident>)? |$edit:ident, $at:ident| { $($op:pat => $write:expr,)+ })+) => { $(
+        impl $(<$element: Element>)? Plain for $store $(<$element>)? {
+            $(fn shape() -> Shape {
+                Shape { values: Elements::of::<$element>(), ..Shape::new(Type::Of(Self::KIND)) }
+            })?
+
+            fn write($edit: &mut Edit<'_, Self>, $at: Writing<'_>) -> Written {
+                match $at.op {
+                    $($op => _ = $write,)+
+                    _ => return Err(UNFIT),
+                }
+                Ok(None)
+            }
+        }
+    )+ };
+}
+
+leaves! {
+    Counter |edit, at| { Op::Add(by) => edit.add(*by), }
+    GCounter |edit, at| { Op::Add(by @ 0..) => edit.increment(by.unsigned_abs())?, }
+    PnCounter |edit, at| {
+        Op::Add(by @ 0..) => edit.increment(by.unsigned_abs())?,
+        Op::Add(by) => edit.decrement(by.unsigned_abs())?,
+    }
+    EwFlag |edit, at| { Op::Flag(true) => edit.enable(), Op::Flag(false) => edit.disable(), }
+    DwFlag |edit, at| { Op::Flag(true) => edit.enable(), Op::Flag(false) => edit.disable(), }
+    Text |edit, at| {
+        Op::Splice(all) => all.iter().for_each(|Splice { at, removed, text, .. }| edit.splice(at.len..at.len + removed.len, text)),
+    }
+    LwwRegister<T> |edit, at| {
+        Op::Write(Some(value)) => edit.write(at.stamp, element::<T>(value)?),
+        Op::Write(None) => edit.clear(),
+    }
+    MvRegister<T> |edit, at| {
+        Op::Write(Some(value)) => edit.write(element::<T>(value)?),
+        Op::Write(None) => edit.clear(),
+    }
+    GSet<T> |edit, at| { Op::Insert(value) => edit.insert(element::<T>(value)?), }
+    OrSet<T> |edit, at| {
+        Op::Insert(value) => edit.insert(element::<T>(value)?),
+        Op::Remove(Step::Element(value)) => edit.remove(&element::<T>(value)?),
+    }
+    RwSet<T> |edit, at| {
+        Op::Insert(value) => edit.insert(element::<T>(value)?),
+        Op::Remove(Step::Element(value)) => edit.remove(element::<T>(value)?),
+    }
+}
+
+impl Plain for BoundedCounter {}
+
+#[cfg(feature = "serde")]
+impl<T: crate::Merge + serde::Serialize + serde::de::DeserializeOwned + 'static> Plain for crate::Merged<T> {
+    fn shape() -> Shape {
+        Shape { values: Elements::merged::<T>(), ..Shape::new(Type::Of(Self::KIND)) }
+    }
+
+    fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        match at.op {
+            Op::Write(Some(value)) => _ = edit.merge(crate::types::register::merged::decode(value).ok_or(UNFIT)?),
+            Op::Write(None) => _ = edit.clear(),
+            _ => return Err(UNFIT),
+        }
+        Ok(None)
+    }
+}
+
+impl Plain for RichText {
+    #[cfg(not(crdt_small))]
+    fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        let Op::Blocks([base, next]) = at.op else { return Err(UNFIT) };
+        edit.assign_blocks(base, next).map(|()| None)
+    }
+}
+
+impl<K: Element, T: Element> Plain for LwwMap<K, T> {
+    fn shape() -> Shape {
+        Shape { key_type: Elements::of::<K>(), values: Elements::of::<T>(), ..Shape::new(Type::Of(Self::KIND)) }
+    }
+
+    fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        match at.op {
+            Op::Put(Step::Key(key), value) => edit.insert(at.stamp, element::<K>(key)?, element::<T>(value)?),
+            Op::Remove(Step::Key(key)) => edit.remove(at.stamp, element::<K>(key)?),
+            _ => return Err(UNFIT),
+        }
+        Ok(None)
+    }
+}
+
+impl<K: Element, V: DotStore> Plain for GMap<K, V> {
+    fn shape() -> Shape {
+        Shape { key_type: Elements::of::<K>(), ..Shape::around(Type::Of(Self::KIND), V::plain_shape()) }
+    }
+
+    fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        let (key, at) = at.below().ok_or(UNFIT)?;
+        V::write_plain(&mut edit.inside(element::<K>(&key)?, |map, key| map.get(key), |key, it| (key.clone(), it)), at)
+    }
+}
+
+impl<K: Element, V: Removable> Plain for OrMap<K, V> {
+    fn shape() -> Shape {
+        Shape { of: Type::Of(Self::KIND), ..GMap::<K, V>::plain_shape() }
+    }
+
+    fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        if let (None, Op::Remove(Step::Key(key))) = (at.below(), at.op) {
+            edit.remove(&element::<K>(key)?);
+            return Ok(None);
+        }
+        let (key, at) = at.below().ok_or(UNFIT)?;
+        at.fill_value(&mut edit.inside(element::<K>(&key)?, |map, key| map.get(key), |key, it| (key.clone(), it)))
+    }
+}
+
+impl<K: Element, V: Removable> Plain for WholeMap<K, V> {
+    fn shape() -> Shape {
+        Shape { of: Type::WholeMap, ..GMap::<K, V>::plain_shape() }
+    }
+
+    fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        match (at.path, at.op) {
+            ([Step::Key(key), ..], _) => return in_value(&mut edit.values(element(key)?), at),
+            ([], Op::Insert(key)) => _ = edit.insert(element::<K>(key)?),
+            ([], Op::Remove(Step::Key(key))) => _ = edit.remove(element::<K>(key)?),
+            _ => return Err(UNFIT),
+        }
+        Ok(None)
+    }
+}
+
+fn in_value<M: Removable>(values: &mut Edit<'_, Items<M>>, at: Writing<'_>) -> Written {
+    let name = values.view().and_then(Items::name_of_value).ok_or(UNFIT)?;
+    at.in_item().fill(&mut values.inside(name, |list, name| list.named(name), ItemEntry::inside))
+}
+
+/// The shape of a list or tree whose items are kept in such maps.
+fn around<M: DotStore>(kind: Kind) -> Shape {
+    Shape::around(Type::Of(kind), M::plain_shape().item().clone())
+}
+
+impl<M: Removable> Plain for Items<M> {
+    fn shape() -> Shape {
+        around::<M>(Self::KIND)
+    }
+
+    fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        let index_of = |id: &Dot| edit.view().and_then(|list| list.position(*id)).ok_or(UNFIT);
+        match (at.path, at.op) {
+            ([Step::Item { id, .. }, ..], _) => {
+                let name = edit.view().and_then(|list| list.name_by_id(*id)).ok_or(UNFIT)?;
+                return at.in_item().fill(&mut edit.in_item(name, |list, name| list.named(name), ItemEntry::inside));
+            }
+            ([], Op::Create(_, index, _)) => {
+                let rule = if at.shape.of == Type::WholeList { Rule::Whole } else { Rule::EditWins };
+                return Ok(Some(edit.insert_item(edit.len().min(*index), rule).id()));
+            }
+            ([], Op::Move(id, _, to)) => edit.move_to(index_of(id)?, *to),
+            ([], Op::Remove(Step::Item { id, .. })) => edit.remove(index_of(id)?..=index_of(id)?),
+            _ => return Err(UNFIT),
+        }
+        Ok(None)
+    }
+}
+
+impl<M: Removable> Plain for Forest<M> {
+    fn shape() -> Shape {
+        around::<M>(Self::KIND)
+    }
+
+    fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        let count = |parent| edit.view().map_or(0, |tree| tree.child_count(parent));
+        match (at.path, at.op) {
+            ([Step::Item { id, .. }, ..], _) => at.in_item().fill(&mut edit.data(*id).ok_or(UNFIT)?),
+            ([], Op::Create(crate::Parent::Strays, ..)) => edit.create_stray().map(Some),
+            ([], &Op::Create(parent, index, _)) => edit.create(parent, index.min(count(parent))).map(Some),
+            ([], &Op::Move(id, parent, index)) => {
+                let stays = edit.view().and_then(|tree| tree.parent(id)) == Some(parent);
+                edit.move_to(id, parent, index.min(count(parent) - usize::from(stays))).map(|()| None)
+            }
+            ([], Op::Remove(Step::Item { id, .. })) => {
+                edit.remove(*id);
+                Ok(None)
+            }
+            _ => Err(UNFIT),
+        }
+    }
+}
+
+/// Types that hold the entries of another one.
+macro_rules! wrappers {
+    ($([$($generics:tt)*] $store:ty as $inner:ty { $($option:ident: $value:expr)? })+) => { $(
+        impl<$($generics)*> Plain for $store {
+            fn shape() -> Shape {
+                Shape { $($option: $value,)? ..<$inner>::plain_shape() }
+            }
+
+            fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+                <$inner>::write_plain(&mut edit.inside::<(), $inner>((), |store, ()| Some(&**store), |(), entry| entry.into()), at)
+            }
+        }
+    )+ };
+}
+
+wrappers! {
+    [V: Removable] WholeList<V> as List<V> { of: Type::WholeList }
+    [S: DotStore] Red<S> as S { is_red: true }
+    [S: DotStore] Box<S> as S {}
+    [] DocumentGrowMap as DocumentMap {}
+}
+
+impl<K: Name> Plain for Nodes<K> {
+    fn shape() -> Shape {
+        Shape::new(Type::Any)
+    }
+
+    fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        let is_under_key = !at.is_at_item && at.shape.of == Type::Of(Kind::OrMap);
+        let Some((name, at)) = at.below() else {
+            let Op::Remove(step) = at.op else { return Err(UNFIT) };
+            let kind = at.shape.below(step).and_then(Shape::kind).ok_or(UNFIT)?;
+            edit.remove_kind(element::<K>(&step.clone().into_value())?, kind);
+            return Ok(None);
+        };
+        let name = element::<K>(&name)?;
+        // The cursors of maps and items lack the kinds that a valid shape rules out there.
+        macro_rules! write_any {
+            ($($kind:ident: $store:ty,)+) => {
+                match at.shape.of {
+                    Type::Of(Kind::Record) if is_under_key => at.fill(&mut edit.inside(
+                        name,
+                        |nodes, name| nodes.record(name.clone()),
+                        |name, entry| (name.clone(), NodeEntry::Record(entry.into())),
+                    )),
+                    $(Type::Of(Kind::$kind) => <$store>::write_plain(
+                        &mut edit.inside::<K, $store>(
+                            name,
+                            |nodes, name| match nodes.get(name.clone(), Kind::$kind) {
+                                Some(Node::$kind(store)) => Some(store),
+                                _ => None,
+                            },
+                            |name, entry| (name.clone(), NodeEntry::$kind(entry.into())),
+                        ),
+                        at,
+                    ),)+
+                    Type::WholeList | Type::Of(Kind::List) => Items::write_plain(&mut edit.list(name), at),
+                    Type::Of(Kind::Tree) => Forest::write_plain(&mut edit.tree(name), at),
+                    Type::WholeMap => whole_map(&mut edit.map(name), at),
+                    Type::Json | Type::WholeJson => at.write_json(&mut edit.map(name)).map(|_| None),
+                    _ => Err(UNFIT),
+                }
+            };
+        }
+        write_any! {
+            GCounter: GCounter, PnCounter: PnCounter, Counter: Counter, EwFlag: EwFlag, DwFlag: DwFlag, Text: Text,
+            LwwRegister: LwwRegister<Value>, MvRegister: MvRegister<Value>, LwwMap: LwwMap<Value, Value>,
+            GSet: GSet<Value>, OrSet: OrSet<Value>, RwSet: RwSet<Value>,
+            RichText: RichText, Record: Document, OrMap: DocumentMap, GMap: DocumentMap,
+        }
+    }
+}
+
+fn whole_map(map: &mut Edit<'_, DocumentMap>, at: Writing<'_>) -> Written {
+    match (at.path, at.op) {
+        ([Step::Key(key), ..], _) => return in_value(&mut map.list(key.clone()), at),
+        ([], Op::Insert(key)) => _ = map.insert_whole(key.clone()),
+        ([], Op::Remove(Step::Key(key))) => _ = map.remove_whole(key.clone()),
+        _ => return Err(UNFIT),
+    }
+    Ok(None)
+}

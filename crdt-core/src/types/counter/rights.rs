@@ -1,0 +1,102 @@
+//! Rights of bounded counters, for replicas that ask each other for them and need not know the type of the data.
+
+use crate::state::causal::Causal;
+use crate::state::edit::Transaction;
+use crate::types::counter::Rights;
+use crate::{BoundedCounter, Delta, DotStore, EditError, ReplicaId, Writer};
+
+impl<S: DotStore> Causal<S> {
+    /// Returns a delta that says where a [`BoundedCounter`] of this state lies, and no more. `None` if nobody has edited
+    /// the counter.
+    ///
+    /// Other replicas find their copy of the counter with it: [`rights_counter`](Self::rights_counter),
+    /// [`grant_rights`](Self::grant_rights). It is not to be merged.
+    #[must_use]
+    pub fn rights_entry(&self, counter: &BoundedCounter) -> Option<Delta<S>> {
+        let dot = counter.any_dot()?;
+        let mut entry = self.held.entry(dot)?;
+        *self.held.store.rights_at(&mut entry)?.1 = Rights::default();
+        Some(Delta::of_entry(dot, entry))
+    }
+
+    /// Returns the [`BoundedCounter`] that such an [entry](Self::rights_entry) names, if this state has it.
+    #[must_use]
+    pub fn rights_counter(&self, entry: &Delta<S>) -> Option<&BoundedCounter> {
+        let (_, mut entry) = entry.entries().next()?;
+        self.held.store.rights_at(&mut entry).map(|(counter, _)| counter)
+    }
+
+    /// Gives rights of the writer's replica to another one, in the counter that such an [entry](Self::rights_entry) names.
+    /// This is the edit that [`grant`](crate::Edit::grant) makes. If there is no such counter here, nothing changes. The
+    /// finished delta is passed to `allow`, as in [`try_edit_if`](Self::try_edit_if).
+    ///
+    /// ```
+    /// use crdt_core::{BoundedCounter, Causal, Document, GMap, Merge, ReplicaId, Writer};
+    ///
+    /// crdt_core::fields! { struct Shop { stock: GMap<String, BoundedCounter> } }
+    ///
+    /// let (mut north, south) = (Writer::new(ReplicaId::from_u128(1)), ReplicaId::from_u128(2));
+    /// let mut shop = Causal::<Shop>::new();
+    /// let (minted, _) = shop.edit(&mut north, |shop| shop.stock().at("tea").mint(5));
+    /// let place = shop.rights_entry(shop.stock().get("tea").unwrap()).unwrap();
+    ///
+    /// // Also where the type is not known.
+    /// let mut any = Causal::<Document>::new();
+    /// any.merge(crdt_core::Delta::decode(&minted.encode()).unwrap());
+    /// let place = crdt_core::Delta::decode(&place.encode()).unwrap();
+    /// let granted = any.grant_rights(&mut north, &place, south, 2, |_| Ok(()))?;
+    /// shop.merge(crdt_core::Delta::decode(&granted.encode()).unwrap());
+    /// assert_eq!(shop.stock().get("tea").unwrap().available(south), 2);
+    /// # Ok::<(), crdt_core::EditError>(())
+    /// ```
+    ///
+    /// # Errors
+    /// As [`grant`](crate::Edit::grant), as [`try_edit`](Self::try_edit), and what `allow` returns. Nothing has changed then.
+    pub fn grant_rights(
+        &mut self,
+        writer: &mut Writer,
+        entry: &Delta<S>,
+        to: ReplicaId,
+        amount: u64,
+        allow: impl FnOnce(&Delta<S>) -> Result<(), EditError>,
+    ) -> Result<Delta<S>, EditError> {
+        self.write_rights(writer, entry, &|counter, me| counter.granted(me, to, amount), allow)
+    }
+
+    /// Like [`grant_rights`](Self::grant_rights), for the edit that [`inherit`](crate::Edit::inherit) makes.
+    ///
+    /// # Errors
+    /// As [`inherit`](crate::Edit::inherit), as [`try_edit`](Self::try_edit), and what `allow` returns. Nothing has changed then.
+    pub fn inherit_rights(
+        &mut self,
+        writer: &mut Writer,
+        entry: &Delta<S>,
+        is_own: &dyn Fn(ReplicaId) -> bool,
+        allow: impl FnOnce(&Delta<S>) -> Result<(), EditError>,
+    ) -> Result<Delta<S>, EditError> {
+        self.write_rights(writer, entry, &|counter, me| counter.inherited(me, None, is_own), allow)
+    }
+
+    fn write_rights(
+        &mut self,
+        writer: &mut Writer,
+        entry: &Delta<S>,
+        next_row: &dyn Fn(&BoundedCounter, ReplicaId) -> Result<Rights, EditError>,
+        allow: impl FnOnce(&Delta<S>) -> Result<(), EditError>,
+    ) -> Result<Delta<S>, EditError> {
+        let mut delta = Delta::with_seed(self.held.live.seed());
+        let Some((_, mut entry)) = entry.entries().next() else { return Ok(delta) };
+        let Some((counter, row)) = self.held.store.rights_at(&mut entry) else { return Ok(delta) };
+        *row = next_row(counter, writer.id())?;
+        let Some(replaced) = counter.complete(writer.id(), row) else { return Ok(delta) };
+        let mut transaction = Transaction::new(self, writer, &mut delta, true);
+        transaction.root().put(entry);
+        replaced.into_iter().for_each(|dot| transaction.root().retire_here(dot));
+        if let Some(refusal) = transaction.refusal() {
+            return Err(refusal);
+        }
+        allow(transaction.delta())?;
+        transaction.commit();
+        Ok(delta)
+    }
+}

@@ -1,0 +1,91 @@
+//! What a rich text hides: styles that have lost, and those whose characters, rows or columns are gone. It hides no text.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::style::{Held, IDS, Shape, Style};
+use super::window::{WHOLE, Window};
+use super::{Axis, Flow, FlowId, RichText};
+use crate::collections::nested::Nested as _;
+use crate::state::query::{Hidden, Visibility};
+use crate::types::sequence::Name;
+use crate::{Anchor, Dot, Fields, Value};
+
+impl Flow {
+    fn window_at(&self, names: &[Name]) -> Window<'_> {
+        let at = |name: Option<&Name>| name.map_or(0, |name| self.text.resolve(&Anchor::behind(name)));
+        let (one, other) = (at(names.first()), at(names.get(1).or(names.first())));
+        Window::new(self, one.min(other)..one.max(other), WHOLE)
+    }
+
+    /// The styles of the blocks at some places, and those of the whole flow.
+    pub(super) fn styles_near(&self, names: &[Name]) -> Vec<&Held> {
+        let (mut styles, window) = (self.own_styles(), self.window_at(names));
+        window.marks.iter().for_each(|mark| styles.push(mark.held));
+        window.attributes.iter().for_each(|(_, held)| styles.push(held));
+        window.originals.iter().for_each(|(_, held)| styles.push(held));
+        styles.extend(window.loose);
+        styles
+    }
+}
+
+impl RichText {
+    pub(super) fn judge(
+        &self,
+        flow: &Flow,
+        dot: Dot,
+        (style, names): (&mut Arc<Style>, &[Name]),
+        visibility: &mut Visibility,
+    ) {
+        let window = flow.window_at(names);
+        if window.originals.iter().any(|(_, held)| held.dot == dot) || flow.copies_of(style) > 0 {
+            return;
+        }
+        let attribute = window.attributes.iter().find(|(_, held)| held.dot == dot);
+        let rivals = match (attribute, window.marks.iter().find(|mark| mark.held.dot == dot)) {
+            _ if !self.has_tracks(flow) => Vec::new(),
+            _ if style.shape == Shape::Flow => flow.own_styles(),
+            (Some((behind, _)), _) => window.attributes_at(*behind).into_vec(),
+            _ if !window.unseen(&|_| false).contains(&dot) => return,
+            (_, own) => {
+                let covers = |mark: &&super::window::Placed<'_>| {
+                    own.is_some_and(|own| !own.range.is_empty() && mark.range.contains(&own.range.start))
+                };
+                window.marks.iter().filter(covers).map(|mark| mark.held).into_vec()
+            }
+        };
+        let winner = rivals.into_iter().filter(|held| held.style.key == style.name()).max_by_key(|held| &held.style);
+        let shown = winner.map_or(&Value::Null, |held| &held.style.value);
+        if *shown == style.value || style.is_part_of(shown) {
+            // A null mark with nothing below it.
+            visibility.hidden = (*shown == Value::Null && style.shape > Shape::Element).then_some(Hidden::Tombstone);
+            return;
+        }
+        visibility.hidden = Some(match winner {
+            _ if (style.value == Value::Null || style.key == IDS) && style.shape <= Shape::Element => Hidden::Tombstone,
+            // Its own writer has replaced it, so it is no conflict.
+            Some(held) if held.dot.replica() == dot.replica() => Hidden::Tombstone,
+            Some(_) => Hidden::Overruled,
+            None => Hidden::Removed,
+        });
+        (visibility.winner, visibility.origin) = (winner.map(|held| held.dot), names.first().map(Name::id));
+        visibility.values = Some([&style.value, shown].map(|value| Fields::of(&[(&style.key, value)])));
+        if winner.is_some() {
+            let rank = flow.styles_near(names).iter().fold(0, |rank, held| held.style.rank.saturating_add(1).max(rank));
+            *style = Arc::new(Style { key: style.key.clone(), rank, value: style.value.clone(), shape: style.shape });
+        }
+    }
+
+    /// Whether the row and the column of a flow are there.
+    fn has_tracks(&self, flow: &Flow) -> bool {
+        let [table, row, column] = flow.id.parts();
+        let has = |axis, track: &str, own: FlowId| {
+            track.is_empty()
+                || self.flow(&own).is_some_and(|own| own.attributes().get(super::table::HERE).is_some())
+                || self.table(table).tracks(axis).iter().any(|other| other == track)
+        };
+        !flow.text.is_empty()
+            || has(Axis::Rows, row, FlowId::of(table, row, ""))
+                && has(Axis::Columns, column, FlowId::of(table, "", column))
+    }
+}

@@ -1,0 +1,52 @@
+//! Values that do not fit the Rust types of their fields.
+
+use alloc::vec::Vec;
+
+use crate::state::query::Unfit;
+use crate::{Causal, Delta, Dot, DotSet, DotStore, Path, Value};
+
+/// What another program wrote into a field of a [struct](crate::fields), and the field's type cannot hold. It is stored and passed
+/// on, and reads skip it. To overwrite or remove its place removes it. A commit is refused if it overwrites one, as the
+/// place only looked free.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Mismatch {
+    /// The place. One of its keys may be what does not fit.
+    pub path: Path,
+    /// The value or element there. It is null for other data, such as text.
+    pub value: Value,
+    /// The write.
+    pub dot: Dot,
+}
+
+fn note<S: DotStore>(dot: Dot, mut entry: S::Entry, all: &mut Vec<Mismatch>) {
+    // All containers pass this question on, also for items that they do not have.
+    let Some(value) = Unfit::default().ask::<S>(&mut entry, None, None).0 else { return };
+    let mut path = Path::new();
+    S::default().observe(&entry, &mut path);
+    if all.last().is_none_or(|last| (&last.path, &last.value) != (&path, &value)) {
+        all.push(Mismatch { path, value, dot });
+    }
+}
+
+impl<S: DotStore> Causal<S> {
+    /// Returns the values that reads skip. It visits all entries.
+    #[must_use]
+    pub fn mismatches(&self) -> Vec<Mismatch> {
+        let (held, mut all) = (&self.held, Vec::new());
+        held.live.unseen_by(&DotSet::new(), |dots, place| {
+            note::<S>(dots.first(), held.store.entry(dots.first(), place), &mut all)
+        });
+        all
+    }
+}
+
+impl<S: DotStore> Delta<S> {
+    /// Returns the values in it that reads will skip.
+    #[must_use]
+    pub fn mismatches(&self) -> Vec<Mismatch> {
+        let mut all = Vec::new();
+        self.entries.for_each_run(|dots, entry| note::<S>(dots.first(), entry.clone(), &mut all));
+        all
+    }
+}
