@@ -5,6 +5,7 @@ use core::cell::Cell;
 mod bytes;
 mod data;
 mod histories;
+mod leaves;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum ShortPath {
@@ -16,11 +17,13 @@ pub(crate) enum ShortPath {
     Read,
     /// An undo step drops what it has overwritten itself.
     Overwrite,
+    /// A long run of text is loaded into large leaves.
+    LargeLeaf,
 }
 
 std::thread_local! {
     /// How often each was taken. None while it is closed.
-    static TAKEN: [Cell<Option<u64>>; 4] = const { [const { Cell::new(Some(0)) }; 4] };
+    static TAKEN: [Cell<Option<u64>>; 5] = const { [const { Cell::new(Some(0)) }; 5] };
 }
 
 impl ShortPath {

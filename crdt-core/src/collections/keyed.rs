@@ -101,13 +101,6 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
         true
     }
 
-    /// What is in so many slots from one on, going round.
-    pub(crate) fn window(&self, first: usize, count: usize) -> impl Iterator<Item = (&K, &V)> {
-        let slots =
-            (0..count.min(self.items.len())).map(move |nth| (first % self.items.len() + nth) % self.items.len());
-        slots.filter_map(|slot| Some((self.keys.peek(slot as u32)?, &self.items[slot])))
-    }
-
     /// A key that hashes like this one, and passes a test.
     pub(crate) fn find(&self, like: &K, is_it: &dyn Fn(&K) -> bool) -> Option<&K> {
         let half = self.half(like);
@@ -168,12 +161,6 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
         K: Borrow<Q>,
     {
         (0..self.items.len() as u32).find(|slot| self.keys.peek(*slot).map(K::borrow) == Some(key))
-    }
-
-    /// Whether a key is in a slot. Any number may be asked for.
-    #[inline]
-    pub(crate) fn is_at(&self, key: &K, slot: u32) -> bool {
-        self.keys.peek(slot) == Some(key)
     }
 
     /// The slot of a key; where it is absent, `make` fills a new one.

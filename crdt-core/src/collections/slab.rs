@@ -1,18 +1,23 @@
 //! Slots that stay where they are until they are emptied, so that a dot can point at one.
 
-use crate::collections::small::SmallVec;
+use core::{mem, slice};
 
-/// Items under small stable numbers; freed slots are used again. A single item needs no allocation.
-#[derive(Clone)]
-pub(crate) struct Slab<T> {
-    slots: SmallVec<[Slot<T>; 1]>,
-    /// The last freed slot, the head of a list; `NONE` at its end.
-    free: u32,
-    len: u32,
+use alloc::vec::Vec;
+
+/// Items under small stable numbers; freed slots are used again. A single item needs no allocation, and mostly no more room than
+/// its own.
+pub(crate) enum Slab<T> {
+    One(Slot<T>),
+    Many {
+        slots: Vec<Slot<T>>,
+        /// The last freed slot, the head of a list; `NONE` at its end.
+        free: u32,
+        len: u32,
+    },
 }
 
 #[derive(Clone)]
-enum Slot<T> {
+pub(crate) enum Slot<T> {
     Full(T),
     Free { next: u32 },
 }
@@ -21,53 +26,94 @@ const NONE: u32 = u32::MAX;
 
 impl<T> Default for Slab<T> {
     fn default() -> Self {
-        Self { slots: SmallVec::new(), free: NONE, len: 0 }
+        Self::Many { slots: Vec::new(), free: NONE, len: 0 }
     }
 }
 
 impl<T> Slab<T> {
     pub(crate) fn of(item: T) -> Self {
-        Self { slots: SmallVec::from_buf([Slot::Full(item)]), free: NONE, len: 1 }
+        Self::One(Slot::Full(item))
+    }
+
+    #[inline]
+    fn slots(&self) -> &[Slot<T>] {
+        match self {
+            Self::One(only) => slice::from_ref(only),
+            Self::Many { slots, .. } => slots,
+        }
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.len as usize
+        if let Self::Many { len, .. } = self { *len as usize } else { 1 }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.len == 0
+        self.len() == 0
     }
 
     pub(crate) fn capacity(&self) -> usize {
-        self.slots.capacity()
+        if let Self::Many { slots, .. } = self { slots.capacity().max(1) } else { 1 }
     }
 
+    /// Moves a single item to the heap, with room for so many more.
+    #[inline(never)]
+    fn spill(&mut self, additional: usize) {
+        let mut slots = Vec::with_capacity(1 + additional);
+        if let Self::One(only) = mem::take(self) {
+            slots.push(only);
+        }
+        *self = Self::Many { slots, free: NONE, len: 1 };
+    }
+
+    /// Makes room for a power of two, so that one more item seldom moves all.
     pub(crate) fn reserve(&mut self, additional: usize) {
-        self.slots.reserve(additional.saturating_sub(self.slots.len() - self.len()));
+        let wanted = (self.len() + additional).next_power_of_two();
+        match self {
+            _ if wanted < 2 => {}
+            Self::One(_) => self.spill(wanted - 1),
+            Self::Many { slots, .. } => slots.reserve_exact(wanted.saturating_sub(slots.len())),
+        }
     }
 
+    #[inline]
     pub(crate) fn insert(&mut self, item: T) -> u32 {
-        self.len += 1;
-        if self.free == NONE {
-            self.slots.push(Slot::Full(item));
-            return (self.slots.len() - 1) as u32;
+        if let Self::One(_) = self {
+            self.spill(1);
         }
-        let at = self.free;
-        if let Slot::Free { next } = self.slots[at as usize] {
-            self.free = next;
+        match self {
+            Self::Many { slots, free, len } if slots.capacity() > 0 => {
+                *len += 1;
+                let at = *free;
+                let Some(slot) = slots.get_mut(at as usize) else {
+                    slots.push(Slot::Full(item));
+                    return *len - 1;
+                };
+                if let Slot::Free { next } = mem::replace(slot, Slot::Full(item)) {
+                    *free = next;
+                }
+                at
+            }
+            _ => {
+                *self = Self::of(item);
+                0
+            }
         }
-        self.slots[at as usize] = Slot::Full(item);
-        at
     }
 
     /// # Panics
     /// If the slot is free: places come from the index of live dots, which names full slots only.
     pub(crate) fn remove(&mut self, at: u32) -> T {
-        let slot = core::mem::replace(&mut self.slots[at as usize], Slot::Free { next: self.free });
-        let Slot::Full(item) = slot else { unreachable!("a place names a full slot") };
-        self.len -= 1;
-        self.free = at;
-        if self.len == 0 {
+        let (slot, next, left) = match self {
+            Self::One(only) => (&mut slice::from_mut(only)[at as usize], NONE, 0),
+            Self::Many { slots, free, len } => {
+                *len -= 1;
+                (&mut slots[at as usize], mem::replace(free, at), *len)
+            }
+        };
+        let Slot::Full(item) = mem::replace(slot, Slot::Free { next }) else {
+            unreachable!("a place names a full slot")
+        };
+        if left == 0 {
             *self = Self::default();
         }
         item
@@ -75,34 +121,45 @@ impl<T> Slab<T> {
 
     #[inline]
     pub(crate) fn get(&self, at: u32) -> &T {
-        match &self.slots[at as usize] {
-            Slot::Full(item) => item,
-            Slot::Free { .. } => unreachable!("a place names a full slot"),
-        }
+        self.peek(at).expect("a place names a full slot")
     }
 
     /// The item, if it has the only slot.
     #[inline]
     pub(crate) fn only_mut(&mut self) -> Option<&mut T> {
-        if let [Slot::Full(only)] = self.slots.as_mut_slice() { Some(only) } else { None }
+        if let Self::One(Slot::Full(only)) = self { Some(only) } else { None }
     }
 
     /// The item in a slot that may be free or gone.
     #[inline]
     pub(crate) fn peek(&self, at: u32) -> Option<&T> {
-        if let Slot::Full(item) = self.slots.get(at as usize)? { Some(item) } else { None }
+        if let Slot::Full(item) = self.slots().get(at as usize)? { Some(item) } else { None }
     }
 
     /// Full slots, by number.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (u32, &T)> + Clone {
-        self.slots.iter().enumerate().filter_map(|(at, slot)| match slot {
+        self.slots().iter().enumerate().filter_map(|(at, slot)| match slot {
             Slot::Full(item) => Some((at as u32, item)),
             Slot::Free { .. } => None,
         })
     }
 
     pub(crate) fn heap_bytes(&self) -> usize {
-        if self.slots.spilled() { self.slots.capacity() * size_of::<Slot<T>>() } else { 0 }
+        if let Self::Many { slots, .. } = self { slots.capacity() * size_of::<Slot<T>>() } else { 0 }
+    }
+}
+
+/// A copy keeps the spare room, so that its first new item does not move all others.
+impl<T: Clone> Clone for Slab<T> {
+    fn clone(&self) -> Self {
+        match self {
+            Self::One(only) => Self::One(only.clone()),
+            Self::Many { slots: own, free, len } => {
+                let mut slots = Vec::with_capacity(own.capacity());
+                slots.extend_from_slice(own);
+                Self::Many { slots, free: *free, len: *len }
+            }
+        }
     }
 }
 

@@ -23,3 +23,18 @@ pub use {map::Map as BTreeMap, set::Set as BTreeSet, vec::OneOrMore as SmallVec}
 pub use crate::collections::hash::of as hash_of;
 pub use crate::collections::nested::Nested;
 pub use crate::collections::sort::Sort;
+
+/// A part of a data type that is larger than a register. A page keeps it on the heap, as each field of each item takes the room of
+/// the largest type.
+#[cfg(crdt_small)]
+pub(crate) type Large<T> = alloc::boxed::Box<T>;
+#[cfg(not(crdt_small))]
+pub(crate) type Large<T> = T;
+
+#[inline]
+pub(crate) fn large<T>(part: T) -> Large<T> {
+    #[cfg(crdt_small)]
+    return Large::new(part);
+    #[cfg(not(crdt_small))]
+    part
+}

@@ -255,6 +255,18 @@ impl<S: DotStore> Ledger for Recorder<'_, S> {
         self.retire_set(&set_of(dots));
     }
 
+    fn retire_overwritten(&mut self, dot: Dot) {
+        if S::HAS_RED || self.record.added.contains(dot) || self.next_dot(1).is_none() {
+            return self.retire_run(dot.into());
+        }
+        let held = whole(self.root);
+        if let Some(place) = held.live.get(dot) {
+            self.removed.copy(dot.into(), &held.store, &place, self.seed);
+            self.record.removed.insert(dot);
+        }
+        self.root.ledger().retire_overwritten(dot);
+    }
+
     /// An undo needs hidden entries only where they kept an item there.
     fn retire_hidden(&mut self, dots: DotRun) {
         let asked = whole(self.root).entry(dots.first()).map(|entry| self.context(entry));

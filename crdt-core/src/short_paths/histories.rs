@@ -182,6 +182,28 @@ fn a_step_that_drops_its_overwrites_is_undone_and_redone_as_one_that_keeps_them(
     assert!(ShortPath::Overwrite.taken() > seeds.count() as u64 / 2, "{} dropped", ShortPath::Overwrite.taken());
 }
 
+/// Without lists and texts no id decides anything. So several writers can take part, and the changes are equal, too.
+#[test]
+fn dropped_overwrites_change_nothing_for_writers_who_overwrite_each_other() {
+    let (register, seeds) = (Schema::Leaf(Type::Of(Kind::LwwRegister)), seeds(60));
+    let point = Schema::Struct(Vec::from([("a", register.clone()), ("b", register.clone())]));
+    let others = [
+        register.clone(),
+        Schema::Leaf(Type::Of(Kind::LwwMap)),
+        Schema::Around(Type::Of(Kind::OrMap), Box::new(point)),
+    ];
+    for seed in seeds.clone() {
+        let schema = Schema::Struct(Vec::from([("a", register.clone()), ("b", others[seed as usize % 3].clone())]));
+        let seen =
+            || play::<Document>(&schema, seed, 2).into_iter().map(|it| (it.value, it.reported)).collect::<Vec<_>>();
+        let (short, general) = (seen(), ShortPath::Overwrite.without(seen));
+        for nth in 0..short.len().max(general.len()) {
+            assert_eq!(short.get(nth), general.get(nth), "seed {seed}, edit {nth}, {schema:?}");
+        }
+    }
+    assert!(ShortPath::Overwrite.taken() > 2 * seeds.count() as u64, "{} dropped", ShortPath::Overwrite.taken());
+}
+
 /// The nodes of trees show their ids.
 fn without_ids(snapshot: &Snapshot) -> Snapshot {
     match snapshot {

@@ -88,6 +88,11 @@ pub(crate) trait Ledger {
         self.retire_run(dots);
     }
 
+    /// Removes an entry of the register that the last `put` has written.
+    fn retire_overwritten(&mut self, dot: Dot) {
+        self.retire_run(dot.into());
+    }
+
     /// Takes so many dots without an entry.
     fn skip(&mut self, len: u64);
 
@@ -161,6 +166,11 @@ impl<'a, S: DotStore> Edit<'a, S> {
     /// The same for a dot that a data type has found in its own entries, without the cost of a look at the voters.
     pub(crate) fn retire_here(&mut self, dot: Dot) {
         self.scope_mut().retire(dot);
+    }
+
+    /// Removes an entry of the register that the last `put` has written.
+    pub(crate) fn retire_overwritten(&mut self, dot: Dot) {
+        self.scope_mut().ledger().retire_overwritten(dot);
     }
 
     /// Whether this edit is part of one agreed order.
@@ -672,6 +682,13 @@ impl<S: DotStore> Ledger for Transaction<'_, S> {
             self.delta.retired.insert_dots(dots);
             held.store.prune_run(dots, place);
         });
+    }
+
+    /// The observer knows the place already, and the new entry keeps all items around it where they are.
+    fn retire_overwritten(&mut self, dot: Dot) {
+        let observer = self.observer.take();
+        self.retire(dot);
+        self.observer = observer;
     }
 
     fn refuse(&mut self, error: EditError) {

@@ -11,6 +11,7 @@ mod node;
 #[cfg(not(crdt_small))]
 mod originals;
 mod slot;
+mod table;
 mod whole;
 
 #[doc(hidden)]

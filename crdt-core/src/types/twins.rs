@@ -28,11 +28,13 @@ impl Twins {
         self.0[slot as usize] = Some(mark);
     }
 
-    /// A new key lies in this slot.
-    pub(crate) fn insert(&mut self, slot: u32, key: &impl Element) {
-        if key.weigh(DEPTH_MAX) > Some(LONG_BYTES) {
-            self.set(slot, Arc::default());
-        }
+    pub(crate) fn is_long(key: &impl Element) -> bool {
+        key.weigh(DEPTH_MAX) > Some(LONG_BYTES)
+    }
+
+    /// A new long key lies in this slot.
+    pub(crate) fn insert(&mut self, slot: u32) {
+        self.set(slot, Arc::default());
     }
 
     /// The slot is free.

@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 use super::totals::{Part, Total, Totals, is_totals};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::collections::ordered::Ordered;
+use crate::collections::small::{Large, large};
 use crate::collections::small::{Nested as _, Sort as _};
 use crate::{Dot, Edit, EditError, ReplicaId, Undoing};
 use books::Books;
@@ -62,7 +63,7 @@ use books::Books;
 /// **Choose** [`PnCounter`](crate::PnCounter) if there is no lower bound.
 #[derive(Clone, PartialEq, Default)]
 pub struct BoundedCounter {
-    totals: Totals<Rights>,
+    totals: Large<Totals<Rights>>,
 }
 
 /// One replica's row: what it minted, spent, granted and reclaimed, each only growing.
@@ -308,7 +309,7 @@ impl BoundedCounter {
         }
         let totals = Totals::single(me, row);
         self.totals.merge(&totals);
-        Self { totals }
+        Self { totals: large(totals) }
     }
 
     /// Adds `amount` to the value and gives a replica as many rights, on a counter outside a [`Causal`](crate::Causal).

@@ -9,6 +9,7 @@ use super::copies::{Copies, LABEL_LEN};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
+use crate::collections::small::Large;
 use crate::data::change::{Observed, Path};
 use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, ReplicaId};
 
@@ -49,7 +50,7 @@ use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, ReplicaId};
 pub struct Counter {
     pub(super) value: i128,
     /// By replica; no row is empty.
-    rows: Ordered<Row>,
+    rows: Large<Ordered<Row>>,
     /// There from the first entry with a zero on.
     pub(super) copies: Option<Box<Copies>>,
 }

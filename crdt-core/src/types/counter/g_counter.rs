@@ -1,6 +1,7 @@
 //! The grow-only counter.
 
 use super::totals::{Part, Totals, is_totals};
+use crate::collections::small::{Large, large};
 use crate::{Edit, EditError, ReplicaId, Undoing};
 
 /// A counter that only grows.
@@ -35,7 +36,7 @@ use crate::{Edit, EditError, ReplicaId, Undoing};
 /// of an [`OrMap`](crate::OrMap): after a removal, a running total would bring back what was removed.
 #[derive(Clone, PartialEq, Default)]
 pub struct GCounter {
-    totals: Totals<u64>,
+    totals: Large<Totals<u64>>,
 }
 
 impl GCounter {
@@ -68,7 +69,7 @@ impl GCounter {
             return Ok(Self::new());
         }
         let total = self.totals.change_alone(replica, |total| total.checked_add(amount).inspect(|sum| *total = *sum));
-        Ok(Self { totals: Totals::single(replica, total.ok_or(EditError::Overflow)?) })
+        Ok(Self { totals: large(Totals::single(replica, total.ok_or(EditError::Overflow)?)) })
     }
 }
 
@@ -94,6 +95,6 @@ impl Edit<'_, GCounter> {
 
 is_totals!(GCounter, u64, {
     fn undo(total: &mut u64, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
-        Totals::reissue(total, now.map(|counter| &counter.totals), undoing);
+        Totals::reissue(total, now.map(|counter| -> &Totals<_> { &counter.totals }), undoing);
     }
 });

@@ -6,6 +6,7 @@ use super::totals::{Part, Total, Totals, is_totals};
 use crate::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder};
 use crate::collections::nested::Nested as _;
+use crate::collections::small::{Large, large};
 use crate::state::query;
 use crate::state::query::{Amount, Query};
 use crate::{Edit, EditError, ReplicaId, Undoing};
@@ -39,7 +40,7 @@ use crate::{Edit, EditError, ReplicaId, Undoing};
 /// [`Counter`](crate::Counter) for the values of an [`OrMap`](crate::OrMap).
 #[derive(Clone, PartialEq, Default)]
 pub struct PnCounter {
-    totals: Totals<UpDown>,
+    totals: Large<Totals<UpDown>>,
 }
 
 /// One replica's two totals.
@@ -136,7 +137,7 @@ impl PnCounter {
             return Ok(Self::new());
         }
         let total = self.totals.change_alone(replica, |total| total.checked_add(up, down).inspect(|sum| *total = *sum));
-        Ok(Self { totals: Totals::single(replica, total?) })
+        Ok(Self { totals: large(Totals::single(replica, total?)) })
     }
 }
 
@@ -175,7 +176,7 @@ impl Edit<'_, PnCounter> {
 is_totals!(PnCounter, UpDown, {
     // Totals only grow. So an undo counts down what the edit counted up, and the other way round.
     fn undo(entry: &mut UpDown, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
-        Totals::reissue(entry, now.map(|counter| &counter.totals), undoing);
+        Totals::reissue(entry, now.map(|counter| -> &Totals<_> { &counter.totals }), undoing);
         let (Query::Amount(Amount(next)) | Query::Total(query::Total { next, .. })) = undoing.query else { return };
         let me = next.replica();
         let (total, observed) =

@@ -497,7 +497,7 @@ macro_rules! is_totals {
             }
 
             fn encode_many(stores: &[&Self], to: &mut $crate::codec::Encoder<'_>) {
-                Totals::encode_many(stores.iter().map(|store| &store.totals), to);
+                Totals::encode_many(stores.iter().map(|store| -> &Totals<_> { &store.totals }), to);
             }
 
             fn decode_many(
@@ -505,7 +505,7 @@ macro_rules! is_totals {
                 from: &mut $crate::codec::Decoder<'_>,
             ) -> Result<alloc::vec::Vec<Self>, $crate::DecodeError> {
                 let stores = Totals::decode_many(count, from)?;
-                Ok(stores.into_iter().map(|totals| Self { totals }).collect())
+                Ok(stores.into_iter().map(|totals| Self { totals: $crate::collections::small::large(totals) }).collect())
             }
 
             fn heap_bytes(&self) -> usize {
@@ -522,7 +522,7 @@ macro_rules! is_totals {
             }
 
             fn read(bytes: &[u8], limits: $crate::codec::DecodeLimits) -> Result<Self, $crate::DecodeError> {
-                Totals::read_alone(<Self as $crate::DotStore>::KIND, bytes, limits).map(|totals| Self { totals })
+                Totals::read_alone(<Self as $crate::DotStore>::KIND, bytes, limits).map(|totals| Self { totals: $crate::collections::small::large(totals) })
             }
         }
 

@@ -104,7 +104,9 @@ impl<K: Element, V: DotStore> GMap<K, V> {
         let before = self.len();
         let slot = self.values.slot_or_insert_with(key, make);
         if self.len() > before {
-            self.twins.insert(slot, self.values.at(slot).0);
+            if Twins::is_long(self.values.at(slot).0) {
+                self.twins.insert(slot);
+            }
         }
         slot
     }

@@ -12,6 +12,7 @@ use crate::collections::keyed::Keyed;
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
 use crate::collections::small::SmallVec;
+use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path, Step};
 use crate::state::query::Hidden;
 use crate::types::siblings;
@@ -53,7 +54,7 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Timestamp, Undoing}
 #[derive(Clone)]
 pub struct LwwMap<K: Element, T: Element> {
     /// Those that no later write has seen, by dot.
-    writes: Keyed<K, Ordered<Write<T>>>,
+    writes: Large<Keyed<K, Ordered<Write<T>>>>,
     /// The slots of keys with so many concurrent writes that their winner is not looked for at each further one.
     crowded: Option<Box<Ordered<u32>>>,
     /// How many of the other keys have a value.
@@ -181,7 +182,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
     crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
-        Self { writes: Keyed::with_seed(seed), crowded: None, present: 0 }
+        Self { writes: large(Keyed::with_seed(seed)), crowded: None, present: 0 }
     }
 
     fn is_bottom(&self) -> bool {

@@ -22,7 +22,7 @@ macro_rules! readers {
         #[doc = concat!("Returns the `", stringify!($kind), "` under a name.")]
         #[must_use]
         pub fn $method(&self, name: impl Into<$name>) -> Option<&$store> {
-            self.node(&(name.into(), Kind::$kind)).and_then(Node::$get)
+            self.node(&name.into(), Kind::$kind).and_then(Node::$get)
         }
     )+ };
 }
@@ -33,7 +33,7 @@ macro_rules! cursors {
         pub fn $method(&mut self, name: impl Into<$name>) -> Edit<'_, $store> {
             self.inside(
                 (name.into(), Kind::$kind),
-                |nodes, name| nodes.node(name).and_then(Node::$get),
+                |nodes, name| nodes.node(&name.0, name.1).and_then(Node::$get),
                 |name, entry| Nodes::entry_under(&name.0, NodeEntry::$kind(entry)),
             )
         }
@@ -46,7 +46,7 @@ macro_rules! container_readers {
         #[doc = concat!("Returns the [`", stringify!($store), "`] under a name.")]
         #[must_use]
         pub fn $method(&self, name: impl Into<$name>) -> Option<&$store> {
-            self.node(&(name.into(), Kind::$kind)).and_then(Node::$get).map(AsRef::as_ref)
+            self.node(&name.into(), Kind::$kind).and_then(Node::$get).map(AsRef::as_ref)
         }
     )+ };
 }
@@ -57,7 +57,7 @@ macro_rules! container_cursors {
         pub fn $method(&mut self, name: impl Into<$name>) -> Edit<'_, $store> {
             self.inside(
                 (name.into(), Kind::$kind),
-                |nodes, name| nodes.node(name).and_then(Node::$get).map(AsRef::as_ref),
+                |nodes, name| nodes.node(&name.0, name.1).and_then(Node::$get).map(AsRef::as_ref),
                 |name, entry| Nodes::entry_under(&name.0, NodeEntry::$kind(Box::new(entry))),
             )
         }

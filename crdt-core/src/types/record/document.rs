@@ -1,7 +1,10 @@
 //! Data whose fields and types are known only at run time.
 
+use core::borrow::Borrow;
 use core::fmt;
+use core::hash::Hash;
 
+use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -9,9 +12,9 @@ use alloc::vec::Vec;
 use super::Slot;
 use super::columns::{self, Columns};
 use super::node::{Node, NodeEntry, NodePlace};
+use super::table::Table;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind, NAME_BYTES_MAX};
 use crate::collections::hash;
-use crate::collections::keyed::Keyed;
 use crate::collections::small::{BTreeMap, BTreeSet};
 use crate::collections::sort::Sort as _;
 use crate::data::change::is_bare_tag;
@@ -67,18 +70,18 @@ pub type DocumentMap = Nodes<Value>;
 /// Data types of any kind under names or keys. Use it as a [`Document`] or a [`DocumentMap`].
 #[derive(Clone)]
 pub struct Nodes<K: Name> {
-    nodes: Keyed<(K, Kind), Node>,
-    twins: Twins,
+    nodes: Table<K>,
     /// The slot that was written last. One edit looks up its name several times, and the next edit often has the same name.
     recent: u32,
     /// Each struct and item has this field, and few ever use it.
-    unswept: Option<Box<Unswept>>,
+    extra: Option<Box<Extra>>,
 }
 
 #[derive(Clone, Default)]
-struct Unswept {
+struct Extra {
+    twins: Twins,
     /// In a whole map, the slots of the keys that have something to sweep.
-    slots: BTreeSet<u32>,
+    unswept: BTreeSet<u32>,
     /// In JSON, hashes of the last keys whose tags went.
     untagged: Vec<u64>,
     /// Pages have no typed structs.
@@ -117,12 +120,20 @@ pub trait Name: Element {
 }
 
 impl<K: Name> Nodes<K> {
-    pub(super) fn node(&self, name: &(K, Kind)) -> Option<&Node> {
-        match name.0.field() {
-            Some((record, field)) => self.nodes.get(&(record, Kind::Record))?.record()?.node(&(field, name.1)),
-            None if self.nodes.is_at(name, self.recent) => Some(self.nodes.at(self.recent).1),
-            None => self.nodes.get(name),
+    pub(super) fn node(&self, name: &K, kind: Kind) -> Option<&Node> {
+        match name.field() {
+            Some((record, field)) => self.stored(&record, Kind::Record)?.record()?.stored(&field, kind),
+            None => self.stored(name, kind),
         }
+    }
+
+    /// Returns what lies directly under a name.
+    pub(super) fn stored<Q: Eq + Hash + ?Sized>(&self, name: &Q, kind: Kind) -> Option<&Node>
+    where
+        K: Borrow<Q>,
+    {
+        let slot = if self.nodes.is_at(name, kind, self.recent) { self.recent } else { self.nodes.slot(name, kind)? };
+        Some(self.nodes.at(slot).1)
     }
 
     /// The entry that stands for one of what is under a name.
@@ -134,7 +145,7 @@ impl<K: Name> Nodes<K> {
     }
 
     fn put_node(&mut self, name: K, node: Node) {
-        let slot = self.slot_or((name, node.kind()), || node);
+        let slot = self.nodes.slot(&name, node.kind()).unwrap_or_else(|| self.insert(name, node));
         self.note_remains(slot);
     }
 
@@ -142,16 +153,16 @@ impl<K: Name> Nodes<K> {
     fn note_remains(&mut self, slot: u32) {
         let Node::List(values) = self.nodes.at_mut(slot) else { return };
         if values.has_remains_of_values() {
-            self.unswept.get_or_insert_default().slots.insert(slot);
-        } else if let Some(unswept) = &mut self.unswept {
-            unswept.slots.remove(&slot);
+            self.extra.get_or_insert_default().unswept.insert(slot);
+        } else if let Some(extra) = &mut self.extra {
+            extra.unswept.remove(&slot);
         }
     }
 
     pub(super) fn add_remains(&self, remains: &mut Remains) {
-        let Some(unswept) = &self.unswept else { return };
-        unswept
-            .slots
+        let Some(extra) = &self.extra else { return };
+        extra
+            .unswept
             .iter()
             .filter_map(|slot| self.nodes.at(*slot).1.list())
             .for_each(|values| values.add_remains(remains));
@@ -160,23 +171,20 @@ impl<K: Name> Nodes<K> {
     /// Some names and their data, from the one that was written last on. Equal states have other orders, so what an edit writes
     /// may depend only on all of them.
     pub(crate) fn samples(&self, count: usize) -> impl Iterator<Item = (&K, &Node)> {
-        self.nodes
-            .window(self.recent as usize, count.saturating_mul(16))
-            .take(count)
-            .map(|((name, _), node)| (name, node))
+        self.nodes.window(self.recent as usize, count.saturating_mul(16)).take(count)
     }
 
     /// Whether this replica has lately seen a tag of JSON go from under a name.
     pub(crate) fn has_lost_tag(&self, name: &K) -> bool {
-        self.unswept.as_ref().is_some_and(|unswept| unswept.untagged.contains(&hash::of(0, name)))
+        self.extra.as_ref().is_some_and(|extra| extra.untagged.contains(&hash::of(0, name)))
     }
 
     #[inline]
     fn note_tag(&mut self, slot: u32, place: &NodePlace) {
-        if let (((name, _), Node::LwwRegister(register)), NodePlace::LwwRegister(write)) = (self.nodes.at(slot), place)
+        if let ((name, Node::LwwRegister(register)), NodePlace::LwwRegister(write)) = (self.nodes.at(slot), place)
             && is_bare_tag(register.value_at(*write))
         {
-            let untagged = &mut self.unswept.get_or_insert_default().untagged;
+            let untagged = &mut self.extra.get_or_insert_default().untagged;
             if untagged.len() == UNTAGGED_MAX {
                 *untagged = untagged.split_off(UNTAGGED_MAX / 2);
             }
@@ -184,11 +192,10 @@ impl<K: Name> Nodes<K> {
         }
     }
 
-    fn slot_or(&mut self, name: (K, Kind), make: impl FnOnce() -> Node) -> u32 {
-        let before = self.nodes.len();
-        let slot = self.nodes.slot_or_insert_with(name, make);
-        if self.nodes.len() > before {
-            self.twins.insert(slot, &self.nodes.at(slot).0.0);
+    fn insert(&mut self, name: K, node: Node) -> u32 {
+        let (is_long, slot) = (Twins::is_long(&name), self.nodes.insert(name, node));
+        if is_long {
+            self.extra.get_or_insert_default().twins.insert(slot);
         }
         slot
     }
@@ -196,12 +203,12 @@ impl<K: Name> Nodes<K> {
     /// Returns what is under a name, if it is of the given kind.
     #[must_use]
     pub fn get(&self, name: impl Into<K>, kind: Kind) -> Option<&Node> {
-        self.node(&(name.into(), kind))
+        self.node(&name.into(), kind)
     }
 
     /// Iterates over names and data, ordered by name and then by kind. Sorts first.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&K, &Node)> {
-        self.nodes.sorted().into_iter().map(|((name, _), node)| (name, node))
+        self.nodes.sorted().into_iter()
     }
 
     /// Returns the number of fields or entries. A name with data of two kinds counts twice.
@@ -218,19 +225,19 @@ impl<K: Name> Nodes<K> {
 
     fn drop_if_empty(&mut self, slot: u32) {
         self.note_remains(slot);
-        let node = self.nodes.at_mut(slot);
-        if node.is_bottom() {
-            *node = Node::empty(node.kind(), 0);
-            self.nodes.remove_slot(slot);
-            self.twins.remove(slot);
+        if self.nodes.at(slot).1.is_bottom() {
+            self.nodes.remove(slot);
+            if let Some(extra) = &mut self.extra {
+                extra.twins.remove(slot);
+            }
         }
     }
 
     /// The slot of a node, made if it is not there.
-    fn slot(&mut self, name: (K, Kind)) -> u32 {
-        let (seed, kind) = (self.nodes.seed(), name.1);
-        if !self.nodes.is_at(&name, self.recent) {
-            self.recent = self.slot_or(name, || Node::empty(kind, seed));
+    fn slot(&mut self, name: Cow<'_, K>, kind: Kind) -> u32 {
+        if !self.nodes.is_at(&*name, kind, self.recent) {
+            let known = self.nodes.slot(&*name, kind);
+            self.recent = known.unwrap_or_else(|| self.insert(name.into_owned(), Node::empty(kind, self.nodes.seed())));
         }
         self.recent
     }
@@ -243,12 +250,12 @@ impl Document {
     #[cfg(not(crdt_small))]
     #[inline]
     pub(super) fn originals(&self) -> Option<&super::originals::Originals> {
-        Some(&self.unswept.as_ref()?.originals)
+        Some(&self.extra.as_ref()?.originals)
     }
 
     #[cfg(not(crdt_small))]
     pub(super) fn originals_mut(&mut self) -> &mut super::originals::Originals {
-        &mut self.unswept.get_or_insert_default().originals
+        &mut self.extra.get_or_insert_default().originals
     }
 }
 
@@ -270,7 +277,7 @@ impl<K: Name> Edit<'_, Nodes<K>> {
         let mut dots = Vec::new();
         if let Some(nodes) = self.view() {
             for &kind in kinds {
-                if let Some(node) = nodes.node(&(name.clone(), kind)).filter(|node| node.is_removable()) {
+                if let Some(node) = nodes.node(name, kind).filter(|node| node.is_removable()) {
                     node.visit(&mut |run, _| dots.push(run));
                 }
             }
@@ -284,7 +291,7 @@ impl Node {
     /// Whether all that is in it may live under a key that can be removed.
     pub(crate) fn is_removable(&self) -> bool {
         match self {
-            Node::Record(fields) => fields.nodes.slots().all(|(_, (_, node))| node.is_removable()),
+            Node::Record(fields) => fields.nodes.slots().all(|(.., node)| node.is_removable()),
             node => node.kind().is_removable(),
         }
     }
@@ -306,7 +313,7 @@ impl<K: Name> DotStore for Nodes<K> {
     crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
-        Self { nodes: Keyed::with_seed(seed), twins: Twins::default(), recent: 0, unswept: None }
+        Self { nodes: Table::with_seed(seed), recent: 0, extra: None }
     }
 
     fn is_bottom(&self) -> bool {
@@ -314,7 +321,7 @@ impl<K: Name> DotStore for Nodes<K> {
     }
 
     fn graft(&mut self, dot: Dot, (name, entry): Self::Entry) -> Self::Place {
-        let slot = self.slot((name, entry.kind()));
+        let slot = self.slot(Cow::Owned(name), entry.kind());
         let place = self.nodes.at_mut(slot).graft(dot, entry);
         self.note_remains(slot);
         (slot, place)
@@ -322,9 +329,13 @@ impl<K: Name> DotStore for Nodes<K> {
 
     fn graft_from(&mut self, dots: DotRun, from: &Self, (slot, place): &Self::Place) -> Self::Place {
         let (name, node) = from.nodes.at(*slot);
-        let slot = self.twins.find(&from.twins, *slot).unwrap_or_else(|| {
-            let here = self.nodes.slot(name).unwrap_or_else(|| self.slot(name.clone()));
-            self.twins.pair(here, &from.twins, *slot);
+        let theirs = from.extra.as_ref().map(|extra| &extra.twins);
+        let known = self.extra.as_ref().zip(theirs).and_then(|(extra, theirs)| extra.twins.find(theirs, *slot));
+        let slot = known.unwrap_or_else(|| {
+            let here = self.slot(Cow::Borrowed(name), node.kind());
+            if let Some((extra, theirs)) = self.extra.as_mut().zip(theirs) {
+                extra.twins.pair(here, theirs, *slot);
+            }
             here
         });
         let place = self.nodes.at_mut(slot).graft_from(dots, node, place);
@@ -340,7 +351,7 @@ impl<K: Name> DotStore for Nodes<K> {
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> bool {
         let Some(depth) = depth.checked_sub(1) else { return false };
-        let slot = self.slot((name.clone(), way.kind()));
+        let slot = self.slot(Cow::Borrowed(name), way.kind());
         let is_grafted =
             self.nodes.at_mut(slot).graft_store(way, depth, built, &mut |dots, place| visit(dots, (slot, place)));
         self.drop_if_empty(slot);
@@ -378,11 +389,11 @@ impl<K: Name> DotStore for Nodes<K> {
     }
 
     fn forget_removed(&mut self) {
-        self.nodes.values_mut().for_each(Node::forget_removed);
+        self.nodes.nodes_mut().for_each(Node::forget_removed);
     }
 
     fn rights_at<'s, 'e>(&'s self, (name, entry): &'e mut Self::Entry) -> Option<(&'s BoundedCounter, &'e mut Rights)> {
-        self.node(&(name.clone(), entry.kind()))?.rights_at(entry)
+        self.node(name, entry.kind())?.rights_at(entry)
     }
 
     fn untyped(&self) -> Option<&Document> {
@@ -390,12 +401,12 @@ impl<K: Name> DotStore for Nodes<K> {
     }
 
     fn entry(&self, dot: Dot, (slot, place): &Self::Place) -> Self::Entry {
-        let ((name, _), node) = self.nodes.at(*slot);
+        let (name, node) = self.nodes.at(*slot);
         (name.clone(), node.entry(dot, place))
     }
 
     fn visit(&self, visit: &mut dyn FnMut(DotRun, Self::Place)) {
-        for (slot, (_, node)) in self.nodes.slots() {
+        for (slot, _, node) in self.nodes.slots() {
             node.visit(&mut |dots, place| visit(dots, (slot, place)));
         }
     }
@@ -407,7 +418,7 @@ impl<K: Name> DotStore for Nodes<K> {
     fn observe(&self, (name, entry): &Self::Entry, path: &mut Path) -> Observed {
         path.push(name.step());
         let kind = entry.kind();
-        match self.node(&(name.clone(), kind)) {
+        match self.node(name, kind) {
             Some(node) => node.observe(entry, path),
             None => Node::empty(kind, 0).observe(entry, path),
         }
@@ -422,8 +433,12 @@ impl<K: Name> DotStore for Nodes<K> {
                 return;
             }
         }
-        let name = (name.clone(), entry.kind());
-        entry.undo(now.and_then(|nodes| nodes.node(&name)), removed.and_then(|nodes| nodes.node(&name)), undoing);
+        let kind = entry.kind();
+        entry.undo(
+            now.and_then(|nodes| nodes.node(name, kind)),
+            removed.and_then(|nodes| nodes.node(name, kind)),
+            undoing,
+        );
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
@@ -453,7 +468,7 @@ impl<K: Name> DotStore for Nodes<K> {
     }
 
     fn heap_bytes(&self) -> usize {
-        self.nodes.heap_bytes() + self.nodes.slots().map(|(_, (_, node))| node.heap_bytes()).sum::<usize>()
+        self.nodes.heap_bytes() + self.nodes.slots().map(|(.., node)| node.heap_bytes()).sum::<usize>()
     }
 }
 
@@ -463,7 +478,8 @@ impl Removable for DocumentMap {}
 /// Documents are equal if they have equal data under equal names.
 impl<K: Name> PartialEq for Nodes<K> {
     fn eq(&self, other: &Self) -> bool {
-        self.len() == other.len() && self.nodes.slots().all(|(_, (name, node))| other.node(name) == Some(node))
+        self.len() == other.len()
+            && self.nodes.slots().all(|(_, name, node)| other.stored(name, node.kind()) == Some(node))
     }
 }
 
@@ -481,8 +497,8 @@ impl Document {
     pub fn add_columns<'s>(documents: &[&'s Self], columns: &mut Columns<'s>) {
         let mut fields = BTreeMap::<_, (Vec<usize>, Vec<&'s Node>)>::new();
         for (at, document) in documents.iter().enumerate() {
-            for (_, (name, node)) in document.nodes.slots() {
-                let (present, nodes) = fields.entry(name).or_default();
+            for (_, name, node) in document.nodes.slots() {
+                let (present, nodes) = fields.entry((name, node.kind())).or_default();
                 present.push(at);
                 nodes.push(node);
             }
@@ -584,7 +600,7 @@ impl<K: Name> Nodes<K> {
         for store in stores {
             let sorted = store.nodes.sorted();
             to.varint(sorted.len() as u64);
-            for ((key, _), node) in sorted {
+            for (key, node) in sorted {
                 keys.push(key);
                 nodes.push(node);
             }
@@ -600,7 +616,7 @@ impl<K: Name> Nodes<K> {
     /// Decodes maps that hold only what may be under a key that can be removed.
     pub(super) fn decode_removable(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let maps = Self::decode_any(count, from)?;
-        if !maps.iter().all(|map| map.nodes.slots().all(|(_, (_, node))| node.is_removable())) {
+        if !maps.iter().all(|map| map.nodes.slots().all(|(.., node)| node.is_removable())) {
             return Err(from.error(DecodeErrorKind::OtherKind));
         }
         Ok(maps)

@@ -29,8 +29,8 @@ impl<'a, 'name> Slot<'a, 'name> {
     pub(crate) fn get(self, kind: Kind) -> Option<&'a Node> {
         match self {
             Self::Empty => None,
-            Self::Field(record, name) => record.get(name, kind),
-            Self::Key(map, key) => map.get(key.clone(), kind),
+            Self::Field(record, name) => record.stored(name, kind),
+            Self::Key(map, key) => map.stored(key, kind),
             Self::Item(item) => item.get((), kind),
         }
     }

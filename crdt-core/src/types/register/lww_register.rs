@@ -155,7 +155,7 @@ impl<T: Element> Edit<'_, LwwRegister<T>> {
         let observed = self.view().map(|register| register.siblings.dots()).unwrap_or_default();
         self.put((stamp, value.into()));
         self.retire_unfit(|| None, true);
-        observed.iter().for_each(|dot| self.retire_here(*dot));
+        observed.iter().for_each(|dot| self.retire_overwritten(*dot));
     }
 
     /// Removes all writes that this replica has seen. Returns how many there were. Concurrent writes stay.

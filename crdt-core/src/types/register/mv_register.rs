@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use crate::codec::{DecodeError, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::nested::Nested as _;
+use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path};
 use crate::types::siblings::{self, Siblings as Entries};
 use crate::{Dot, DotRun, DotSet, DotStore, Edit, Element, Removable, Undoing};
@@ -50,7 +51,7 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, Element, Removable, Undoing};
 #[derive(Clone)]
 #[doc(alias = "MVReg")]
 pub struct MvRegister<T: Element> {
-    siblings: Entries<T>,
+    siblings: Large<Entries<T>>,
 }
 
 /// The values of an [`MvRegister`] that stand side by side, with their dots.
@@ -99,7 +100,7 @@ impl<T: Element> Edit<'_, MvRegister<T>> {
         let observed = self.view().map(|register| register.siblings.dots()).unwrap_or_default();
         self.put(value.into());
         self.retire_unfit(|| None, true);
-        observed.iter().for_each(|dot| self.retire_here(*dot));
+        observed.iter().for_each(|dot| self.retire_overwritten(*dot));
     }
 
     /// Writes a value that replaces only the values with the given dots. Other values stay beside it. Use this for a
@@ -119,7 +120,7 @@ impl<T: Element> Edit<'_, MvRegister<T>> {
 
 impl<T: Element> Default for MvRegister<T> {
     fn default() -> Self {
-        Self { siblings: Entries::default() }
+        Self { siblings: large(Entries::default()) }
     }
 }
 
@@ -176,7 +177,7 @@ impl<T: Element> DotStore for MvRegister<T> {
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        let (values, dots) = Entries::rows(stores.iter().map(|store| &store.siblings));
+        let (values, dots) = Entries::rows(stores.iter().map(|store| -> &Entries<T> { &store.siblings }));
         to.dots(dots.iter().map(|dots| dots.iter().copied()), ENTRIES_PER_BYTE);
         to.column(&values);
     }
@@ -184,7 +185,7 @@ impl<T: Element> DotStore for MvRegister<T> {
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let dots = from.dots(count, ENTRIES_PER_BYTE, 1)?;
         let values = from.column::<T>(siblings::total(&dots))?;
-        Ok(Entries::from_rows(values, dots).map(|siblings| Self { siblings }).into_vec())
+        Ok(Entries::from_rows(values, dots).map(|siblings| Self { siblings: large(siblings) }).into_vec())
     }
 
     fn heap_bytes(&self) -> usize {

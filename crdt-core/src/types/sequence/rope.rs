@@ -502,6 +502,10 @@ impl Rope {
                     block.leaves.append(&mut after);
                     continue;
                 }
+                #[cfg(test)]
+                if leaf.len.len == LARGE {
+                    crate::short_paths::ShortPath::LargeLeaf.count();
+                }
                 at += 1;
                 left -= leaf.len.len;
                 text = rest;

@@ -11,6 +11,7 @@ use crate::codec::{Canonical, DEPTH_MAX, DecodeError, DecodeErrorKind, DecodeLim
 use crate::collections::keyed::Keyed;
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
+use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path, Step};
 use crate::state::bytes::{Form, read, write};
 use crate::{Dot, DotRun, DotStore, Edit, Element, Merge};
@@ -43,7 +44,7 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Merge};
 #[derive(Clone)]
 pub struct GSet<T: Element> {
     /// Each element with its dots; none where the set stands alone.
-    pub(crate) elements: Keyed<T, Ordered<Dot>>,
+    pub(crate) elements: Large<Keyed<T, Ordered<Dot>>>,
 }
 
 impl<T: Element> GSet<T> {
@@ -161,7 +162,7 @@ impl<T: Element> DotStore for GSet<T> {
     crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
-        Self { elements: Keyed::with_seed(seed) }
+        Self { elements: large(Keyed::with_seed(seed)) }
     }
 
     fn is_bottom(&self) -> bool {

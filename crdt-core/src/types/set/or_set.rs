@@ -13,6 +13,7 @@ use crate::collections::keyed::Keyed;
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::{At, Ordered};
 use crate::collections::small::SmallVec;
+use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path, Step};
 use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Undoing};
 
@@ -55,7 +56,7 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Undoing};
 #[derive(Clone)]
 #[doc(alias = "Orswot")]
 pub struct OrSet<T: Element> {
-    pub(crate) elements: Keyed<T, Dots>,
+    pub(crate) elements: Large<Keyed<T, Dots>>,
 }
 
 /// The dots of the inserts of one element; mostly one.
@@ -222,7 +223,7 @@ impl<T: Element> DotStore for OrSet<T> {
     crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
-        Self { elements: Keyed::with_seed(seed) }
+        Self { elements: large(Keyed::with_seed(seed)) }
     }
 
     fn is_bottom(&self) -> bool {
@@ -288,7 +289,7 @@ impl<T: Element> DotStore for OrSet<T> {
         let stores = dots.into_iter().map(|dots| {
             if let Some(fresh) = elements.without_repeats() {
                 let pairs = dots.iter().zip(fresh).map(|(dot, element)| (element, Dots::One(dot)));
-                return Keyed::of(pairs, dots.len(), seed).map(|elements| Self { elements });
+                return Keyed::of(pairs, dots.len(), seed).map(|elements| Self { elements: large(elements) });
             }
             let mut store = Self::with_seed(seed);
             store.reserve(dots.len());

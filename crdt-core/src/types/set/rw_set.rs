@@ -12,6 +12,7 @@ use crate::collections::keyed::Keyed;
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::{At, Ordered};
 use crate::collections::small::SmallVec;
+use crate::collections::small::{Large, large};
 use crate::collections::sort::Sort as _;
 use crate::data::change::{Observed, Path, Step};
 use crate::{Dot, DotRun, DotStore, Edit, Element, Undoing};
@@ -48,7 +49,7 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Undoing};
 #[derive(Clone)]
 pub struct RwSet<T: Element> {
     /// The calls that no later call for the same element has seen, by dot: true for an insert.
-    pub(crate) calls: Keyed<T, Ordered<(Dot, bool)>>,
+    pub(crate) calls: Large<Keyed<T, Ordered<(Dot, bool)>>>,
     len: usize,
 }
 
@@ -150,7 +151,7 @@ impl<T: Element> DotStore for RwSet<T> {
     crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
-        Self { calls: Keyed::with_seed(seed), len: 0 }
+        Self { calls: large(Keyed::with_seed(seed)), len: 0 }
     }
 
     fn is_bottom(&self) -> bool {

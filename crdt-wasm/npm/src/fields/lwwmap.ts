@@ -1,6 +1,6 @@
 import { Base } from "./base.js";
 import { readData, readIndex } from "./plain/read.js";
-import { type MapData, type MapSnapshot, snapshotOf, TreeMap } from "./snapshot.js";
+import { entriesOf, type MapData, type MapSnapshot, snapshotOf, TreeMap } from "./snapshot.js";
 import type { AssignOptions } from "./schema.js";
 import { Sorted } from "./sorted.js";
 import { keysOf } from "./tree.js";
@@ -94,6 +94,12 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
   override drop(): void {
     super.drop();
     this.#sorted.forget();
+  }
+
+  /** @internal */
+  override assume(snapshot: MapSnapshot<string, T, L>): void {
+    super.assume(snapshot);
+    this.#sorted.assume(...entriesOf<T>(snapshot), snapshot);
   }
 
   /** @internal */

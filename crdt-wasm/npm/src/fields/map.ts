@@ -1,5 +1,5 @@
 import { Entries } from "./entries.js";
-import { type MapData, type MapSnapshot, snapshotOf } from "./snapshot.js";
+import { entriesOf, type MapData, type MapSnapshot, snapshotOf } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
 import { keysOf, type Tree } from "./tree.js";
 import { type AssignOptions, KINDS, type Plain } from "./schema.js";
@@ -94,6 +94,14 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
     if (!this.takes(key)) return;
     this.#sorted.note(key);
     this.#keys?.note(key);
+  }
+
+  /** @internal */
+  override assume(snapshot: MapSnapshot<K, S, L>): void {
+    super.assume(snapshot);
+    const [keys, values] = entriesOf<S>(snapshot) as [K[], S[]];
+    this.assumeEntries(keys, values);
+    this.#sorted.assume(keys, values, snapshot);
   }
 
   /** @internal */

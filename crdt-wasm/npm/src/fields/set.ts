@@ -40,6 +40,14 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
   }
 
   /** @internal */
+  override assume(snapshot: readonly T[]): void {
+    super.assume(snapshot);
+    const items = snapshot as readonly unknown[] as readonly Key[];
+    this.#isSortable = SORTABLE.find((test) => items.every(test));
+    this.#sorted.assume(items, items, snapshot);
+  }
+
+  /** @internal */
   override make(): readonly T[] {
     return this.#sorted.snapshot((tree) => Object.freeze(keysOf(tree))) as readonly unknown[] as readonly T[];
   }

@@ -1,3 +1,4 @@
+import { byCodePoint } from "../base/values.js";
 import { find, type Key, leaves, type Tree } from "./tree.js";
 
 /**
@@ -23,6 +24,12 @@ export type MapData<K extends Key, V> = { readonly [key in K]: V } | ReadonlyMap
  */
 export function snapshotOf<K extends Key, V, L extends boolean>(tree: Tree<K, V>, large: boolean | undefined): MapSnapshot<K, V, L> {
   return (large ? new TreeMap(tree) : recordOf(tree)) as MapSnapshot<K, V, L>;
+}
+
+/** @internal The keys and values of a plain snapshot whose keys are texts, sorted by key. */
+export function entriesOf<V>(snapshot: object): [keys: string[], values: V[]] {
+  const keys = Object.keys(snapshot).sort(byCodePoint);
+  return [keys, keys.map((key) => (snapshot as Record<string, V>)[key] as V)];
 }
 
 /** @internal */

@@ -33,6 +33,13 @@ export class Sorted<K extends Key, V> {
     this.#changed = undefined;
   }
 
+  /** Takes the content and its snapshot, which were read with a container above. */
+  assume(keys: readonly K[], values: readonly V[], snapshot: unknown): void {
+    this.#tree = treeOf(keys, values);
+    this.#changed = new Map();
+    this.#shown = { tree: this.#tree, snapshot };
+  }
+
   get(key: K): V | undefined {
     if (this.#changed?.has(key)) return this.source.look(key, this.#changed.get(key));
     return find((this.#changed && this.#tree) ?? this.tree, key);

@@ -42,7 +42,7 @@ impl BoundedCounter {
 
     /// Moves a row to another id. `before` has the rows from before the edits that move, and `after` those with them.
     pub(super) fn reissue(row: &mut Rights, before: Option<&Self>, after: Option<&Self>, undoing: &mut Undoing) {
-        let before = before.map(|counter| &counter.totals);
+        let before = before.map(|counter| -> &Totals<_> { &counter.totals });
         let Some(dot) = Totals::reissue(row, before, undoing) else { return };
         let writer = dot.replica();
         let mut all = row.clone();

@@ -32,7 +32,10 @@ impl Leaf {
     /// Takes spans off the front until a leaf is full enough. The leaf has no text yet.
     pub(super) fn take_from(rest: &mut &mut [Span]) -> Self {
         // The end of the run goes into a usual leaf, as somebody may type there.
-        if rest[0].shown() >= LARGE + LOADED_MAX {
+        let is_long = rest[0].shown() >= LARGE + LOADED_MAX;
+        #[cfg(test)]
+        let is_long = is_long && crate::short_paths::ShortPath::LargeLeaf.is_open();
+        if is_long {
             let spans = Vec::from([rest[0].take(LARGE as u32)]);
             rest[0] = rest[0].skip(LARGE as u32);
             return Self { spans, text: String::new(), len: Extent { len: LARGE, utf16: LARGE }, has_break: false };

@@ -70,6 +70,12 @@ export class JsonRoot extends Base<JsonObject> {
   }
 
   /** @internal */
+  override assume(snapshot: JsonObject): void {
+    super.assume(snapshot);
+    this.#mirror = new JsonMirror(snapshot);
+  }
+
+  /** @internal */
   override make(): JsonObject {
     if (!this.core.isTold) this.noteAt([]);
     return (this.#mirror ??= new JsonMirror()).follow(this).snapshot();

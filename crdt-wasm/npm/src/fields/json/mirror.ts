@@ -151,9 +151,15 @@ class Cell {
 }
 
 export class JsonMirror {
-  readonly #root = new Cell(Object.freeze({}));
-  #written: Written = true;
+  readonly #root: Cell;
+  #written: Written;
   #count = 0;
+
+  /** Begins with a snapshot that is up to date, or else reads all when it is first followed. */
+  constructor(snapshot?: JsonObject) {
+    this.#root = new Cell(snapshot ?? Object.freeze({}));
+    this.#written = snapshot ? new Map() : true;
+  }
 
   get isEmpty(): boolean {
     return this.#root.parts.size === 0;

@@ -5,7 +5,7 @@ import { answerOf, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
 import { readId } from "../ids.js";
 import { idsOfSnapshots } from "../order.js";
-import type { AnyType, Kind, Schema } from "../schema.js";
+import type { AnyType, Schema } from "../schema.js";
 import { Form, StepType } from "../../ffi/tables.js";
 
 export interface RawStep {
@@ -123,12 +123,14 @@ export function assignable(type: AnyType | undefined, data: unknown): unknown {
   return Object.fromEntries(Object.entries(data).map(entry));
 }
 
-/** Maps, sets, trees and rich texts are not here: they remember more than their snapshots. */
-const FLAT: readonly Kind[] = ["counter", "ewFlag", "lwwRegister", "text"];
-
-/** A value that fails its check needs its place, for the notice. */
-const isFlat = ({ kind, fields, item, check }: AnyType): boolean =>
-  fields ? Object.values(fields).every(isFlat) : kind === "list" ? isFlat(item as AnyType) : FLAT.includes(kind) && !check;
+/**
+ * Whether a snapshot is plain data, and all that its field needs to go on from it. Trees, rich texts and large maps keep more, an object
+ * does not tell the number 2 from the text "2", and a value that fails its check needs its place for the notice.
+ */
+function isFlat({ kind, fields, item, check, large, keys, json }: AnyType): boolean {
+  if (check || large || keys === "number" || kind === "tree" || kind === "richText") return false;
+  return fields ? Object.values(fields).every(isFlat) : Boolean(json) || !item || isFlat(item);
+}
 
 /** Reads all items of a list or tree with one call, and makes no objects for their places. Nothing if their type needs those. */
 export function readItems(container: Base<unknown>): unknown[] | undefined {

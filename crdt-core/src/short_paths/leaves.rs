@@ -1,0 +1,58 @@
+//! Two writers load a long text, edit it, undo and merge.
+
+use std::prelude::rust_2024::*;
+
+use super::ShortPath;
+use crate::types::sequence::tests::{Chance, seeds};
+use crate::{Causal, Change, History, Merge, ReplicaId, Side, Text, Writer, decode};
+
+/// What a replica showed after a step: its text, the changes, the bytes of the delta, and three answers about one place.
+type Seen = (String, Vec<Change>, Vec<u8>, [usize; 3]);
+
+/// Long stretches without line breaks, with them, and beyond ASCII.
+fn long_text(chance: &mut Chance) -> String {
+    let words = ["plain words ", "a short line\n", "plain words ", "wörter 😀 "];
+    (0..3).map(|_| words[chance.below(words.len())].repeat(1_500 + chance.below(2_500))).collect()
+}
+
+fn play(seed: u64) -> (Vec<Seen>, Vec<u8>) {
+    let (chance, mut first, mut seen) = (&mut Chance::new(seed), Causal::<Text>::new(), Vec::new());
+    let _ = first.edit(&mut Writer::new(ReplicaId::from_u128(9)), |text| text.push(&long_text(chance)));
+    let loaded = |bytes: &[u8]| decode::<Causal<Text>>(bytes).unwrap();
+    let mut people =
+        [1, 2].map(|id| (loaded(&first.encode()), Writer::new(ReplicaId::from_u128(id)), History::<Text>::new(9)));
+    for _ in 0..16 {
+        let own = chance.below(2);
+        let theirs = people[1 - own].0.diff_to(&people[own].0);
+        let (state, writer, history) = &mut people[own];
+        let (mut twin, at) = (state.clone(), chance.below(state.len() + 1));
+        let (anchor, end) = (state.anchor(at, Side::Before), state.len().min(at + [0, 1, 40, 9_000][chance.below(4)]));
+        let delta = match chance.below(6) {
+            0 => {
+                state.merge(&theirs);
+                theirs
+            }
+            1 => state.edit(writer, |text| _ = history.undo(text).keep()).0,
+            kind => {
+                let insert = ["", "x", "é\n", "😀"][kind - 2];
+                state.edit(writer, |text| history.record(text, |text| text.splice(at..end, insert)).keep()).0
+            }
+        };
+        let index = state.resolve(&anchor);
+        let answers = [index, state.utf16_at(index), state.index_at_utf16(state.len_utf16() / 2)];
+        seen.push((state.to_string(), twin.merge_changes(&delta), delta.encode(), answers));
+        if chance.below(4) == 0 {
+            *state = loaded(&state.encode());
+        }
+    }
+    (seen, people[0].0.encode())
+}
+
+#[test]
+fn a_text_in_large_leaves_gives_the_bytes_values_changes_and_undo_of_one_in_small_leaves() {
+    let seeds = seeds(6);
+    for seed in seeds.clone() {
+        assert!(play(seed) == ShortPath::LargeLeaf.without(|| play(seed)), "seed {seed}");
+    }
+    assert!(ShortPath::LargeLeaf.taken() > 3 * seeds.count() as u64, "{} leaves", ShortPath::LargeLeaf.taken());
+}

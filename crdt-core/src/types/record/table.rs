@@ -1,0 +1,210 @@
+//! The fields of a struct, or the keys of a map, each with its data.
+
+use core::borrow::Borrow;
+use core::hash::Hash;
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use hashbrown::HashTable;
+
+use super::node::Node;
+use crate::Kind;
+use crate::collections::hash;
+use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
+
+/// Up to so many names are compared one by one.
+const SCANNED_MAX: usize = 8;
+
+/// Finds a node by its name and kind, or by its slot, which stays until the node is removed.
+///
+/// A document has one of these for each item and each struct. So a small one is a single row of the exact size, without an index.
+pub(super) struct Table<K> {
+    row: Vec<Option<(K, Node)>>,
+    index: Option<Box<Index>>,
+    seed: u64,
+}
+
+#[derive(Clone, Default)]
+struct Index {
+    /// The low half of each name's hash, and its slot.
+    slots: HashTable<(u32, u32)>,
+    free: Vec<u32>,
+}
+
+/// The hash table picks a bucket by the low bits, and tells neighbours apart by the high ones.
+fn spread((half, _): &(u32, u32)) -> u64 {
+    u64::from(*half) << 32 | u64::from(*half)
+}
+
+/// A copy keeps the spare room, so that its first new name does not move all nodes.
+impl<K: Clone> Clone for Table<K> {
+    fn clone(&self) -> Self {
+        let mut row = Vec::with_capacity(self.row.capacity());
+        row.extend_from_slice(&self.row);
+        Self { row, index: self.index.clone(), seed: self.seed }
+    }
+}
+
+impl<K: Ord + Hash> Table<K> {
+    pub(super) fn with_seed(seed: u64) -> Self {
+        Self { row: Vec::new(), index: None, seed }
+    }
+
+    pub(super) fn seed(&self) -> u64 {
+        self.seed
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.index.as_ref().map_or_else(|| self.row.iter().flatten().count(), |index| index.slots.len())
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.row.is_empty()
+    }
+
+    fn half<Q: Hash + ?Sized>(&self, name: &Q, kind: Kind) -> u32 {
+        hash::of(self.seed, name) as u32 ^ kind as u32
+    }
+
+    /// Whether a name is in a slot. Any number may be asked for.
+    #[inline]
+    pub(super) fn is_at<Q: Eq + ?Sized>(&self, name: &Q, kind: Kind, slot: u32) -> bool
+    where
+        K: Borrow<Q>,
+    {
+        matches!(self.row.get(slot as usize), Some(Some((own, node))) if own.borrow() == name && node.kind() == kind)
+    }
+
+    pub(super) fn slot<Q: Eq + Hash + ?Sized>(&self, name: &Q, kind: Kind) -> Option<u32>
+    where
+        K: Borrow<Q>,
+    {
+        let Some(index) = &self.index else {
+            return (0..self.row.len() as u32).find(|slot| self.is_at(name, kind, *slot));
+        };
+        let half = self.half(name, kind);
+        Some(index.slots.find(spread(&(half, 0)), |found| found.0 == half && self.is_at(name, kind, found.1))?.1)
+    }
+
+    /// Adds a node, and returns its slot. No node of its kind may have this name yet.
+    pub(super) fn insert(&mut self, name: K, node: Node) -> u32 {
+        let free = match &mut self.index {
+            Some(index) => index.free.pop(),
+            None => self.row.iter().position(Option::is_none).map(|slot| slot as u32),
+        };
+        let slot = free.unwrap_or(self.row.len() as u32);
+        if free.is_none() {
+            if self.row.len() < SCANNED_MAX {
+                self.row.reserve_exact(1);
+            }
+            self.row.push(None);
+        }
+        self.row[slot as usize] = Some((name, node));
+        if self.row.len() > SCANNED_MAX {
+            // A row grows only when it is full.
+            let first = if self.index.is_some() { slot } else { 0 };
+            for slot in first..=slot {
+                let (name, node) = self.at(slot);
+                let found = (self.half(name, node.kind()), slot);
+                self.index.get_or_insert_default().slots.insert_unique(spread(&found), found, spread);
+            }
+        }
+        slot
+    }
+
+    pub(super) fn remove(&mut self, slot: u32) {
+        if self.len() == 1 {
+            *self = Self::with_seed(self.seed);
+            return;
+        }
+        let Some((name, node)) = self.row[slot as usize].take() else { unreachable!("a place names a full slot") };
+        if self.index.is_some() {
+            let found = (self.half(&name, node.kind()), slot);
+            let Index { slots, free } = &mut **self.index.get_or_insert_default();
+            if let Ok(entry) = slots.find_entry(spread(&found), |other| *other == found) {
+                entry.remove();
+            }
+            free.push(slot);
+        }
+    }
+
+    #[inline]
+    pub(super) fn at(&self, slot: u32) -> (&K, &Node) {
+        let Some((name, node)) = &self.row[slot as usize] else { unreachable!("a place names a full slot") };
+        (name, node)
+    }
+
+    #[inline]
+    pub(super) fn at_mut(&mut self, slot: u32) -> &mut Node {
+        let Some((_, node)) = &mut self.row[slot as usize] else { unreachable!("a place names a full slot") };
+        node
+    }
+
+    /// Iterates over all slots. Use it only where the order cannot be seen.
+    pub(super) fn slots(&self) -> impl Iterator<Item = (u32, &K, &Node)> {
+        let slots =
+            (0..).zip(&self.row).filter_map(|(slot, pair)| pair.as_ref().map(|(name, node)| (slot, name, node)));
+        #[cfg(test)]
+        let slots = slots.inspect(|_| crate::collections::steps::count());
+        slots
+    }
+
+    /// Iterates over so many slots from one on, going round.
+    pub(super) fn window(&self, first: usize, count: usize) -> impl Iterator<Item = (&K, &Node)> {
+        let len = self.row.len();
+        (0..count.min(len)).filter_map(move |nth| self.row[(first % len + nth) % len].as_ref().map(|it| (&it.0, &it.1)))
+    }
+
+    pub(super) fn nodes_mut(&mut self) -> impl Iterator<Item = &mut Node> {
+        self.row.iter_mut().filter_map(|pair| Some(&mut pair.as_mut()?.1))
+    }
+
+    /// Returns all pairs, by name and then by kind.
+    pub(super) fn sorted(&self) -> Vec<(&K, &Node)> {
+        let mut pairs = self.slots().map(|(_, name, node)| (name, node)).into_vec();
+        pairs.order_by(|one, other| one.0.cmp(other.0).then_with(|| one.1.kind().cmp(&other.1.kind())));
+        pairs
+    }
+
+    pub(super) fn heap_bytes(&self) -> usize {
+        let index = self.index.as_ref().map_or(0, |index| index.slots.allocation_size() + 4 * index.free.capacity());
+        self.row.capacity() * size_of::<Option<(K, Node)>>() + index
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::collections::BTreeMap;
+
+    use super::*;
+
+    #[test]
+    fn names_keep_their_slots_while_the_index_comes_and_goes() {
+        fn holds(steps: Vec<(u8, u8)>) -> bool {
+            let (mut table, mut slots) = (Table::with_seed(7), BTreeMap::new());
+            let named = |nth: u8| (nth / 2, [Kind::EwFlag, Kind::Text][usize::from(nth % 2)]);
+            let names = 2 * SCANNED_MAX as u8;
+            let filled = steps.into_iter().map(|(dice, nth)| (dice % 3 > 0, nth % names));
+            let emptied = (0..names).map(|nth| (false, nth));
+            filled.chain(emptied).chain([(true, 3)]).all(|(comes, nth)| {
+                let (name, kind) = named(nth);
+                if comes {
+                    slots.entry(nth).or_insert_with(|| table.insert(name, Node::empty(kind, 0)));
+                } else if let Some(slot) = slots.remove(&nth) {
+                    table.remove(slot);
+                }
+                table.is_empty() == slots.is_empty()
+                    && table.len() == slots.len()
+                    && table
+                        .sorted()
+                        .iter()
+                        .map(|(name, node)| (**name, node.kind()))
+                        .eq(slots.keys().map(|it| named(*it)))
+                    && (0..names).all(|nth| table.slot(&named(nth).0, named(nth).1) == slots.get(&nth).copied())
+            })
+        }
+        quickcheck::QuickCheck::new().tests(200).quickcheck(holds as fn(_) -> bool);
+    }
+}
