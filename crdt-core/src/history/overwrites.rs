@@ -2,6 +2,8 @@
 //!
 //! To undo such a write would bring back the one before, only to take that out next. So the later dot simply stands for the
 //! earlier one, in the record that wrote that.
+//!
+//! The history forgets the dropped writes. So if the undo of another writer brings one of them back, it counts as that writer's, and stays.
 
 use alloc::vec::Vec;
 

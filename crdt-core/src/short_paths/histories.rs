@@ -72,6 +72,14 @@ pub(super) fn play<S: DotStore>(schema: &Schema, seed: u64, writers: usize) -> V
 where
     for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
 {
+    play_with(schema, seed, writers, writers)
+}
+
+/// Only the first `undoers` of those undo and redo.
+fn play_with<S: DotStore>(schema: &Schema, seed: u64, writers: usize, undoers: usize) -> Vec<Edited<S>>
+where
+    for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
+{
     let (shape, chance, mut edits) = (schema.shape(), &mut Chance::new(seed), Vec::new());
     let mut people = [1, 2, 3].map(|id| Person::<S> {
         state: Causal::new(),
@@ -88,8 +96,8 @@ where
                 person.state.merge(theirs);
                 person.data = data;
             }
-            2 => edits.push(person.edit(&shape, &|history, root| _ = history.undo(root).keep())),
-            3 => edits.push(person.edit(&shape, &|history, root| _ = history.redo(root).keep())),
+            2 if own < undoers => edits.push(person.edit(&shape, &|history, root| _ = history.undo(root).keep())),
+            3 if own < undoers => edits.push(person.edit(&shape, &|history, root| _ = history.redo(root).keep())),
             kind => {
                 let data = schema.data(person.data.as_ref(), chance);
                 edits.push(person.edit(&shape, &|history, root| {
@@ -183,6 +191,7 @@ fn a_step_that_drops_its_overwrites_is_undone_and_redone_as_one_that_keeps_them(
 }
 
 /// Without lists and texts no id decides anything. So several writers can take part, and the changes are equal, too.
+/// The second writer does not undo, as that could bring back a dropped write: see `history/overwrites.rs`.
 #[test]
 fn dropped_overwrites_change_nothing_for_writers_who_overwrite_each_other() {
     let (register, seeds) = (Schema::Leaf(Type::Of(Kind::LwwRegister)), seeds(60));
@@ -194,8 +203,9 @@ fn dropped_overwrites_change_nothing_for_writers_who_overwrite_each_other() {
     ];
     for seed in seeds.clone() {
         let schema = Schema::Struct(Vec::from([("a", register.clone()), ("b", others[seed as usize % 3].clone())]));
-        let seen =
-            || play::<Document>(&schema, seed, 2).into_iter().map(|it| (it.value, it.reported)).collect::<Vec<_>>();
+        let seen = || {
+            play_with::<Document>(&schema, seed, 2, 1).into_iter().map(|it| (it.value, it.reported)).collect::<Vec<_>>()
+        };
         let (short, general) = (seen(), ShortPath::Overwrite.without(seen));
         for nth in 0..short.len().max(general.len()) {
             assert_eq!(short.get(nth), general.get(nth), "seed {seed}, edit {nth}, {schema:?}");

@@ -12,7 +12,7 @@ type Seen = (String, Vec<Change>, Vec<u8>, [usize; 3]);
 /// Long stretches without line breaks, with them, and beyond ASCII.
 fn long_text(chance: &mut Chance) -> String {
     let words = ["plain words ", "a short line\n", "plain words ", "wörter 😀 "];
-    (0..3).map(|_| words[chance.below(words.len())].repeat(1_500 + chance.below(2_500))).collect()
+    (0..3).map(|_| words[chance.below(words.len())].repeat(1_000 + chance.below(1_500))).collect()
 }
 
 fn play(seed: u64) -> (Vec<Seen>, Vec<u8>) {

@@ -21,10 +21,6 @@ impl<T> Default for Siblings<T> {
 }
 
 impl<T> Siblings<T> {
-    pub(crate) fn of(dot: Dot, entry: T) -> Self {
-        Self { entries: Slab::of((dot, entry)) }
-    }
-
     pub(crate) fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
@@ -43,12 +39,6 @@ impl<T> Siblings<T> {
 
     pub(crate) fn get(&self, slot: u32) -> &T {
         &self.entries.get(slot).1
-    }
-
-    /// A shortcut to an entry that never had a sibling.
-    #[inline]
-    pub(crate) fn only_mut(&mut self) -> Option<&mut (Dot, T)> {
-        self.entries.only_mut()
     }
 
     /// In any order: only where order cannot be seen.

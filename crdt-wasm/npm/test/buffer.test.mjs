@@ -22,15 +22,15 @@ function shared(one, other, path = "", paths = new Set()) {
   return paths;
 }
 
-/** Counts the buffers that a function reads. */
-function buffersOf(work) {
-  const real = seam.read_items;
+/** Counts the places in items that a function looks up. */
+function lookupsOf(work) {
+  const real = seam.pass;
   let count = 0;
-  seam.read_items = (...given) => (count++, real(...given));
+  seam.pass = (...given) => (count++, real(...given));
   try {
     work();
   } finally {
-    seam.read_items = real;
+    seam.pass = real;
   }
   return count;
 }
@@ -54,8 +54,9 @@ test("items that are read in one buffer show and share what they do when they ar
 
     const readers = [unchecked, checked].map((item) => open(item, first.encode()));
     if (dice.oneIn(2)) for (const doc of readers) doc.root.items.subscribe(() => {});
-    const [buffers, without] = readers.map((doc) => buffersOf(() => doc.root.items.snapshot()));
-    if (buffers > without) for (const [kind, count] of reached) reached.set(kind, count + Number(contains(shape, (inner) => inner.kind === kind)));
+    const [lookups, without] = readers.map((doc) => lookupsOf(() => doc.root.items.snapshot()));
+    assert.ok(without > 0);
+    if (lookups === 0) for (const [kind, count] of reached) reached.set(kind, count + Number(contains(shape, (inner) => inner.kind === kind)));
 
     let before = [];
     for (let step = 0; step < 5; step++) {

@@ -28,6 +28,7 @@ const FAULTS = [
   ["the editor's short path ignores inherited marks", "editors/rich/direct.js", "isKept ? marks : only(run.marks, dialect.knows)", "marks", "prosemirror.direct", "the short path"],
   ["the editor's short path takes blocks with hidden text", "editors/rich/direct.js", "!isOneToOne || ", "", "prosemirror.direct", "the short path"],
   ["the editor's short path moves positions in marked text", "editors/rich/direct.js", "setMap(tr, changedRanges(old, line, from, to, start));", "", "prosemirror.direct", "the short path"],
+  ["a map from a list's buffer forgets its entries", "fields/map.js", "this.#sorted.assume(keys, values, snapshot);", "this.#sorted.assume([], [], snapshot);", "buffer", "items that are read"],
   ["a port that is closed is forgotten to be told", "document/link.js", "if (frame === null)", "if (false)", "link", "two documents on a message channel"],
 ];
 

@@ -35,7 +35,7 @@ pub(crate) fn answer(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, un
     match (&mut undoing.query, key_in(entry)) {
         (Query::Context(context), Some(key)) => {
             for (_, (stamp, tag)) in slot.register().into_iter().through(LwwRegister::writes) {
-                context.tags.push(Tag { depth: depth_of(entry), stamp: *stamp, is_owner: owns(tag, key) });
+                context.tags.push(Tag { depth: depth_of(entry), stamp, is_owner: owns(tag, key) });
             }
         }
         (Query::Near(near), None) if matches!(entry.kind(), Kind::LwwRegister | Kind::EwFlag) => {
@@ -88,15 +88,15 @@ fn judge(slot: Slot<'_, '_>, is_packed: bool, entry: &mut NodeEntry, visibility:
             }
             visibility.origin = key.and_then(dot_of);
             match register.and_then(|register| register.writes().find(|(_, (_, tag))| owns(tag, key))) {
-                Some((_, own)) => (Hidden::Overruled, own.clone()),
+                Some((_, (stamp, tag))) => (Hidden::Overruled, (stamp, tag.clone())),
                 None if detail < Detail::All => (Hidden::Removed, (Timestamp::default(), Value::Null)),
                 None => (Hidden::Removed, (Timestamp::default(), tag_for(slot, key))),
             }
         }
     };
-    (visibility.hidden, visibility.winner) = (Some(hidden), winner.map(|(dot, _)| *dot));
+    (visibility.hidden, visibility.winner) = (Some(hidden), winner.map(|(dot, _)| dot));
     if let Some((dot, (_, tag))) = winner.filter(|_| detail == Detail::All && hidden != Hidden::InPart) {
-        visibility.blockers.insert(*dot);
+        visibility.blockers.insert(dot);
         add(slot.get(Kind::List).filter(|_| owns(tag, None)), &mut visibility.blockers);
         for (key, node) in slot.map().into_iter().through(DocumentMap::iter) {
             add(owns(tag, Some(key)).then_some(node), &mut visibility.blockers);

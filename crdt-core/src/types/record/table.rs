@@ -23,7 +23,8 @@ const SCANNED_MAX: usize = 8;
 pub(super) struct Table<K> {
     row: Vec<Option<(K, Node)>>,
     index: Option<Box<Index>>,
-    seed: u64,
+    /// In halves, so that it pads nothing in a page.
+    seed: [u32; 2],
 }
 
 #[derive(Clone, Default)]
@@ -49,11 +50,11 @@ impl<K: Clone> Clone for Table<K> {
 
 impl<K: Ord + Hash> Table<K> {
     pub(super) fn with_seed(seed: u64) -> Self {
-        Self { row: Vec::new(), index: None, seed }
+        Self { row: Vec::new(), index: None, seed: [seed as u32, (seed >> 32) as u32] }
     }
 
     pub(super) fn seed(&self) -> u64 {
-        self.seed
+        u64::from(self.seed[1]) << 32 | u64::from(self.seed[0])
     }
 
     pub(super) fn len(&self) -> usize {
@@ -65,7 +66,7 @@ impl<K: Ord + Hash> Table<K> {
     }
 
     fn half<Q: Hash + ?Sized>(&self, name: &Q, kind: Kind) -> u32 {
-        hash::of(self.seed, name) as u32 ^ kind as u32
+        hash::of(self.seed(), name) as u32 ^ kind as u32
     }
 
     /// Whether a name is in a slot. Any number may be asked for.
@@ -116,7 +117,7 @@ impl<K: Ord + Hash> Table<K> {
 
     pub(super) fn remove(&mut self, slot: u32) {
         if self.len() == 1 {
-            *self = Self::with_seed(self.seed);
+            *self = Self::with_seed(self.seed());
             return;
         }
         let Some((name, node)) = self.row[slot as usize].take() else { unreachable!("a place names a full slot") };

@@ -8,10 +8,12 @@ use crate::codec::{
     Canonical, DEPTH_MAX, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, ENTRIES_PER_BYTE, Encoder, Kind,
 };
 use crate::collections::nested::Nested as _;
+use crate::collections::slab::Slab;
+use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
 use crate::data::change::{Observed, Path};
 use crate::state::bytes::{Form, read, write};
-use crate::types::siblings::{self, Siblings};
+use crate::types::siblings;
 use crate::{Dot, DotRun, DotStore, Edit, Element, Merge, Removable, ReplicaId, Timestamp, Undoing};
 
 /// A register in which the last write wins. Of two concurrent writes one is lost, by design.
@@ -56,7 +58,8 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Merge, Removable, ReplicaId, T
 #[doc(alias = "LWWReg")]
 pub struct LwwRegister<T: Element> {
     // Alone there is at most one, under its replica's dot 1, which then names the replica only.
-    siblings: Siblings<(Timestamp, T)>,
+    // The time lies beside the dot, where a pair with the value would leave a gap.
+    siblings: Slab<(Dot, Timestamp, T)>,
 }
 
 impl<T: Element> LwwRegister<T> {
@@ -67,21 +70,33 @@ impl<T: Element> LwwRegister<T> {
     }
 
     pub(crate) fn value_at(&self, slot: u32) -> &T {
-        &self.siblings.get(slot).1
+        &self.siblings.get(slot).2
     }
 
     /// In any order.
-    pub(crate) fn writes(&self) -> impl Iterator<Item = &(Dot, (Timestamp, T))> {
-        self.siblings.iter()
+    pub(crate) fn writes(&self) -> impl Iterator<Item = (Dot, (Timestamp, &T))> {
+        self.siblings.iter().map(|(_, (dot, stamp, value))| (*dot, (*stamp, value)))
     }
 
-    pub(crate) fn winner(&self) -> Option<&(Dot, (Timestamp, T))> {
-        self.siblings.iter().max_by_key(|(dot, (stamp, value))| (*stamp, *dot, value))
+    pub(crate) fn winner(&self) -> Option<(Dot, (Timestamp, &T))> {
+        let writes = self.siblings.iter().map(|(_, write)| write);
+        writes.max_by_key(|(dot, stamp, value)| (stamp, dot, value)).map(|(dot, stamp, value)| (*dot, (*stamp, value)))
+    }
+
+    /// Returns the writes by dot.
+    fn sorted(&self) -> SmallVec<[&(Dot, Timestamp, T); 1]> {
+        let mut writes: SmallVec<[_; 1]> = self.siblings.iter().map(|(_, write)| write).collect();
+        writes.order_by_key(|write| write.0);
+        writes
+    }
+
+    fn dots(&self) -> SmallVec<[Dot; 1]> {
+        self.sorted().iter().map(|write| write.0).collect()
     }
 
     /// What ranks registers that stand alone. A dot that a write had in a causal store names only its replica here.
     fn rank(&self) -> Option<(Timestamp, ReplicaId, &T)> {
-        self.winner().map(|(dot, (stamp, value))| (*stamp, dot.replica(), value))
+        self.winner().map(|(dot, (stamp, value))| (stamp, dot.replica(), value))
     }
 
     /// Returns the value of the winning write, or `None` if nothing is written.
@@ -93,15 +108,15 @@ impl<T: Element> LwwRegister<T> {
     /// Returns the timestamp of the winning write.
     #[must_use]
     pub fn stamp(&self) -> Option<Timestamp> {
-        self.winner().map(|(_, (stamp, _))| *stamp)
+        self.winner().map(|(_, (stamp, _))| stamp)
     }
 
     /// Returns all concurrent writes that no later write has replaced. The winner is the last one.
     #[must_use]
     pub fn siblings(&self) -> Vec<(Timestamp, &T)> {
-        let mut siblings: Vec<_> = self.siblings.iter().into_vec();
-        siblings.order_by_key(|(dot, (stamp, value))| (*stamp, *dot, value));
-        siblings.into_iter().map(|(_, (stamp, value))| (*stamp, value)).into_vec()
+        let mut siblings: Vec<_> = self.writes().into_vec();
+        siblings.order_by_key(|(dot, (stamp, value))| (*stamp, *dot, *value));
+        siblings.into_iter().map(|(_, write)| write).into_vec()
     }
 
     /// Writes a value to a register outside a [`Causal`](crate::Causal). Returns the delta to send: a register with
@@ -118,14 +133,14 @@ impl<T: Element> LwwRegister<T> {
     }
 
     fn alone(stamp: Timestamp, replica: ReplicaId, value: T) -> Self {
-        Self { siblings: Siblings::of(Dot::known(replica, 1), (stamp, value)) }
+        Self { siblings: Slab::of((Dot::known(replica, 1), stamp, value)) }
     }
 
     /// Takes a write that ranks above all here, and then stands alone. Returns whether it did.
     #[inline]
     fn keep_later(&mut self, stamp: Timestamp, replica: ReplicaId, value: &T) -> bool {
-        if let Some(only) = self.siblings.only_mut().filter(|(_, (before, _))| *before < stamp) {
-            *only = (Dot::known(replica, 1), (stamp, value.clone()));
+        if let Some(only) = self.siblings.only_mut().filter(|(_, before, _)| *before < stamp) {
+            *only = (Dot::known(replica, 1), stamp, value.clone());
             return true;
         }
         let is_later = Some((stamp, replica, value)) > self.rank();
@@ -152,7 +167,7 @@ impl<T: Element> Edit<'_, LwwRegister<T>> {
     /// Writes a value, which replaces all writes that this replica has seen. Take `stamp` from a
     /// [`HybridClock`](crate::HybridClock).
     pub fn write(&mut self, stamp: Timestamp, value: impl Into<T>) {
-        let observed = self.view().map(|register| register.siblings.dots()).unwrap_or_default();
+        let observed = self.view().map(LwwRegister::dots).unwrap_or_default();
         self.put((stamp, value.into()));
         self.retire_unfit(|| None, true);
         observed.iter().for_each(|dot| self.retire_overwritten(*dot));
@@ -166,7 +181,7 @@ impl<T: Element> Edit<'_, LwwRegister<T>> {
 
 impl<T: Element> Default for LwwRegister<T> {
     fn default() -> Self {
-        Self { siblings: Siblings::default() }
+        Self { siblings: Slab::default() }
     }
 }
 
@@ -187,8 +202,8 @@ impl<T: Element> DotStore for LwwRegister<T> {
         self.siblings.is_empty()
     }
 
-    fn graft(&mut self, dot: Dot, entry: Self::Entry) -> u32 {
-        self.siblings.insert(dot, entry)
+    fn graft(&mut self, dot: Dot, (stamp, value): Self::Entry) -> u32 {
+        self.siblings.insert((dot, stamp, value))
     }
 
     #[inline]
@@ -201,11 +216,12 @@ impl<T: Element> DotStore for LwwRegister<T> {
     }
 
     fn entry(&self, _: Dot, slot: &u32) -> Self::Entry {
-        self.siblings.get(*slot).clone()
+        let (_, stamp, value) = self.siblings.get(*slot);
+        (*stamp, value.clone())
     }
 
     fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
-        self.siblings.visit(visit);
+        self.siblings.iter().for_each(|(slot, (dot, ..))| visit((*dot).into(), slot));
     }
 
     /// What is read, and no more: a concurrent write that loses is no change.
@@ -219,18 +235,24 @@ impl<T: Element> DotStore for LwwRegister<T> {
     fn undo((stamp, value): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
         undoing.restamp(stamp);
         if let Some(visibility) = undoing.visibility()
-            && let Some((winner, _)) = now.and_then(Self::winner).filter(|(_, (_, shown))| shown != value)
+            && let Some((winner, _)) = now.and_then(Self::winner).filter(|(_, (_, shown))| *shown != value)
         {
-            visibility.overrule(*winner);
+            visibility.overrule(winner);
         }
         undoing.rivals_in(now);
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        let (entries, dots) = Siblings::rows(stores.iter().map(|store| &store.siblings));
+        let (mut entries, mut dots) =
+            (Vec::with_capacity(stores.len()), Vec::<SmallVec<[Dot; 1]>>::with_capacity(stores.len()));
+        for store in stores {
+            let writes = store.sorted();
+            dots.push(writes.iter().map(|write| write.0).collect());
+            entries.extend_from_slice(&writes);
+        }
         to.dots(dots.iter().map(|dots| dots.iter().copied()), ENTRIES_PER_BYTE);
-        to.stamps(entries.len(), |at| entries[at].0);
-        to.column(&entries.iter().map(|(_, value)| value).into_vec());
+        to.stamps(entries.len(), |at| entries[at].1);
+        to.column(&entries.iter().map(|(.., value)| value).into_vec());
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
@@ -238,7 +260,13 @@ impl<T: Element> DotStore for LwwRegister<T> {
         let total = siblings::total(&dots);
         let stamps = from.stamps(total)?;
         let values = from.column::<T>(total)?;
-        Ok(Siblings::from_rows(stamps.into_iter().zip(values), dots).map(|siblings| Self { siblings }).into_vec())
+        let (mut entries, mut registers) = (stamps.into_iter().zip(values), Vec::with_capacity(dots.len()));
+        for dots in &dots {
+            let mut register = Self::default();
+            dots.iter().zip(&mut entries).for_each(|(dot, entry)| _ = register.graft(*dot, entry));
+            registers.push(register);
+        }
+        Ok(registers)
     }
 
     fn encode_one(dot: Dot, entry: &Self::Entry, to: &mut Encoder<'_>) -> Option<()> {
@@ -271,7 +299,7 @@ impl<T: Element> Canonical for LwwRegister<T> {
         write(Form::Plain, winner.map(|(dot, _)| dot.replica()), |to| {
             let Some((_, (stamp, value))) = winner else { return to.byte(0) };
             to.byte(Kind::LwwRegister.code());
-            to.stamps(1, |_| *stamp);
+            to.stamps(1, |_| stamp);
             to.column(&[value]);
         })
     }
@@ -290,7 +318,7 @@ impl<T: Element> Canonical for LwwRegister<T> {
             let stamp = from.stamps(1)?.pop();
             let value = from.column::<T>(1)?.pop();
             if let Some(entry) = stamp.zip(value) {
-                register.siblings.insert(Dot::known(replica, 1), entry);
+                register.graft(Dot::known(replica, 1), entry);
             }
             Ok(register)
         })

@@ -257,7 +257,14 @@ export class Reader {
       for (let code; at < this.#at && (code = this.#bytes[at] as number) < 0x80; at++) text += String.fromCharCode(code);
       if (at === this.#at) return text;
     }
-    return this.#text(this.#bytes.subarray(start, this.#at));
+    const bytes = this.#bytes.subarray(start, this.#at);
+    // A title or a name is still made sooner from its codes than by the decoder of a browser.
+    if (length <= 8 * SHORT_TEXT) {
+      let bits = 0;
+      for (let at = 0; at < length; at++) bits |= bytes[at] as number;
+      if (bits < 0x80) return String.fromCharCode.apply(null, bytes as unknown as number[]);
+    }
+    return this.#text(bytes);
   }
 
   /** Many texts whose lengths stand in front: decoded at once, as calls out of the engine cost more than they do. */

@@ -58,6 +58,10 @@ export abstract class Entries<V, S, K extends string | number> extends Base<V> {
   keepOnly(keys: readonly K[]): S[] {
     const [before, snapshots, kept] = [this.#bare, new Map<K, S>(), new Map<K, Base<S>>()];
     const all = keys.length > 2 * (this.kept.size + (before?.snapshots.size ?? 0)) ? readItems(this as Base<unknown>) : undefined;
+    if (all && !before && this.kept.size + this.#held.size === 0) {
+      this.assumeEntries(keys, all as S[]);
+      return all as S[];
+    }
     const values = keys.map((key, at) => {
       const isBare = before?.isFresh && before.snapshots.has(key);
       if (isBare || (all && !this.#known(key))) {
@@ -76,7 +80,9 @@ export abstract class Entries<V, S, K extends string | number> extends Base<V> {
 
   /** @internal Takes the snapshots of all entries, which were read with a container above. */
   assumeEntries(keys: readonly K[], snapshots: readonly S[]): void {
-    this.#bare = { snapshots: new Map(keys.map((key, at) => [key, snapshots[at] as S])), isFresh: true };
+    const all = new Map<K, S>();
+    keys.forEach((key, at) => all.set(key, snapshots[at] as S));
+    this.#bare = { snapshots: all, isFresh: true };
   }
 
   /** Forgets entries that nobody holds: seldom enough that it costs nothing for each. */
