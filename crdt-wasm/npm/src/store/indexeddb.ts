@@ -1,6 +1,7 @@
 import { hex, unhex } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { freshId } from "./fresh.js";
+import { shareLastWrites } from "./leaving.js";
 import { lendId } from "./locks.js";
 import { newer } from "./newer.js";
 import { type Kept, packRows, splitRows, type Store } from "./store.js";
@@ -130,6 +131,18 @@ export function indexedDb(): Store {
         throw error;
       }
       const isOurs = (stored: Slot | undefined) => stored?.term === slot.term;
+      const put = (table: ObjectStore, rows: Uint8Array) => {
+        for (const [key, value] of splitRows(rows)) table.put(value, key);
+      };
+      const others = shareLastWrites(base.name, (write) => {
+        const finish = base.run([ROWS, IDS], "readwrite", (at) => {
+          const request = at(IDS).get(write.slot) as Request<Slot | undefined>;
+          // Whoever has taken the slot since goes on from the rows that were there, and uses the same dots for other edits.
+          request.onsuccess = () => request.result?.term === write.term && put(at(ROWS), write.rows);
+        });
+        // Nobody was told that these rows are stored.
+        finish.catch(() => {});
+      });
       return {
         id: lease && unhex(slot.ids[0]),
         earlier: slot.ids.slice(1),
@@ -149,13 +162,15 @@ export function indexedDb(): Store {
           });
           return [packRows(rows)];
         },
-        append: (rows, leaving) =>
-          base.run([ROWS, IDS], "readwrite", (at, abort, commit) => {
-            for (const [key, value] of splitRows(rows)) at(ROWS).put(value, key);
+        append(rows, leaving) {
+          if (leaving) others?.pass({ slot: key, term: slot.term, rows });
+          return base.run([ROWS, IDS], "readwrite", (at, abort, commit) => {
+            put(at(ROWS), rows);
             // A closing page gets no next step, so it cannot check its slot. It still has the lock, which mostly is enough.
             if (leaving) return commit();
             look(at(IDS), (stored) => isOurs(stored) || abort(new CrdtError("STORAGE", "the database was deleted, or another tab took over the id of this one")));
-          }, leaving) as Promise<void>,
+          }, leaving) as Promise<void>;
+        },
         compact: (fold) =>
           base.run([ROWS], "readwrite", (at, abort) => {
             readAll(at(ROWS), (rows) => {
@@ -170,6 +185,7 @@ export function indexedDb(): Store {
             });
           }) as Promise<void>,
         async close() {
+          others?.close();
           base.close();
           lease?.release();
         },

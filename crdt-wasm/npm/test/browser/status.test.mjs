@@ -84,6 +84,52 @@ test("the letters of a closed tab count in the other one, until the relay has th
   await shows(first, { server: "synced", unacked: 0 });
 });
 
+// The browser drops the write of a page that goes if it has to wait, and tabs read the store whenever another one has gone.
+test("the last letters of a tab are stored although another tab is reading the store", async () => {
+  const [staying, going] = [await tab("busy"), await tab("busy")];
+  await withoutRelay(async () => {
+    await shows(going, { link: "synced", server: "offline", storage: "saved" });
+    await staying.evaluate(() => new Promise((resolve) => {
+      window.isReading = true;
+      indexedDB.open("crdt:busy").onsuccess = ({ target }) => {
+        const rows = target.result.transaction("rows").objectStore("rows");
+        const read = () => (isReading ? (rows.count().onsuccess = read) : target.result.close());
+        resolve(void read());
+      };
+    }));
+    await going.evaluate(() => (window.lastWords = "abc"));
+    await going.reload();
+    await staying.evaluate(() => (window.isReading = false));
+    await shows(staying, { unacked: 3 });
+    await reload(going, "busy");
+    assert.equal(await going.evaluate(() => doc.snapshot().body), "abc");
+  });
+});
+
+test("a tab drops the last write of another one if its id was taken again, or if it comes late", async () => {
+  const page = await tab("other");
+  const stored = await page.evaluate(async () => {
+    const open = () => store.indexedDb().open("late");
+    const [staying, going, channel] = [await open(), await open(), new BroadcastChannel("last writes of crdt:late")];
+    const rowsOf = (key) => store.packRows([[Uint8Array.of(key), Uint8Array.of(key)]]);
+    const keys = async () => Array.from(store.splitRows((await staying.load())[0]), ([key]) => key[0]);
+    const leave = (kept, key) => new Promise((resolve) => {
+      channel.onmessage = ({ data }) => resolve(data);
+      kept.append(rowsOf(key), true);
+    });
+    const old = await leave(going, 1);
+    await going.close();
+    const present = await leave(await open(), 2);
+    if (present.slot !== old.slot) return "another slot";
+    channel.postMessage({ ...old, rows: rowsOf(3), sentMs: Date.now() });
+    channel.postMessage({ ...present, rows: rowsOf(4), sentMs: Date.now() - 60_000 });
+    channel.postMessage({ ...present, rows: rowsOf(5), sentMs: Date.now() });
+    for (let tries = 0; tries < 1_000 && !(await keys()).includes(5); tries++);
+    return keys();
+  });
+  assert.deepEqual(stored, [1, 2, 5]);
+});
+
 test("what the relay has confirmed stays confirmed over a reload without it", async () => {
   const page = await tab("confirmed");
   await type(page, "hello");
