@@ -207,3 +207,10 @@ test("the first snapshot of a list takes one call for its items", ({ mock }) => 
   cards.move(50, 3);
   assert.equal(cards.snapshot(), shown);
 });
+
+test("the array of ids belongs to its caller, who may reverse it in place", () => {
+  const { cards } = createDoc({ schema: { cards: t.wholeList(t.text()) } }).root;
+  const ids = ["a", "b"].map((title) => cards.push(title).id);
+  const [earlier, newestFirst] = [cards.ids(), cards.ids().reverse()];
+  assert.deepEqual([earlier, newestFirst, cards.ids()], [ids, ids.toReversed(), ids]);
+});

@@ -31,7 +31,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
     return this.ask(seam.size);
   }
 
-  /** The ids of the items, in order. */
+  /** The ids of the items, in order. Each call gives a new array, so sorting or reversing it changes nothing for others. */
   ids(): readonly string[] {
     const list = this.settled() as this;
     list.#ids ??= new Order({
