@@ -4,9 +4,10 @@ import { CrdtError } from "./base/errors.js";
 import type { Field } from "./base/field.js";
 import type { Value } from "./base/values.js";
 import type { Achieved, Answer, Level, ReadOptions } from "./calls/level.js";
-import type { StoredDoc } from "./document/doc.js";
+import type { DocOptions, MemoryDoc, StoredDoc } from "./document/doc.js";
 import type { Presence } from "./document/presence.js";
 import type { Documents } from "./documents.js";
+import { previewOf } from "./documents/preview.js";
 import type { Schema } from "./fields/schema.js";
 
 /** Anything that you can read and subscribe to: a field, a document, a presence. */
@@ -87,7 +88,18 @@ export interface Opened<S extends Schema> {
   readonly error?: unknown;
 }
 
-const OPENING = Object.freeze({});
+/** What {@link useDocument} gives with `initial`. The document is in memory until the stored one is open. */
+export interface OpenedOrInitial<S extends Schema> extends Omit<Opened<S>, "doc"> {
+  readonly doc?: StoredDoc<S> | MemoryDoc<S>;
+}
+
+/** Which document {@link useDocument} opens, and the bytes from a server's rendering. */
+export interface InitialOptions<S extends Schema> {
+  schema: S;
+  documentId: string;
+  /** The `encode()` of a replica. It is read once for each document, so a new array with each render costs nothing. */
+  initial: Uint8Array | undefined;
+}
 
 /**
  * Keeps a document open while the component is shown. Define the schema outside of the component.
@@ -97,18 +109,37 @@ const OPENING = Object.freeze({});
  * return doc ? <Page doc={doc} /> : <p>{error ? String(error) : "Loading"}</p>;
  * ```
  */
-export function useDocument<const S extends Schema>(documents: Documents, { schema, documentId }: { schema: S; documentId: string }): Opened<S> {
-  const wanted = useMemo(() => ({ documents, schema, documentId }), [documents, schema, documentId]);
+export function useDocument<const S extends Schema>(documents: Documents, options: { schema: S; documentId: string }): Opened<S>;
+/**
+ * With `initial`, `doc` is there from the first render on, also on a server. It is a replica in memory until the stored document is
+ * open, which then gets `initial` and the edits made meanwhile.
+ *
+ * @param documents may be `undefined` on a server, and until `openDocuments` has resolved.
+ */
+export function useDocument<const S extends Schema>(documents: Documents | undefined, options: InitialOptions<S>): OpenedOrInitial<S>;
+export function useDocument<S extends Schema>(documents: Documents | undefined, options: DocOptions<S> | InitialOptions<S>): OpenedOrInitial<S> {
+  const wanted = useWanted(documents, options);
   const [last, setLast] = useState<{ wanted: unknown; opened: Opened<S> }>();
   useEffect(() => {
+    if (!wanted.documents) return undefined;
     let isShown = true;
     const show = (opened: Opened<S>) => isShown && setLast({ wanted, opened });
-    const opening = wanted.documents.open(wanted);
+    const opening = wanted.documents.open(wanted.options);
     let handle: Awaited<typeof opening> | undefined;
+    let endPreview: (() => void) | undefined;
+    const close = () => {
+      endPreview?.();
+      // Nobody is left to tell. The document has reported a failed store as a notice.
+      handle?.close().catch(() => {});
+    };
     opening
       .then(async (opened) => {
-        if (!isShown) return opened.close();
         handle = opened;
+        try {
+          endPreview = wanted.preview?.passEditsTo(opened.doc);
+        } finally {
+          if (!isShown) close();
+        }
         show({ doc: opened.doc });
         await opened.closed;
         throw new CrdtError("DISPOSED", "the document was deleted, or all documents were closed");
@@ -118,11 +149,26 @@ export function useDocument<const S extends Schema>(documents: Documents, { sche
       // React may show the component again with its state, and the document is closed by then.
       setLast(undefined);
       isShown = false;
-      // Nobody is left to tell. The document has reported a failed store as a notice.
-      handle?.close().catch(() => {});
+      close();
     };
   }, [wanted]);
-  return last?.wanted === wanted ? last.opened : OPENING;
+  return last?.wanted === wanted ? last.opened : wanted.opening;
+}
+
+/** What a component asks for, and what it shows meanwhile. The object stays until the component asks for another document. */
+function useWanted<S extends Schema>(documents: Documents | undefined, { schema, documentId, initial }: DocOptions<S> | InitialOptions<S>) {
+  const want = () => {
+    const options = { schema, documentId, ...(initial && { initial }) };
+    const preview = previewOf(options);
+    return { documents, options, preview, opening: Object.freeze(preview ? { doc: preview.doc } : {}) };
+  };
+  const [wanted, setWanted] = useState(want);
+  const isSame = wanted.options.schema === schema && wanted.options.documentId === documentId;
+  if (isSame && wanted.documents === documents) return wanted;
+  // The edits of a preview belong to the first documents that come, and never to those of the next user.
+  const next = isSame && wanted.preview && !wanted.documents ? { ...wanted, documents } : want();
+  setWanted(next);
+  return next;
 }
 
 /** Keeps a presence open while the component is shown. It is `undefined` at first, and without a document. Read it in a child, with `useField`. */

@@ -3,6 +3,7 @@ import * as Y from "yjs";
 
 import type { Bytes } from "./base/bytes.js";
 import { CrdtError } from "./base/errors.js";
+import { isMap } from "./base/foreign.js";
 import type { Path } from "./base/field.js";
 import { spell } from "./base/path.js";
 import { createSeed } from "./document/seed.js";
@@ -50,7 +51,7 @@ export function readYjs(ydoc: Y.Doc, options: YjsOptions = {}): Record<string, u
 
 function read(ydoc: Y.Doc, options: YjsOptions, schema: Schema): Record<string, unknown> {
   // Not `instanceof`: an application may have loaded Yjs twice.
-  if (!(ydoc?.share instanceof Map)) throw new CrdtError("BAD_VALUE", "expected a Y.Doc: load stored updates into one with Y.applyUpdate");
+  if (!isMap(ydoc?.share)) throw new CrdtError("BAD_VALUE", "expected a Y.Doc: load stored updates into one with Y.applyUpdate");
   if (!Array.isArray(options.omit ?? [])) throw new CrdtError("BAD_VALUE", "omit must be an array of names");
   if (ydoc.store.pendingStructs || ydoc.store.pendingDs) throw new CrdtError("BAD_VALUE", "the Y.Doc waits for updates: sync it first");
   // Asking for a type at the root fixes its class, so a copy is asked.

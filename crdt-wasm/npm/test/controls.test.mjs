@@ -23,6 +23,8 @@ const FAULTS = [
   ["a listener's error stops the others", "base/listeners.js", "soon(() => {", "((f) => f())(() => {", "doc", "a listener that was"],
   ["texts are ordered as the language does it", "base/values.js", "return (isHalf(a) ? a + 0x1_0000 : a) - (isHalf(b) ? b + 0x1_0000 : b);", "return a - b;", "values", "the order of names"],
   ["half characters are let through", "base/values.js", "throw bad(\"text with half a surrogate pair\");", "void 0;", "values", "what would not come back"],
+  ["Vue wraps the objects of the package", "base/foreign.js", "Object.defineProperty(prototype,", "void (prototype,", "foreign", "no framework wraps"],
+  ["bytes of another realm are refused", "base/values.js", "isBytes(value)", "value instanceof Uint8Array", "foreign", "data from another realm"],
   ["dropped documents are kept", "ffi/doc.js", "dropped?.register(", "void (", "leak", "documents that were only dropped"],
   ["used handles are kept", "fields/base.js", "seam.pass(", "seam.field(", "leak", "keys that were touched"],
   ["the editor's short path ignores inherited marks", "editors/rich/direct.js", "isKept ? marks : only(run.marks, dialect.knows)", "marks", "prosemirror.direct", "the short path"],

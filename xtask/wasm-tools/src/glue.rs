@@ -14,7 +14,7 @@ function start(module, instance = new WebAssembly.Instance(module)) {
 }
 
 export function initSync({ module } = {}) {
-  return wasm ?? start(module instanceof WebAssembly.Module ? module : new WebAssembly.Module(module));
+  return wasm ?? start(module[Symbol.toStringTag] === 'WebAssembly.Module' ? module : new WebAssembly.Module(module));
 }
 
 export default async function init({ module }) {

@@ -1,11 +1,12 @@
 import type { Acked, Answer, Within } from "../calls/level.js";
+import { isError } from "./foreign.js";
 
 /**
  * Why a call failed. The list is fixed, so the compiler can check a `switch` over it.
  *
  * | code | meaning |
  * |---|---|
- * | `NOT_READY` | the entry `crdt-wasm/slim` was used before `init` |
+ * | `NOT_READY` | nothing has imported `crdt-wasm` yet, or `crdt-wasm/slim` was used before `init` |
  * | `DISPOSED` | the document was disposed |
  * | `POISONED` | the package crashed (a bug in it): documents with a store reopen by themselves, others are lost; a notice says so |
  * | `WASM_BLOCKED` | the page's security policy forbids wasm: it needs `script-src 'wasm-unsafe-eval'` |
@@ -80,6 +81,6 @@ export class CrdtError extends Error {
 
   /** Whether something that was caught is a `CrdtError`. Unlike `instanceof`, this also works if the package was loaded twice. */
   static is(error: unknown): error is CrdtError {
-    return error instanceof Error && error.name === "CrdtError" && "code" in error;
+    return isError(error) && error.name === "CrdtError" && "code" in error;
   }
 }

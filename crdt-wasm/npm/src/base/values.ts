@@ -1,4 +1,4 @@
-import { type Bytes, narrow, Reader, Writer } from "./bytes.js";
+import { type Bytes, isBytes, narrow, Reader, Writer } from "./bytes.js";
 import { CrdtError } from "./errors.js";
 import { placed } from "./path.js";
 
@@ -120,7 +120,7 @@ export function writeValue(value: Value, to: Writer, way: Way): void {
 }
 
 function writeObject(value: Exclude<Value & object, null>, to: Writer, way: Way): void {
-  if (value instanceof Uint8Array) {
+  if (isBytes(value)) {
     to.byte(Tag.Bytes);
     return to.bytes(value);
   }

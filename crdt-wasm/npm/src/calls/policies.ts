@@ -1,5 +1,6 @@
 import type { Asks } from "./asks.js";
 import { CrdtError } from "../base/errors.js";
+import { keepUnwrapped } from "../base/foreign.js";
 import { later, steady } from "../base/host.js";
 import { type Answer, meets, msOf, type Within } from "./level.js";
 import { asksOthers, checkRules, deciding, type Need, needOf, type PolicyLevel, type PolicyRule, type PolicyWrite } from "./rules.js";
@@ -147,6 +148,8 @@ export class Policies {
     }
   }
 }
+
+keepUnwrapped(Policies.prototype, "Policies");
 
 async function read<R>(call: Call, f: () => R): Promise<[Answer<R>, boolean]> {
   const { needs, step, session, isCutOff, left } = call;

@@ -2,6 +2,7 @@ import type { Asks, Seen } from "./asks.js";
 import type { Commits } from "./commits.js";
 import type { Receipt } from "../document/doc.js";
 import { CrdtError } from "../base/errors.js";
+import { keepUnwrapped } from "../base/foreign.js";
 import type { Answer, Level, ReadOptions, Within } from "./level.js";
 
 /**
@@ -151,3 +152,5 @@ export class Session {
     return this.#seen();
   }
 }
+
+keepUnwrapped(Session.prototype, "Session");

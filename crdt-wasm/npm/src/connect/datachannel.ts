@@ -1,3 +1,4 @@
+import { isBuffer } from "../base/foreign.js";
 import type { Port } from "../document/port.js";
 
 /** The part of `RTCDataChannel` that is used. */
@@ -38,7 +39,7 @@ export function dataChannel(channel: DataChannelLike): Port {
     },
     open(receive) {
       const message = ({ data }: { data: unknown }) => {
-        if (data instanceof ArrayBuffer) receive(new Uint8Array(data));
+        if (isBuffer(data)) receive(new Uint8Array(data));
       };
       const closed = () => receive(null);
       channel.addEventListener("message", message);

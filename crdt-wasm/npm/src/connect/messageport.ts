@@ -1,3 +1,4 @@
+import { isBytes } from "../base/bytes.js";
 import type { Port } from "../document/port.js";
 
 /** The part of `MessagePort` that is used. It can be the port of a page, a worker or Node, or a worker itself. */
@@ -23,7 +24,7 @@ export function messagePort(port: MessagePortLike): Port {
     },
     open(receive) {
       const message = ({ data }: { data: unknown }) => {
-        if (data === null || data instanceof Uint8Array) receive(data);
+        if (data === null || isBytes(data)) receive(data);
       };
       const closed = () => receive(null);
       port.addEventListener("message", message);

@@ -1,4 +1,5 @@
 // A shared socket: where a packet goes, and whose turn it is.
+import { isBuffer } from "../base/foreign.js";
 import { utf8 } from "../base/bytes.js";
 import { attempt, steady } from "../base/host.js";
 import { Channel, HEAD_BYTES, OPEN, PING, PONG, SMALL_BYTES } from "./channel.js";
@@ -113,7 +114,7 @@ export class Mux {
 
   /** Returns whether the packet keeps the rules. */
   #receive(data: unknown): boolean {
-    if (!(data instanceof ArrayBuffer) || data.byteLength < HEAD_BYTES) return false;
+    if (!isBuffer(data) || data.byteLength < HEAD_BYTES) return false;
     const head = new DataView(data);
     const [kind, number, body] = [head.getUint8(0), head.getUint32(1, true), new Uint8Array(data, HEAD_BYTES)];
     // A packet may have crossed the one that closed its channel.

@@ -1,4 +1,5 @@
 import { CrdtError } from "../base/errors.js";
+import { isBuffer } from "../base/foreign.js";
 import { later, steady } from "../base/host.js";
 import { DELETED, type Hub, type Port, reasonOf } from "../document/port.js";
 import { Channel } from "./channel.js";
@@ -224,7 +225,7 @@ function carry(
     heardMs = steady();
     watchdog.heard();
     wasAnswered = true;
-    if (!(data instanceof ArrayBuffer)) return;
+    if (!isBuffer(data)) return;
     frameMs = data.byteLength * BYTE_MS;
     receive?.(new Uint8Array(data));
   };

@@ -144,7 +144,7 @@ export function broadcast(): Hub {
       return stop;
     },
   };
-  made.add(hub);
+  made.add(hub.start);
   return hub;
 }
 
@@ -153,10 +153,10 @@ export function canBroadcast(): boolean {
   return typeof BroadcastChannel !== "undefined";
 }
 
-/** All that were made here: one is enough. */
+/** The functions `start` of all that were made here. A reactive proxy of a hub is another object, with the same function. */
 const made = new WeakSet<object>();
 
 /** Whether a link is one of these. */
 export function isBroadcast(link: Port | Hub): boolean {
-  return made.has(link);
+  return made.has((link as Hub).start);
 }

@@ -5,6 +5,7 @@ import type { Conflict } from "./conflicts.js";
 import type { Hub, Port } from "./port.js";
 import { notAsync } from "../calls/asks.js";
 import { CrdtError } from "../base/errors.js";
+import { keepUnwrapped, messageOf } from "../base/foreign.js";
 import { type Field, START_SNAPSHOT } from "../base/field.js";
 import type { BoundedCounter } from "../fields/counter.js";
 import { type Health, readHealth } from "./health.js";
@@ -402,6 +403,8 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   }
 }
 
+keepUnwrapped(Doc.prototype, "Doc");
+
 /** A document in memory. Made by {@link createDoc}. */
 export class MemoryDoc<S extends Schema> extends Doc<S> {
   /**
@@ -644,8 +647,7 @@ async function wrapped<T>(call: () => Promise<T>): Promise<T> {
     return await call();
   } catch (cause) {
     if (CrdtError.is(cause)) throw cause;
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new CrdtError("STORAGE", `the store can't be opened: ${why}`, { cause });
+    throw new CrdtError("STORAGE", `the store can't be opened: ${messageOf(cause)}`, { cause });
   }
 }
 

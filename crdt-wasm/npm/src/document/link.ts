@@ -3,6 +3,7 @@ import { isBroadcast } from "./broadcast.js";
 import { DELETED, type Hub, isHub, type Port, reasonOf } from "./port.js";
 import type { Doc } from "./doc.js";
 import { CrdtError } from "../base/errors.js";
+import { keepUnwrapped } from "../base/foreign.js";
 import { type Field, START_SNAPSHOT } from "../base/field.js";
 import { attempt, disposable, later, soon, steady } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
@@ -552,4 +553,5 @@ class LinkHandle implements Link {
   declare readonly [Symbol.dispose]: () => void;
 }
 
+keepUnwrapped(LinkHandle.prototype, "Link");
 disposable(LinkHandle.prototype, LinkHandle.prototype.close);

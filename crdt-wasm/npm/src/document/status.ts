@@ -1,3 +1,4 @@
+import { keepUnwrapped } from "../base/foreign.js";
 import type { Deferred } from "../base/deferred.js";
 import { type Field, START_SNAPSHOT } from "../base/field.js";
 import { soon } from "../base/host.js";
@@ -133,3 +134,5 @@ export class StatusField implements Pick<Field<Status>, "snapshot" | "subscribe"
     this.#listeners.emit();
   }
 }
+
+keepUnwrapped(StatusField.prototype, "Field");

@@ -1,5 +1,6 @@
 import { isBytes } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
+import { keepUnwrapped } from "../base/foreign.js";
 import type { Field } from "../base/field.js";
 import { attempt, disposable, soon } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
@@ -59,7 +60,7 @@ const page = globalThis as { addEventListener?: Listen; removeEventListener?: Li
 
 /**
  * Opens the documents of a store as a whole, and begins to send the edits that the server lacks. It does not wait for the network.
- * @throws as `openDoc`, and `STORE_STALLED` if another tab blocks the store.
+ * @throws as `openDoc`, `NOT_READY` if nothing has imported `crdt-wasm` yet, and `STORE_STALLED` if another tab blocks the store.
  */
 export async function openDocuments(options: DocumentsOptions): Promise<Documents> {
   if (typeof options?.store?.delete !== "function") throw new CrdtError("BAD_VALUE", "openDocuments needs a store with the method delete");
@@ -421,6 +422,7 @@ export class Documents {
   }
 }
 
+keepUnwrapped(Documents.prototype, "Documents");
 disposable(Documents.prototype, Documents.prototype.dispose, Symbol.asyncDispose);
 
 function discards(discard: unknown): boolean {

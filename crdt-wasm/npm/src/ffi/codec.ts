@@ -1,5 +1,6 @@
 import { type Bytes, isBytes } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
+import { keepUnwrapped } from "../base/foreign.js";
 import { disposable } from "../base/host.js";
 import { bytesOf, checkTotal, currentInstance, ok, seam } from "./wasm.js";
 
@@ -62,6 +63,7 @@ export class DeltaCodec {
   }
 }
 
+keepUnwrapped(DeltaCodec.prototype, "DeltaCodec");
 disposable(DeltaCodec.prototype, DeltaCodec.prototype.dispose);
 
 /**

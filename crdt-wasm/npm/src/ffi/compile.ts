@@ -1,4 +1,5 @@
 // Makes a module of whatever `init` is given.
+import { isBuiltIn } from "../base/foreign.js";
 
 interface Reply {
   ok: boolean;
@@ -18,11 +19,10 @@ declare function fetch(address: unknown): Promise<Reply>;
 /** Worklets lack these classes. */
 function is(value: unknown, name: "URL" | "Request" | "Response"): boolean {
   const type: unknown = Reflect.get(globalThis, name);
-  return typeof type === "function" && value instanceof type;
+  return isBuiltIn(value, name) || (typeof type === "function" && value instanceof type);
 }
 
-/** It may come from another realm. */
-const isModule = (value: unknown): value is object => Object.prototype.toString.call(value) === "[object WebAssembly.Module]";
+const isModule = (value: unknown): value is object => isBuiltIn(value, "WebAssembly.Module");
 
 export function compileSync(source: unknown): object {
   return isModule(source) ? source : new WebAssembly.Module(source);

@@ -98,7 +98,7 @@ type Call = (a: unknown, b: unknown, c: unknown, d: unknown, e: unknown, f: unkn
 
 function guard(call: Call, takesAny: boolean): Call {
   return (a, b, c, d, e, f, g) => {
-    if (!ready) throw new CrdtError("NOT_READY", "with crdt-wasm/slim, call await init(…) first");
+    if (!ready) throw new CrdtError("NOT_READY", 'the wasm has not started: import "crdt-wasm" in this module, or with crdt-wasm/slim, call await init(…) first');
     if (spoilt) renew();
     if (takesAny) {
       for (const bytes of [a, b, c, e]) checkLength(bytes);

@@ -4,6 +4,7 @@ import type { Batch } from "./change.js";
 import type { Core } from "./core.js";
 import { type Field, type Path, START_SNAPSHOT } from "../base/field.js";
 import { CrdtError, type CrdtErrorCode } from "../base/errors.js";
+import { keepUnwrapped } from "../base/foreign.js";
 import { Listeners } from "../base/listeners.js";
 import { placed, spell } from "../base/path.js";
 import type { Move } from "../ffi/moves.js";
@@ -303,9 +304,11 @@ export abstract class Base<V> implements Field<V> {
   }
 }
 
+keepUnwrapped(Base.prototype, "Field");
+
 /** `JSON.stringify` throws for a bigint, unless the program has taught it a spelling. */
 function printable(data: unknown): unknown {
-  const plain = (data as { toJSON?: unknown } | undefined)?.toJSON instanceof Function ? (data as { toJSON(): unknown }).toJSON() : data;
+  const plain = typeof (data as { toJSON?: unknown } | undefined)?.toJSON === "function" ? (data as { toJSON(): unknown }).toJSON() : data;
   if (typeof plain === "bigint") return String(plain);
   if (Array.isArray(plain)) return plain.map(printable);
   return Object(plain) !== plain || ArrayBuffer.isView(plain) ? plain : Object.fromEntries(Object.entries(plain as object).map(([key, value]) => [key, printable(value)]));

@@ -1,4 +1,6 @@
+import { isBytes } from "../base/bytes.js";
 import { CrdtError, type CrdtErrorCode } from "../base/errors.js";
+import { isMap } from "../base/foreign.js";
 import type { Path } from "../base/field.js";
 import { placed, spell } from "../base/path.js";
 import { decodeValue, encodeValue, type Value } from "../base/values.js";
@@ -102,7 +104,7 @@ export class Spot {
   }
 
   entries(data: unknown = {}): Map<Key, unknown> {
-    if (data instanceof Map || data instanceof TreeMap) {
+    if (isMap(data) || data instanceof TreeMap) {
       for (const key of data.keys()) if (typeof key !== "string" && typeof key !== "number") throw this.expected("strings or numbers as keys", key);
       return new Map(data as Map<Key, unknown>);
     }
@@ -121,7 +123,7 @@ export function foundOf(data: unknown): string {
 const levelsOf = ({ kind, whole }: AnyType) => (kind === "list" || kind === "tree" ? 2 : whole ? 3 : 1);
 
 function depthOf(value: Value): number {
-  if (!containerOf(value) || value instanceof Uint8Array) return 0;
+  if (!containerOf(value) || isBytes(value)) return 0;
   return 1 + Object.values(value as object).reduce((most: number, inner) => Math.max(most, depthOf(inner)), 0);
 }
 

@@ -2,6 +2,7 @@ import { Base } from "./base.js";
 import { utf8 } from "../base/bytes.js";
 import type { Core } from "./core.js";
 import { type Path, START_SNAPSHOT } from "../base/field.js";
+import { keepUnwrapped } from "../base/foreign.js";
 import type { AnyType, Schema } from "./schema.js";
 import type { Value } from "../base/values.js";
 import { answerOf, ok, seam } from "../ffi/wasm.js";
@@ -140,6 +141,7 @@ function makeFace(fields: Schema, isRoot: boolean): Face {
       });
     }
   }
+  keepUnwrapped(Face.prototype, "Struct");
   // The document itself has these, so that a field of its root may have any name.
   if (!isRoot) {
     Face.define("path", (struct): Path => struct.path);

@@ -1,5 +1,6 @@
 import type { Core } from "./core.js";
 import { CrdtError } from "../base/errors.js";
+import { keepUnwrapped } from "../base/foreign.js";
 import type { Field, Path } from "../base/field.js";
 import type { Base } from "./base.js";
 import { disposable, steady } from "../base/host.js";
@@ -152,4 +153,5 @@ export class UndoHistory {
   }
 }
 
+keepUnwrapped(UndoHistory.prototype, "UndoHistory");
 disposable(UndoHistory.prototype, UndoHistory.prototype.dispose);

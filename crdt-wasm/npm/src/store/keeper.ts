@@ -1,5 +1,6 @@
 import { type Bytes, hex, Reader } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
+import { messageOf } from "../base/foreign.js";
 import { attempt, later, steady } from "../base/host.js";
 import { type Amount, dropLoaded, fold, load, type Loaded, rewrite, type Step, tally } from "./load.js";
 import type { WasmDoc } from "../ffi/doc.js";
@@ -235,8 +236,7 @@ export class Keeper {
   /** What was not stored was shown to nobody; to go on would be to show it, or to keep it from everybody for ever. */
   #fail(cause: unknown): void {
     if (this.#failure) return;
-    const why = cause instanceof Error ? cause.message : String(cause);
-    this.#failure = new CrdtError("STORAGE", `the store failed: ${why}`, { cause });
+    this.#failure = new CrdtError("STORAGE", `the store failed: ${messageOf(cause)}`, { cause });
     this.#waiting = [];
     this.#busy = false;
     const { machine } = this;

@@ -1,5 +1,6 @@
 import { type Bytes, isBytes } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
+import { keepUnwrapped } from "../base/foreign.js";
 import type { Field, Path } from "../base/field.js";
 import { createDoc, type Doc, type MemoryDoc } from "../document/doc.js";
 import { copyOf, forks, withoutName } from "../document/seed.js";
@@ -158,6 +159,8 @@ export class Versions<S extends Schema> {
     return isBytes(version) ? withoutName(version) : this.encode(version as number);
   }
 }
+
+keepUnwrapped(Versions.prototype, "Versions");
 
 function checked(id: number): number {
   if (Number.isSafeInteger(id)) return id;

@@ -1,6 +1,7 @@
 // Schemas and plain data, as crdt-core takes them. What only JavaScript can get wrong is refused here.
 import { type Bytes, isBytes, utf8, Writer } from "../../base/bytes.js";
 import { CrdtError } from "../../base/errors.js";
+import { isMap } from "../../base/foreign.js";
 import { placed } from "../../base/path.js";
 import { checkText, encodeValue, type Value, writeValue } from "../../base/values.js";
 import { type Move, movedId } from "../../ffi/moves.js";
@@ -53,7 +54,7 @@ export class DataWriter {
     if (data === undefined) this.to.byte(Form.Absent);
     else if (at.isTooDeep) throw at.refusal(TOO_DEEP);
     else if (!at.type.json) this.#typed(at, data);
-    else this.json(at, data instanceof Map ? Object.fromEntries(data) : isPlainObject(data) ? data : at.entries(data));
+    else this.json(at, isMap(data) ? Object.fromEntries(data) : isPlainObject(data) ? data : at.entries(data));
     return this;
   }
 

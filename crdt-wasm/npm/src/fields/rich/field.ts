@@ -1,3 +1,4 @@
+import { keepUnwrapped } from "../../base/foreign.js";
 import { isBytes, utf8 } from "../../base/bytes.js";
 import type { Value } from "../../base/values.js";
 import { seam } from "../../ffi/wasm.js";
@@ -250,6 +251,8 @@ export class RichTable {
     this.#text.stored.edit(action, this.#id, position(this.#text, at), position(this.#text, count));
   }
 }
+
+keepUnwrapped(RichTable.prototype, "RichTable");
 
 const ANCHOR_BYTES_MAX = 1 << 17;
 

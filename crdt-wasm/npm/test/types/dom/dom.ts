@@ -3,6 +3,8 @@ import { connect, createDoc, openDoc, openPresence, t } from "crdt-wasm";
 import { dataChannel, messagePort, webSocket } from "crdt-wasm/connect";
 import { collab, cursors } from "crdt-wasm/codemirror";
 import * as prosemirror from "crdt-wasm/prosemirror";
+import type { Documents } from "crdt-wasm/documents";
+import { useDocument } from "crdt-wasm/react";
 import { indexedDb } from "crdt-wasm/store";
 import { bindTextarea } from "crdt-wasm/textarea";
 
@@ -22,5 +24,10 @@ prosemirror.collab(doc.root.body);
 // @ts-expect-error nothing can be typed there
 bindTextarea(doc.root.body, document.createElement("div"));
 const blob: Blob = new Blob([doc.encode()]);
+declare const documents: Documents;
+void useDocument(documents, { schema, documentId: "d" }).doc?.encode().then(String);
+useDocument(undefined, { schema, documentId: "d", initial: doc.encode() }).doc?.root.body.update("Hello");
+// @ts-expect-error it may still be the replica in memory
+void useDocument(documents, { schema, documentId: "d", initial: doc.encode() }).doc?.encode().then(String);
 
 export { blob, unbind };
