@@ -59,23 +59,20 @@ async function timed(work: () => void): Promise<number> {
   return (user + system) / 1e3;
 }
 
-/** In a process for each editor, where the package's tests have it installed. */
+/** In a process for each editor and binding, where the package's tests have them installed. */
 function trials(): string[] {
   const kinds = ["lost", "doubled", "revived", "lostBesideDeleted", "lostByUndo", "unequal", "error"];
-  const lines = ["TipTap", "BlockNote", "Milkdown"].flatMap((product) => {
-    const program = `import { BINDINGS, plan, play } from "./test/rich/trials.mjs";
-      const found = {};
-      for (let seed = 1; seed <= ${TRIALS}; seed++) {
-        const trial = await plan("${product}", seed);
-        for (const name in BINDINGS) (found[name] ??= []).push((await play(name, trial)).faults);
-      }
-      process.stdout.write(JSON.stringify(found), () => process.exit());`;
-    const found: Record<string, string[][]> = JSON.parse(execFileSync(process.execPath, ["--input-type=module", "-e", program], { cwd: "../../crdt-wasm/npm", encoding: "utf8" }));
-    return Object.entries(found).map(([name, all]) => {
+  const lines = ["TipTap", "BlockNote", "Milkdown"].flatMap((product) =>
+    ["crdt-wasm", "y-prosemirror", "@y/prosemirror"].map((name) => {
+      const program = `import { plan, play } from "./test/rich/trials.mjs";
+        const found = [];
+        for (let seed = 1; seed <= ${TRIALS}; seed++) found.push((await play("${name}", await plan("${product}", seed))).faults);
+        process.stdout.write(JSON.stringify(found), () => process.exit());`;
+      const all: string[][] = JSON.parse(execFileSync(process.execPath, ["--input-type=module", "-e", program], { cwd: "../../crdt-wasm/npm", encoding: "utf8" }));
       const count = (...some: string[]) => all.filter((faults) => some.some((kind) => faults.includes(kind))).length;
       return row(product, name, `**${count(...kinds.slice(0, 3))}**`, ...kinds.map((kind) => count(kind)));
-    });
-  });
+    }),
+  );
   return [...head("editor", "binding", "any text fault", "lost", "doubled", "back", "lost beside deleted", "others' lost by undo", "editors differ", "invalid or throws"), ...lines];
 }
 
@@ -124,6 +121,7 @@ async function keystrokes(place: string, start: Part): Promise<string[]> {
 const timings = head("place", "keystroke", ...NAMES, "× y-prosemirror");
 for (const [place, blocks] of Object.entries(PLACES)) timings.push(...(await keystrokes(place, node("doc", blocks))));
 const versions = JSON.parse(readFileSync("package.json", "utf8")).devDependencies;
+const tested = JSON.parse(readFileSync("../../crdt-wasm/npm/package.json", "utf8")).devDependencies;
 const page = [
   "# Rich text beside Yjs and Loro\n",
   `Written by \`cargo xtask bench rich\` on ${new Date().toISOString().slice(0, 10)}. ${cpus()[0].model}, load ${loadavg()[0].toFixed(1)}, Node ${process.versions.node}.`,
@@ -131,7 +129,9 @@ const page = [
   "## Random concurrent commands\n",
   "Two or three people each give one of 30 commands in three neighbouring blocks of a random article, in the real editor. Then they merge,",
   `and one undoes. Each figure is a number of trials, of ${TRIALS}. A text fault is a word that is lost, doubled, or back after its deletion.`,
-  "Words that were typed beside deleted ones are counted apart, as to drop them is a fair choice.",
+  "Words that were typed beside deleted ones are counted apart, as to drop them is a fair choice.\n",
+  `All bindings get the same trials. y-prosemirror is the binding of Yjs 13. @y/prosemirror ${tested["@y/prosemirror"]} is that of Yjs 14 (@y/y ${tested["@y/y"]}),`,
+  "and runs in BlockNote with the settings of BlockNote's own `YSyncExtension`. The other tables use Yjs 13.\n",
   ...trials(),
   "\n## Pairs of concurrent edits\n",
   "This project chose the pairs and their right results, to be hard. They say nothing about how often each occurs.",

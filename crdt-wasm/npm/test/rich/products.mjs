@@ -30,12 +30,13 @@ function tick({ state, dispatch }) {
 const shared = (view) => ({ view, load: (html) => load(view, html), tick: () => tick(view), addRow: () => addRowAfter(view.state, view.dispatch), addColumn: () => addColumnAfter(view.state, view.dispatch) });
 
 export const PRODUCTS = {
-  TipTap(plugins) {
+  TipTap(plugins, extensions = []) {
     const binding = Extension.create({ priority: 1_000, addProseMirrorPlugins: () => plugins });
-    const editor = new Editor({ injectCSS: false, extensions: [StarterKit.configure({ undoRedo: false }), TableKit, TaskList, TaskItem.configure({ nested: true }), binding] });
+    const editor = new Editor({ injectCSS: false, extensions: [StarterKit.configure({ undoRedo: false }), TableKit, TaskList, TaskItem.configure({ nested: true }), ...extensions, binding] });
     const run = (name, ...rest) => () => editor.commands[name](...rest);
     return {
       ...shared(editor.view),
+      editor,
       bold: run("toggleBold"),
       italic: run("toggleItalic"),
       link: run("setLink", { href: "/b" }),
@@ -58,6 +59,7 @@ export const PRODUCTS = {
     const retype = (type) => () => editor.updateBlock(editor.getTextCursorPosition().block, { type });
     return {
       ...shared(editor.prosemirrorView),
+      editor,
       load: (html) => editor.replaceBlocks(editor.document, editor.tryParseHTMLToBlocks(html)),
       bold: () => editor.toggleStyles({ bold: true }),
       italic: () => editor.toggleStyles({ italic: true }),

@@ -2,16 +2,17 @@
 // `cargo xtask bench rich` use it. Each word is one letter that occurs once, so words can be counted.
 import { PRODUCTS } from "./products.mjs";
 
+import UniqueID from "@tiptap/extension-unique-id";
 import { nodeOf, richCollab, undo } from "crdt-wasm/prosemirror-rich";
 import { Plugin, TextSelection } from "prosemirror-state";
 import { cellAround, CellSelection, deleteColumn, deleteRow, mergeCells, nextCell } from "prosemirror-tables";
-import { prosemirrorToYXmlFragment, undo as yUndo, ySyncPlugin, yUndoPlugin } from "y-prosemirror";
-import * as Y from "yjs";
 
 import { chance } from "../chance.mjs";
 import { holding, replica } from "./editor.mjs";
 
 export { PRODUCTS };
+
+export const EDITORS = { ...PRODUCTS, "TipTap with UniqueID": (plugins) => PRODUCTS.TipTap(plugins, [UniqueID.configure({ types: "all" })]) };
 
 const times = (length, make) => Array.from({ length }, (_, at) => make(at));
 const wordsFrom = (next) => (count = 1) => times(count, () => String.fromCharCode(0xac00 + next++)).join(" ");
@@ -95,17 +96,17 @@ function perform(editor, { name, seed, near, firstWord }) {
   action(editor, wordsFrom(firstWord));
 }
 
-const open = (product, ...plugins) => PRODUCTS[product]([...plugins, new Plugin({ props: { handleScrollToSelection: () => true } })]);
+const open = (product, ...plugins) => EDITORS[product]([...plugins, new Plugin({ props: { handleScrollToSelection: () => true } })]);
 
-/** An article, and for each person a command that changes it in an editor without a binding. */
-export async function plan(product, seed) {
+/** An article, and for each person a command of the deck that changes it in an editor without a binding. */
+export async function plan(product, seed, deck = DECK) {
   const [pick, alone] = [chance(Math.imul(seed, 2_654_435_761)), await open(product)];
   alone.load(article(pick));
   const [{ view }, start] = [alone, alone.view.state];
   const near = pick(textblocksOf(start.doc).length);
   const edits = times(pick(4) ? 2 : 3, (person) => {
     for (;;) {
-      const edit = { name: DECK[pick(DECK.length)], seed: pick(2 ** 30), near, firstWord: 1_000 * (person + 1) };
+      const edit = { name: deck[pick(deck.length)], seed: pick(2 ** 30), near, firstWord: 1_000 * (person + 1) };
       view.updateState(start);
       try {
         perform(alone, edit);
@@ -120,6 +121,7 @@ export async function plan(product, seed) {
   return { product, base: start.doc, edits, ids: edits.map((_, person) => 1 + person + 4 * pick(50)) };
 }
 
+/** Editors know the transactions of Yjs by the key `y-sync$`, which only the first binding in a process gets. So each is loaded on demand. */
 export const BINDINGS = {
   "crdt-wasm"(base, ids) {
     const source = holding(100, base);
@@ -129,7 +131,8 @@ export const BINDINGS = {
       return { plugins: [richCollab(doc.root.body)], undo, encode: () => doc.encode(), merge: (bytes) => doc.merge(bytes), reopened };
     });
   },
-  "y-prosemirror"(base, ids) {
+  async "y-prosemirror"(base, ids) {
+    const [Y, { prosemirrorToYXmlFragment, undo: yUndo, ySyncPlugin, yUndoPlugin }] = [await import("yjs"), await import("y-prosemirror")];
     const [source, ...docs] = [100, ...ids].map((clientID) => Object.assign(new Y.Doc(), { clientID }));
     prosemirrorToYXmlFragment(base, source.getXmlFragment("body"));
     return docs.map((doc) => {
@@ -138,13 +141,34 @@ export const BINDINGS = {
       return { plugins: [ySyncPlugin(doc.getXmlFragment("body")), yUndoPlugin()], undo: yUndo, encode: () => Y.encodeStateAsUpdate(doc), merge };
     });
   },
+  async "@y/prosemirror"(base, ids, product) {
+    const [Y, { configureYProsemirror, pmnodeToDelta, syncPlugin, undo: yUndo, yUndoPlugin }] = [await import("@y/y"), await import("@y/prosemirror")];
+    const [source, ...docs] = [100, ...ids].map((clientID) => Object.assign(new Y.Doc(), { clientID }));
+    // BlockNote has settings of its own for this binding, which keep the identity of nested blocks.
+    const own = product === "BlockNote" ? await import("@blocknote/core/y") : undefined;
+    source.get("body").applyDelta(pmnodeToDelta(base, { transformer: own?.blockNoteTransformer }));
+    return docs.map((doc) => {
+      const [ytype, merge] = [doc.get("body"), (bytes) => Y.applyUpdate(doc, bytes, "peer")];
+      merge(Y.encodeStateAsUpdate(source));
+      const sync = own ? own.YSyncExtension({ fragment: ytype })({}).prosemirrorPlugins : [syncPlugin()];
+      const plugins = [...sync, yUndoPlugin(new Y.UndoManager(ytype, { trackedOrigins: new Set() }))];
+      return { plugins, start: command(configureYProsemirror({ ytype })), undo: yUndo, encode: () => Y.encodeStateAsUpdate(doc), merge };
+    });
+  },
 };
+
+/** The ids that an editor has given to its blocks. */
+export function blockIdsOf(doc) {
+  const ids = [];
+  doc.descendants(({ isBlock, attrs }) => void (isBlock && attrs.id && ids.push(attrs.id)));
+  return ids;
+}
 
 /** @returns the kinds of faults, and a log. */
 export async function play(binding, { product, base, edits, ids }) {
-  const [faults, log, peers] = [new Set(), [edits.map(({ name }) => name).join(" ∥ "), base], BINDINGS[binding](base, ids)];
+  const [faults, log, peers] = [new Set(), [edits.map(({ name }) => name).join(" ∥ "), base], await BINDINGS[binding](base, ids, product)];
   const note = (kind, isThere) => isThere && faults.add(kind);
-  for (const peer of peers) Object.assign(peer, await open(product, ...peer.plugins));
+  for (const peer of peers) Object.assign(peer, await open(product, ...peer.plugins)).start?.(peer);
   // Several rounds, as a binding may answer a merge with repairs.
   const settle = async () => {
     for (let round = 0; round < 3; round++) {
@@ -154,6 +178,7 @@ export async function play(binding, { product, base, edits, ids }) {
     const { doc, schema } = peers[0].view.state;
     log.push(doc);
     note("unequal", peers.some(({ view }) => `${view.state.doc}` !== `${doc}`) || peers[0].reopened?.(schema).eq(doc) === false);
+    note("sharedId", peers.map(({ view }) => blockIdsOf(view.state.doc)).some((shown) => new Set(shown).size < shown.length));
     doc.check();
     peers[0].export();
     return wordsOf(doc);
