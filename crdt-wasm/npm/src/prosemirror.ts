@@ -10,6 +10,7 @@ import type { Target } from "./editors/events.js";
 import { Mirror, type Offer } from "./editors/mirror.js";
 import { movedSelection, piecesOf, type Splices } from "./editors/pieces.js";
 import type { TextField } from "./fields/text.js";
+import { isInReadOnlyView } from "./editors/prosemirror/editable.js";
 import { passFilters, UNFILTERED } from "./editors/prosemirror/filters.js";
 import { offsetAt, paragraphOf, positionAt, splitLines, textOf } from "./editors/prosemirror/lines.js";
 import { adopt, follow } from "./editors/prosemirror/step.js";
@@ -39,23 +40,29 @@ const FROM_TEXT = "crdt-wasm/fromText";
  * The `filterTransaction` of other plugins judges only what is done in this editor.
  *
  * The editor shows the text, whatever it was created with. If the text refuses an edit, the editor takes the edit back, and the error
- * is reported as an uncaught one.
+ * is reported as an uncaught one. While the view is not editable, it takes no edit from commands or plugins either.
  */
 export function collab(text: TextField): Plugin {
   const causes = new WeakMap<Node, Cause>();
+  const views = new Set<EditorView>();
   const plugin: Plugin = new Plugin({
     state: {
-      init: (_, { schema }) => void paragraphOf(schema),
-      apply(tr) {
+      init(_, { schema }) {
+        paragraphOf(schema);
+        return {};
+      },
+      apply(tr, identity) {
         // A step that changes nothing may return the same document.
-        if (tr.doc === tr.before) return;
+        if (tr.doc === tr.before) return identity;
         causes.set(tr.doc, { before: tr.before, splices: compose(adopt(tr)), isUndo: !!tr.getMeta("history$"), shown: tr.getMeta(FROM_TEXT) });
+        return identity;
       },
     },
-    filterTransaction(tr, { doc }) {
+    filterTransaction(tr, state) {
+      if (tr.docChanged && !tr.getMeta(UNFILTERED) && isInReadOnlyView(plugin, state, views)) return false;
       adopt(tr);
       // The state of the application may be ahead of the view. The change is offered again when the view has caught up.
-      return !tr.getMeta(FROM_TEXT) || tr.before === doc;
+      return !tr.getMeta(FROM_TEXT) || tr.before === state.doc;
     },
     appendTransaction(transactions, _, state) {
       const split = transactions.some(({ docChanged }) => docChanged) ? splitLines(state.tr) : undefined;
@@ -65,7 +72,15 @@ export function collab(text: TextField): Plugin {
     },
     view(view) {
       passFilters(view.state.plugins.filter((other) => other !== plugin));
-      return new Binding(view, text, causes);
+      const binding = new Binding(view, text, causes);
+      views.add(view);
+      return {
+        update: () => binding.update(view),
+        destroy() {
+          views.delete(view);
+          binding.destroy();
+        },
+      };
     },
   });
   return plugin;

@@ -3,6 +3,7 @@ import { type CommandProps, Extension } from "@tiptap/core";
 import type { Command } from "prosemirror-state";
 import type { Value } from "./base/values.js";
 import type { Presence } from "./document/presence.js";
+import { Renderer } from "./editors/rich/render.js";
 import type { RichTextField } from "./fields/rich/field.js";
 import { nodeOf, redo, richCollab, richCursors, type RichOptions, undo, type User } from "./prosemirror-rich.js";
 
@@ -49,6 +50,7 @@ export const Collaboration: Extension<CollaborationOptions> = Extension.create<C
   // So the editor has the text from its first moment.
   onBeforeCreate() {
     const { options, schema, extensionManager: { nodeViews, markViews } } = this.editor;
+    Renderer.noteIds(schema, this.editor);
     options.content = nodeOf(this.options.field, schema, { nodeViews: { ...nodeViews, ...markViews } }).toJSON();
   },
   // The commands of the last extension count. So these replace those of a history that was left on.

@@ -1,5 +1,5 @@
 // The binding in real editors, and beside plugins that were written for y-prosemirror.
-import { plan, play, PRODUCTS } from "./rich/trials.mjs";
+import { EDITORS, plan, play, PRODUCTS } from "./rich/trials.mjs";
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,8 +24,8 @@ import { meet, sleep } from "./help.mjs";
 import { author } from "./rich/author.mjs";
 import { eachSeed, holding, replica } from "./rich/editor.mjs";
 
-for (const product of Object.keys(PRODUCTS)) {
-  test(`${product}: concurrent commands lose no text, and all editors show one valid document`, () =>
+for (const product of Object.keys(EDITORS)) {
+  test(`${product}: concurrent commands lose no text, and all editors show one valid document with distinct ids`, () =>
     eachSeed(8, async (seed) => {
       const { faults, log } = await play("crdt-wasm", await plan(product, seed));
       // A move is a copy, so two of them can double a word, or bring a deleted one back.
@@ -35,7 +35,7 @@ for (const product of Object.keys(PRODUCTS)) {
   test(`${product} shows and exports what another editor has stored`, () =>
     eachSeed(4, async (seed) => {
       const { body } = holding(1, author(seed).write()).root;
-      const editor = await PRODUCTS[product]([richCollab(body)]);
+      const editor = await EDITORS[product]([richCollab(body)]);
       await sleep(0);
       editor.view.state.doc.check();
       editor.export();

@@ -366,7 +366,9 @@ test("a script that passes as words does not compile, or is one word", () => {
   const values = Array.from({ length: 3_000 }, () => `javascript:${Array.from({ length: 1 + int(5) }, () => parts[int(parts.length)]).join("")}`);
   body.assign(values.map((value) => ({ content: [{ embed: { type: "card", value } }] })));
   const nodes = { doc: { content: "(p | card)+" }, p: { content: "text*" }, text: {}, card: { attrs: { value: { default: null } } } };
-  const kept = nodeOf(body, new Schema({ nodes })).children.flatMap(({ attrs }) => attrs.value ?? []);
+  const shown = nodeOf(body, new Schema({ nodes })).children.flatMap(({ attrs }) => attrs.value ?? []);
+  // A caption that was made inert is a relative URL.
+  const kept = shown.filter((value) => new URL(value, "https://a.b").protocol !== "https:");
   for (const value of kept) if (!/^javascript: [\wé.]+$/.test(value)) assert.throws(() => new Script(decodeURIComponent(new URL(value).href.slice(11))), SyntaxError, value);
   assert.ok(kept.length > 100, `${kept.length}`);
 });

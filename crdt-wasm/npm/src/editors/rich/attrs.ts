@@ -4,7 +4,7 @@ import type { Value } from "../../base/values.js";
 import { type Attrs, equal, get, NONE, without } from "../../fields/rich/blocks.js";
 import type { Dialect } from "../../fields/rich/draft.js";
 import { IDS } from "../../fields/rich/lines.js";
-import { isHarmless, makesTags, PROBE, rendersSafely, showsAsText, withoutHandlers } from "./safety.js";
+import { asInertCaption, isHarmless, makesTags, PROBE, rendersSafely, showsAsText, withoutHandlers } from "./safety.js";
 
 /** `new` always opens a wrapper. `first` joins one of its type. `more` also joins one of another type with the same content. */
 export type Wrapper = readonly [type: string, how: "new" | "first" | "more"];
@@ -87,7 +87,9 @@ export function created<T extends NodeType | MarkType>(type: T, stored: Attrs, p
   const doubtful = Object.keys(attrs).filter((name) => !isHarmless(attrs[name]) || (makesTags(name, attrs[name]) && !trust(type)));
   const harmless = { ...attrs, ...Object.fromEntries(doubtful.map((name) => [name, ""])) };
   for (const name of doubtful) {
+    const caption = makesTags(name, attrs[name]) ? undefined : asInertCaption(attrs[name]);
     if (typeof attrs[name] === "string" && isText(type, name, harmless)) trusted.add(type);
+    else if (caption && checked(type, { ...harmless, [name]: attrs[name] })) attrs[name] = caption;
     else if ("isBlock" in type) delete attrs[name];
     else return undefined;
   }

@@ -9,9 +9,12 @@ import type { Flow } from "../../fields/rich/lines.js";
 import { Composition } from "../composition.js";
 import type { Target } from "../events.js";
 import { movedSelection, type Piece } from "../pieces.js";
+import { isReadOnly } from "../prosemirror/editable.js";
 import { dialectOf } from "./attrs.js";
 import { Comparison } from "./compare.js";
 import { DirectEdits } from "./direct.js";
+import type { Extended } from "./ids.js";
+import { Y_SYNC } from "./places.js";
 import { Renderer } from "./render.js";
 import { type RichOptions, Session } from "./session.js";
 import { changedRange, same, stepsTo, type Twins } from "./steps.js";
@@ -108,8 +111,13 @@ export class Binding {
     return isEmpty && doc.sameMarkup(this.rendered) && `${doc}` === `${this.rendered}`;
   }
 
+  canTravel(way: "undo" | "redo"): boolean {
+    return !isReadOnly(this.#view) && this.session.history[way === "undo" ? "canUndo" : "canRedo"];
+  }
+
   /** Undoes or redoes, and puts the caret where that changed the text. */
   travel(way: "undo" | "redo"): void {
+    if (isReadOnly(this.#view)) return;
     this.#composition.end();
     this.#isUndoing = true;
     try {
@@ -127,6 +135,8 @@ export class Binding {
   #show(now: Flow): void {
     const [{ state, isDestroyed }, { session }] = [this.#view, this];
     if (isDestroyed || state.doc !== this.#known || this.#composition.isOpen) return;
+    // TipTap puts itself on its element only after the plugins have started.
+    Renderer.noteIds(state.schema, (this.#view.dom as { editor?: Extended }).editor);
     const direct = this.#directFrom(state.doc);
     if (direct && now === session.base) return;
     const short = direct?.stepTo(state, now);
@@ -151,8 +161,7 @@ export class Binding {
     if (selection) tr.setSelection(selection);
     if (this.#isUndoing) tr.scrollIntoView();
     else if (state.storedMarks) tr.setStoredMarks(state.storedMarks);
-    // Plugins know remote transactions by the mark of y-prosemirror.
-    tr.setMeta("y-sync$", { isChangeOrigin: true, isUndoRedoOperation: this.#isUndoing });
+    tr.setMeta(Y_SYNC, { isChangeOrigin: true, isUndoRedoOperation: this.#isUndoing });
     this.#isDispatching = this.#isShowing = true;
     try {
       this.#view.dispatch(tr.setMeta("addToHistory", false).setMeta(REMOTE, now));

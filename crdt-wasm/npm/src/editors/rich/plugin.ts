@@ -2,7 +2,9 @@ import { type Command, type EditorState, Plugin, PluginKey } from "prosemirror-s
 import type { EditorView } from "prosemirror-view";
 import { soon } from "../../base/host.js";
 import type { RichTextField } from "../../fields/rich/field.js";
+import { isInReadOnlyView } from "../prosemirror/editable.js";
 import { Binding, type Causes, REMOTE, restrain } from "./binding.js";
+import { adaptPlugins } from "./places.js";
 import { Renderer } from "./render.js";
 import { checkField, type RichOptions } from "./session.js";
 
@@ -25,7 +27,8 @@ export function bindingOf(state: EditorState, view?: EditorView): Binding | unde
  * ```
  *
  * The editor shows the text, whatever it was created with. What its schema does not know stays stored, and is hidden. If the text
- * refuses an edit, the editor takes the edit back, and the error is reported as an uncaught one.
+ * refuses an edit, the editor takes the edit back, and the error is reported as an uncaught one. While the view is not editable, it
+ * takes no edit from commands or plugins either.
  *
  * Creating the state throws `SCHEMA` if the schema has no text block.
  */
@@ -33,16 +36,23 @@ export function richCollab(field: RichTextField, options: RichOptions = {}): Plu
   checkField(field);
   const [causes, views]: [Causes, Map<EditorView, Binding>] = [new WeakMap(), new Map()];
   const travel = (view: EditorView, way: "undo" | "redo" | undefined) => {
-    if (way && view.editable) views.get(view)?.travel(way);
+    if (way) views.get(view)?.travel(way);
     return way !== undefined;
   };
   const plugin: Plugin = new Plugin({
     key,
     state: {
-      init: (_, { schema }) => void Renderer.of(schema),
-      apply: (tr) => void (tr.doc !== tr.before && causes.set(tr.doc, tr)),
+      init(_, { schema }) {
+        Renderer.of(schema);
+        return {};
+      },
+      apply(tr, identity) {
+        if (tr.doc !== tr.before) causes.set(tr.doc, tr);
+        return identity;
+      },
     },
     filterTransaction(tr, state) {
+      if (tr.docChanged && !tr.getMeta(REMOTE) && isInReadOnlyView(plugin, state, views.keys())) return false;
       // An undo of prosemirror-history would take along what others have typed inside of its step. Ours runs in its place.
       const foreign: { redo: boolean } | undefined = tr.docChanged ? tr.getMeta("history$") : undefined;
       if (foreign) soon(() => bindingOf(state)?.travel(foreign.redo ? "redo" : "undo"));
@@ -59,6 +69,7 @@ export function richCollab(field: RichTextField, options: RichOptions = {}): Plu
     },
     view(view) {
       restrain(view.state.plugins.filter((other) => other !== plugin));
+      adaptPlugins(view.state);
       // A view that was destroyed in this task has a history to pass on.
       for (const close of closing) close();
       const binding = views.get(view) ?? new Binding(view, field, options, causes);
@@ -92,7 +103,7 @@ const command =
   (way: "undo" | "redo"): Command =>
   (state, dispatch, view) => {
     const binding = bindingOf(state, view);
-    const can = binding?.session.history[way === "undo" ? "canUndo" : "canRedo"] ?? false;
+    const can = binding?.canTravel(way) ?? false;
     if (can && dispatch) binding?.travel(way);
     return can;
   };

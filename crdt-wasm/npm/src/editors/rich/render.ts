@@ -6,7 +6,8 @@ import { type Cell, type Flow, isShown, type Line, lineOf, type Run, spansOf, ty
 import { created, noteViews, paragraphOf, shownMarks, shownMarkup } from "./attrs.js";
 import { isTable, nextTypes, usualType } from "./flatten.js";
 import { ending, fillFor, typesOf } from "./grammar.js";
-import { frameOf, Nesting, sameStacks, type Stack } from "./nesting.js";
+import { type Extended, type IdAttrs, idAttrsOf, noteIds, withDistinctIds } from "./ids.js";
+import { frameOf, Nesting, sameStacks, type Stack, wrapperIds } from "./nesting.js";
 import { merged, type Piece, piecesIn, positionOf } from "./pieces.js";
 
 /** What a leaf was made of. Leaves that only satisfy the schema have no source. */
@@ -45,6 +46,7 @@ export class Renderer {
   readonly #schema: Schema;
   /** The paragraph comes first. */
   readonly #textblocks: readonly NodeType[];
+  readonly #idAttrs: IdAttrs;
   /** By flow, cell or row. */
   readonly #nodes = new WeakMap<object, Node>();
   readonly #layouts = new WeakMap<object, Layout>();
@@ -62,15 +64,24 @@ export class Renderer {
     return noteViews(schema, views) && renderers.delete(schema);
   }
 
+  /** Takes from a TipTap editor which blocks have unique ids. If that is news, all is rendered anew. */
+  static noteIds(schema: Schema, editor: Extended | undefined): void {
+    if (noteIds(schema, editor)) renderers.delete(schema);
+  }
+
   private constructor(schema: Schema) {
     const paragraph = paragraphOf(schema);
     if (!paragraph) throw new CrdtError("SCHEMA", "the editor's schema needs a text block");
     [this.#schema, this.#textblocks] = [schema, [paragraph, ...typesOf(schema).filter((type) => type.isTextblock)]];
+    this.#idAttrs = idAttrsOf(schema);
   }
 
   /** The document, or a cell without its spans. */
   flow(flow: Flow, type = this.#schema.topNodeType, fallback?: Node["attrs"]): Node {
-    return this.#cached(flow, type, () => this.#filled(shownMarkup(type, flow.id ? { ...flow.attrs, rowspan: null, colspan: null } : flow.attrs) ?? type.create(fallback), flow));
+    return this.#cached(flow, type, () => {
+      const node = this.#filled(shownMarkup(type, flow.id ? { ...flow.attrs, rowspan: null, colspan: null } : flow.attrs) ?? type.create(fallback), flow);
+      return flow.id ? node : withDistinctIds(node, this.#idAttrs, copyOrigin);
+    });
   }
 
   /** How many positions each line adds, for the moment that was rendered last. None if lines had to be joined, or the document has no blocks. */
@@ -278,7 +289,13 @@ export class Renderer {
 /** With the marks that a parent allows. */
 function marked(node: Node, parent: NodeType): Node {
   const copy = node.mark(parent.allowedMarks(node.marks));
+  copyOrigin(node, copy);
+  return copy;
+}
+
+/** Notes that a copy shows what its original does. */
+function copyOrigin(node: Node, copy: Node): void {
   if (flows.has(node)) flows.set(copy, flows.get(node)!);
   if (sources.has(node)) sources.set(copy, sources.get(node)!);
-  return copy;
+  if (wrapperIds.has(node)) wrapperIds.set(copy, wrapperIds.get(node)!);
 }

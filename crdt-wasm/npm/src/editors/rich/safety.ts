@@ -1,15 +1,25 @@
 // Editors check links when a user types or pastes them. What peers write comes past those checks, so it is checked here.
 import { equal } from "../../fields/rich/blocks.js";
 
-const SCRIPT = /^(?:(?:java|vb|live)script:|data:(?!(?:image\/(?:png|gif|jpe?g|webp|avif|bmp)|(?:audio|video)\/[a-z\d]+)[;,])[a-z]+\/[^,]*,)/i;
+const SCRIPT = /^(?:java|vb|live)script:/i;
+/** Data other than raster images, audio and video. */
+const OTHER_DATA = /^data:(?!(?:image\/(?:png|gif|jpe?g|webp|avif|bmp)|(?:audio|video)\/[a-z\d]+)[;,])[a-z]+\/[^,]*,/i;
+/** Data of a type that browsers run, open as a document with scripts, or guess from its content. */
+const ACTIVE_DATA = /^data:(?:(?:text|application)\/(?:x-)?(?:x?html|xml|xsl|css|pdf|wasm|unknown|shockwave|(?:java|ecma|live|j|vb)script)|[^,/]+\/[^,]*\+xml|multipart\/|message\/rfc822|unknown\/unknown|\*\/\*)/i;
 /** The DOM's own names for what it parses as HTML. */
 const MARKUP = /^(?:srcdoc|(?:inner|outer)html)$/i;
 
 /** Whether no part of a value is the URL of a script. */
-export const isSafeUrl = (value: unknown): boolean => allText(value, hasNoScript);
+export const isSafeUrl = (value: unknown): boolean => allText(value, (text) => isNoneOf(text, SCRIPT, OTHER_DATA, ACTIVE_DATA));
 
 /** Whether a value could do nothing as a URL, wherever it goes. */
-export const isHarmless = (value: unknown): boolean => allText(value, (text) => hasNoScript(text) || isWords(text));
+export const isHarmless = (value: unknown): boolean => allText(value, (text) => isNoneOf(text, SCRIPT, ACTIVE_DATA) || isWords(text));
+
+/**
+ * A caption such as "JavaScript: async/await" is a valid script, too. With a word joiner before its colon, it looks the same and is
+ * no URL of a script any more. Only text with a space behind the colon counts as a caption.
+ */
+export const asInertCaption = (value: unknown): string | undefined => (typeof value === "string" && /^[a-z]+:(?: |$)/i.test(value) ? value.replace(":", "\u2060:") : undefined);
 
 /**
  * Whether code that copies a value to an element under its name would make tags of it. This is only for node views and Quill's
@@ -18,8 +28,12 @@ export const isHarmless = (value: unknown): boolean => allText(value, (text) => 
 export const makesTags = (name: string, value: unknown): boolean =>
   MARKUP.test(name) ? !allText(value, (text) => !text.includes("<")) : typeof value === "object" && Object.entries(value ?? {}).some((entry) => makesTags(...entry));
 
-// Browsers skip control characters in URLs.
-const hasNoScript = (text: string) => /^data:image\/(?:png|jpeg);/.test(text) || !SCRIPT.test(text.replace(/[^!-\uffff]/g, ""));
+/** Browsers skip control characters in a URL, and spaces around it and around its media type. A space inside of the scheme ends that. */
+function isNoneOf(text: string, ...kinds: RegExp[]): boolean {
+  if (/^data:image\/(?:png|jpeg);|^[a-z]+ /i.test(text)) return true;
+  const url = text.replace(/[^!-\uffff]/g, "");
+  return !kinds.some((kind) => kind.test(url));
+}
 
 function allText(value: unknown, passes: (text: string) => boolean): boolean {
   if (typeof value === "string") return passes(value);
