@@ -147,6 +147,12 @@ impl Kind {
         Self::KNOWN.iter().copied().find(|kind| kind.code() == code)
     }
 
+    /// Whether a store of this kind may implement `DotStore::decode_one`.
+    pub(crate) const fn has_single_reader(self) -> bool {
+        use Kind::{GMap, List, LwwRegister, OrMap, Record, RichText, Text};
+        matches!(self, Text | RichText | LwwRegister | Record | OrMap | GMap | List)
+    }
+
     /// Returns whether containers of this kind can be values of an [`OrMap`](crate::OrMap), where their key may be
     /// removed; see [`Removable`](crate::Removable).
     #[must_use]

@@ -24,8 +24,10 @@ pub struct Decoder<'b> {
     pub(super) entries_left: u64,
     /// What copies of names may still take.
     copies_left: u64,
-    /// Whether wide structs are [flagged](super::flagged).
+    /// Whether wide structs are [flagged](crate::state::bytes).
     pub(crate) is_flagged: bool,
+    /// Whether the caller checks the spelling of the whole buffer, so that no part has to.
+    pub(crate) is_checked_whole: bool,
     pub(crate) typing: Typing,
     version: u8,
 }
@@ -104,6 +106,7 @@ impl<'b> Decoder<'b> {
             entries_left: limits.entries_max,
             copies_left: limits.copied_bytes_max,
             is_flagged: false,
+            is_checked_whole: false,
             typing: Typing::Unchecked,
             version: 1,
         }
@@ -139,6 +142,9 @@ impl<'b> Decoder<'b> {
 
     /// Whether what was read since `start` is what `write` writes, in a struct and outside of one.
     pub(crate) fn has_read(&self, start: usize, write: &dyn Fn(&mut super::Encoder<'_>)) -> bool {
+        if self.is_checked_whole {
+            return true;
+        }
         // The values of a page are spelled the same in both.
         [false, true][..if cfg!(crdt_small) { 1 } else { 2 }].iter().all(|is_in_struct| {
             let mut again = super::Encoder::new(self.ids);

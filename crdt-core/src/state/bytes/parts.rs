@@ -41,6 +41,7 @@ impl<S: DotStore> Delta<S> {
             return Err(from.error(DecodeErrorKind::NotCanonical));
         }
         let (entries, live) = match first_of(&own) {
+            Some(first) if own.len() > 1 => from.starting_at(first, Entries::read_many)?,
             Some(first) => from.starting_at(first, Entries::read_part)?,
             None => Entries::read_part(from)?,
         };
@@ -81,16 +82,19 @@ impl<S: DotStore> Entries<S> {
         }
     }
 
-    /// Reads entries, and says which dots they stand under.
+    /// Reads the entries of a whole buffer, and says which dots they stand under. The caller checks their spelling.
     pub(crate) fn read(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
+        from.is_checked_whole = true;
         Self::read_single(from).map_or_else(|| Self::of(read_root(from)?, from), Ok)
     }
 
     /// The same inside something larger, in the spelling of any release.
     fn read_part(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
-        if let Some(single) = Self::read_single(from) {
-            return Ok(single);
-        }
+        Self::read_single(from).map_or_else(|| Self::read_many(from), Ok)
+    }
+
+    /// The same without a try of the short path.
+    fn read_many(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
         if from.remaining() < flagged::BYTES_MIN {
             return Self::read_canonical(from);
         }

@@ -322,6 +322,10 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
     }
 
     fn decode_one(from: &mut Decoder<'_>) -> Option<(Dot, Self::Entry)> {
+        // Most kinds have no such reader, and the key would be read in vain.
+        if const { !V::KIND.has_single_reader() } {
+            return None;
+        }
         let (key, _) = from.only_key().filter(|(_, kind)| *kind == V::KIND)?;
         from.inside(V::decode_one).map(|(dot, entry)| (dot, (key, entry)))
     }
