@@ -6,7 +6,7 @@
 //! erase.rs     takes deleted data out of them
 //! authors.rs   who wrote under which dots
 //! ```
-//! A restore is written as an undo is, in `edit/history/restore.rs`.
+//! A restore is written as an undo is, in `history/restore.rs`.
 
 mod archive;
 mod authors;

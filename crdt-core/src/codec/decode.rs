@@ -26,8 +26,6 @@ pub struct Decoder<'b> {
     copies_left: u64,
     /// Whether wide structs are [flagged](crate::state::bytes).
     pub(crate) is_flagged: bool,
-    /// Whether the caller checks the spelling of the whole buffer, so that no part has to.
-    pub(crate) is_checked_whole: bool,
     pub(crate) typing: Typing,
     version: u8,
 }
@@ -56,7 +54,7 @@ pub(crate) enum Typing {
     Unchecked,
     /// An element must encode as the value that it was read from.
     Exact,
-    /// Values are [converted](crate::plain::convert::element).
+    /// Values are [converted](crate::value::convert::element).
     Converting,
 }
 
@@ -106,7 +104,6 @@ impl<'b> Decoder<'b> {
             entries_left: limits.entries_max,
             copies_left: limits.copied_bytes_max,
             is_flagged: false,
-            is_checked_whole: false,
             typing: Typing::Unchecked,
             version: 1,
         }
@@ -140,13 +137,14 @@ impl<'b> Decoder<'b> {
         &self.bytes[from..to]
     }
 
-    /// Whether what was read since `start` is what `write` writes, in a struct and outside of one.
-    pub(crate) fn has_read(&self, start: usize, write: &dyn Fn(&mut super::Encoder<'_>)) -> bool {
-        if self.is_checked_whole {
-            return true;
-        }
-        // The values of a page are spelled the same in both.
-        [false, true][..if cfg!(crdt_small) { 1 } else { 2 }].iter().all(|is_in_struct| {
+    /// Whether what was read since `start` is what `write` writes of elements of the type `T`, in a struct and outside of one.
+    pub(crate) fn has_read<T: crate::Element>(&self, start: usize, write: &dyn Fn(&mut super::Encoder<'_>)) -> bool {
+        // Only a `Custom` type has two spellings, and no such type is ordered as its values.
+        self.is_spelled(start, write, if cfg!(crdt_small) || T::ORDERED_AS_VALUES { &[false] } else { &[false, true] })
+    }
+
+    fn is_spelled(&self, start: usize, write: &dyn Fn(&mut super::Encoder<'_>), places: &[bool]) -> bool {
+        places.iter().all(|is_in_struct| {
             let mut again = super::Encoder::new(self.ids);
             (again.origin, again.is_in_struct) = (self.origin, *is_in_struct);
             write(&mut again);
@@ -158,7 +156,7 @@ impl<'b> Decoder<'b> {
     pub(crate) fn only_key<K: crate::Element>(&mut self) -> Option<(K, Kind)> {
         self.byte().ok().filter(|keys| *keys == 1)?;
         let (start, key) = (self.at, self.column::<K>(1).ok()?.pop()?);
-        (self.has_read(start, &|to| to.column(&[&key])) && self.byte() == Ok(1)).then_some(())?;
+        (self.has_read::<K>(start, &|to| to.column(&[&key])) && self.byte() == Ok(1)).then_some(())?;
         Some((key, self.kind().ok()?))
     }
 

@@ -12,7 +12,7 @@ pub struct Encoder<'t> {
     /// Where columns of dots start.
     pub(crate) origin: Option<Origin>,
     pub(crate) has_sequence: bool,
-    /// Wide structs are [flagged](super::flagged) while their flags fit in so many bytes.
+    /// Wide structs are [flagged](crate::state::bytes) while their flags fit in so many bytes.
     pub(crate) flags_left: usize,
     /// See [`Element::to_released_value`](crate::Element::to_released_value).
     pub(crate) is_in_struct: bool,

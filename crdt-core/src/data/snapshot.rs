@@ -9,7 +9,7 @@ use crate::collections::sort::Sort as _;
 use crate::value::convert::integer;
 use crate::{Dot, Fields, ReplicaId, Value};
 
-/// Plain data. One that was [read](super::read) knows the ids of its items, which makes it an exact base.
+/// Plain data. One that was [read](crate::plain::read) knows the ids of its items, which makes it an exact base.
 ///
 /// It converts from and to a [`Value`]. Ids do not count for equality, and `2` equals `2.0`.
 #[derive(Clone, Debug, Default)]

@@ -30,7 +30,7 @@ pub enum Op {
     Create(Parent, usize, Value),
     /// Moves an item or a node, to an index as above.
     Move(Dot, Parent, usize),
-    /// The caller turns a rich text into another one. Both are [numbered](super::Snapshot::Foreign), unless they are empty.
+    /// The caller turns a rich text into another one. Both are [numbered](crate::plain::Snapshot::Foreign), unless they are empty.
     Foreign(Option<usize>, Option<usize>),
     /// Writes nothing. The data changes an item that was removed since its base, to this.
     Dropped(Step, Value),

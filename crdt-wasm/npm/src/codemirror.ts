@@ -24,8 +24,7 @@ export type { User } from "./editors/selections.js";
  * Filters judge only what is done in this editor.
  *
  * The editor shows the text, whatever it was created with. If the text refuses an edit, for example because the store has failed, the
- * editor takes the edit back, and the error is reported as an uncaught one. An editor that is read-only or not editable takes back
- * each change, too.
+ * editor takes the edit back, and the error is reported as an uncaught one.
  */
 export function collab(text: TextField): Extension {
   return [
@@ -39,8 +38,6 @@ export function collab(text: TextField): Extension {
 
 /** Marks what came from the text, so that it is not sent back. */
 const fromText = Annotation.define<{ readonly by: Binding; readonly offer: Offer }>();
-
-const isReadOnly = (state: EditorState) => state.readOnly || !state.facet(EditorView.editable);
 
 class Binding implements PluginValue {
   readonly #view: EditorView;
@@ -68,9 +65,7 @@ class Binding implements PluginValue {
     for (const transaction of transactions) {
       this.#known = transaction.newDoc;
       const shown = transaction.annotation(fromText);
-      if (!shown && isReadOnly(transaction.startState) && isReadOnly(transaction.state)) {
-        if (transaction.docChanged) this.#reset();
-      } else if (!shown) {
+      if (!shown) {
         const pieces: Piece[] = [];
         transaction.changes.iterChanges((from, to, _from, _to, inserted) => pieces.push({ from, to, insert: inserted.toString() }));
         this.#mirror.share(splicesOf(pieces), transaction.isUserEvent("undo") || transaction.isUserEvent("redo"));

@@ -10,7 +10,7 @@ import type { Target } from "./editors/events.js";
 import { Mirror, type Offer } from "./editors/mirror.js";
 import { movedSelection, piecesOf, type Splices } from "./editors/pieces.js";
 import type { TextField } from "./fields/text.js";
-import { isInReadOnlyView } from "./editors/prosemirror/editable.js";
+import { isRepairInReadOnlyView } from "./editors/prosemirror/editable.js";
 import { passFilters, UNFILTERED } from "./editors/prosemirror/filters.js";
 import { offsetAt, paragraphOf, positionAt, splitLines, textOf } from "./editors/prosemirror/lines.js";
 import { adopt, follow } from "./editors/prosemirror/step.js";
@@ -40,7 +40,7 @@ const FROM_TEXT = "crdt-wasm/fromText";
  * The `filterTransaction` of other plugins judges only what is done in this editor.
  *
  * The editor shows the text, whatever it was created with. If the text refuses an edit, the editor takes the edit back, and the error
- * is reported as an uncaught one. While the view is not editable, it takes no edit from commands or plugins either.
+ * is reported as an uncaught one. While the view is not editable, plugins write nothing by themselves.
  */
 export function collab(text: TextField): Plugin {
   const causes = new WeakMap<Node, Cause>();
@@ -59,7 +59,7 @@ export function collab(text: TextField): Plugin {
       },
     },
     filterTransaction(tr, state) {
-      if (tr.docChanged && !tr.getMeta(UNFILTERED) && isInReadOnlyView(plugin, state, views)) return false;
+      if (!tr.getMeta(UNFILTERED) && isRepairInReadOnlyView(tr, state, plugin, views)) return false;
       adopt(tr);
       // The state of the application may be ahead of the view. The change is offered again when the view has caught up.
       return !tr.getMeta(FROM_TEXT) || tr.before === state.doc;

@@ -41,7 +41,7 @@ export interface QuillEditor {
  * ```
  *
  * The editor shows the text, whatever it had before. Formats that it does not know stay stored, and are hidden. If the text refuses
- * an edit, the editor takes the edit back, and the error is reported as an uncaught one. A disabled editor takes back each edit, too.
+ * an edit, the editor takes the edit back, and the error is reported as an uncaught one.
  * @returns a function that ends the binding.
  */
 export function bindQuill(field: RichTextField, quill: QuillEditor, options: RichOptions = {}): () => void {
@@ -95,16 +95,9 @@ class Binding {
   readonly #changed = (event: string, change: Delta, before: Delta, source?: string): void => {
     if (event !== "text-change") return;
     if (this.#isShowing) this.#isShowing = false;
-    else if (!this.#quill.isEnabled()) this.#refuse(source);
-    else this.#session.share(() => this.#draft(change, before), { knows: (key) => this.#units.kindOf(key) === "mark", expands: expandsByDefault, hidesReturns: true });
+    // Quill reports its own repairs as the user's, and a disabled editor has no user.
+    else if (source !== "user" || this.#quill.isEnabled()) this.#session.share(() => this.#draft(change, before), { knows: (key) => this.#units.kindOf(key) === "mark", expands: expandsByDefault, hidesReturns: true });
   };
-
-  /** Takes back what a program did to a disabled editor. Quill reports its own repairs as the user's. Those stay, or it would repeat them. */
-  #refuse(source: string | undefined): void {
-    if (source === "user") return;
-    this.#session.isAstray = true;
-    this.#session.wakeSoon();
-  }
 
   #travel(way: "undo" | "redo"): void {
     if (!this.#quill.isEnabled()) return;

@@ -16,8 +16,6 @@ export interface TextArea {
   readonly selectionStart?: number | null;
   readonly selectionEnd: number | null;
   readonly selectionDirection?: string | null;
-  readonly readOnly?: boolean;
-  readonly disabled?: boolean;
   readonly form?: unknown;
   readonly ownerDocument?: Target | null;
   getRootNode?(): Target;
@@ -35,8 +33,7 @@ export interface TextArea {
  * const unbind = bindTextarea(doc.root.body, document.querySelector("textarea"));
  * ```
  *
- * A program that changes the value has to send an `input` event, or the area goes back to the text. So it does when its form is reset,
- * and while it is read-only or disabled.
+ * A program that changes the value has to send an `input` event, or the area goes back to the text. So it does when its form is reset.
  * @returns a function that ends the binding.
  */
 export function bindTextarea(text: TextField, area: TextArea): () => void {
@@ -59,7 +56,6 @@ export function bindTextarea(text: TextField, area: TextArea): () => void {
 
   function share(isUndo: boolean): void {
     isTyping = false;
-    if (area.readOnly || area.disabled) return;
     mirror.share(difference(mirror.shown, area.value, area.selectionEnd ?? 0), isUndo);
   }
 

@@ -194,6 +194,11 @@ test("a caption stays, whatever it begins with, and the data of a document with 
   for (const caption of ["JavaScript:", "JavaScript: async/await", "JavaScript: what's new", "JavaScript: Grundlagen (2024)", "Data: text/html, explained"]) {
     const inert = (await shown({ caption })).caption;
     assert.deepEqual([inert.replace("\u2060", ""), new URL(inert, "https://a.b").protocol], [caption, "https:"]);
+    // A move stores the block anew, from what the editor shows.
+    editor.replaceBlocks(editor.document, [editor.document[0]]);
+    editor.updateBlock(editor.document[0], { props: { caption: `${inert} too` } });
+    await sleep(0);
+    assert.ok(JSON.stringify(body.snapshot()).includes(JSON.stringify(`${caption} too`)), caption);
   }
   for (const type of ["text/html", "\tTEXT/HTML;base64", "image/svg+xml", "application/xhtml+xml", "text/xml", "text/javascript", "application/pdf"]) {
     assert.equal((await shown({ url: `data:${type},<a>` })).url, "", type);

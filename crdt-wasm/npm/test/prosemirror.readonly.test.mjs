@@ -1,4 +1,4 @@
-// An editor that is not editable writes nothing, in each binding. It still shows what others write.
+// An editor that is not editable writes nothing by itself. It still shows what others write, and shares what its application does.
 import { EDITORS } from "./rich/trials.mjs";
 
 import assert from "node:assert/strict";
@@ -100,15 +100,15 @@ const BINDINGS = {
 };
 
 for (const [name, [type, open]] of Object.entries(BINDINGS)) {
-  test(`${name}: an edit from code is shared only while the editor is editable`, async (context) => {
+  test(`${name}: an edit from code is shared while the editor is not editable, too`, async (context) => {
     const { body } = createDoc({ schema: { body: type } }).root;
     const editor = open(body);
     context.after(editor.close);
     const steps = [
       [false, () => editor.type("a"), "a"],
-      [true, () => editor.type("b"), "a"],
-      [true, () => body.insert(1, "c"), "ac"],
-      [false, () => editor.type("d"), "dac"],
+      [true, () => editor.type("b"), "ba"],
+      [true, () => body.insert(2, "c"), "bac"],
+      [false, () => editor.type("d"), "dbac"],
     ];
     for (const [isLocked, step, wanted] of steps) {
       editor.lock(isLocked);
@@ -128,7 +128,6 @@ test("a view that is not editable undoes nothing, and does not lock another view
   reader.lock(true);
   assert.equal(undo(reader.view.state, reader.view.dispatch, reader.view), false);
   writer.type("b");
-  reader.type("c");
   await sleep(0);
   assert.deepEqual([`${body}`, reader.shown()], ["ba", "ba"]);
 });

@@ -82,9 +82,8 @@ impl<S: DotStore> Entries<S> {
         }
     }
 
-    /// Reads the entries of a whole buffer, and says which dots they stand under. The caller checks their spelling.
+    /// Reads entries, and says which dots they stand under.
     pub(crate) fn read(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
-        from.is_checked_whole = true;
         Self::read_single(from).map_or_else(|| Self::of(read_root(from)?, from), Ok)
     }
 

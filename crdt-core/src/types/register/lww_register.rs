@@ -281,7 +281,7 @@ impl<T: Element> DotStore for LwwRegister<T> {
         let register = Self::decode_many(1, from).ok()?.pop()?;
         register.visit(&mut |dots, place| found.push((dots, place)));
         let [(dots, place)] = found[..] else { return None };
-        let is_canonical = dots.len() == 1 && from.has_read(start, &|to| Self::encode_many(&[&register], to));
+        let is_canonical = dots.len() == 1 && from.has_read::<T>(start, &|to| Self::encode_many(&[&register], to));
         is_canonical.then(|| (dots.first(), register.entry(dots.first(), &place)))
     }
 

@@ -129,5 +129,5 @@ fn read_canonical_hook(from: &mut Decoder<'_>) -> Option<Hook> {
     // Only a rank has several spellings.
     let (start, is_ranked) = (from.position(), from.peek()? & 1 == 1);
     let hook = read_hook(from).ok().filter(|hook| hook.side != Side::Same)?;
-    (!is_ranked || from.has_read(start, &|to| write_hook(&hook, to))).then_some(hook)
+    (!is_ranked || from.has_read::<u64>(start, &|to| write_hook(&hook, to))).then_some(hook)
 }

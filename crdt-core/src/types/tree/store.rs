@@ -79,7 +79,7 @@ impl<M: Removable> Forest<M> {
         self.settle(*node);
     }
 
-    /// Does a task for an edge of a node.
+    /// Answers a query for an edge of a node.
     fn answer(&self, id: Dot, edge: &Edge, query: &mut Query) {
         let (graph, is_birth) = (&self.graph, edge.is_birth());
         let (node, edges) = (graph.nodes.slot(&id), |node: u32| graph.edges_of(node).map(|edge| graph.dot(edge)));

@@ -4,7 +4,7 @@ import type { Value } from "../../base/values.js";
 import { type Attrs, equal, get, NONE, without } from "../../fields/rich/blocks.js";
 import type { Dialect } from "../../fields/rich/draft.js";
 import { IDS } from "../../fields/rich/lines.js";
-import { asInertCaption, isHarmless, makesTags, PROBE, rendersSafely, showsAsText, withoutHandlers } from "./safety.js";
+import { asInertCaption, asTypedCaption, isHarmless, makesTags, PROBE, rendersSafely, showsAsText, withoutHandlers } from "./safety.js";
 
 /** `new` always opens a wrapper. `first` joins one of its type. `more` also joins one of another type with the same content. */
 export type Wrapper = readonly [type: string, how: "new" | "first" | "more"];
@@ -45,7 +45,7 @@ export const paragraphOf = ({ nodes }: Schema): NodeType | undefined => (nodes.p
 export function storedAttrs({ attrs, type }: Node | Mark, prefix = ""): Record<string, Value> {
   const stored: Record<string, Value> = {};
   for (const [name, value] of Object.entries(attrs)) {
-    if (!equal(value, type.spec.attrs?.[name]?.default)) stored[keyOf(name, prefix)] = typeof value === "string" ? value : (JSON.parse(JSON.stringify(value) ?? "null") ?? NULL);
+    if (!equal(value, type.spec.attrs?.[name]?.default)) stored[keyOf(name, prefix)] = typeof value === "string" ? asTypedCaption(value) : (JSON.parse(JSON.stringify(value) ?? "null") ?? NULL);
   }
   return stored;
 }

@@ -2,7 +2,7 @@ import { type Command, type EditorState, Plugin, PluginKey } from "prosemirror-s
 import type { EditorView } from "prosemirror-view";
 import { soon } from "../../base/host.js";
 import type { RichTextField } from "../../fields/rich/field.js";
-import { isInReadOnlyView } from "../prosemirror/editable.js";
+import { isRepairInReadOnlyView } from "../prosemirror/editable.js";
 import { Binding, type Causes, REMOTE, restrain } from "./binding.js";
 import { adaptPlugins } from "./places.js";
 import { Renderer } from "./render.js";
@@ -27,8 +27,8 @@ export function bindingOf(state: EditorState, view?: EditorView): Binding | unde
  * ```
  *
  * The editor shows the text, whatever it was created with. What its schema does not know stays stored, and is hidden. If the text
- * refuses an edit, the editor takes the edit back, and the error is reported as an uncaught one. While the view is not editable, it
- * takes no edit from commands or plugins either.
+ * refuses an edit, the editor takes the edit back, and the error is reported as an uncaught one. While the view is not editable,
+ * plugins write nothing by themselves.
  *
  * Creating the state throws `SCHEMA` if the schema has no text block.
  */
@@ -52,7 +52,7 @@ export function richCollab(field: RichTextField, options: RichOptions = {}): Plu
       },
     },
     filterTransaction(tr, state) {
-      if (tr.docChanged && !tr.getMeta(REMOTE) && isInReadOnlyView(plugin, state, views.keys())) return false;
+      if (!tr.getMeta(REMOTE) && isRepairInReadOnlyView(tr, state, plugin, views.keys())) return false;
       // An undo of prosemirror-history would take along what others have typed inside of its step. Ours runs in its place.
       const foreign: { redo: boolean } | undefined = tr.docChanged ? tr.getMeta("history$") : undefined;
       if (foreign) soon(() => bindingOf(state)?.travel(foreign.redo ? "redo" : "undo"));

@@ -21,6 +21,9 @@ export const isHarmless = (value: unknown): boolean => allText(value, (text) => 
  */
 export const asInertCaption = (value: unknown): string | undefined => (typeof value === "string" && /^[a-z]+:(?: |$)/i.test(value) ? value.replace(":", "\u2060:") : undefined);
 
+/** Takes that joiner out again, so that it is never stored. */
+export const asTypedCaption = (value: string): string => value.replace(/^((?:java|vb|live)script|data)\u2060(:(?: |$))/i, "$1$2");
+
 /**
  * Whether code that copies a value to an element under its name would make tags of it. This is only for node views and Quill's
  * formats, which cannot be tried out. The value alone does not tell: the same string is a formula or a sample of code elsewhere.
