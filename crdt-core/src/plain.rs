@@ -33,6 +33,7 @@
 //! ```text
 //! survey.rs      whether a store holds other types than its shape
 //! plan.rs        which edits lead to some data
+//! report.rs      what a form has dropped or taken away; `parts.rs` for rich text
 //! structs.rs     serde types; `json.rs` for JSON
 //! base.rs        what a serde type shows of a snapshot
 //! item_ids.rs    the ids of items in the rows of a serde type
@@ -45,7 +46,10 @@ mod base;
 pub(crate) mod item_ids;
 #[cfg(feature = "json")]
 mod json;
+#[cfg(not(crdt_small))]
+mod parts;
 mod plan;
+mod report;
 #[cfg(feature = "serde")]
 mod structs;
 mod survey;
@@ -76,7 +80,7 @@ pub use crate::types::view::{Stored, View};
 #[cfg(feature = "json")]
 pub use json::{assign_json, to_json};
 #[doc(hidden)]
-pub use plan::Planner;
+pub use plan::{Loss, Planner};
 #[cfg(feature = "serde")]
 #[doc(hidden)]
 pub use structs::assign_rows;
@@ -114,8 +118,8 @@ pub fn assign<'a, S: DotStore>(
     S::plain_shape().assign(cursor, stamp, None, data)
 }
 
-/// Like [`assign`], for data that was made from an earlier snapshot, as in a form. Edits since then stay, and so
-/// do removals: [`Shape::assign_reporting`] tells what those have overruled.
+/// Like [`assign`], for data that was made from an earlier snapshot, as in a form. Edits since then stay,
+/// unless the data changes or removes the same place. Use [`Shape::assign_reporting`] to learn of those.
 ///
 /// # Errors
 /// As [`assign`].
@@ -153,8 +157,11 @@ impl Shape {
         self.assign_reporting(cursor, stamp, base, data).map(drop)
     }
 
-    /// The same. It returns the changes that it has not written, as their items were removed since the base. Their paths begin
-    /// at this cursor, so pass that to [`Conflict::write_again`].
+    /// The same, and returns the conflicts with edits since the base: each such edit that it has overwritten, moved or removed,
+    /// and each of its own changes that it has not written, as the item is gone.
+    ///
+    /// They are not stored. Their paths begin at this cursor, so pass that to [`Conflict::write_again`]. If the data does not
+    /// tell who made an edit, the [`dot`](Conflict::dot) belongs to no replica.
     ///
     /// # Errors
     /// As [`assign`].
@@ -166,7 +173,10 @@ impl Shape {
         data: impl Into<Snapshot>,
     ) -> Result<Vec<Conflict>, PlainError> {
         let data = data.into();
-        self.write(cursor.as_mut(), stamp, &|planner, view| planner.assign(view, base, &data))
+        self.write(cursor.as_mut(), stamp, &|planner, view| match base {
+            Some(base) => planner.save(view, base, &data),
+            None => planner.assign(view, None, &data),
+        })
     }
 
     fn write<S: DotStore>(
@@ -175,10 +185,9 @@ impl Shape {
         stamp: Timestamp,
         plan: &dyn Fn(&mut Planner, View<'_>) -> Result<(), PlainError>,
     ) -> Result<Vec<Conflict>, PlainError> {
-        let patch = self.plan(edit, plan)?;
-        let dropped = patch.writes.iter().filter_map(|write| Conflict::dropped(write, edit.next_dot(1)?)).collect();
-        patch.apply(edit, self, stamp, Sweep::Witnessed)?;
-        Ok(dropped)
+        let mut planner = self.planner(edit, plan)?;
+        let losses = core::mem::take(&mut planner.losses);
+        Ok(planner.finish().apply_reporting(losses, edit, self, stamp, Sweep::Witnessed)?)
     }
 
     pub(crate) fn plan<S: DotStore>(
@@ -186,9 +195,17 @@ impl Shape {
         edit: &mut Edit<'_, S>,
         plan: &dyn Fn(&mut Planner, View<'_>) -> Result<(), PlainError>,
     ) -> Result<Patch, PlainError> {
+        self.planner(edit, plan).map(Planner::finish)
+    }
+
+    fn planner<S: DotStore>(
+        &self,
+        edit: &mut Edit<'_, S>,
+        plan: &dyn Fn(&mut Planner, View<'_>) -> Result<(), PlainError>,
+    ) -> Result<Planner, PlainError> {
         let mut planner = Planner::new(edit.is_in_order());
         let planned = view::with(self, edit.view(), |view| plan(&mut planner, view));
         planned.unwrap_or(Err(PlainErrorKind::Schema.because("a store in it has no plain form")))?;
-        Ok(planner.finish())
+        Ok(planner)
     }
 }

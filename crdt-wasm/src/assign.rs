@@ -1,9 +1,9 @@
 //! Makes the edits that crdt-core has planned for some plain data.
 //!
 //! JavaScript only says when: it writes rich texts itself, and chooses the history that records an edit. So a plan is cut into runs
-//! at each rich text, and where another history may take over. Mostly it is one run.
+//! at each rich text, and where another history may take over. Mostly it is one run, which the call that plans it also writes.
 
-use crdt_sync::crdt_core::plain::{self, Patch, Shape, Stored, Sweep, View, Write, Writing};
+use crdt_sync::crdt_core::plain::{self, Loss, Patch, Shape, Stored, Sweep, View, Write, Writing};
 use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Dot, Element as _, Kind, Path, Step, Timestamp, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -14,7 +14,7 @@ use crate::convert::{self, Out};
 use crate::edit::{Op, apply};
 use crate::replica::{Doc, spelled_key};
 use crate::seam::{bytes, with_new_items};
-use crate::tables::PlanOp;
+use crate::tables::{PlanOp, Planned};
 
 /// About so many bytes are written in one edit, which becomes one record. A record has at most 65,536 dots, and a letter is one.
 pub(crate) const EDIT_BYTES: usize = 24 << 10;
@@ -42,9 +42,7 @@ impl Plan {
         // The list or tree to which the last run adds items. Their rich texts are written after all of them.
         let mut adding = None::<Path>;
         for (path, op) in patch.writes {
-            if let plain::Op::Add(by) = op {
-                convert::integer(by as f64)?;
-            }
+            check(&op)?;
             if let plain::Op::Foreign(..) | plain::Op::Dropped(..) = op {
                 is_followed |= matches!(op, plain::Op::Foreign(..));
                 plan.has_rich_text |= is_followed;
@@ -73,6 +71,17 @@ impl Plan {
         plan.runs.reverse();
         Ok((!plan.runs.is_empty()).then_some(plan))
     }
+}
+
+/// JavaScript counts with 53 bits.
+fn check(op: &plain::Op) -> Result<(), Code> {
+    if let plain::Op::Add(by) = op { convert::integer(*by as f64).map(drop) } else { Ok(()) }
+}
+
+/// Whether a patch has edits, and leaves nothing to JavaScript.
+pub(crate) fn is_one_run(patch: &Patch) -> bool {
+    let is_left = |(_, op): &Write| matches!(op, plain::Op::Foreign(..) | plain::Op::Dropped(..));
+    !patch.writes.is_empty() && !patch.writes.iter().any(is_left)
 }
 
 fn is_new(step: &Step) -> bool {
@@ -134,6 +143,30 @@ fn bytes_of((path, op): &Write) -> usize {
 }
 
 impl Doc {
+    pub(crate) fn write_at_once(&mut self, handle: u32, patch: Patch, out: &mut Out) -> Result<(), Code> {
+        patch.writes.iter().try_for_each(|(_, op)| check(op))?;
+        out.u8(Planned::Written as u8);
+        self.write_run(handle, patch.writes, &mut Vec::new()).map(drop)
+    }
+
+    pub(crate) fn write_loss(&self, loss: &Loss, out: &mut Out) {
+        out.planned(&loss.path, &|out| {
+            out.u8(PlanOp::Loss as u8);
+            out.u8(loss.kind as u8);
+            out.data(loss.written.as_ref().unwrap_or(&plain::Snapshot::Absent));
+            out.u8(loss.dot.is_some().into());
+            if let Some(dot) = loss.dot {
+                out.id(dot.replica());
+                out.u8(self.acks.iter().any(|(id, _)| id == dot.replica()).into());
+                out.value(self.authors().of(dot).unwrap_or(&Value::Null));
+            }
+            for (path, number) in &loss.rich_texts {
+                out.path(path);
+                out.index(*number);
+            }
+        });
+    }
+
     fn write_run(&mut self, handle: u32, run: Vec<Write>, created: &mut Vec<Dot>) -> Result<bool, Code> {
         let (root, above) = (self.shape.clone(), self.handles.path(handle)?);
         let (field, _) = shape_at(&root, &above)?;

@@ -5,13 +5,13 @@ use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Kind, Parent, Step, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use crate::assign::Plan;
+use crate::assign::{Plan, is_one_run};
 use crate::code::Code;
 use crate::convert::{In, Out};
 use crate::edit::Op;
 use crate::replica::Doc;
 use crate::seam::{bytes, changed, done, with_draft, with_new_items};
-use crate::tables::Wish;
+use crate::tables::{Planned, Wish};
 
 /// Tells a document its schema.
 #[wasm_bindgen]
@@ -44,8 +44,10 @@ pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
 }
 
 /// Plans the edits that lead to some data, or says why there are none. The first `scope` steps of a path decide on its history.
+///
+/// With `may_write`, it also makes the edits, unless JavaScript has a part in them or in their reports.
 #[wasm_bindgen]
-pub fn plan(doc: u32, handle: u32, wish: u32, scope: u32, base: &[u8], next: &[u8]) -> Vec<u8> {
+pub fn plan(doc: u32, handle: u32, wish: u32, scope: u32, may_write: u32, base: &[u8], next: &[u8]) -> Vec<u8> {
     bytes(|out| {
         with_new_items(doc, |doc| {
             let wish = Wish::of(wish).ok_or(Code::BadBytes)?;
@@ -53,7 +55,7 @@ pub fn plan(doc: u32, handle: u32, wish: u32, scope: u32, base: &[u8], next: &[u
             if wish != Wish::NewItem {
                 doc.attach_new_items()?;
             }
-            doc.plan(handle, wish, scope as usize, [base, next], out)
+            doc.plan(handle, wish, scope as usize, may_write != 0, [base, next], out)
         })
     })
 }
@@ -64,6 +66,7 @@ impl Doc {
         handle: u32,
         wish: Wish,
         scope: usize,
+        may_write: bool,
         [base, next]: [&[u8]; 2],
         out: &mut Out,
     ) -> Result<(), Code> {
@@ -75,6 +78,7 @@ impl Doc {
             if wish == Wish::NewItem { now.empty_below(&Step::Key(Value::Null)).ok_or(Code::Schema)? } else { now };
         let planned = match (wish, &base) {
             (Wish::Assign | Wish::NewItem, _) => planner.assign(now, base.as_ref(), &next),
+            (Wish::Save, Some(base)) => planner.save(now, base, &next),
             (Wish::SetIn, Some(Snapshot::List(names, _))) => set_in(&mut planner, now, names, &next),
             _ => return Err(Code::BadBytes),
         };
@@ -84,8 +88,13 @@ impl Doc {
             out.value(&Value::List(error.path));
             return Ok(());
         }
-        out.u8(0);
-        let plan = Plan::new(planner.finish(), Some(scope).filter(|_| wish != Wish::NewItem), self.plans.len(), out)?;
+        let (losses, patch) = (core::mem::take(&mut planner.losses), planner.finish());
+        if may_write && losses.is_empty() && is_one_run(&patch) {
+            return self.write_at_once(handle, patch, out);
+        }
+        out.u8(Planned::Entries as u8);
+        losses.iter().for_each(|loss| self.write_loss(loss, out));
+        let plan = Plan::new(patch, Some(scope).filter(|_| wish != Wish::NewItem), self.plans.len(), out)?;
         self.plans.extend(plan);
         Ok(())
     }

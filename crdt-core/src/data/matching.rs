@@ -13,7 +13,7 @@ use crate::collections::nested::Nested as _;
 use crate::value::convert::integer;
 
 /// In JSON, so few numbers are a point, a colour or a matrix: each position has its own meaning.
-const TUPLE_MAX: usize = 16;
+pub(crate) const TUPLE_MAX: usize = 16;
 
 /// For each item of `after`, its index in `before`, if their content says so.
 #[must_use]
@@ -247,7 +247,7 @@ fn is_replaced(old: &Snapshot, new: &Snapshot) -> bool {
 }
 
 /// Whether it has neither strings nor objects.
-fn is_numeric(item: &Snapshot) -> bool {
+pub(crate) fn is_numeric(item: &Snapshot) -> bool {
     match item {
         Snapshot::Scalar(value) => !matches!(value, Value::Text(_)),
         Snapshot::List(items, _) => items.iter().all(is_numeric),
@@ -290,11 +290,11 @@ fn add_leaves(data: &Snapshot, (path, item): Token, leaves: &mut Vec<Token>) {
 }
 
 /// Numbers pass from one item to another, as ranks and prices do. Strings seldom do.
-fn votes_of(leaf: u64) -> usize {
+pub(crate) fn votes_of(leaf: u64) -> usize {
     if leaf % 2 == 1 { 4 } else { 1 }
 }
 
-fn is_telling(leaf: &Snapshot) -> bool {
+pub(crate) fn is_telling(leaf: &Snapshot) -> bool {
     print(leaf) != 0 && !matches!(leaf, Snapshot::Scalar(Value::Null | Value::Bool(_)))
 }
 

@@ -5,16 +5,19 @@
 mod json;
 mod leaves;
 mod list;
+mod present;
 #[cfg(feature = "serde")]
 mod rows;
 mod tree;
 mod unknown;
+mod unseen;
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
 #[cfg(feature = "serde")]
 pub(super) use self::list::indexes_of;
+pub use self::unseen::Loss;
 use super::PlainErrorKind::{BadValue, Missing, OtherType, Schema, TooDeep};
 use super::{Op, Patch, PlainError, Snapshot, Stored, Type, View};
 use crate::codec::DEPTH_MAX;
@@ -31,6 +34,11 @@ pub struct Planner {
     pub path: Path,
     /// Whether the data tells an empty register from null. A [`Value`] does not.
     pub knows_absent: bool,
+    /// The edits since the base that a [save](Self::save) takes away.
+    pub losses: Vec<Loss>,
+    /// Whether several values for an `MvRegister` stand for the last one. A report may hold such data.
+    pub(super) takes_last_value: bool,
+    is_save: bool,
     patch: Patch,
     created: u64,
     is_commit: bool,
@@ -171,10 +179,11 @@ impl Planner {
 
     /// Checks and reports the change of a place that somebody has removed since. The removal wins.
     fn check(&mut self, now: View<'_>, step: Step, base: &Snapshot, next: &Snapshot) -> Planned {
-        let before = (self.patch.writes.len(), self.created);
+        let before = (self.patch.writes.len(), self.created, self.losses.len());
         self.below(now, step.clone(), None, base, next)?;
         self.patch.writes.truncate(before.0);
         self.created = before.1;
+        self.losses.truncate(before.2);
         if differs(base, next, now.is_complete || now.shape.item().kind() != Some(Kind::Record)) {
             self.push(now, Op::Dropped(step, next.to_value()))?;
         }
@@ -204,6 +213,7 @@ impl Planner {
             if !data.is_absent() && next.under(key).is_none_or(Snapshot::is_absent) {
                 #[cfg(feature = "serde")]
                 self.note_removed(now, &Step::Key(key.clone()), data);
+                self.note_removal(now, &Step::Key(key.clone()), data, false);
                 self.remove(now, Step::Key(key.clone())).map_err(|error| error.under(key.clone()))?;
             }
         }
@@ -248,6 +258,7 @@ impl Planner {
                 if there.is_some_and(|there| there.read() == *now.shape.values.spelled(next)) {
                     return Ok(());
                 }
+                self.note_put(now, &step, base.unwrap_or(&ABSENT));
                 self.push(now, Op::Put(step, self.value(now, next)?))
             }
             (Some(base), None) if is_whole => self.check(now, step, base, next),
@@ -256,7 +267,7 @@ impl Planner {
                 self.below(now, step, None, &ABSENT, next)
             }
             // A key that was added on both sides is overwritten. In JSON, both share the object.
-            (None, Some(other)) if !now.shape.is_json() => self.below(now, step, there, &other.read(), next),
+            (None, Some(other)) if !now.shape.is_json() => self.overwrite(now, step, other, next),
             _ => self.below(now, step, there, base.unwrap_or(&ABSENT), next),
         }
     }

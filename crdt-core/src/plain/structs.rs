@@ -86,7 +86,7 @@ pub fn assign_serde<'a, S: DotStore, T: Serialize + DeserializeOwned>(
 }
 
 /// Like [`assign_serde`], for a value that was made from an earlier [snapshot](super::read), as in a form. Edits since then stay.
-/// Returns the value's changes of items that were removed since, for [`Conflict::write_again`].
+/// Returns the [conflicts](super::Shape::assign_reporting) with such edits, for [`Conflict::write_again`].
 ///
 /// # Errors
 /// As [`assign_serde`].

@@ -47,7 +47,7 @@ pub struct Conflict {
     /// A dot of the edit that hides it, if that is known.
     pub winner: Option<Dot>,
     /// All that [`Edit::write_again`](crate::Edit::write_again) needs. Store it to offer that after a restart. It is empty for
-    /// [a change that was never written](Shape::assign_reporting).
+    /// [the conflict of a form](Shape::assign_reporting).
     pub edit: Vec<u8>,
 }
 

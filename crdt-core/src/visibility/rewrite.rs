@@ -2,14 +2,12 @@
 
 use alloc::vec::Vec;
 
-use super::{Conflict, ConflictKind, Located, add_near};
+use super::{Conflict, Located, add_near};
 use crate::codec::DEPTH_MAX;
 use crate::data::shape::Shape;
-use crate::data::snapshot::Snapshot;
 use crate::state::indexed::runs_among;
-use crate::state::patch::{Op, Sweep, Write};
 use crate::state::query::{Detail, Hidden};
-use crate::{Causal, Dot, DotSet, DotStore, Edit, EditError, Timestamp};
+use crate::{Causal, DotSet, DotStore, Edit, EditError, Timestamp};
 
 /// The hidden entries and those that were removed around them: the length of the first state in four bytes, and both states.
 pub(super) fn encode<S: DotStore>([own, around]: &[Causal<S>; 2]) -> Vec<u8> {
@@ -33,31 +31,10 @@ impl Conflict {
         root: &mut impl AsMut<Edit<'a, S>>,
         stamp: Timestamp,
     ) -> Result<(), EditError> {
-        let (root, shape) = (root.as_mut(), S::plain_shape());
-        let Some((last, way)) = self.path.split_last().filter(|_| self.edit.is_empty()) else {
-            return root.write_again(&shape, &self.edit, stamp);
-        };
-        let patch = shape.plan(root, &|planner, view| {
-            let around = way.iter().try_fold(view, |at, step| at.below(step).or_else(|| at.empty_below(step)));
-            planner.path = way.to_vec();
-            planner.set_or_add(around.ok_or(EditError::NoSuchNode)?, last.clone(), &self.written)
-        });
-        patch.map_err(|_| EditError::NoSuchNode)?.apply(root, &shape, stamp, Sweep::Witnessed)
-    }
-
-    /// The report of an [`Op::Dropped`], which would have had this dot.
-    pub(crate) fn dropped((around, op): &Write, dot: Dot) -> Option<Self> {
-        let Op::Dropped(step, data) = op else { return None };
-        let (path, written) = (around.iter().chain([step]).cloned().collect(), data.into());
-        Some(Self {
-            kind: ConflictKind::Removed,
-            path,
-            written,
-            shown: Snapshot::Absent,
-            dot,
-            winner: None,
-            edit: Vec::new(),
-        })
+        if self.edit.is_empty() {
+            return self.assign_again(root.as_mut(), stamp);
+        }
+        root.as_mut().write_again(&S::plain_shape(), &self.edit, stamp)
     }
 }
 

@@ -6,6 +6,7 @@ mod converge;
 mod custom;
 mod derive;
 mod expiry;
+mod forms;
 mod golden;
 mod grants;
 mod hidden;

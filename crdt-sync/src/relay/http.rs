@@ -17,6 +17,7 @@ mod document;
 mod edit;
 mod forward;
 mod list;
+mod outcome;
 mod patch;
 mod query;
 mod read;

@@ -4,18 +4,20 @@ import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
 import { createDoc, t } from "crdt-wasm";
+import { signIn } from "crdt-wasm/versions";
 
 import { SEED } from "./chance.mjs";
 import { until } from "./wait.mjs";
 import { seam } from "../dist/ffi/wasm.js";
 
-/** The calls that a function makes, and the bytes in which changes are reported. */
+/** The calls that a function makes, those of them that plan or write plain data, and the bytes in which changes are reported. */
 function counted(work) {
-  const [real, count] = [{ ...seam }, { calls: 0, reported: 0 }];
+  const [real, count] = [{ ...seam }, { calls: 0, reported: 0, planning: 0 }];
   for (const name of Object.keys(real)) {
     seam[name] = (...given) => {
       const answer = real[name](...given);
       count.calls++;
+      if (name === "plan" || name === "write_planned") count.planning++;
       if (name === "commit" || name === "poll") count.reported += answer.length;
       return answer;
     };
@@ -208,6 +210,37 @@ test("assign makes as many calls for a hundred fields that exist as for one", ()
     return calls;
   });
   assert.equal(hundred, one);
+});
+
+test("assign plans and writes in one call, also with a base, a history and an author", () => {
+  const doc = open(t.wholeMap(card));
+  const [{ field }, history] = [doc.root, doc.undo({ captureMs: 0 })];
+  signIn(doc, "Ann");
+  field.assign({ a: cardOf(1), b: cardOf(2) });
+  const base = field.snapshot();
+  field.get("a").title.insert(3, "!");
+  const before = field.snapshot();
+  for (const [data, options] of [[{ a: cardOf(3), c: cardOf(2) }, {}], [{ a: cardOf(3) }, { base }]]) {
+    assert.equal(counted(() => field.assign(data, options)).planning, 1);
+    assert.deepEqual(field.snapshot().a.steps, cardOf(3).steps);
+    history.undo();
+    assert.deepEqual(field.snapshot(), before);
+  }
+});
+
+test("an assign that writes nothing names no author, and does not join two steps of undo", (context) => {
+  let now = performance.now();
+  context.mock.method(performance, "now", () => now);
+  const doc = open(t.orSet());
+  const [{ field }, history] = [doc.root, doc.undo({ captureMs: 500 })];
+  signIn(doc, "Ann");
+  assert.deepEqual(doc.edit(() => field.assign([])).dots, []);
+  for (const data of [[1], [1], [1, 2]]) {
+    now += 400;
+    field.assign(data);
+  }
+  history.undo();
+  assert.deepEqual(field.snapshot(), [1]);
 });
 
 test("a list with lists in its items is read in as many calls as a short one, and an edit keeps the other snapshots", () => {

@@ -187,9 +187,11 @@ test("each value that a form saves is shown or reported, and can be written agai
     await sleep(0);
     const typed = without(tokensOf(form), tokensOf(base));
     assert.deepEqual(without(typed, tokensOf(doc), tokensOf(told.map(({ written }) => written))), []);
-    for (const conflict of told) doc.writeAgain(structuredClone(conflict));
+    // The other reports have what the form took away, and would replace its values.
+    const dropped = told.filter(({ written }) => tokensOf(written).some((token) => typed.includes(token)));
+    for (const conflict of dropped) doc.writeAgain(structuredClone(conflict));
     assert.deepEqual(without(typed, tokensOf(doc)), []);
-    reports += told.length;
+    reports += dropped.length;
     doc.dispose();
   });
   assert.ok(reports > 20, `${reports} reports`);

@@ -12,7 +12,7 @@ use crate::types::json::array::PACKED_MAX;
 use crate::types::json::shown::{PIECE_BYTES, STRING_BYTES_MAX};
 use crate::{Kind, Parent, Step, Value};
 
-fn container_of(data: &Snapshot) -> Option<Kind> {
+pub(super) fn container_of(data: &Snapshot) -> Option<Kind> {
     match data {
         Snapshot::Map(_) => Some(Kind::OrMap),
         Snapshot::List(..) => Some(Kind::List),
@@ -40,25 +40,32 @@ impl Planner {
             (None, Some(scalar)) if scalar.read() == *next => Ok(()),
             (Some(_), Some(container)) if stays => self.enter(step, container, base, next),
             (Some(Kind::OrMap), Some(object)) => self.enter(step, object, &ABSENT, next),
-            (Some(_), Some(array)) => self.enter(step, array, &array.read(), next),
+            (Some(_), Some(array)) => self.overwrite(now, step, array, next),
             // Somebody has removed or replaced the container that this edits.
             (Some(_), None) if stays => self.push(now, Op::Dropped(step, next.to_value())),
             (Some(kind), None) if now.container().is_some_and(|around| around.has_other_type(&step, kind)) => {
                 Err(OtherType.because(OTHER_TYPE))
             }
-            _ => match self.json_value(now, &step, next)? {
-                // One by one, so that a page can send and free their deltas on the way.
-                Value::List(items) if items.len() > PACKED_MAX => {
-                    self.push(now, Op::Put(step.clone(), Value::List(Vec::new())))?;
-                    self.path.push(step);
-                    for (index, item) in items.into_iter().enumerate() {
-                        self.push(now, Op::Create(Parent::Root, index, item))?;
-                    }
-                    self.path.pop();
-                    Ok(())
+            _ => {
+                self.note_put(now, &step, base);
+                self.put(now, step, next)
+            }
+        }
+    }
+
+    fn put(&mut self, now: View<'_>, step: Step, next: &Snapshot) -> Planned {
+        match self.json_value(now, &step, next)? {
+            // One by one, so that a page can send and free their deltas on the way.
+            Value::List(items) if items.len() > PACKED_MAX => {
+                self.push(now, Op::Put(step.clone(), Value::List(Vec::new())))?;
+                self.path.push(step);
+                for (index, item) in items.into_iter().enumerate() {
+                    self.push(now, Op::Create(Parent::Root, index, item))?;
                 }
-                value => self.push(now, Op::Put(step, value)),
-            },
+                self.path.pop();
+                Ok(())
+            }
+            value => self.push(now, Op::Put(step, value)),
         }
     }
 

@@ -58,7 +58,10 @@ impl Planner {
                 }
                 match [Parser::STORED.blocks(&base.to_value())?, Parser::default().blocks(&next.to_value())?] {
                     [base, next] if base == next => return Ok(()),
-                    both => Op::Blocks(both),
+                    both => {
+                        self.note_blocks(now, &both);
+                        Op::Blocks(both)
+                    }
                 }
             }
             (Kind::LwwRegister, _, Snapshot::Absent) => Op::Write(None),
@@ -73,11 +76,15 @@ impl Planner {
             (Kind::MvRegister, ..) => match items_of(next) {
                 Ok([]) => Op::Write(None),
                 Ok([value]) => Op::Write(Some(self.value(now, value)?)),
+                Ok([.., value]) if self.takes_last_value => Op::Write(Some(self.value(now, value)?)),
                 _ => return Err(BadValue.because("expected [value] or []")),
             },
             (_, _, Snapshot::Scalar(Value::Bool(is_set))) => Op::Flag(*is_set),
             _ => return Err(BadValue.because("expected a boolean")),
         };
+        if matches!(op, Op::Write(_)) {
+            self.note_write(now, base);
+        }
         self.push(now, op)
     }
 

@@ -3,6 +3,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use super::present::{displaced, present};
 use super::unknown::{has_unknown, read_all};
 use super::{Planned, Planner, items_of};
 use crate::collections::align::{Index, rising};
@@ -11,7 +12,7 @@ use crate::collections::nested::Nested as _;
 use crate::data::matching::Matching;
 use crate::plain::{Op, Patch, Snapshot, View};
 use crate::types::view::item;
-use crate::{Dot, Kind, Parent};
+use crate::{ConflictKind, Dot, Kind, Parent};
 
 impl Planner {
     pub(super) fn list(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
@@ -19,19 +20,8 @@ impl Planner {
         let (old, new, items, id_key) = (items_of(base)?, items_of(next)?, now.items(), now.shape.id_key.as_deref());
         let has_parts =
             |item: &Snapshot| !matches!(item, Snapshot::Scalar(_)) || now.shape.item().kind() == Some(Kind::Text);
-        // For each item of the base, its index now. A guess by position is good enough for an edit, but not for a removal.
-        let (certain, present) = match base {
-            Snapshot::List(_, ids) if ids.len() != old.len() => {
-                let stored = items.iter().map(|(_, item)| item.read()).into_vec();
-                let matching = Matching::by_content(&stored, old, id_key, &|_| Snapshot::Absent);
-                (matching.sources.clone(), matching.by_position(&has_parts, now.shape.is_json()))
-            }
-            Snapshot::List(_, ids) => {
-                let indexes = indexes_of(ids, &items.iter().map(|(id, _)| *id).into_vec());
-                (indexes.clone(), indexes)
-            }
-            _ => Default::default(),
-        };
+        let present = present(now, &items, base);
+        let is_moved = if self.is_save { displaced(&present) } else { vec![false; old.len()] };
         let left_out = |was: usize| present[was].map(|is| items[is].1.read()).unwrap_or_default();
         let is_at_stake =
             |was: usize| present[was].is_some_and(|is| has_unknown(&read_all(items[is].1), &old[was], &mut Vec::new()));
@@ -48,11 +38,12 @@ impl Planner {
 
         let (mut row, mut is_kept) = (Row::new(items.len()), vec![false; old.len()]);
         sources.iter().flatten().for_each(|was| is_kept[*was] = true);
-        for was in (0..old.len()).filter(|was| !is_kept[*was] && certain[*was] == present[*was]) {
+        for was in (0..old.len()).filter(|was| !is_kept[*was]) {
             if let Some(is) = present[was].filter(|is| !now.is_foreign(items[*is].0)) {
                 row.take_out(is);
                 #[cfg(feature = "serde")]
                 self.note_removed(now, &item(items[is].0), &old[was]);
+                self.note_removal(now, &item(items[is].0), &old[was], is_moved[was]);
                 self.push(now, Op::Remove(item(items[is].0)))?;
             }
         }
@@ -67,11 +58,14 @@ impl Planner {
                     let id = if let Snapshot::List(_, ids) = base { ids.get(was).copied() } else { None };
                     self.check(now, item(id.unwrap_or(Dot::known(Patch::NEW, 1))), data, &new[index])
                 }
-                Some((_, base, Some(is))) => {
+                Some((was, base, Some(is))) => {
                     let (id, there) = items[is];
                     if stays {
                         row.pass(is);
                     } else {
+                        if is_moved[was] {
+                            self.lose(ConflictKind::Moved, Some(&item(id)), None);
+                        }
                         row.take_out(is);
                         self.push(now, Op::Move(id, Parent::Root, row.put_in()))?;
                     }

@@ -35,7 +35,7 @@ impl Planner {
     /// Turns a place into the value of a serde type.
     pub(in crate::plain) fn assign_rows(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
         self.rows = Some(Rows::default());
-        self.plan(now, base, next)?;
+        self.save(now, base, next)?;
         let Rows { removed, added } = self.rows.take().unwrap_or_default();
         let moved = removed.into_iter().find(|(rows, _)| rows.iter().any(|row| *row != 0 && added.contains(row)));
         moved.map_or(Ok(()), |(_, path)| Err(PlainError { path, ..BadValue.because(MOVED) }))

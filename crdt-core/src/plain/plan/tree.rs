@@ -4,6 +4,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::list::{Row, indexes_of};
+use super::present::displaced;
 use super::{Planned, Planner, entries_of, items_of};
 use crate::collections::nested::Nested as _;
 use crate::collections::small::BTreeMap;
@@ -11,7 +12,7 @@ use crate::data::snapshot::ABSENT;
 use crate::plain::PlainErrorKind::BadValue;
 use crate::plain::{Op, Patch, PlainError, Snapshot, Stored, TOPS, View, parse_id, rising};
 use crate::types::view::item;
-use crate::{DocumentTree, Dot, DotSet, Parent, Value};
+use crate::{ConflictKind, DocumentTree, Dot, DotSet, Parent, Value};
 
 /// A node of an outline, or one of the three tops.
 struct Listed<'d> {
@@ -78,6 +79,36 @@ fn placed(error: PlainError, top: usize, row: usize) -> PlainError {
     error.under(row.into()).under(TOPS[top].0.into())
 }
 
+/// Returns whether each node of a base may have been moved since. A stray has only lost its parent.
+fn moved(tree: &DocumentTree, old: &[Listed<'_>]) -> Vec<bool> {
+    let mut is_moved = vec![false; old.len()];
+    for Listed { id: parent, children, .. } in old {
+        let index = |id: Dot| tree.position(id).filter(|_| tree.parent(id) == *parent);
+        let present = children.iter().map(|child| old[*child].node().and_then(index)).into_vec();
+        for (child, is_displaced) in children.iter().zip(displaced(&present)) {
+            let now = old[*child].node().and_then(|id| tree.parent(id));
+            is_moved[*child] = now.is_some_and(|now| now != Parent::Strays && (is_displaced || Some(now) != *parent));
+        }
+    }
+    is_moved
+}
+
+fn ids(all: &[Listed<'_>]) -> Vec<Dot> {
+    all.iter().map(|it| it.node().unwrap_or(Dot::known(Patch::NEW, 1))).into_vec()
+}
+
+/// Returns the data that a base has for each of a tree's nodes, and whether any was moved since.
+pub(super) fn seen<'d>(
+    now: View<'_>,
+    nodes: &[(Dot, View<'_>)],
+    base: &'d Snapshot,
+) -> (Vec<Option<&'d Snapshot>>, bool) {
+    let old = listed(base).unwrap_or_default();
+    let sources = indexes_of(&nodes.iter().map(|(id, _)| *id).into_vec(), &ids(&old));
+    let has_moves = matches!(now.stored, Stored::Tree(tree) if moved(tree, &old).contains(&true));
+    (sources.into_iter().map(|was| Some(old[was?].data.unwrap_or(&ABSENT))).into_vec(), has_moves)
+}
+
 /// The tree after the edits so far.
 struct Draft<'a> {
     tree: &'a DocumentTree,
@@ -109,7 +140,6 @@ impl Planner {
         }
         let tree = if let Stored::Tree(tree) = now.stored { tree } else { &empty };
         let mut draft = Draft { tree, parents: BTreeMap::new() };
-        let ids = |all: &[Listed<'_>]| all.iter().map(|it| it.node().unwrap_or(Dot::known(Patch::NEW, 1))).into_vec();
         let (old_ids, new_ids) = (ids(&old), ids(&new));
         let sources = indexes_of(&new_ids, &old_ids);
         let source = |node: usize| sources[node].filter(|was| old[*was].node().is_some());
@@ -119,6 +149,16 @@ impl Planner {
             removed.extend(node.node().filter(|id| is_meant && tree.contains(*id) && !now.is_foreign(*id)));
         }
         let is_removed = |parent| matches!(parent, Some(Parent::Node(parent)) if removed.contains(parent));
+        let is_moved = if self.is_save { moved(tree, &old) } else { vec![false; old.len()] };
+        // A move into a removed node cannot be made again, so that node is reported in its place.
+        let mut targets = DotSet::new();
+        for (id, _) in old_ids.iter().zip(&is_moved).filter(|(_, is_moved)| **is_moved) {
+            targets.extend(if let Some(Parent::Node(parent)) = tree.parent(*id) { Some(parent) } else { None });
+        }
+        for (was, id) in old_ids.iter().enumerate().filter(|(_, id)| removed.contains(**id)) {
+            let is_moved = is_moved[was] || targets.contains(*id);
+            self.note_removal(now, &item(*id), old[was].data.unwrap_or(&ABSENT), is_moved);
+        }
 
         for at in 0..new.len() {
             let (parent, children) = (new[at].id.unwrap_or(Parent::Strays), core::mem::take(&mut new[at].children));
@@ -151,6 +191,9 @@ impl Planner {
                     (_, Some(there)) => {
                         if (!staying[nth] || is_removed(tree.parent(id))) && takes_nodes && !draft.is_within(parent, id)
                         {
+                            if source(child).is_some_and(|was| is_moved[was]) && !is_removed(tree.parent(id)) {
+                                self.lose(ConflictKind::Moved, Some(&item(id)), None);
+                            }
                             present[nth].into_iter().for_each(|is| row.take_out(is));
                             self.push(now, Op::Move(id, parent, row.put_in()))?;
                             draft.parents.insert(id, parent);
@@ -160,7 +203,7 @@ impl Planner {
                         match (base, data) {
                             (_, None) => Ok(()),
                             (Some(base), Some(data)) => self.below(now, item(id), Some(there), base, data),
-                            (None, Some(data)) => self.set(now, item(id), data),
+                            (None, Some(data)) => self.overwrite(now, item(id), there, data),
                         }
                     }
                 };

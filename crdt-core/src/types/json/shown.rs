@@ -76,7 +76,7 @@ pub enum Shown<'j> {
 #[derive(Clone, Copy, Default)]
 pub struct Container<'j> {
     pub(crate) map: Option<&'j DocumentMap>,
-    pub(super) list: Option<&'j DocumentList>,
+    pub(crate) list: Option<&'j DocumentList>,
     pub(super) packed: &'j [Value],
     pub(super) id: Option<&'j Value>,
     pub(super) is_whole: bool,

@@ -182,7 +182,7 @@ macro_rules! nodes {
                 }
             }
 
-            pub(super) fn entry(&self, dot: Dot, place: &NodePlace) -> NodeEntry {
+            pub(crate) fn entry(&self, dot: Dot, place: &NodePlace) -> NodeEntry {
                 match (self, place) {
                     $((Node::$kind(store), NodePlace::$kind(place)) => NodeEntry::$kind(store.entry(dot, place)),)+
                     _ => unreachable!("a place keeps its kind"),

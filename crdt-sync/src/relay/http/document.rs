@@ -11,6 +11,7 @@ use serde_json::{Value as Json, json};
 use tokio::sync::Notify;
 
 use super::condition::{Condition, Current};
+use super::outcome::Outcome;
 use super::patch::Patch;
 use super::reply::Reply;
 use super::request::{Action, DocumentRequest, hash};
@@ -101,11 +102,11 @@ impl Api {
                         if is_commit {
                             return write.commit(session, level, patch).boxed().await;
                         }
-                        let mut ids = Vec::new();
+                        let mut outcome = Outcome::default();
                         let apply =
-                            |root: &mut Edit<'_, Document>, stamp| patch.apply(root, stamp).map(|new| ids = new);
+                            |root: &mut Edit<'_, Document>, stamp| patch.apply(root, stamp).map(|new| outcome = new);
                         let written = write.run(session, level, apply).await?;
-                        Ok(written.reply(ids))
+                        Ok(written.reply(outcome))
                     };
                     work.boxed()
                 });
@@ -257,10 +258,8 @@ impl Written {
         Self { body: json!({ "session": token.to_string(), "replayed": true }), tag: None }
     }
 
-    pub(super) fn reply(mut self, ids: Vec<Option<String>>) -> Reply {
-        if !ids.is_empty() {
-            self.body["ids"] = ids.into();
-        }
+    pub(super) fn reply(mut self, outcome: Outcome) -> Reply {
+        outcome.write(&mut self.body);
         Reply::ok(&self.body).with_tag(self.tag)
     }
 }

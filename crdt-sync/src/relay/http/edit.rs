@@ -165,7 +165,7 @@ fn here(planner: &mut Planner, now: View<'_>, act: Act<'_>) -> Done {
         }
         (_, Act::Assign(both)) if !planner.path.is_empty() => {
             let [base, next] = both.map(|json| Snapshot::from_json(json, now.shape));
-            return Ok(planner.assign(now, Some(&base?), &next?)?);
+            return Ok(planner.save(now, &base?, &next?)?);
         }
         (Kind::GCounter, Act::Increment(..0)) | (Kind::GSet, Act::Discard(_)) => {
             return Err("this type only grows".into());

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::edit::{Act, Refusal, plan};
+use super::outcome::Outcome;
 use super::reply::Reply;
 use super::schema::{self, Fields, Type};
 
@@ -175,32 +176,35 @@ impl Patch {
         self.ops.iter().map(of_op).sum()
     }
 
-    /// Returns the id that each insert has made.
-    pub(super) fn apply(&self, root: &mut Edit<'_, Document>, stamp: Timestamp) -> Result<Vec<Option<String>>, Reply> {
-        let (shape, mut ids) = (schema::shape_of(&self.schema)?, Vec::new());
+    pub(super) fn apply(&self, root: &mut Edit<'_, Document>, stamp: Timestamp) -> Result<Outcome, Reply> {
+        let (shape, mut outcome) = (schema::shape_of(&self.schema)?, Outcome::default());
         for (number, (path, act)) in self.ops.iter().map(Op::parts).enumerate() {
             let mut planner = Planner::default();
             let planned =
                 plan(&mut planner, View::new(&shape, root.view().map_or(Stored::Empty, Stored::Record)), path, act);
+            let losses = std::mem::take(&mut planner.losses);
             let planned = planned.map(|()| planner.finish());
             let creation = planned.iter().flat_map(|it| &it.writes).find_map(|(place, op)| match op {
                 plain::Op::Create(parent, index, _) => Some((place.clone(), *parent, *index)),
                 _ => None,
             });
             let done = planned.and_then(|planned| {
-                let applied = planned.apply(root, &shape, stamp, Sweep::Nested);
+                let applied = planned.apply_reporting(losses, root, &shape, stamp, Sweep::Nested);
                 applied.map_err(|error| Refusal { place: path.iter().rev().cloned().collect(), ..error.into() })
             });
-            done.map_err(|Refusal { is_conflict, is_too_large, place, why }| {
+            let conflicts = done.map_err(|Refusal { is_conflict, is_too_large, place, why }| {
                 let detail = format!("ops[{number}]: {why}, at {}", Json::from_iter(place.into_iter().rev()));
                 let (status, code) = if is_conflict { (409, "conflict") } else { (422, "bad_patch") };
                 if is_too_large { Reply::too_large(detail) } else { Reply::problem(status, code, detail) }
             })?;
+            outcome.add_conflicts(number, &shape, &conflicts)?;
             if matches!(act, Act::Insert(..)) {
                 let now = View::new(&shape, root.view().map_or(Stored::Empty, Stored::Record));
-                ids.push(creation.and_then(|(place, parent, index)| created(now, &place, parent, index)).map(spell_id));
+                outcome.ids.push(
+                    creation.and_then(|(place, parent, index)| created(now, &place, parent, index)).map(spell_id),
+                );
             }
         }
-        Ok(ids)
+        Ok(outcome)
     }
 }

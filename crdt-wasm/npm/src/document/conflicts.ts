@@ -8,11 +8,8 @@ import { spell } from "../base/path.js";
 import { readValue } from "../base/values.js";
 import type { Base } from "../fields/base.js";
 import type { Core } from "../fields/core.js";
-import type { JsonRoot } from "../fields/json/field.js";
-import type { ListField } from "../fields/list.js";
-import type { TreeField } from "../fields/movable/field.js";
 import { named, readData, readPath } from "../fields/plain/read.js";
-import type { WholeMap } from "../fields/wholemap.js";
+import { assignAgain } from "../fields/plain/report.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 import { Watch } from "../ffi/tables.js";
 
@@ -34,14 +31,14 @@ export interface Conflict {
   readonly written: unknown;
   /** What shows instead, if anything. */
   readonly shown: unknown;
-  /** The `replicaId` that wrote it. */
+  /** The `replicaId` that wrote it. It is empty if a form took away an edit whose writer the data does not tell. */
   readonly replica: string;
   /** Whether it was written in this document or its store. */
   readonly local: boolean;
   /** Who wrote it, and whose edit hides it, where that is known; see `signIn`. */
   readonly author: string | undefined;
   readonly by: string | undefined;
-  /** What `writeAgain` writes. It is empty for a form's change of an item that was removed since its `base`: that was never written. */
+  /** What `writeAgain` writes. It is empty for the conflict of a form, which is not stored: `written` has all of it. */
   readonly edit: Bytes;
 }
 
@@ -80,18 +77,13 @@ export class Conflicts {
     });
   }
 
-  tellDropped(path: Path, written: unknown): void {
-    const { replica } = this.core.machine;
-    this.listeners.emit(Object.freeze({ kind: "removed", path, written, shown: undefined, replica, local: true, author: undefined, by: undefined, edit: new Uint8Array() }));
-  }
-
   settle(conflict: Conflict, again: boolean, origin?: unknown): void {
     const { core } = this;
     if (!isBytes(conflict?.edit) || !Array.isArray(conflict.path)) throw new CrdtError("BAD_VALUE", "expected a conflict, as onConflict gives it");
     core.notInEdit(again ? "writeAgain" : "dismiss");
     const below = (at: Base<unknown>, name: string) => (at.type.item || Object.hasOwn(at.type.fields ?? {}, name) ? at.child(name) : at);
     core.step(() => {
-      if (conflict.edit.length === 0) return void (again && add((conflict.path as string[]).slice(0, -1).reduce(below, core.root), conflict));
+      if (conflict.edit.length === 0) return void (again && assignAgain(core.root, conflict));
       core.admit((conflict.path as string[]).reduce(below, core.root));
       try {
         core.undone(answerOf(seam.settle_conflict(core.doc, conflict.edit, Number(again))), origin);
@@ -102,12 +94,4 @@ export class Conflicts {
       for (const history of core.histories) history.endStep();
     }, origin);
   }
-}
-
-/** Adds the item of a form to its container, or to the JSON that it lies in. */
-function add(around: Base<unknown>, { path, written }: Conflict): unknown {
-  const [{ json, kind }, names, data] = [around.type, path.slice(around.path.length) as string[], written as never];
-  if (json) return (around as JsonRoot).setIn(names, data);
-  if (kind === "tree") return (around as TreeField<unknown, unknown>).create("root", data);
-  return kind === "list" ? (around as ListField<unknown, unknown>).push(data) : (around as WholeMap<unknown, unknown, string>).set(names[0] as string, data);
 }

@@ -97,7 +97,7 @@ export class DocRuntime implements Outputs {
     ));
     const asks = new Asks(core, voters.voters !== undefined, (ticket) => this.writes.reach(ticket));
     this.conflicts = new Conflicts(core);
-    core.onDropped = (path, written) => soon(() => core.closed || this.conflicts.tellDropped(path, written));
+    core.onFormConflict = (conflict) => soon(() => core.closed || this.conflicts.listeners.emit(conflict));
     this.calls = { acks, asks, commits: new Commits(asks) };
     if (kept) [core.stores, core.inherits] = [true, kept.inherits ?? false];
     this.writes = new PendingWrites(core, stored && new stored.Keeper(machine, stored.kept, () => this.#stored()));

@@ -188,6 +188,16 @@ export const enum Wish {
   Assign = 0,
   NewItem = 1,
   SetIn = 2,
+  /** Assigns with the base of a form, and finds the losses. */
+  Save = 3,
+}
+
+/** How the answer of `plan` begins, unless it is the code of a refusal. */
+export const enum Planned {
+  /** The entries of a plan follow. */
+  Entries = 0,
+  /** The edits are made already. */
+  Written = 255,
 }
 
 /** An entry of a plan. */
@@ -196,6 +206,8 @@ export const enum PlanOp {
   Run = 7,
   Foreign = 9,
   Dropped = 10,
+  /** A place where the plan takes away an edit that came after the base. */
+  Loss = 11,
 }
 
 /** What `tree_edit` does. */

@@ -6,6 +6,7 @@ import type { Base } from "./base.js";
 import { BoundedCounter, Counter, GCounter, PnCounter } from "./counter.js";
 import { Flag } from "./flag.js";
 import { JsonRoot } from "./json/field.js";
+import type { FormConflict } from "./plain/report.js";
 import { shapeOf } from "./plain/write.js";
 import { WholeMap } from "./wholemap.js";
 import { ListField } from "./list.js";
@@ -75,8 +76,8 @@ export interface Committed {
 
 /** The tree of places of one document: edits go in, and what changed comes out, in batches. */
 export class Core {
-  /** Hears of data that `assign` has not written, as its item was removed since the base. */
-  onDropped: ((path: Value[], data: unknown) => void) | undefined;
+  /** Hears of each conflict between an `assign` and the edits since its base. */
+  onFormConflict: ((conflict: FormConflict) => void) | undefined;
   /** Places with a handle. */
   readonly nodes = new Map<number, Base<unknown>>();
   /** Places that somebody listens to. */
@@ -109,6 +110,8 @@ export class Core {
   #hasFollowed = false;
   /** Called before each write that is no part of a commit. */
   beforeWrite: (() => void) | undefined;
+  /** The writer for which `beforeWrite` has nothing more to write. */
+  signed: string | undefined;
   /** What records edits for undo, the newest first. */
   histories: UndoHistory[] = [];
   /** The moves of unsent edits so far. Objects for list items follow them. */
@@ -290,6 +293,12 @@ export class Core {
     }
     this.beforeWrite?.();
     if (this.histories.length > 0 && !this.histories.some((history) => history.takes(at, this.#origin))) seam.history_record(this.doc, -1, 0);
+  }
+
+  /** Whether {@link admit} neither throws nor writes for a place, so that it can be called before an edit is certain. */
+  admitsFreely(at: Base<unknown>): boolean {
+    if (this.#group) return !(at instanceof BoundedCounter);
+    return !at.type.red && (at.up ? this.admitsFreely(at.up) : !this.beforeWrite || this.signed === this.writer);
   }
 
   /** @throws if nobody can begin to listen now. */

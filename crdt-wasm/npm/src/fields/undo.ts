@@ -143,6 +143,12 @@ export class UndoHistory {
     return true;
   }
 
+  /** @internal Returns a function that forgets the time of the next edit, for one that turns out to write nothing. */
+  checkpoint(): () => void {
+    const before = [this.#editedAt, this.#isInEdit] as const;
+    return () => void ([this.#editedAt, this.#isInEdit] = before);
+  }
+
   /** @internal An edit has ended. Returns the listeners that have to hear of that. */
   ended(): Listeners<[]> | undefined {
     const before = this.#can;

@@ -15,10 +15,10 @@ import { answerOf, ok, seam } from "../ffi/wasm.js";
 export function signIn<S extends Schema>(doc: Doc<S>, user: string): void {
   if (typeof user !== "string" || user === "" || user.length > 1_024) throw new CrdtError("BAD_VALUE", "a user is a string of 1 to 1,024 characters");
   const [{ core }, name] = [doc.inside, encodeValue(user).slice()];
-  let signed: string | undefined;
+  core.signed = undefined;
   core.beforeWrite = () => {
-    if (signed !== core.writer) ok(seam.sign_in(core.doc, name));
-    signed = core.writer;
+    if (core.signed !== core.writer) ok(seam.sign_in(core.doc, name));
+    core.signed = core.writer;
   };
 }
 

@@ -4,7 +4,7 @@ import { readValue, type Value } from "../../base/values.js";
 import { answerOf, refused, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
 import { counterOf, readId } from "../ids.js";
-import { planRichText } from "../rich/assign.js";
+import { checkedBlocks, planRichText } from "../rich/assign.js";
 import type { RichTextField } from "../rich/field.js";
 import type { AssignOptions } from "../schema.js";
 import { isPlainObject, Spot } from "../spot.js";
@@ -12,17 +12,15 @@ import type { StructField } from "../struct.js";
 import type { Key } from "../tree.js";
 import { pruned } from "./prune.js";
 import { assignable, named, type RawStep, readData, readIndex, readPath, readStep } from "./read.js";
+import { SaveReport } from "./report.js";
 import { DataWriter } from "./write.js";
-import { PlanOp, StepType, Wish } from "../../ffi/tables.js";
+import { Planned, PlanOp, StepType, Wish } from "../../ffi/tables.js";
 
 /** The nth item that a plan creates has the id `NEW:n` in it. */
 const NEW = `${"f".repeat(31)}e`;
 
 /** Makes the planned edits. @returns whether the last one removed a value of JSON. */
 type Plan = (field: Base<unknown>) => boolean;
-
-/** The data for an item that was removed since the base. */
-export type Dropped = [path: Value[], data: unknown];
 
 export function assign(field: Base<unknown>, data: unknown, options: AssignOptions<unknown>): void {
   field.core.step(() => {
@@ -34,13 +32,19 @@ export function assign(field: Base<unknown>, data: unknown, options: AssignOptio
     // An empty register has the snapshot `undefined`. For other fields, that means no base.
     const base = "base" in options && at.type.kind === "lwwRegister" ? options.base : (options.base ?? field.current());
     if (base === data) return;
-    const dropped: Dropped[] = [];
-    const planned = ([was, is]: readonly unknown[]) => plan(field, at, Wish.Assign, new DataWriter(field.core.moves).write(at, was), new DataWriter().write(at, is), dropped);
-    const write = planned(pruned(at, base, data));
-    // A report has the whole item.
-    if (dropped.splice(0).length > 0) planned([base, data]);
-    write(field.settled());
-    for (const change of dropped) field.core.onDropped?.(...change);
+    const wish = "base" in options && base === options.base ? Wish.Save : Wish.Assign;
+    const planned = ([was, is]: readonly unknown[], report: SaveReport) => plan(field, at, wish, new DataWriter(field.core.moves).write(at, was), new DataWriter().write(at, is), report);
+    const [root, report] = [field.settled(), new SaveReport(field)];
+    const write = planned(pruned(at, base, data), report);
+    // The report of a dropped change has the whole item.
+    if (report.dropped.splice(0).length > 0) {
+      const whole = new SaveReport(field);
+      whole.mayWrite = false;
+      planned([base, data], whole);
+      report.dropped.push(...whole.dropped);
+    }
+    write(root);
+    report.tell();
   });
 }
 
@@ -52,12 +56,20 @@ export function planItem(container: Base<unknown>, name: Key, data: unknown): Pl
 }
 
 /** @throws if the data is refused. Nothing is written then. */
-export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWriter, next: DataWriter, dropped?: Dropped[]): Plan {
+export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWriter, next: DataWriter, report?: SaveReport): Plan {
   const { core } = asked;
-  const scope = wish === Wish.Assign ? Math.max(0, ...core.histories.map(({ depth }) => depth - at.path.length)) : 0;
-  const from = asked.reach((handle) => answerOf(seam.plan(core.doc, handle, wish, scope, base.to.done(), next.to.done())));
+  const scope = report ? Math.max(0, ...core.histories.map(({ depth }) => depth - at.path.length)) : 0;
+  const mayWrite = report?.mayWrite === true && scope === 0 && base.rich.length + next.rich.length === 0 && core.admitsFreely(asked);
+  const ask = (handle: number) => answerOf(seam.plan(core.doc, handle, wish, scope, Number(mayWrite), base.to.done(), next.to.done()));
+  // The histories must know of an edit before it is made, and so before it is certain.
+  const checkpoints = mayWrite ? core.histories.map((history) => history.checkpoint()) : [];
+  let from!: Reader;
+  if (mayWrite) asked.settled().change((_, handle) => ((from = ask(handle)), 0));
+  else from = asked.reach(ask);
   const code = from.byte();
-  if (code !== 0) {
+  if (code === Planned.Written) return () => false;
+  for (const restore of checkpoints) restore();
+  if (code !== Planned.Entries) {
     const [why, [path]] = [from.blockText(), named(at.type, readValue(from) as Value[])];
     throw at.shownAs(() => [...at.shownPath, ...path]).refusal(why, refused(code).code);
   }
@@ -73,7 +85,11 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
     if (bytes[0] === PlanOp.Dropped) {
       const rest = new Reader(bytes, 1);
       const [names, type] = named(at.type, [...path, readStep(rest)].map(({ value }) => value));
-      dropped?.push([[...at.path, ...names], assignable(type, readData(rest))]);
+      report?.dropped.push([[...at.path, ...names] as Key[], assignable(type, readData(rest))]);
+      continue;
+    }
+    if (bytes[0] === PlanOp.Loss) {
+      report?.readLoss(path, new Reader(bytes, 1), base);
       continue;
     }
     if (bytes[0] !== PlanOp.Foreign) {
@@ -82,8 +98,11 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
     }
     const numbers = new Reader(bytes, 1);
     const [was, is] = [base.rich[readIndex(numbers)], next.rich[readIndex(numbers)]];
-    const write = planRichText((is ?? was)?.[0] ?? at, [was?.[1], wish === Wish.Assign ? path.reduce(below, asked).current() : undefined, is?.[1]]);
-    if (write) writes.push([path, write]);
+    const [spot, now] = [(is ?? was)?.[0] ?? at, report && path.reduce(below, asked).current()];
+    const write = planRichText(spot, [was?.[1], now, is?.[1]]);
+    if (!write) continue;
+    writes.push([path, write]);
+    if (wish === Wish.Save && was && was[1] !== now) report?.watchRichText(path, checkedBlocks(spot, was[1], 0), checkedBlocks(spot, is?.[1], 0));
   }
   return (root) => {
     let hasRemoved = false;

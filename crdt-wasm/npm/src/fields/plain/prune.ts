@@ -56,9 +56,10 @@ function ofTrees(at: Spot, base: unknown, next: unknown): Pair {
   for (const was of were.tops.flatMap(([, rows]) => rows)) {
     const is = was.id === undefined ? undefined : byId.get(was.id);
     if (is && "data" in is && is.data !== was.data) [was.data, is.data] = pruned(is.at, was.data, is.data);
-    else {
+    // The data of a removed node tells whether somebody has edited it since.
+    else if (is) {
       delete was.data;
-      delete is?.data;
+      delete is.data;
     }
   }
   return [were, are];

@@ -1,0 +1,75 @@
+//! Counts the letters, marks and attributes of a rich text, to tell whether an edit has added or removed some.
+//!
+//! Pages do this in `fields/rich/parts.ts`, as they write their rich texts themselves.
+
+use alloc::collections::BTreeMap;
+
+use super::Snapshot;
+use crate::collections::hash;
+use crate::types::rich_text::blocks::{Attrs, Block, Parser};
+
+/// How often each part occurs, by its hash.
+#[derive(Clone, Default, Debug)]
+pub(super) struct Parts(BTreeMap<u64, usize>);
+
+impl Parts {
+    /// Counts plain blocks. Other data has no parts.
+    pub(super) fn read(blocks: &Snapshot) -> Self {
+        Self::of(&Parser::STORED.blocks(&blocks.to_value()).unwrap_or_default())
+    }
+
+    pub(super) fn of(blocks: &[Block]) -> Self {
+        let mut parts = Self::default();
+        parts.add_blocks(blocks);
+        parts
+    }
+
+    /// Subtracts what a form has removed from its base.
+    pub(super) fn without_removed(mut self, base: &Self, next: &Self) -> Self {
+        for (part, count) in &mut self.0 {
+            *count = count.saturating_sub(base.count(*part).saturating_sub(next.count(*part)));
+        }
+        self
+    }
+
+    pub(super) fn is_within(&self, other: &Self) -> bool {
+        self.0.iter().all(|(part, count)| *count <= other.count(*part))
+    }
+
+    fn count(&self, part: u64) -> usize {
+        self.0.get(&part).copied().unwrap_or(0)
+    }
+
+    fn add_blocks(&mut self, blocks: &[Block]) {
+        for block in blocks {
+            self.add_attrs('\n', &block.attrs);
+            for inline in &block.content {
+                for letter in inline.text.chars() {
+                    *self.0.entry(letter.into()).or_default() += 1;
+                    self.add_attrs(letter, &inline.marks);
+                }
+                self.add_attrs('\n', &inline.embed);
+                for row in &inline.rows {
+                    self.add_attrs('\n', &row.attrs);
+                    for cell in row.cells.iter().flatten() {
+                        self.add_attrs('\n', &cell.attrs);
+                        self.add_blocks(&cell.blocks);
+                    }
+                }
+            }
+        }
+    }
+
+    fn add_attrs(&mut self, letter: char, attrs: &Attrs) {
+        for attribute in attrs {
+            *self.0.entry(hash::of(letter.into(), &attribute)).or_default() += 1;
+        }
+    }
+}
+
+/// Whether stored blocks differ from their base by more than deletions.
+pub(super) fn has_additions(stored: &Snapshot, base: &Snapshot) -> bool {
+    let [stored, base] = [stored, base].map(|data| Parser::STORED.blocks(&data.to_value()).unwrap_or_default());
+    let (are, were) = (Parts::of(&stored), Parts::of(&base));
+    stored != base && (!are.is_within(&were) || were.is_within(&are))
+}

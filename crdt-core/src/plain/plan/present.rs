@@ -1,0 +1,142 @@
+//! Finds the items of a base among those that a list has now.
+
+use alloc::vec;
+use alloc::vec::Vec;
+
+use super::list::indexes_of;
+use crate::collections::align::{Index, Token, rising};
+use crate::collections::hash;
+use crate::collections::nested::Nested as _;
+use crate::data::matching::{Matching, TUPLE_MAX, id_of, is_numeric, is_telling, mix, print, votes_of};
+use crate::plain::{Shape, Snapshot, Stored, View};
+use crate::{Dot, DotStore as _, Kind, Step, Value};
+
+/// Returns the present index of each item of a base, unless that item is gone or cannot be recognised.
+pub(super) fn present(now: View<'_>, items: &[(Dot, View<'_>)], base: &Snapshot) -> Vec<Option<usize>> {
+    match base {
+        Snapshot::List(old, ids) if ids.len() != old.len() => recognise(now, items, old),
+        Snapshot::List(_, ids) => indexes_of(ids, &items.iter().map(|(id, _)| *id).into_vec()),
+        _ => Vec::new(),
+    }
+}
+
+/// Returns whether each item may have been moved. Of two neighbours that have changed places, that can be either.
+pub(super) fn displaced(present: &[Option<usize>]) -> Vec<bool> {
+    let (mut is_moved, mut last) = (rising(present), None);
+    for (was, is) in present.iter().enumerate() {
+        is_moved[was] = is.is_some() && !is_moved[was];
+        if let Some(is) = is
+            && let Some(before) = last.replace(was)
+            && present[before] == Some(is + 1)
+        {
+            (is_moved[before], is_moved[was]) = (true, true);
+        }
+    }
+    is_moved
+}
+
+/// Pairs the rows of a base without ids. A wrong pair would edit somebody else's row, and a missing one only causes a report. So
+/// [`Matching`] merely proposes pairs, and each needs evidence.
+fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<Option<usize>> {
+    let (stored, id_key) = (items.iter().map(|(_, item)| item.read()).into_vec(), now.shape.id_key.as_deref());
+    let matching = Matching::by_content(&stored, old, id_key, &|_| Snapshot::Absent);
+    let [by_content, by_position] = [matching.sources.clone(), matching.by_position(&|_| true, now.shape.is_json())];
+    let is_number = |it: &Snapshot| matches!(it, Snapshot::Scalar(_)) && is_numeric(it);
+    // The numbers of a point or a colour are no rows.
+    if now.shape.is_json() && old.len() == stored.len() && old.len() <= TUPLE_MAX && old.iter().all(is_number) {
+        return by_position;
+    }
+    let leaves = |row: &Snapshot, index: usize| {
+        let mut leaves = Vec::new();
+        add_leaves(now.shape.item(), row, (0, index), &mut leaves);
+        leaves
+    };
+    let (mut owners, mut present, mut is_taken) = (None, vec![None; old.len()], vec![false; stored.len()]);
+    let mut is_same_row = |was: usize, is: usize| {
+        let has_same = |key| id_of(&old[was], key).is_some_and(|id| id_of(&stored[is], key) == Some(id));
+        if print(&old[was]) == print(&stored[is]) || has_same(id_key.unwrap_or("id")) {
+            return true;
+        }
+        let [were, are] = owners.get_or_insert_with(|| {
+            [old, &stored].map(|rows| Index::new((0..rows.len()).through(|at| leaves(&rows[at], at)).into_vec()))
+        });
+        let (mine, mut kept, mut lost) = (leaves(&old[was], was), 0, 0);
+        for (leaf, _) in &mine {
+            let is_in_one_row = |owners: &Index| owners.get(*leaf).first() == owners.get(*leaf).last();
+            if are.get(*leaf).binary_search(&(*leaf, is)).is_err() {
+                lost += votes_of(*leaf);
+            } else if is_in_one_row(were) && is_in_one_row(are) {
+                kept += votes_of(*leaf);
+            }
+        }
+        match lost {
+            0 => kept > 1 || mine.len() == leaves(&stored[is], is).len(),
+            _ => kept > 1 && kept >= lost && !is_as_created(now, items[is].0),
+        }
+    };
+    for proposed in [by_content, by_position] {
+        for (was, is) in proposed.into_iter().enumerate() {
+            if let Some(is) = is.filter(|is| present[was].is_none() && !is_taken[*is] && is_same_row(was, *is)) {
+                (present[was], is_taken[is]) = (Some(is), true);
+            }
+        }
+    }
+    present
+}
+
+/// Whether the dots of an item's data follow its own without a gap. Then none of its values has replaced an earlier one.
+fn is_as_created(now: View<'_>, id: Dot) -> bool {
+    let list = if let Stored::List(list) = now.stored { Some(list) } else { now.container().and_then(|it| it.list) };
+    let Some(data) = list.and_then(|list| list.data_of(id)) else { return false };
+    let (mut count, mut last) = (0, 0);
+    data.visit(&mut |dots, _| {
+        count += dots.len();
+        last = last.max(if dots.first().replica() == id.replica() { dots.last().counter() } else { u64::MAX });
+    });
+    last == id.counter() + count
+}
+
+/// Adds a hash of each string and number with the keys above it, wherever it stands in a list. That of a string is odd.
+fn add_leaves(shape: &Shape, data: &Snapshot, (path, row): Token, leaves: &mut Vec<Token>) {
+    let is_tree = shape.kind() == Some(Kind::Tree);
+    match data {
+        _ if shape.kind() == Some(Kind::RichText) => {
+            leaves.extend(Some(letters(data)).filter(|sum| *sum != 0).map(|sum| (mix(path, sum) << 1 | 1, row)));
+        }
+        Snapshot::Map(entries) => {
+            for (key, data) in entries {
+                let inner = match key {
+                    Value::Text(name) if shape.kind() == Some(Kind::Record) => shape.below(&Step::Field(name.clone())),
+                    Value::Text(name) if is_tree && name != "data" => Some(shape),
+                    _ => None,
+                };
+                add_leaves(inner.unwrap_or(shape.item()), data, (mix(path, hash::of(0, key)), row), leaves);
+            }
+        }
+        Snapshot::List(items, _) => {
+            let inner = if is_tree { shape } else { shape.item() };
+            items.iter().for_each(|item| add_leaves(inner, item, (path, row), leaves));
+        }
+        leaf if is_telling(leaf) => leaves.push((mix(path, print(leaf)) << 1 | u64::from(!is_numeric(leaf)), row)),
+        _ => {}
+    }
+}
+
+/// Sums the hashes of a rich text's letters. That is equal for its blocks, and for the digest that a page reads in their place.
+fn letters(data: &Snapshot) -> u64 {
+    let mut sum = 0_u64;
+    let mut add = |more: u64| sum = sum.wrapping_add(more);
+    match data {
+        Snapshot::Scalar(Value::Text(text)) => {
+            text.chars().filter(|it| !matches!(it, '\n' | '\u{fffc}')).for_each(|it| add(mix(0, it.into())));
+        }
+        Snapshot::Foreign(_, blocks) => add(letters(blocks)),
+        Snapshot::List(items, _) => items.iter().for_each(|item| add(letters(item))),
+        _ => {
+            for part in ["text", "content", "rows", "cells", "blocks"] {
+                add(data.get(part).map_or(0, letters));
+            }
+        }
+    }
+    sum
+}

@@ -1,0 +1,271 @@
+//! Finds the edits that a form's save takes away, although its base did not have them.
+
+use alloc::borrow::Cow;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use super::json::container_of;
+use super::present::{displaced, present};
+use super::{Planned, Planner, items_of, tree, with_stored_keys};
+use crate::collections::nested::Nested as _;
+use crate::data::diff::splices_between;
+use crate::data::matching::Members;
+use crate::data::snapshot::ABSENT;
+use crate::plain::{Snapshot, Stored, Type, View};
+use crate::types::json::array::packed_index;
+use crate::types::record::{NodeEntry, Slot};
+use crate::types::view::item;
+use crate::{ConflictKind, Dot, Kind, Node, Path, Step, Value};
+
+/// A place where a patch takes away an edit that came after the base. Whoever applies the patch reads that place before and
+/// after, and reports it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Loss {
+    /// What happens to the edit.
+    pub kind: ConflictKind,
+    /// The place.
+    pub path: Path,
+    /// A dot of the edit, if the stored data tells which one it is.
+    pub dot: Option<Dot>,
+    /// What to report as written, if not all that is there: one of a register's concurrent values.
+    pub written: Option<Snapshot>,
+    /// Rich texts that only the caller can compare, with their [numbers](Snapshot::Foreign) in the base. If there are any, it is
+    /// a loss only if somebody has written in one.
+    pub rich_texts: Vec<(Path, Option<usize>)>,
+    /// The parts that an edited rich text must keep. If there are any, it is a loss only if the patch removes one.
+    #[cfg(not(crdt_small))]
+    pub(in crate::plain) parts: Option<crate::plain::parts::Parts>,
+}
+
+impl Planner {
+    /// Like [`assign`](Self::assign), for the save of a form. It also gathers the [`losses`](Self::losses).
+    pub fn save(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
+        self.is_save = true;
+        self.plan(now, base, next)
+    }
+
+    /// Notes a loss at this place, or one step below it.
+    pub(super) fn lose(&mut self, kind: ConflictKind, step: Option<&Step>, dot: Option<Dot>) -> &mut Loss {
+        let (mut path, at) = (self.path.clone(), self.losses.len());
+        path.extend(step.cloned());
+        self.losses.push(Loss {
+            kind,
+            path,
+            dot,
+            written: None,
+            rich_texts: Vec::new(),
+            #[cfg(not(crdt_small))]
+            parts: None,
+        });
+        &mut self.losses[at]
+    }
+
+    /// Notes a loss if a place that is about to go holds more than the base. A move of it since the base counts, too.
+    pub(super) fn note_removal(&mut self, now: View<'_>, step: &Step, base: &Snapshot, is_moved: bool) {
+        let mut search = self.search();
+        if self.is_save && (search.below(now, step, base) || is_moved) {
+            self.lose(ConflictKind::Removed, Some(step), search.dot);
+        } else if !search.rich_texts.is_empty() {
+            self.lose(ConflictKind::Removed, Some(step), None).rich_texts = search.rich_texts;
+        }
+    }
+
+    /// Notes a loss if a value of JSON or of an `LwwMap` that is about to be replaced holds more than the base, or is deleted.
+    pub(super) fn note_put(&mut self, now: View<'_>, step: &Step, base: &Snapshot) {
+        let mut search = self.search();
+        if self.is_save && (search.below(now, step, base) || now.below(step).is_none() && self.was_stored(base)) {
+            self.lose(ConflictKind::Overruled, Some(step), search.dot);
+        }
+    }
+
+    /// Notes the values of a register that are about to be replaced, and that the base does not have.
+    pub(super) fn note_write(&mut self, now: View<'_>, base: &Snapshot) {
+        if !self.is_save {
+            return;
+        }
+        let (stored, mut search) = (now.read(), self.search());
+        if now.kind() == Some(Kind::LwwRegister) {
+            let is_cleared = stored.is_absent() && self.was_stored(base) && *base != Value::Null.into();
+            if search.leaf(now, base) || is_cleared {
+                self.lose(ConflictKind::Overruled, None, search.dot);
+            }
+            return;
+        }
+        let (were, are) = (items_of(base).unwrap_or_default(), items_of(&stored).unwrap_or_default());
+        for value in are.iter().filter(|value| !were.contains(value)) {
+            let written = Snapshot::List(vec![value.clone()], Vec::new());
+            self.lose(ConflictKind::Overruled, None, sole_writer(now, value)).written = Some(written);
+        }
+        if are.is_empty() && !were.is_empty() && self.was_stored(base) {
+            self.lose(ConflictKind::Overruled, None, None);
+        }
+    }
+
+    /// Notes the parts that a rich text must keep, if it has changed since the base.
+    #[cfg(not(crdt_small))]
+    pub(super) fn note_blocks(&mut self, now: View<'_>, blocks: &[Vec<crate::types::rich_text::blocks::Block>; 2]) {
+        use crate::plain::parts::Parts;
+        if self.is_save {
+            let (stored, [base, next]) = (Parts::read(&now.read()), blocks.each_ref().map(|it| Parts::of(it)));
+            if !stored.is_within(&base) {
+                self.lose(ConflictKind::Overruled, None, None).parts = Some(stored.without_removed(&base, &next));
+            }
+        }
+    }
+
+    /// Turns a place that the base does not have into the data. That is a loss unless the data holds all that was there.
+    pub(super) fn overwrite(&mut self, now: View<'_>, step: Step, there: View<'_>, next: &Snapshot) -> Planned {
+        let (mut search, before) = (self.search(), self.patch.writes.len());
+        let is_save = core::mem::take(&mut self.is_save);
+        self.below(now, step.clone(), Some(there), &there.read(), next)?;
+        self.is_save = is_save;
+        if is_save
+            && self.patch.writes.len() > before
+            && (search.below(now, &step, next) || !search.rich_texts.is_empty())
+        {
+            self.lose(ConflictKind::Overruled, Some(&step), search.dot);
+        }
+        Ok(())
+    }
+
+    /// The base for a serde type also has defaults, which nobody has written.
+    fn was_stored(&self, base: &Snapshot) -> bool {
+        #[cfg(feature = "serde")]
+        if self.rows.is_some() {
+            return false;
+        }
+        !base.is_absent()
+    }
+
+    fn search(&self) -> Search {
+        Search { path: if self.is_save { self.path.clone() } else { Path::new() }, dot: None, rich_texts: Vec::new() }
+    }
+}
+
+/// Looks for stored data that a base does not have. Its methods return whether there is some. What was only deleted does not count.
+struct Search {
+    path: Path,
+    /// As in a [`Loss`].
+    dot: Option<Dot>,
+    rich_texts: Vec<(Path, Option<usize>)>,
+}
+
+impl Search {
+    fn below(&mut self, now: View<'_>, step: &Step, base: &Snapshot) -> bool {
+        // A flag that was switched off stores nothing.
+        let empty = || now.empty_below(step).filter(|_| matches!(step, Step::Field(_)));
+        let Some(there) = now.below(step).or_else(empty) else { return false };
+        self.path.push(step.clone());
+        let is_other_value = now.shape.is_json() && container_of(base) != there.kind();
+        let is_found = is_other_value || self.within(there, base);
+        self.path.pop();
+        if let Step::Key(key) = step {
+            if is_other_value || is_found && there.kind().is_none() {
+                let register = now.container().and_then(|object| Slot::under(object.map, key).register()?.winner());
+                self.dot = register.map(|(dot, _)| *dot).or_else(|| sole_writer(now, &key.into()));
+            }
+            // A new key counts even if its value is empty.
+            return is_found || now.shape.of == Type::WholeMap && base.is_absent() && !there.read().is_absent();
+        }
+        is_found
+    }
+
+    fn within(&mut self, there: View<'_>, base: &Snapshot) -> bool {
+        match there.kind() {
+            Some(Kind::Record | Kind::OrMap | Kind::GMap | Kind::LwwMap) => {
+                let base = with_stored_keys(there, base).unwrap_or(Cow::Borrowed(&ABSENT));
+                let seen = |step: &Step| base.under(&step.clone().into_value()).unwrap_or(&ABSENT);
+                there.steps().iter().any(|step| self.below(there, step, seen(step)))
+            }
+            Some(Kind::List) => {
+                let (items, old) = (there.items(), items_of(base).unwrap_or_default());
+                let (present, mut seen) = (present(there, &items, base), vec![None; items.len()]);
+                for (is, data) in present.iter().zip(old) {
+                    is.iter().for_each(|is| seen[*is] = Some(data));
+                }
+                self.items(there, &items, &seen) || displaced(&present).contains(&true)
+            }
+            Some(Kind::Tree) => {
+                let items = there.items();
+                let (seen, has_moves) = tree::seen(there, &items, base);
+                self.items(there, &items, &seen) || has_moves
+            }
+            _ => self.leaf(there, base),
+        }
+    }
+
+    /// `seen` has the data of each item in the base.
+    fn items(&mut self, now: View<'_>, items: &[(Dot, View<'_>)], seen: &[Option<&Snapshot>]) -> bool {
+        items.iter().zip(seen).any(|((id, _), base)| match base {
+            Some(base) => self.below(now, &item(*id), base),
+            None => {
+                self.dot = Some(*id).filter(|id| packed_index(*id).is_none());
+                true
+            }
+        })
+    }
+
+    fn leaf(&mut self, there: View<'_>, base: &Snapshot) -> bool {
+        let Some(kind) = there.kind() else { return there.read() != *there.shape.values.spelled(base) };
+        if cfg!(crdt_small) && kind == Kind::RichText {
+            let number = if let Snapshot::Foreign(number, _) = base { Some(*number) } else { None };
+            self.rich_texts.push((self.path.clone(), number));
+            return false;
+        }
+        let (stored, empty) = (there.read(), View { stored: Stored::Empty, ..there }.read());
+        // An empty item reads as null where its type is not known.
+        let is_empty = base.is_absent() || kind != Kind::LwwRegister && *base == Value::Null.into();
+        let base = there.shape.values.spelled_in(kind, if is_empty { &empty } else { base });
+        let found = match (kind, &stored, &*base) {
+            _ if stored == *base || stored.is_absent() => None,
+            #[cfg(not(crdt_small))]
+            (Kind::RichText, Snapshot::List(..), base) => {
+                crate::plain::parts::has_additions(&stored, base).then(|| sole_writer(there, &ABSENT))
+            }
+            (Kind::Text, Snapshot::Scalar(Value::Text(text)), Snapshot::Scalar(Value::Text(base))) => {
+                let mut rest = base.chars();
+                (!text.chars().all(|letter| rest.any(|old| old == letter))).then(|| typist(there, base, text))
+            }
+            (Kind::GSet | Kind::OrSet | Kind::RwSet | Kind::MvRegister, Snapshot::List(are, _), base) => {
+                let were = Members::new(items_of(base).unwrap_or_default());
+                are.iter().find(|value| !were.has(value)).map(|value| sole_writer(there, value))
+            }
+            (Kind::GCounter, Snapshot::Scalar(count), Snapshot::Scalar(base)) if count < base => None,
+            _ => Some(sole_writer(there, &ABSENT)),
+        };
+        self.dot = found.flatten();
+        found.is_some()
+    }
+}
+
+/// Returns a dot of what a leaf shows, if one replica has written all of that. In a set or a map, only this element or key counts.
+fn sole_writer(leaf: View<'_>, name: &Snapshot) -> Option<Dot> {
+    let Stored::Leaf(node) = leaf.stored else { return None };
+    if let Node::LwwRegister(register) = node {
+        return register.winner().map(|(dot, _)| *dot);
+    }
+    let mut dots = Vec::new();
+    node.visit(&mut |run, place| match node.entry(run.first(), &place) {
+        NodeEntry::OrSet(it) | NodeEntry::MvRegister(it) | NodeEntry::RwSet((it, _)) | NodeEntry::LwwMap((it, ..))
+            if Snapshot::from(&it) != *name => {}
+        _ => dots.push(run.first()),
+    });
+    of_one_replica(&dots)
+}
+
+/// Returns a dot of the first insertion that a text has beyond its base, if one replica has typed all of it.
+fn typist(leaf: View<'_>, base: &str, text: &str) -> Option<Dot> {
+    let Stored::Leaf(Node::Text(stored)) = leaf.stored else { return None };
+    let splice = splices_between(base, text).into_iter().find(|splice| splice.inserted.len > 0)?;
+    let (start, mut at) = (splice.at.len as u64, 0);
+    let within = stored.origins().filter(|run| {
+        at += run.len();
+        at > start && at - run.len() < start + splice.inserted.len as u64
+    });
+    of_one_replica(&within.map(|run| run.last()).into_vec())
+}
+
+fn of_one_replica(dots: &[Dot]) -> Option<Dot> {
+    dots.last().copied().filter(|last| dots.iter().all(|dot| dot.replica() == last.replica()))
+}

@@ -1,0 +1,129 @@
+//! A form takes away only what its user saw. The laws over random schemas are in the package's `forms.test.mjs`.
+
+use crdt_core::plain::{self, Snapshot};
+use crdt_core::types::rich_text::Expand;
+use crdt_core::{
+    Conflict, ConflictKind, DotStore, Fields, LwwMap, LwwRegister, ReplicaId, RichText, Text, Timestamp, Tree, Value,
+    WholeList, WholeMap,
+};
+
+use crate::replica::Replica;
+
+const NOW: Timestamp = Timestamp::new(1 << 41, 0);
+
+crdt_core::fields! { pub struct Part { name: LwwRegister<String>, unit: LwwRegister<String> } }
+
+fn list<T: Into<Value>>(items: impl IntoIterator<Item = T>) -> Value {
+    Value::List(items.into_iter().map(Into::into).collect())
+}
+
+fn record<const N: usize>(fields: [(&str, Value); N]) -> Value {
+    Fields::new(fields).unwrap().into()
+}
+
+/// Ann's replica, and a base that she has read before Bob's edit arrived.
+struct Form<S: DotStore> {
+    ann: Replica<S>,
+    base: Snapshot,
+}
+
+impl<S: DotStore> Form<S>
+where
+    for<'a> S::Cursor<'a>: AsMut<crdt_core::Edit<'a, S>>,
+{
+    fn open(data: Value, edit: impl FnOnce(&mut S::Cursor<'_>)) -> Self {
+        let (mut ann, mut bob) = (Replica::<S>::new(1), Replica::<S>::new(2));
+        bob.merge(&ann.edit(|at| plain::assign(at, NOW, data).unwrap()));
+        let base = plain::read(&*ann.state);
+        ann.merge(&bob.edit(edit));
+        Self { ann, base }
+    }
+
+    fn shown(&self) -> Value {
+        plain::read(&*self.ann.state).to_value()
+    }
+
+    fn save(&mut self, data: Value) -> Vec<Conflict> {
+        let mut conflicts = Vec::new();
+        let _ =
+            self.ann.edit(|at| conflicts = S::plain_shape().assign_reporting(at, NOW, Some(&self.base), data).unwrap());
+        conflicts
+    }
+
+    /// Saves, and checks that writing the only conflict again brings back what showed before.
+    fn take_away(mut self, data: Value, kind: ConflictKind) -> Conflict {
+        let before = self.shown();
+        let [conflict] = self.save(data).try_into().unwrap();
+        assert_eq!(conflict.kind, kind);
+        assert_ne!(self.shown(), before);
+        let _ = self.ann.edit(|at| conflict.write_again(at, NOW).unwrap());
+        assert_eq!(self.shown(), before);
+        conflict
+    }
+}
+
+#[test]
+fn an_overwritten_value_is_reported_with_its_writer() {
+    let form = Form::<LwwRegister<String>>::open("nobody".into(), |owner| owner.write(NOW, "Bob"));
+    let lost = form.take_away("Ann".into(), ConflictKind::Overruled);
+    assert_eq!((lost.written.to_value(), lost.shown.to_value()), ("Bob".into(), "Ann".into()));
+    assert_eq!([lost.dot, lost.winner.unwrap()].map(|dot| dot.replica()), [2, 1].map(ReplicaId::from_u128));
+}
+
+#[test]
+fn a_deleted_key_and_a_key_that_both_have_added_are_reported() {
+    let under_key = |text: &str| record([("k", text.into())]);
+    let form = Form::<LwwMap<String, String>>::open(under_key("old"), |map| map.remove(NOW, "k"));
+    form.take_away(under_key("Ann"), ConflictKind::Overruled);
+    let form =
+        Form::<WholeMap<String, Text>>::open(record([]), |map| plain::assign(map, NOW, under_key("Bob")).unwrap());
+    form.take_away(under_key("Ann"), ConflictKind::Overruled);
+}
+
+#[test]
+fn a_removed_item_is_reported_only_if_somebody_has_written_in_it() {
+    let form = Form::<WholeList<Text>>::open(list(["milk", "tea"]), |all| all.at(1).insert(0, "green "));
+    assert_eq!(form.take_away(list(["milk"]), ConflictKind::Removed).dot.replica(), ReplicaId::from_u128(2));
+    let mut form = Form::<WholeList<Text>>::open(list(["milk", "tea"]), |all| all.at(0).insert(0, "oat "));
+    assert_eq!(form.save(list(["milk"])), []);
+}
+
+#[test]
+fn an_overruled_move_is_reported() {
+    let form = Form::<WholeList<Text>>::open(list(["a", "b", "c", "d"]), |all| all.move_to(0, 2));
+    form.take_away(list(["b", "c", "d", "a"]), ConflictKind::Moved);
+
+    let nodes = ["a", "b", "c"].map(|data| record([("data", data.into())]));
+    let form = Form::<Tree<Text>>::open(record([("root", list(nodes))]), |tree| {
+        let ids = Vec::from_iter(tree.view().unwrap().children(crdt_core::Parent::Root));
+        tree.move_to(ids[0], crdt_core::Parent::Node(ids[1]), 0).unwrap();
+    });
+    let Value::List(mut nodes) = form.base.get("root").unwrap().to_value() else { panic!("an outline is a list") };
+    nodes.rotate_left(1);
+    form.take_away(record([("root", list(nodes))]), ConflictKind::Moved);
+}
+
+#[test]
+fn a_mark_on_removed_words_is_reported() {
+    let open =
+        || Form::<RichText>::open("Buy green tea".into(), |body| body.main().mark(4..9, "bold", true, Expand::None));
+    open().take_away("Buy tea".into(), ConflictKind::Overruled);
+    assert_eq!(open().save("Buy green beans".into()), []);
+}
+
+#[test]
+fn a_base_without_ids_edits_no_other_row() {
+    let part = |name: &str, unit: &str| record([("name", name.into()), ("unit", unit.into())]);
+    let saved = |edit: &dyn Fn(&mut crdt_core::Edit<'_, WholeList<Part>>)| {
+        let mut form = Form::<WholeList<Part>>::open(list([part("rope", "m"), part("bolt", "kg")]), |all| edit(all));
+        form.base = form.base.to_value().into();
+        (form.save(list([part("rope", "m"), part("bolt", "box")])).len(), form.shown())
+    };
+    let replaced = saved(&|all| {
+        all.remove(1..);
+        plain::assign(all, NOW, list([part("rope", "m"), part("washer", "kg")])).unwrap();
+    });
+    assert_eq!(replaced, (1, list([part("rope", "m"), part("washer", "kg")])));
+    let renamed = saved(&|all| all.at(1).name().write(NOW, "screw"));
+    assert_eq!(renamed, (0, list([part("rope", "m"), part("screw", "box")])));
+}

@@ -1,0 +1,67 @@
+//! The results of a patch's operations, for its answer.
+
+use crdt_core::plain::{Patch, Shape, Snapshot};
+use crdt_core::{Conflict, ConflictKind, Kind, Step};
+use serde_json::{Value as Json, json};
+
+use super::reply::Reply;
+
+/// Each operation may report a whole rich text, so a small patch could have a huge answer.
+const CONFLICT_BYTES_MAX: usize = 32 << 20;
+
+#[derive(Default)]
+pub(super) struct Outcome {
+    /// The id that each insert has made.
+    pub(super) ids: Vec<Option<String>>,
+    conflicts: Vec<Json>,
+    conflict_bytes: usize,
+}
+
+impl Outcome {
+    /// Adds the conflicts of the operation with this index.
+    pub(super) fn add_conflicts(&mut self, op: usize, shape: &Shape, conflicts: &[Conflict]) -> Result<(), Reply> {
+        for conflict in conflicts {
+            let kind = match conflict.kind {
+                ConflictKind::Removed => "removed",
+                ConflictKind::Moved => "moved",
+                _ => "overruled",
+            };
+            let mut report = json!({ "op": op, "kind": kind, "path": path_of(conflict, shape) });
+            for (name, data) in [("written", &conflict.written), ("shown", &conflict.shown)] {
+                if !matches!(data, Snapshot::Absent) {
+                    report[name] = data.to_json();
+                }
+            }
+            self.conflict_bytes += report.to_string().len();
+            if self.conflict_bytes > CONFLICT_BYTES_MAX {
+                return Err(Reply::too_large(format!("ops[{op}]: the conflicts take over 32 MiB: read a new base")));
+            }
+            self.conflicts.push(report);
+        }
+        Ok(())
+    }
+
+    pub(super) fn write(self, body: &mut Json) {
+        if !self.ids.is_empty() {
+            body["ids"] = self.ids.into();
+        }
+        if !self.conflicts.is_empty() {
+            body["conflicts"] = self.conflicts.into();
+        }
+    }
+}
+
+/// Spells the path as an operation does, which has `"data"` between a node and its content.
+fn path_of(conflict: &Conflict, root: &Shape) -> Vec<Json> {
+    let (mut path, mut shape) = (Vec::new(), Some(root));
+    for (nth, step) in conflict.path.iter().enumerate() {
+        let is_unknown = matches!(step, Step::Item { id, .. } if id.replica() == Patch::NEW);
+        path.push(if is_unknown { Json::Null } else { step.clone().into_value().to_json() });
+        let is_in_data = nth + 1 < conflict.path.len() || conflict.kind == ConflictKind::Overruled;
+        if is_in_data && shape.and_then(Shape::kind) == Some(Kind::Tree) {
+            path.push("data".into());
+        }
+        shape = shape.and_then(|shape| shape.below(step));
+    }
+    path
+}

@@ -1,0 +1,42 @@
+// Counts the letters, marks and attributes of a rich text, to tell whether an edit has added or removed some. Servers do this in
+// crdt-core's `plain/parts.rs`.
+import { type Attrs, type Block, EMBED, equal } from "./blocks.js";
+
+type Parts = Map<string, number>;
+
+function partsOf(blocks: readonly Block[], parts: Parts = new Map()): Parts {
+  const add = (part: string) => parts.set(part, (parts.get(part) ?? 0) + 1);
+  const spell = (attrs?: Attrs) => Object.entries(attrs ?? {}).map((entry) => JSON.stringify(entry, (_, it) => (typeof it === "bigint" ? `${it}` : it)));
+  for (const { attrs, content } of blocks) {
+    spell(attrs).forEach(add);
+    for (const { text = EMBED, marks, embed, rows = [] } of content) {
+      const suffixes = ["", ...spell(marks)];
+      for (const letter of text) for (const suffix of suffixes) add(letter + suffix);
+      spell(embed).forEach(add);
+      for (const row of rows) {
+        spell(row.attrs).forEach(add);
+        for (const cell of row.cells) {
+          spell(cell?.attrs).forEach(add);
+          partsOf(cell?.blocks ?? [], parts);
+        }
+      }
+    }
+  }
+  return parts;
+}
+
+const isWithin = (some: Parts, all: Parts) => [...some].every(([part, count]) => count <= (all.get(part) ?? 0));
+
+/** Whether stored blocks differ from their base by more than deletions. */
+export function hasAdditions(stored: readonly Block[], base: readonly Block[]): boolean {
+  const [are, were] = [partsOf(stored), partsOf(base)];
+  return !equal(stored, base) && (!isWithin(are, were) || isWithin(were, are));
+}
+
+/** Whether a save has removed more from a rich text than its form had removed from the base. */
+export function removesUnseen(...all: [base: readonly Block[], form: readonly Block[], before: readonly Block[], after: readonly Block[]]): boolean {
+  const [base, form, before, after] = all.map((blocks) => partsOf(blocks)) as [Parts, Parts, Parts, Parts];
+  if (isWithin(before, base)) return false;
+  for (const [part, count] of before) before.set(part, count - Math.max(0, (base.get(part) ?? 0) - (form.get(part) ?? 0)));
+  return !isWithin(before, after);
+}

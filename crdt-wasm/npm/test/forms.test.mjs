@@ -1,0 +1,221 @@
+// A form takes away only what its user saw: each edit that arrived after its base is still shown after the save, or is reported.
+import assert from "node:assert/strict";
+import { afterEach, test } from "node:test";
+
+import { createDoc, t } from "crdt-wasm";
+import { signIn } from "crdt-wasm/versions";
+
+import { meet, sleep } from "./help.mjs";
+import { bare, forSeeds, tokensOf } from "./plain/data.mjs";
+
+const LEAVES = ["text", "json", "wholeJson", "wholeJson", "orSet", "lwwMap", "lwwRegister", "mvRegister", "counter", "ewFlag"];
+
+const docs = [];
+const disposeAll = () => docs.splice(0).forEach((doc) => doc.dispose());
+afterEach(disposeAll);
+const open = (schema, from) => docs[docs.push(createDoc({ schema, documentId: "d", initial: from?.encode() })) - 1];
+const without = (tokens, ...others) => tokens.filter((token) => !others.some((other) => other.includes(token)));
+const throughJson = (data) => JSON.parse(JSON.stringify(data));
+
+/** Returns the conflicts that a function causes. */
+async function reportsOf(doc, work) {
+  const told = [];
+  const end = doc.onConflict((conflict) => told.push(conflict));
+  await sleep(0);
+  told.length = 0;
+  work();
+  await sleep(0);
+  end();
+  return told;
+}
+
+/** Ann opens a form on the field `x`. Bob edits that field, his edits arrive, and she saves. */
+async function story(type, data, edit, fill, copy = (base) => base) {
+  const ann = open({ x: type });
+  ann.assign({ x: data });
+  const [bob, { x }] = [open({ x: type }, ann), ann.root];
+  const base = copy(x.snapshot());
+  signIn(bob, "Bob");
+  edit(bob.root.x);
+  meet(ann, bob);
+  const before = x.snapshot();
+  return { ann, bob, x, before, told: await reportsOf(ann, () => x.assign(fill(base), { base })) };
+}
+
+test("each value that arrived after the base is shown or reported, and can be written again", async () => {
+  const counts = { overruled: 0, removed: 0, moved: 0, named: 0 };
+  await forSeeds(800, async (make) => {
+    const { shape, schema } = make.root(LEAVES);
+    const ann = open(schema);
+    ann.assign(make.data(shape));
+    const [seen, others] = [ann.snapshot(), [open(schema, ann), open(schema, ann)].slice(make.below(2))];
+    for (const other of others) other.assign(make.vary(shape, seen, { count: 4 }));
+    for (const other of others) meet(ann, other);
+    const [base, form] = [make.below(3) ? seen : throughJson(seen), make.vary(shape, seen, { count: 5 })];
+    const [arrived, typed] = [ann, form].map((data) => without(tokensOf(data), tokensOf(seen)));
+
+    const told = await reportsOf(ann, () => ann.assign(form, { base }));
+    assert.deepEqual(without([...arrived, ...typed], tokensOf(ann), tokensOf(told.map(({ written }) => written))), []);
+    for (const conflict of told.filter(({ local }) => !local)) {
+      counts[conflict.kind]++;
+      counts.named += Number(conflict.replica !== "");
+      const lost = without(tokensOf(conflict.written), tokensOf(seen));
+      assert.notEqual(conflict.replica, ann.replicaId);
+      ann.writeAgain(structuredClone(conflict));
+      // Only one of a register's concurrent values comes back with its item.
+      if (others.length === 1 || !/mvRegister/.test(JSON.stringify(shape))) assert.deepEqual(without(lost, tokensOf(ann)), []);
+    }
+    disposeAll();
+  });
+  assert.ok(counts.overruled > 40 && counts.removed > 10 && counts.named > 40, JSON.stringify(counts));
+});
+
+test("a save reports an edit of any type if a merge would have hidden it, and none if nothing has arrived", async () => {
+  let hidden = 0;
+  await forSeeds(800, async (make) => {
+    const { shape, schema } = make.root(LEAVES);
+    const ann = open(schema);
+    ann.assign(make.data(shape));
+    const [bob, offline, alone, base] = [open(schema, ann), open(schema, ann), open(schema, ann), ann.snapshot()];
+    const form = make.vary(shape, base, { count: 6 });
+    bob.assign(make.vary(shape, base, { count: 1 }));
+    assert.deepEqual(await reportsOf(alone, () => alone.assign(form, { base: throughJson(base) })), []);
+    offline.assign(form);
+    assert.deepEqual(bare(alone), bare(offline));
+
+    const merged = await reportsOf(offline, () => offline.merge(bob.encode()));
+    ann.merge(bob.encode());
+    const told = await reportsOf(ann, () => ann.assign(form, { base }));
+    // A node that Bob has put into a removed one stays.
+    if (merged.some(({ kind, local }) => kind === "removed" && !local) && !/tree/.test(JSON.stringify(shape))) {
+      hidden++;
+      assert.ok(told.some(({ local }) => !local));
+    }
+    disposeAll();
+  });
+  assert.ok(hidden > 5, `${hidden} hidden edits`);
+});
+
+test("a save reports a move if a merge would have hidden it, and that move can be made again", async () => {
+  let moves = 0;
+  await forSeeds(300, async (make) => {
+    const [kind, letters] = [make.of(["wholeList", "tree"]), [..."abcde"]];
+    const schema = { x: t[kind](t.text()) };
+    const ann = open(schema);
+    ann.assign({ x: kind === "tree" ? { root: letters.map((data) => ({ data })) } : letters });
+    const [bob, offline, { x }] = [open(schema, ann), open(schema, ann), ann.root];
+    const base = x.snapshot();
+    const [one, other] = [make.below(5), make.below(5)];
+    if (kind === "wholeList") bob.root.x.move(one, other);
+    else bob.root.x.move(base.root[one].id, ...(one === other ? ["root", make.below(5)] : [base.root[other].id]));
+    const rows = [...(base.root ?? base)];
+    for (let left = 3; left > 0; left--) rows.splice(make.below(5), 0, ...rows.splice(make.below(5), 1));
+    rows.length -= make.below(2);
+    const form = kind === "tree" ? { root: rows } : rows;
+    offline.root.x.assign(form);
+    const merged = await reportsOf(offline, () => offline.merge(bob.encode()));
+    ann.merge(bob.encode());
+    const told = await reportsOf(ann, () => x.assign(form, { base }));
+
+    const stands = ({ path: [, id], written }) => x.indexOf(id) === written.index && (kind !== "tree" || x.parentOf(id) === written.parent);
+    const isHidden = (it) => !it.local && (it.kind === "removed" || (it.kind === "moved" && kind === "tree" && !stands(it) && x.parentOf(it.path[1]) !== it.written.parent));
+    if (merged.some(isHidden)) assert.notDeepEqual(told, []);
+    for (const conflict of told.filter((it) => it.kind === "moved" && (kind !== "tree" || x.canMove(it.path[1], it.written.parent)))) {
+      moves++;
+      assert.ok(!stands(conflict));
+      ann.writeAgain(conflict);
+      const siblings = kind === "tree" ? x.children(conflict.written.parent).length : x.length;
+      assert.ok(stands({ ...conflict, written: { ...conflict.written, index: Math.min(conflict.written.index, siblings - 1) } }));
+    }
+    disposeAll();
+  });
+  assert.ok(moves > 3, `${moves} moves`);
+});
+
+test("a base that went through JSON never edits a row that came later", () =>
+  forSeeds(400, async (make) => {
+    const row = () => ({ name: make.token(), count: make.below(3), unit: make.of(["kg", "m", "l"]) });
+    const fields = { name: make.of([t.text(), t.lwwRegister()]), count: make.of([t.counter(), t.lwwRegister()]), unit: t.lwwRegister() };
+    const type = make.of([t.struct({ rows: t.wholeList(t.struct(fields)) }), t.struct({ rows: t.list(t.struct(fields)) }), t.wholeJson(), t.json()]);
+    const [rows, added] = [make.some(row, 1), make.some(row, 1)];
+    const replace = (x) => {
+      const at = make.below(rows.length);
+      x.assign({ rows: x.snapshot().rows.toSpliced(at, 1) });
+      x.assign({ rows: x.snapshot().rows.toSpliced(at, 0, ...added) });
+    };
+    const { x } = await story(type, { rows }, replace, (base) => ({ rows: base.rows.map((it) => ({ ...it, count: 9 })) }), throughJson);
+    assert.deepEqual(x.snapshot().rows.filter(({ count }) => count !== 9), added);
+    disposeAll();
+  }));
+
+test("a base that went through JSON still finds the rows that others have edited", async () => {
+  const type = t.wholeList(t.struct({ title: t.text(), owner: t.lwwRegister(), body: t.richText(), steps: t.wholeList(t.text()) }));
+  const rows = ["Tea", "Milk"].map((title) => ({ title, owner: `${title} buyer`, body: `About ${title}`, steps: ["a", "b"] }));
+  const edit = (x) => (x.at(0).owner.set("Bob"), x.at(0).steps.insert(0, "first"), x.insert(0, { title: "Rice" }));
+  const { x, told } = await story(type, rows, edit, (base) => base.map((row) => ({ ...row, title: `${row.title}!` })), throughJson);
+  assert.deepEqual([x.snapshot().map(({ title, owner }) => `${title} ${owner}`), told], [["Rice undefined", "Tea! Bob", "Milk! Milk buyer"], []]);
+});
+
+const cards = (type) => t.wholeMap(t.struct({ part: type }));
+const inCard = (type, data, edit) => [cards(type), { k: { part: data } }, (x) => edit(x.get("k").part), () => ({}), "removed"];
+const nodes = { root: ["a", "b", "c"].map((data) => ({ data })) };
+const idAt = (tree, index) => tree.snapshot().root[index].id;
+
+for (const [name, [type, data, edit, fill, kind], author] of [
+  ["an overwritten register", [t.lwwRegister(), "old", (x) => x.set("Bob's"), () => "Ann's", "overruled"], "Bob"],
+  ["a cleared register", [t.lwwRegister(), "old", (x) => x.clear(), () => "Ann's", "overruled"]],
+  ["a value of an mvRegister", [t.mvRegister(), ["old"], (x) => x.set("Bob's"), () => [], "overruled"], "Bob"],
+  ["a value of an lwwMap", [t.lwwMap(), { a: 1, b: 1 }, (x) => x.set("a", 2), () => ({ a: 3, b: 1 }), "overruled"], "Bob"],
+  ["a deleted key", [t.lwwMap(), { a: 1 }, (x) => x.delete("a"), () => ({ a: 3 }), "overruled"]],
+  ["a key that both have added", [t.wholeMap(t.text()), {}, (x) => x.set("k", "Bob's"), () => ({ k: "Ann's" }), "overruled"], "Bob"],
+  ["an object that a number replaces", [t.wholeJson(), { a: { b: 1 } }, (x) => x.setIn(["a", "c"], 2), () => ({ a: 3 }), "overruled"], "Bob"],
+  ["a flag in a removed card", inCard(t.ewFlag(), true, (flag) => flag.disable())],
+  ["a count in a removed card", inCard(t.counter(), 0, (counter) => counter.increment(2)), "Bob"],
+  ["an element in a removed card", inCard(t.orSet(), [1], (set) => set.add(2)), "Bob"],
+  ["a word in a removed card", inCard(t.text(), "Buy tea", (text) => text.insert(4, "green ")), "Bob"],
+  ["a mark in a removed card", inCard(t.richText(), "Buy tea", (text) => text.assign([{ content: [{ text: "Buy tea", marks: { bold: true } }] }]))],
+  ["a move in a removed card", inCard(t.tree(t.text()), nodes, (tree) => tree.move(idAt(tree, 0), idAt(tree, 1)))],
+  ["a move of an item", [t.wholeList(t.text()), [..."abcde"], (x) => x.move(0, 2), () => [..."bcdea"], "moved"]],
+  ["a move in JSON", [t.wholeJson(), { a: [..."abcde"] }, (x) => x.setIn(["a"], [..."bcade"]), () => ({ a: [..."bcdea"] }), "moved"]],
+  ["a move of a node", [t.tree(t.text()), nodes, (x) => x.move(idAt(x, 0), idAt(x, 1)), ({ root: [a, b, c] }) => ({ root: [b, c, a] }), "moved"]],
+  ["a block's attribute", [t.richText(), "Tea", (x) => x.assign([{ attrs: { level: 2 }, content: "Tea" }]), () => [{ attrs: { level: 1 }, content: "Tea" }], "overruled"]],
+]) {
+  test(`${name} is reported, and comes back`, async () => {
+    const { ann, bob, x, before, told } = await story(type, data, edit, fill);
+    assert.deepEqual(told.map((it) => [it.kind, it.local, it.author, it.replica]), [[kind, false, author, author ? bob.replicaId : ""]]);
+    assert.notDeepEqual(x.snapshot(), before);
+    ann.writeAgain(told[0]);
+    assert.deepEqual(bare([x]), bare([before]));
+  });
+}
+
+test("deletions within a removed card, and edits beside the form's, are no conflict", async () => {
+  for (const given of [
+    inCard(t.text(), "Buy green tea", (text) => text.delete(4, 6)),
+    inCard(t.richText(), "Buy green tea", (text) => text.delete(4, 6)),
+    inCard(t.orSet(), [1, 2], (set) => set.delete(2)),
+    [t.wholeMap(t.text()), {}, (x) => x.set("k", "same"), () => ({ k: "same" })],
+    [t.wholeList(t.text()), [..."abcde"], (x) => x.move(0, 2), () => [..."abcd"]],
+    [t.richText(), "one two", (x) => x.insert(0, "zero "), () => "one six"],
+  ]) {
+    assert.deepEqual((await story(...given.slice(0, 4))).told, []);
+  }
+});
+
+test("what was typed into a rich text since the base is shown or reported", async () => {
+  let reports = 0;
+  await forSeeds(120, async (make) => {
+    const table = (cells) => ({ content: [{ rows: cells.map((blocks) => ({ cells: [{ blocks }] })) }] });
+    const [cells, lines] = [make.some(make.token, 2), make.some(make.token, 1).map((content) => ({ content }))];
+    const type = (x) => make.of([x, x.tables()[0].cell(make.below(cells.length), 0)]).insert(2, make.token());
+    const fill = () => [...lines.slice(make.below(2)), ...make.of([[], [table(cells.toSpliced(make.below(cells.length), 1))]])];
+    const { ann, x, before, told } = await story(t.richText(), [...lines, table(cells)], type, fill);
+    const typed = without(tokensOf(before), tokensOf([lines, cells]));
+    assert.equal(told.length, without(typed, tokensOf(x)).length);
+    for (const conflict of told) ann.writeAgain(make.of([conflict, structuredClone(conflict)]));
+    assert.deepEqual(without(typed, tokensOf(x)), []);
+    reports += told.length;
+    disposeAll();
+  });
+  assert.ok(reports > 3, `${reports} reports`);
+});
