@@ -181,14 +181,17 @@ test("each value that a form saves is shown or reported, and can be written agai
     const doc = open(schema);
     doc.assign(make.data(shape));
     const [base, told] = [doc.snapshot(), watched(doc)];
-    doc.assign(make.vary(shape, base, { count: 6 }));
+    const colleague = open(schema, doc.encode());
+    colleague.assign(make.vary(shape, base, { count: 6 }));
+    doc.merge(colleague.encode());
+    colleague.dispose();
     const form = make.vary(shape, base, { count: 6 });
     doc.assign(form, { base });
     await sleep(0);
     const typed = without(tokensOf(form), tokensOf(base));
     assert.deepEqual(without(typed, tokensOf(doc), tokensOf(told.map(({ written }) => written))), []);
     // The other reports have what the form took away, and would replace its values.
-    const dropped = told.filter(({ written }) => tokensOf(written).some((token) => typed.includes(token)));
+    const dropped = told.filter(({ local }) => local);
     for (const conflict of dropped) doc.writeAgain(structuredClone(conflict));
     assert.deepEqual(without(typed, tokensOf(doc)), []);
     reports += dropped.length;

@@ -56,8 +56,8 @@ impl<S: Schema> Doc<S> {
         })
     }
 
-    /// Saves a form that was filled from an earlier [snapshot](Self::snapshot). Edits since then stay. Returns the form's changes
-    /// of items that were removed since, for [`write_again`](Self::write_again).
+    /// Saves a form that was filled from an earlier [snapshot](Self::snapshot). Each edit since then stays, or is
+    /// returned as a [conflict](plain::Shape::assign_reporting), for [`write_again`](Self::write_again).
     pub fn assign_from<T: Serialize + DeserializeOwned>(&self, base: &Snapshot, data: &T) -> Promise<Vec<Conflict>> {
         self.try_edit(|root, now| Ok(plain::assign_rows(root, now, &base.base_for(data)?, &Snapshot::of(data)?)?))
     }

@@ -9,9 +9,9 @@ use crdt_core::{Document, Edit};
 
 use super::condition::Current;
 use super::document::{Outcome, Write, Written, key_reused, not_yet};
-use super::outcome::Outcome;
 use super::patch::Patch;
 use super::reply::Reply;
+use super::results::Results;
 use crate::drive::core::random::fresh_id;
 use crate::drive::core::watch::Watch;
 use crate::drive::node::commit::CommitError;
@@ -48,7 +48,7 @@ impl Write {
                 return Err(if earlier == begun(new) { in_doubt() } else { key_reused() });
             }
             core.ask(|replica, _, _| session.inner.note_all_written(replica))?;
-            return Ok(Written::replayed(&session.token().await?).reply(Outcome::default()));
+            return Ok(Written::replayed(&session.token().await?).reply(Results::default()));
         }
         // A trial checks the quota, and lets a patch fail before it has written anything.
         let (stamp, has_existed) = core.change(|replica, now| {
@@ -65,14 +65,14 @@ impl Write {
             if !self.condition.is_empty() {
                 self.condition.check_write(&Current::of_data(root.view(), has_existed))?;
             }
-            let outcome = patch.apply(root, stamp)?;
-            Ok::<_, Reply>((outcome, Current::of_data(root.view(), true)))
+            let results = patch.apply(root, stamp)?;
+            Ok::<_, Reply>((results, Current::of_data(root.view(), true)))
         });
         let committed = committed.await;
         let refusal = match committed {
-            Ok((outcome, current)) => {
+            Ok((results, current)) => {
                 self.store_key(&mut session, |key| key.patch).await?;
-                return Ok(Written::new(&session.token().await?, current).reply(outcome));
+                return Ok(Written::new(&session.token().await?, current).reply(results));
             }
             Err(CommitError::Refused(refusal)) => refusal,
             Err(CommitError::OverQuota(over)) => over.into(),

@@ -11,10 +11,10 @@ use serde_json::{Value as Json, json};
 use tokio::sync::Notify;
 
 use super::condition::{Condition, Current};
-use super::outcome::Outcome;
 use super::patch::Patch;
 use super::reply::Reply;
 use super::request::{Action, DocumentRequest, hash};
+use super::results::Results;
 use super::{Api, body, forward, schema};
 use crate::drive::core::aside;
 use crate::drive::core::random::fresh_id;
@@ -102,11 +102,11 @@ impl Api {
                         if is_commit {
                             return write.commit(session, level, patch).boxed().await;
                         }
-                        let mut outcome = Outcome::default();
+                        let mut results = Results::default();
                         let apply =
-                            |root: &mut Edit<'_, Document>, stamp| patch.apply(root, stamp).map(|new| outcome = new);
+                            |root: &mut Edit<'_, Document>, stamp| patch.apply(root, stamp).map(|new| results = new);
                         let written = write.run(session, level, apply).await?;
-                        Ok(written.reply(outcome))
+                        Ok(written.reply(results))
                     };
                     work.boxed()
                 });
@@ -258,8 +258,8 @@ impl Written {
         Self { body: json!({ "session": token.to_string(), "replayed": true }), tag: None }
     }
 
-    pub(super) fn reply(mut self, outcome: Outcome) -> Reply {
-        outcome.write(&mut self.body);
+    pub(super) fn reply(mut self, results: Results) -> Reply {
+        results.write(&mut self.body);
         Reply::ok(&self.body).with_tag(self.tag)
     }
 }

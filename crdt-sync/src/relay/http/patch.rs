@@ -7,8 +7,8 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::edit::{Act, Refusal, plan};
-use super::outcome::Outcome;
 use super::reply::Reply;
+use super::results::Results;
 use super::schema::{self, Fields, Type};
 
 const OPS_MAX: usize = 1_000;
@@ -176,8 +176,8 @@ impl Patch {
         self.ops.iter().map(of_op).sum()
     }
 
-    pub(super) fn apply(&self, root: &mut Edit<'_, Document>, stamp: Timestamp) -> Result<Outcome, Reply> {
-        let (shape, mut outcome) = (schema::shape_of(&self.schema)?, Outcome::default());
+    pub(super) fn apply(&self, root: &mut Edit<'_, Document>, stamp: Timestamp) -> Result<Results, Reply> {
+        let (shape, mut results) = (schema::shape_of(&self.schema)?, Results::default());
         for (number, (path, act)) in self.ops.iter().map(Op::parts).enumerate() {
             let mut planner = Planner::default();
             let planned =
@@ -197,14 +197,14 @@ impl Patch {
                 let (status, code) = if is_conflict { (409, "conflict") } else { (422, "bad_patch") };
                 if is_too_large { Reply::too_large(detail) } else { Reply::problem(status, code, detail) }
             })?;
-            outcome.add_conflicts(number, &shape, &conflicts)?;
+            results.add_conflicts(number, &shape, &conflicts)?;
             if matches!(act, Act::Insert(..)) {
                 let now = View::new(&shape, root.view().map_or(Stored::Empty, Stored::Record));
-                outcome.ids.push(
+                results.ids.push(
                     creation.and_then(|(place, parent, index)| created(now, &place, parent, index)).map(spell_id),
                 );
             }
         }
-        Ok(outcome)
+        Ok(results)
     }
 }

@@ -51,29 +51,51 @@ export class SaveReport {
   /** Reads a loss of a plan. Call it before the plan is written. */
   readLoss(steps: readonly RawStep[], from: Reader, base: DataWriter): void {
     const [kind = "overruled", value, path] = [KINDS[from.byte()], readData(from), this.#pathOf(steps)];
-    const [replica, local, user] = from.byte() === 1 ? [hex(from.raw(16)), from.byte() === 1, readValue(from)] : ["", false];
+    const [replica, local, user] =
+      from.byte() === 1 ? [hex(from.raw(16)), from.byte() === 1, readValue(from)] : ["", false];
     let isLost = from.done;
     while (!isLost && !from.done) {
       const [text] = placeAt(this.field.core.root, this.#pathOf(readPath(from)));
-      isLost = hasAdditions(text.current() as Block[], checkedBlocks(Spot.of(text), base.rich[readIndex(from)]?.[1], 0));
+      isLost = hasAdditions(
+        text.current() as Block[],
+        checkedBlocks(Spot.of(text), base.rich[readIndex(from)]?.[1], 0),
+      );
     }
     if (!isLost) return;
     const written = value ?? this.#read(kind, path);
-    this.#losses.push([{ kind, path, written, replica, local, author: typeof user === "string" ? user : undefined }, (shown) => kind === "removed" || !equal(written, shown)]);
+    this.#losses.push([
+      { kind, path, written, replica, local, author: typeof user === "string" ? user : undefined },
+      (shown) => kind === "removed" || !equal(written, shown),
+    ]);
   }
 
   /** Notes a rich text that the form edits, and that may have changed since the base. */
   watchRichText(steps: readonly RawStep[], base: Block[], form: Block[]): void {
     const path = this.#pathOf(steps);
     const written = this.#read("overruled", path) as Block[];
-    this.#losses.push([{ kind: "overruled", path, written }, (shown) => removesUnseen(base, form, written, shown as Block[])]);
+    this.#losses.push([
+      { kind: "overruled", path, written },
+      (shown) => removesUnseen(base, form, written, shown as Block[]),
+    ]);
   }
 
   /** Tells the document's listeners. Call it after the plan is written. */
   tell(): void {
     const { core } = this.field;
-    const tell = (loss: Loss) => core.onFormConflict?.(Object.freeze({ shown: undefined, replica: "", local: false, author: undefined, by: undefined, edit: new Uint8Array(), ...loss }));
-    for (const [path, written] of this.dropped) tell({ kind: "removed", path, written, replica: core.machine.replica, local: true });
+    const tell = (loss: Loss) =>
+      core.onFormConflict?.(
+        Object.freeze({
+          shown: undefined,
+          replica: "",
+          local: false,
+          author: undefined,
+          by: undefined,
+          edit: new Uint8Array(),
+          ...loss,
+        }),
+      );
+    for (const [path, written] of this.dropped)
+      tell({ kind: "removed", path, written, replica: core.machine.replica, local: true });
     for (const [loss, isLost] of this.#losses) {
       const shown = loss.kind === "removed" ? undefined : this.#read(loss.kind, loss.path);
       if (isLost(shown)) tell({ ...loss, shown });
@@ -91,7 +113,8 @@ export class SaveReport {
     if (kind !== "moved") return dataAt(root, path);
     const [way, id] = [path.slice(0, -1), path.at(-1) as string];
     const [around] = placeAt(root, way);
-    if (around.type.kind === "tree") return { index: (around as Tree).indexOf(id), parent: (around as Tree).parentOf(id) };
+    if (around.type.kind === "tree")
+      return { index: (around as Tree).indexOf(id), parent: (around as Tree).parentOf(id) };
     return { index: indexIn(dataAt(root, way), id) };
   }
 }
@@ -108,25 +131,46 @@ const indexIn = (items: unknown, id: unknown) => idsOfSnapshots.get(items as unk
 function dataAt(root: Base<unknown>, path: Path): unknown {
   const [at, rest] = placeAt(root, path);
   if (at.type.kind === "lwwMap" && rest.length > 0) return (at as LwwMap<Value>).get(rest[0] as string);
-  const below = (data: unknown, name: Key): unknown => (Array.isArray(data) ? data[indexIn(data, name)] : isPlainObject(data) && Object.hasOwn(data, name) ? (data as Record<Key, unknown>)[name] : undefined);
+  const below = (data: unknown, name: Key): unknown =>
+    Array.isArray(data)
+      ? data[indexIn(data, name)]
+      : isPlainObject(data) && Object.hasOwn(data, name)
+        ? (data as Record<Key, unknown>)[name]
+        : undefined;
   return rest.reduce(below, at.type.large ? at.toJSON() : at.current());
 }
 
 /** Writes what a form's conflict reports. An item or a node that is gone is added at the end. */
-export function assignAgain(root: Base<unknown>, { kind, path, written, shown }: { kind: string; path: readonly Value[]; written: unknown; shown: unknown }): unknown {
+export function assignAgain(
+  root: Base<unknown>,
+  { kind, path, written, shown }: { kind: string; path: readonly Value[]; written: unknown; shown: unknown },
+): unknown {
   const [way, name] = [path.slice(0, -1) as Path, path.at(-1) as string];
   const [around, rest] = placeAt(root, way);
   if (kind === "moved") return move(around, rest, name, written as { parent?: string; index: number });
-  if (around.type.json) return written === undefined ? (around as JsonRoot).deleteIn([...rest, name]) : (around as JsonRoot).setIn([...rest, name], written as never);
-  if (around.type.kind === "lwwMap") return written === undefined ? (around as LwwMap<Value>).delete(name) : (around as LwwMap<Value>).set(name, written as Value);
+  if (around.type.json)
+    return written === undefined
+      ? (around as JsonRoot).deleteIn([...rest, name])
+      : (around as JsonRoot).setIn([...rest, name], written as never);
+  if (around.type.kind === "lwwMap")
+    return written === undefined
+      ? (around as LwwMap<Value>).delete(name)
+      : (around as LwwMap<Value>).set(name, written as Value);
   const data = withOneValue(around.type.item ?? around.type.fields?.[name], written) as never;
   // With a base, a rich text keeps what was typed after the save.
   if (!around.lacks(name)) return around.child(name).assign(data, moments.has(shown as object) ? { base: shown } : {});
   if (around.type.kind === "tree") return (around as Tree).create("root", data);
-  return around.type.kind === "list" ? (around as ListField<unknown, unknown>).push(data) : (around as WholeMap<unknown, unknown, string>).set(name, data);
+  return around.type.kind === "list"
+    ? (around as ListField<unknown, unknown>).push(data)
+    : (around as WholeMap<unknown, unknown, string>).set(name, data);
 }
 
-function move(around: Base<unknown>, rest: Path, id: string, { parent = "root", index }: { parent?: string; index: number }): unknown {
+function move(
+  around: Base<unknown>,
+  rest: Path,
+  id: string,
+  { parent = "root", index }: { parent?: string; index: number },
+): unknown {
   if (around.type.kind === "tree") {
     // A move without an index goes to the end, which tells the last index.
     (around as Tree).move(id, parent);
@@ -145,7 +189,10 @@ function move(around: Base<unknown>, rest: Path, id: string, { parent = "root", 
 function withOneValue(type: AnyType | undefined, data: unknown): unknown {
   if (type?.kind === "mvRegister" && Array.isArray(data)) return data.slice(-1);
   if (!type || !(type.item ?? type.fields)) return data;
-  const inner = (key?: string) => (type.kind === "tree" && key !== "data" ? type : (type.item ?? type.fields?.[key as string]));
+  const inner = (key?: string) =>
+    type.kind === "tree" && key !== "data" ? type : (type.item ?? type.fields?.[key as string]);
   if (Array.isArray(data)) return data.map((item) => withOneValue(inner(), item));
-  return isPlainObject(data) ? Object.fromEntries(Object.entries(data).map(([key, value]) => [key, withOneValue(inner(key), value)])) : data;
+  return isPlainObject(data)
+    ? Object.fromEntries(Object.entries(data).map(([key, value]) => [key, withOneValue(inner(key), value)]))
+    : data;
 }

@@ -6,7 +6,10 @@ type Parts = Map<string, number>;
 
 function partsOf(blocks: readonly Block[], parts: Parts = new Map()): Parts {
   const add = (part: string) => parts.set(part, (parts.get(part) ?? 0) + 1);
-  const spell = (attrs?: Attrs) => Object.entries(attrs ?? {}).map((entry) => JSON.stringify(entry, (_, it) => (typeof it === "bigint" ? `${it}` : it)));
+  const spell = (attrs?: Attrs) =>
+    Object.entries(attrs ?? {}).map((entry) =>
+      JSON.stringify(entry, (_, it) => (typeof it === "bigint" ? `${it}` : it)),
+    );
   for (const { attrs, content } of blocks) {
     spell(attrs).forEach(add);
     for (const { text = EMBED, marks, embed, rows = [] } of content) {
@@ -34,9 +37,12 @@ export function hasAdditions(stored: readonly Block[], base: readonly Block[]): 
 }
 
 /** Whether a save has removed more from a rich text than its form had removed from the base. */
-export function removesUnseen(...all: [base: readonly Block[], form: readonly Block[], before: readonly Block[], after: readonly Block[]]): boolean {
+export function removesUnseen(
+  ...all: [base: readonly Block[], form: readonly Block[], before: readonly Block[], after: readonly Block[]]
+): boolean {
   const [base, form, before, after] = all.map((blocks) => partsOf(blocks)) as [Parts, Parts, Parts, Parts];
   if (isWithin(before, base)) return false;
-  for (const [part, count] of before) before.set(part, count - Math.max(0, (base.get(part) ?? 0) - (form.get(part) ?? 0)));
+  for (const [part, count] of before)
+    before.set(part, count - Math.max(0, (base.get(part) ?? 0) - (form.get(part) ?? 0)));
   return !isWithin(before, after);
 }

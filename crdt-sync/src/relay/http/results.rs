@@ -10,14 +10,14 @@ use super::reply::Reply;
 const CONFLICT_BYTES_MAX: usize = 32 << 20;
 
 #[derive(Default)]
-pub(super) struct Outcome {
+pub(super) struct Results {
     /// The id that each insert has made.
     pub(super) ids: Vec<Option<String>>,
     conflicts: Vec<Json>,
     conflict_bytes: usize,
 }
 
-impl Outcome {
+impl Results {
     /// Adds the conflicts of the operation with this index.
     pub(super) fn add_conflicts(&mut self, op: usize, shape: &Shape, conflicts: &[Conflict]) -> Result<(), Reply> {
         for conflict in conflicts {
