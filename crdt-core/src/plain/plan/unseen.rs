@@ -163,7 +163,7 @@ impl Search {
         if let Step::Key(key) = step {
             if is_other_value || is_found && there.kind().is_none() {
                 let register = now.container().and_then(|object| Slot::under(object.map, key).register()?.winner());
-                self.dot = register.map(|(dot, _)| *dot).or_else(|| sole_writer(now, &key.into()));
+                self.dot = register.map(|(dot, _)| dot).or_else(|| sole_writer(now, &key.into()));
             }
             // A new key counts even if its value is empty.
             return is_found || now.shape.of == Type::WholeMap && base.is_absent() && !there.read().is_absent();
@@ -243,7 +243,7 @@ impl Search {
 fn sole_writer(leaf: View<'_>, name: &Snapshot) -> Option<Dot> {
     let Stored::Leaf(node) = leaf.stored else { return None };
     if let Node::LwwRegister(register) = node {
-        return register.winner().map(|(dot, _)| *dot);
+        return register.winner().map(|(dot, _)| dot);
     }
     let mut dots = Vec::new();
     node.visit(&mut |run, place| match node.entry(run.first(), &place) {
