@@ -1,9 +1,11 @@
 //! The planned edits. All decisions are made, so applying them only calls the cursors.
 
-use core::cell::RefCell;
 use core::fmt;
+use core::panic::{AssertUnwindSafe, RefUnwindSafe};
 
 use alloc::vec::Vec;
+
+use spin::mutex::SpinMutex;
 
 use crate::data::shape::Shape;
 use crate::{Dot, DotStore, Edit, EditError, Kind, Parent, Path, ReplicaId, Splice, Step, Timestamp, Value};
@@ -76,8 +78,8 @@ pub struct Writing<'w> {
     rest: Option<(&'w [Step], &'w dyn Queue)>,
 }
 
-/// The edits of a patch that are still to be made.
-trait Queue {
+/// The edits of a patch that are still to be made. Only one thread uses it: the bounds keep the released auto traits of [`Writing`].
+trait Queue: Sync + RefUnwindSafe {
     /// Takes the next one if its path begins like this.
     fn next_below(&self, path: &[Step]) -> Option<(Write, Timestamp)>;
     fn note(&self, created: Option<Dot>);
@@ -91,13 +93,13 @@ impl fmt::Debug for dyn Queue + '_ {
 
 struct Writes<'w> {
     next: Option<(Write, Timestamp)>,
-    later: &'w mut dyn Iterator<Item = (Write, Timestamp)>,
+    later: &'w mut (dyn Iterator<Item = (Write, Timestamp)> + Send),
     created: &'w mut Vec<Dot>,
 }
 
-impl Queue for RefCell<Writes<'_>> {
+impl Queue for AssertUnwindSafe<SpinMutex<Writes<'_>>> {
     fn next_below(&self, path: &[Step]) -> Option<(Write, Timestamp)> {
-        let Writes { next, later, created } = &mut *self.borrow_mut();
+        let Writes { next, later, created } = &mut *self.lock();
         if next.is_none() {
             *next = later.next();
         }
@@ -108,7 +110,7 @@ impl Queue for RefCell<Writes<'_>> {
     }
 
     fn note(&self, created: Option<Dot>) {
-        self.borrow_mut().created.extend(created);
+        self.lock().created.extend(created);
     }
 }
 
@@ -182,11 +184,11 @@ impl Patch {
         sweep: Sweep,
     ) -> Result<(), EditError> {
         let writes = self.writes.into_iter().filter(|(_, op)| !matches!(op, Op::Dropped(..)));
-        let mut writes = writes.map(|write| {
+        let writes = Vec::from_iter(writes.map(|write| {
             let stamp = stamp(&write);
             (write, stamp)
-        });
-        Self::apply_some(edit, (shape, false), &mut writes, &mut Vec::new(), sweep)
+        }));
+        Self::apply_some(edit, (shape, false), &mut writes.into_iter(), &mut Vec::new(), sweep)
     }
 
     /// Makes some edits of a patch, each with its time. `created` has the ids of the items that the patch has made so far.
@@ -198,11 +200,11 @@ impl Patch {
     pub fn apply_some<S: DotStore>(
         edit: &mut Edit<'_, S>,
         (shape, is_item): (&Shape, bool),
-        writes: &mut dyn Iterator<Item = (Write, Timestamp)>,
+        writes: &mut (dyn Iterator<Item = (Write, Timestamp)> + Send),
         created: &mut Vec<Dot>,
         sweep: Sweep,
     ) -> Result<(), EditError> {
-        let queue = RefCell::new(Writes { next: None, later: writes, created });
+        let queue = AssertUnwindSafe(SpinMutex::new(Writes { next: None, later: writes, created }));
         while let Some((write, stamp)) = queue.next_below(&[]) {
             let at = Writing::new(shape, &write, stamp, sweep);
             queue.note(S::write_plain(edit, Writing { is_at_item: is_item, rest: Some((&write.0, &queue)), ..at })?);

@@ -103,10 +103,8 @@ impl<K: Element, V: DotStore> GMap<K, V> {
     fn slot_or(&mut self, key: K, make: impl FnOnce() -> V) -> u32 {
         let before = self.len();
         let slot = self.values.slot_or_insert_with(key, make);
-        if self.len() > before {
-            if Twins::is_long(self.values.at(slot).0) {
-                self.twins.insert(slot);
-            }
+        if self.len() > before && Twins::is_long(self.values.at(slot).0) {
+            self.twins.insert(slot);
         }
         slot
     }
