@@ -179,7 +179,9 @@ pub use data::parent::Parent;
 pub use error::EditError;
 pub use history::{History, Noted};
 pub use merge::{Max, Merge, Min};
-pub use migration::Migration;
+#[doc(hidden)]
+pub use migration::Need;
+pub use migration::{Migration, Migrator, Missed};
 #[cfg(feature = "rayon")]
 pub use parallel::merge_all;
 pub use state::causal::{Causal, Summary};

@@ -1,13 +1,42 @@
 //! Fills a new field from an old one, once.
+//!
+//! ```text
+//! record.rs     what a result has seen of the old fields
+//! results.rs    which result stays
+//! migrator.rs   runs a migration, and finds what its result has missed
+//! fields.rs     which entries are old, and which fields a version lacks
+//! ```
+//!
+//! All that a migration writes has a writer that is named after its content, so replicas that write the same make one edit:
+//!
+//! ```text
+//! result    0 (24 bits) · name (40) · length of its bytes (24) · hash of its bytes (40)
+//! record    1 (24 bits) · name (40) · count of edits seen (24) · end of the result's id (16) · hash of the record (24)
+//! draft     2 (24 bits) · name (40) · as a result. A restore copies from it, and it never shows
+//! remover   hash of the removed writer and its last counter
+//! ```
+
+mod fields;
+mod migrator;
+mod record;
+mod results;
+
+pub(crate) use fields::LackedFields;
+pub use migrator::{Migrator, Missed, Need};
+
+use alloc::vec::Vec;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-use crate::{Causal, Dot, DotSet, DotStore, EditError, ReplicaId, Writer};
+use self::results::Results;
+use crate::collections::nested::Nested as _;
+use crate::{Causal, Dot, DotSet, DotStore, EditError, ReplicaId};
 
 /// An edit that counts once, however many replicas make it while they are apart. Use it to fill a new field from an old one.
 ///
-/// Its writer is named after the migration and after what it writes. So replicas with equal old data make the very same edit. If
-/// their data differed, the longest result stays, and [`settle`](Self::settle) removes the others. The old field has all edits still.
+/// Replicas whose results are equal make the very same edit, so all that users write into it stays. Of different results one stays,
+/// and one that has seen more of the old data wins over one that has seen less. Edits in the items of another result become
+/// [conflicts](crate::Conflict). The old field stays, and a [`Migrator`] finds the edits in it that the result has missed.
 ///
 /// ```
 /// use crdt_core::{Causal, EditError, LwwRegister, Merge, Migration, ReplicaId, Text, Timestamp, Writer};
@@ -27,11 +56,26 @@ use crate::{Causal, Dot, DotSet, DotStore, EditError, ReplicaId, Writer};
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Migration {
-    /// The upper half of its writers' ids. It is low, so that users win where ids decide.
+    /// A part of its writers' ids. These are low, so that users win where ids decide.
     name: u64,
 }
 
+/// What a writer of a migration has written.
+#[derive(Clone, Copy, PartialEq)]
+enum Part {
+    Result,
+    Record,
+    Draft,
+}
+
+const NAME_BITS: u32 = 40;
+const HASH_BITS: u32 = 40;
+const LENGTH_MAX: u64 = 0xff_ffff;
+
 impl Migration {
+    /// The field in which migrations record what their results have seen. It holds dots, and no content.
+    pub const FIELD: &'static str = "$migrations";
+
     /// Names a migration. Each has a name of its own, for ever.
     #[must_use]
     pub fn named(name: &str) -> Self {
@@ -41,11 +85,10 @@ impl Migration {
     /// Returns whether a state has the result of this migration. One that wrote nothing has not run.
     #[must_use]
     pub fn has_run(self, seen: &DotSet) -> bool {
-        self.writers(seen).next().is_some()
+        !self.writers(Part::Result, seen).is_empty()
     }
 
-    /// Returns what to merge into a state: what `fill` writes into an empty one, or else the result of [`settle`](Self::settle).
-    /// `fill` writes only new fields, as its result is added to the old ones. It runs twice, and must write the same each time. So give it `Timestamp::default()` as the time.
+    /// Returns what to merge into a state, as [`Migrator::run`] does. All data outside the new fields counts as old.
     ///
     /// # Errors
     /// That of `fill`.
@@ -54,25 +97,19 @@ impl Migration {
         state: &Causal<S>,
         fill: impl Fn(&mut S::Cursor<'_>) -> Result<(), E>,
     ) -> Result<Causal<S>, E> {
-        if self.has_run(state.seen()) {
-            return Ok(self.settle(state.seen()));
-        }
-        let by = |writer| {
-            let mut filled = Causal::<S>::with_seed(state.hash_seed());
-            filled.try_edit(&mut Writer::new(writer), &fill).map(|_| filled)
-        };
-        by(self.writer(&by(ReplicaId::from_bytes([1; 16]))?.encode()))
+        Migrator::new(self).run(state, fill)
     }
 
-    /// Returns a state that removes all results of this migration but one. It is empty unless they differed. Merge it after a sync.
+    /// Returns a state that removes all results of this migration but one. It is empty unless they differed.
+    ///
+    /// Prefer to call [`run`](Self::run) again after a sync. Without the state, this can only count the edits that each result had
+    /// seen, and cannot replace a result that is gone.
     #[must_use]
     pub fn settle<S: DotStore>(self, seen: &DotSet) -> Causal<S> {
-        let (mut removal, winner) = (Causal::<S>::new(), self.writers(seen).max());
-        for loser in self.writers(seen).filter(|writer| Some(*writer) != winner) {
-            // A removal takes a dot. All replicas take the same one.
-            let remover = xxh3_128(&[&loser.to_bytes()[..], &seen.last(loser).to_le_bytes()].concat());
-            removal.seen.insert_run(loser, 1, seen.last(loser));
-            removal.seen.insert(Dot::known(ReplicaId::from_u128(remover), 1));
+        let mut removal = Causal::<S>::new();
+        for loser in Results::new(self, seen, &[], &DotSet::new).losers() {
+            insert_all_of(loser, seen, &mut removal.seen);
+            removal.seen.insert(remover_of(loser, seen));
         }
         removal
     }
@@ -81,11 +118,56 @@ impl Migration {
     #[doc(hidden)]
     #[must_use]
     pub fn writer(self, draft: &[u8]) -> ReplicaId {
-        let result = (draft.len().min(0xff_ffff) as u64) << 40 | xxh3_64(draft) >> 24;
-        ReplicaId::from_u128(u128::from(self.name) << 64 | u128::from(result))
+        self.id(Part::Result, (draft.len() as u64).min(LENGTH_MAX) << HASH_BITS | xxh3_64(draft) >> 24)
     }
 
-    fn writers(self, seen: &DotSet) -> impl Iterator<Item = ReplicaId> {
-        seen.rows().map(|(writer, _)| writer).filter(move |writer| writer.to_bytes()[..8] == self.name.to_be_bytes())
+    /// Those of some dots that any migration has written. Each replica can write them again.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn dots_among(seen: &DotSet) -> DotSet {
+        let mut dots = DotSet::new();
+        for (writer, _) in seen.rows().filter(|(writer, _)| Self::of(*writer).is_some()) {
+            insert_all_of(writer, seen, &mut dots);
+            dots.insert(remover_of(writer, seen));
+        }
+        dots.intersection(seen)
     }
+
+    /// Whether merging a state that a migration has returned changes more than its records.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn changes_data(written: &DotSet) -> bool {
+        written.rows().any(|(writer, _)| matches!(Self::of(writer), Some((_, Part::Result))))
+    }
+
+    fn id(self, part: Part, rest: u64) -> ReplicaId {
+        ReplicaId::from_u128(u128::from((part as u64) << NAME_BITS | self.name) << 64 | u128::from(rest))
+    }
+
+    /// The migration that a writer belongs to, if any.
+    fn of(writer: ReplicaId) -> Option<(Self, Part)> {
+        let upper = (u128::from_be_bytes(writer.to_bytes()) >> 64) as u64;
+        let part = *[Part::Result, Part::Record, Part::Draft].get(usize::try_from(upper >> NAME_BITS).ok()?)?;
+        (upper >> (NAME_BITS - 1) & 1 == 1).then_some((Self { name: upper & ((1 << NAME_BITS) - 1) }, part))
+    }
+
+    fn writers(self, part: Part, seen: &DotSet) -> Vec<ReplicaId> {
+        seen.rows().map(|(writer, _)| writer).filter(|writer| Self::of(*writer) == Some((self, part))).into_vec()
+    }
+}
+
+fn lower_half(writer: ReplicaId) -> u64 {
+    u128::from_be_bytes(writer.to_bytes()) as u64
+}
+
+fn insert_all_of(writer: ReplicaId, seen: &DotSet, dots: &mut DotSet) {
+    if seen.last(writer) > 0 {
+        dots.insert_run(writer, 1, seen.last(writer));
+    }
+}
+
+/// A removal takes a dot. All replicas take the same one.
+fn remover_of(writer: ReplicaId, seen: &DotSet) -> Dot {
+    let remover = xxh3_128(&[&writer.to_bytes()[..], &seen.last(writer).to_le_bytes()].concat());
+    Dot::known(ReplicaId::from_u128(remover), 1)
 }

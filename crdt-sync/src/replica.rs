@@ -155,6 +155,20 @@ impl<S: Model> Replica<S> {
         self.roster.active().map(|(replica, known)| (replica, known.among(dots)))
     }
 
+    /// The edits that the linked servers have, if this replica may only read at all of them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn readable(&self) -> Option<DotSet> {
+        let mut readable = None;
+        for peer in self.links.peers().values().filter(|peer| peer.is_open() && peer.member().is_some()) {
+            if !peer.takes_nothing {
+                return None;
+            }
+            readable.get_or_insert_with(DotSet::new).union_with(&peer.acked);
+        }
+        readable
+    }
+
     /// Whether [`stable`](Self::stable) waits for this replica; `None` if the replica is unknown here.
     #[must_use]
     pub fn standing(&self, replica: ReplicaId) -> Option<Standing> {

@@ -4,7 +4,7 @@
 //! confirmed counter only grows, so what stores and tabs say is joined by the highest.
 
 use crdt_sync::Replica;
-use crdt_sync::crdt_core::{COUNTER_MAX, Document, DotSet, ReplicaId};
+use crdt_sync::crdt_core::{COUNTER_MAX, Document, DotSet, Migration, ReplicaId};
 
 use crate::code::Code;
 use crate::convert::{In, Out};
@@ -59,6 +59,11 @@ impl Acks {
                 let others = replica.active_among(&own).filter(|(peer, _)| *peer != writer.id);
                 writer.acked = others.map(|(_, has)| without_gap(&has, writer.id)).fold(writer.acked, u64::max);
             }
+        }
+        // A reader cannot send what it has migrated, and loses nothing with it.
+        if self.unacked() > 0 && replica.readable().is_some() {
+            let migrated = Migration::dots_among(replica.state().seen());
+            self.0.iter_mut().for_each(|writer| writer.acked = writer.acked.max(migrated.last(writer.id)));
         }
     }
 

@@ -1,9 +1,8 @@
-//! The functions of the seam for what no reader sees: conflicts, erasure and copies. And for migrations, which leave such data.
+//! The functions of the seam for what no reader sees: conflicts, erasure and copies.
 
-use crdt_sync::crdt_core::{Conflict, ConflictWatch, Document, Dot, Edit, Migration, Value};
+use crdt_sync::crdt_core::{Conflict, ConflictWatch, Document, Dot, Edit, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use crate::code::Code;
 use crate::convert::Out;
 use crate::replica::Doc;
 use crate::seam::{bytes, with};
@@ -62,29 +61,6 @@ pub fn encode_shown(doc: u32) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| Ok(doc.replica.state().without_hidden(&doc.shape).encode())).map(|state| out.raw(&state))
     })
-}
-
-/// With a draft, the writer of a migration. Without, nothing if it has not run, and else the state that settles it.
-#[wasm_bindgen]
-pub fn migration(doc: u32, name: &[u8], draft: &[u8]) -> Vec<u8> {
-    bytes(|out| {
-        with(doc, |doc| {
-            let migration = Migration::named(str::from_utf8(name).map_err(|_| Code::BadValue)?);
-            let seen = doc.replica.state().seen();
-            if !draft.is_empty() {
-                out.id(migration.writer(draft));
-            } else if migration.has_run(seen) {
-                out.raw(&migration.settle::<Document>(seen).encode());
-            }
-            Ok(())
-        })
-    })
-}
-
-/// How many writers the document knows.
-#[wasm_bindgen]
-pub fn writers(doc: u32) -> f64 {
-    crate::seam::number(with(doc, |doc| Ok(doc.replica.state().seen().replica_count() as f64)))
 }
 
 impl Doc {

@@ -21,6 +21,7 @@ mod history;
 #[cfg(target_arch = "wasm32")]
 mod memory;
 mod merge;
+mod migration;
 mod new_items;
 mod plain;
 mod read;
@@ -41,6 +42,7 @@ mod window;
 pub use assign::write_planned;
 pub use codec::*;
 pub use hidden::*;
+pub use migration::*;
 pub use plain::*;
 pub use rich::{rich_edit, rich_read};
 pub use seam::*;

@@ -206,6 +206,17 @@ tables! {
         End = 2,
     }
 
+    /// What is asked about a migration.
+    MigrationQuery {
+        Digest = 0,
+        Need = 1,
+        Writer = 2,
+        Finish = 3,
+        Replaced = 4,
+        Missed = 5,
+        Dismiss = 6,
+    }
+
     /// A form of plain data. These follow the tags of values.
     Form {
         Absent = 10,

@@ -171,7 +171,7 @@ impl Doc {
         DecodeLimits { seed: self.seed, ..DecodeLimits::of_len(bytes.len()) }
     }
 
-    fn decode(&self, state: &[u8]) -> Result<Causal<Document>, Code> {
+    pub(crate) fn decode(&self, state: &[u8]) -> Result<Causal<Document>, Code> {
         Ok(Causal::decode_within(state, self.limits(state))?)
     }
 

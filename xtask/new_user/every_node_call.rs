@@ -29,6 +29,9 @@ fn edits_and_reads(node: &Node<Office>) -> Result<(), Box<dyn Error>> {
     node.try_edit(|_| Ok::<_, EditError>(()))?.wait()?;
     node.commit(WITHIN, |_| Ok::<_, EditError>(())).wait()?;
     node.migrate("second", |_, _| Ok::<_, EditError>(()))?;
+    let migrator = crdt_core::Migrator::new(crdt_core::Migration::named("third"));
+    node.migrate_with(migrator.clone(), |_, _| Ok::<_, EditError>(()))?;
+    node.dismiss_missed(migrator);
     node.read_twice(Level::quorum(), WITHIN, |_| ()).1.wait()?;
     node.until(WITHIN, |_| Some(())).wait()?;
     let mut visits = node.follow(["visits"], |office| office.visits().value())?;

@@ -7,6 +7,7 @@ use super::origin::equals_of;
 use super::record::{Recorder, Way, way_of};
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
+use crate::migration::LackedFields;
 use crate::state::indexed::Indexed;
 use crate::state::indexed::{first_entry, runs_among};
 use crate::state::query::{Detail, Hidden};
@@ -14,7 +15,7 @@ use crate::types::view;
 use crate::types::view::TOO_LARGE;
 use crate::types::view::View;
 use crate::visibility::Located;
-use crate::{Causal, DotSet, DotStore, Edit, EditError, Kind, Path, Step, Timestamp};
+use crate::{Causal, DotSet, DotStore, Edit, EditError, Kind, Migration, Path, Step, Timestamp};
 
 impl<S: DotStore> Causal<S> {
     /// Edits another version of this state so that it looks like this one. It removes the newer entries, and writes copies of
@@ -22,7 +23,8 @@ impl<S: DotStore> Causal<S> {
     /// What looks the same in both is not written, and fields that the type does not know stay.
     ///
     /// `GCounter`, `PnCounter`, `BoundedCounter`, `GSet` and `Red` data stay as they are. Returns the paths at which those were
-    /// edited in between.
+    /// edited in between. A field that a [`Migration`] has filled since this version stays, too, and its path is returned. To
+    /// restore it, pass the version through [`Migrator::for_restore`](crate::Migrator::for_restore) first.
     ///
     /// If two replicas restore at once, text, items, nodes and amounts are there once.
     ///
@@ -54,11 +56,18 @@ impl<S: DotStore> Causal<S> {
         let has = |paths: &[Path], path: &[Step]| paths.binary_search_by(|it| it[..].cmp(path)).is_ok();
         let [changed, equal] = common;
         let is_equal = |path: &[Step]| (0..=path.len()).any(|len| has(&equal, &path[..len]));
+        let lacked = LackedFields::new(self, sides[1], &[]);
         // For each side: the entries that only it has, and those of which the other side has a copy.
         let [mut only, mut copied]: [[DotSet; 2]; 2] = Default::default();
         for side in [0, 1] {
             let (own, other) = (sides[side], sides[1 - side]);
             Located::each(own, &own.live.to_dot_set(), shape, &mut |at| {
+                if matches!(at.path.first(), Some(Step::Field(name)) if name == Migration::FIELD) {
+                    return;
+                }
+                if let Some(field) = lacked.around(&at) {
+                    return skipped.push(field);
+                }
                 let [(here, own_root), (there, root)] = [own, other].map(|held| at.ask(&held.store, Detail::Around));
                 // Another writer may sweep hidden entries away. So an item comes and goes with all of its entries.
                 let [is_gone_here, is_gone_there] = [&here, &there].map(|it| it.hidden == Some(Hidden::Removed));

@@ -57,7 +57,7 @@ impl<S: DotStore> Unseen<S> {
         } else if hidden.is_some() {
             self.entries.push((asked.origin, at.dots));
         } else if let Some(steps) = at.fit.leaves_at.or(asked.is_unclear.then_some(1))
-            && !matches!(at.path.first(), Some(Step::Field(name)) if name == "$authors" || name == crate::Document::VOTERS)
+            && !matches!(at.path.first(), Some(Step::Field(name)) if ["$authors", "$migrations", crate::Document::VOTERS].contains(&name.as_str()))
         {
             keep(steps);
         }

@@ -97,7 +97,7 @@ impl<S: DotStore> Edit<'_, S> {
     }
 
     /// Removes what hides these entries, and writes what they lie in. Returns their dots and the new ones.
-    pub(super) fn bring_into_view(&mut self, shape: &Shape, dots: &DotSet) -> Result<DotSet, EditError> {
+    pub(crate) fn bring_into_view(&mut self, shape: &Shape, dots: &DotSet) -> Result<DotSet, EditError> {
         let mut all = dots.clone();
         for run in runs_among(self.held(), dots) {
             // Each round uncovers one level.

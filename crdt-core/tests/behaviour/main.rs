@@ -18,6 +18,7 @@ mod markdown;
 mod merge;
 mod merged;
 mod middle;
+mod migrations;
 mod mismatches;
 mod own_types;
 mod panics;

@@ -11,6 +11,7 @@
 mod data;
 mod doc;
 mod events;
+mod migrations;
 mod registry;
 mod running;
 mod seed;

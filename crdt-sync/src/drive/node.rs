@@ -34,7 +34,7 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use crdt_core::plain::Shape;
-use crdt_core::{Causal, Conflict, DotSet, Migration, ReplicaId, Timestamp};
+use crdt_core::{Causal, Conflict, DotSet, Migration, Migrator, ReplicaId, Timestamp};
 
 use self::acking::Home;
 use self::any::{AnyNode, Threads};
@@ -242,8 +242,33 @@ impl<S: Data> Node<S> {
         name: &str,
         fill: impl Fn(&S, &mut S::Cursor<'_>) -> Result<(), E>,
     ) -> Result<bool, E> {
-        let filled = self.read_causal(|state| Migration::named(name).run(state, |new| fill(state, new)))?;
-        Ok(self.core.merge_migration(Erased::from_delta(filled.into_delta())))
+        self.migrate_with(Migrator::new(Migration::named(name)), fill)
+    }
+
+    /// Like [`migrate`](Self::migrate), with a [`Migrator`] that names the old fields. The node tells it the time, and whether it
+    /// may only read at its server.
+    ///
+    /// # Errors
+    /// That of `fill`.
+    pub fn migrate_with<E: From<crdt_core::EditError>>(
+        &self,
+        migrator: Migrator,
+        fill: impl Fn(&S, &mut S::Cursor<'_>) -> Result<(), E>,
+    ) -> Result<bool, E> {
+        let migrator = self.core.situate(migrator);
+        let filled = self.read_causal(|state| migrator.run(state, |new| fill(state, new)))?;
+        let changes_data = Migration::changes_data(filled.seen());
+        Ok(self.merge_migration(filled) && changes_data)
+    }
+
+    /// Says that the edits which a migration has [missed](Migrator::missed) are dealt with, on all replicas.
+    pub fn dismiss_missed(&self, migrator: Migrator) {
+        let migrator = self.core.situate(migrator);
+        self.merge_migration(self.read_causal(|state| migrator.dismiss(state)));
+    }
+
+    pub(crate) fn merge_migration(&self, written: Causal<S>) -> bool {
+        self.core.merge_migration(Erased::from_delta(written.into_delta()))
     }
 
     /// The dots of all edits that were applied here: own edits, and those of peers.

@@ -46,6 +46,8 @@ mod load;
 #[cfg(feature = "documents")]
 mod mapping;
 mod members;
+#[cfg(feature = "documents")]
+mod migrations;
 mod old_forms;
 #[cfg(all(feature = "relay", unix))]
 mod operator;

@@ -59,7 +59,7 @@ export {
   type ValueOptions,
 } from "./fields/schema.js";
 export type { Conflict } from "./document/conflicts.js";
-export { migrate, type Migration, readAs } from "./document/migrate.js";
+export { dismissMissed, type EarlierMigration, idsOf, migrate, type Migration, readAs } from "./document/migrate.js";
 export { copyOf, createSeed, plantSeed } from "./document/seed.js";
 export type { Session } from "./calls/session.js";
 export type { Governed, Policies, PolicyReport, PolicyWritten } from "./calls/policies.js";

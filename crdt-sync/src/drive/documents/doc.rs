@@ -9,6 +9,7 @@ use std::time::Duration;
 use crdt_core::{Causal, Conflict, DotSet, DotStore, Edit, Element, History, Mismatch, Timestamp};
 
 use super::events::{DocEvents, Origin};
+use super::migrations::Migrations;
 use super::registry::Found;
 use super::running::Running;
 use super::{Documents, Promise, Status};
@@ -41,6 +42,7 @@ pub(super) struct Inner<S: Schema> {
     history: Mutex<History<S>>,
     /// Held while the local versions are changed.
     pub(super) versions: Mutex<()>,
+    pub(super) migrations: Migrations<S>,
     pub(super) documents: Documents,
 }
 
@@ -72,6 +74,7 @@ impl<S: Schema> Doc<S> {
             running,
             history,
             versions: Mutex::new(()),
+            migrations: Migrations::default(),
             documents: documents.clone(),
         });
         inner.running.register(Some(Arc::downgrade(&inner) as _));
@@ -84,7 +87,7 @@ impl<S: Schema> Doc<S> {
         &self.0.running.name
     }
 
-    /// Returns its node, for commits, levels, sessions and migrations. Plain edits through it are sent, but not reported or undone.
+    /// Returns its node, for commits, levels and sessions. Plain edits through it are sent, but not reported or undone.
     #[must_use]
     pub fn node(&self) -> &Node<S> {
         &self.0.node

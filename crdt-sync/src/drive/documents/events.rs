@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use crdt_core::{Change, Conflict, Document, Mismatch, Step};
+use crdt_core::{Change, Conflict, Document, Migration, Mismatch, Step};
 
 use super::Status;
 use crate::drive::core::watch::Watch;
@@ -13,7 +13,7 @@ use crate::terms::Event;
 const WAITING_MAX: usize = 1_024;
 
 /// The fields in which the library keeps its own facts.
-pub(super) const INTERNAL: [&str; 2] = [Document::VOTERS, "$authors"];
+pub(super) const INTERNAL: [&str; 3] = [Document::VOTERS, Migration::FIELD, "$authors"];
 
 /// What has happened to a [`Doc`](super::Doc).
 #[derive(Clone, PartialEq, Debug)]

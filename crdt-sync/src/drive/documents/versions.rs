@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crdt_core::{Archive, Causal, Path, Retention};
+use crdt_core::{Archive, Causal, Migrator, Path, Retention};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value as Json, json};
 use time::OffsetDateTime;
@@ -97,11 +97,16 @@ impl<S: Schema> Versions<S> {
         })
     }
 
-    /// Returns the data of a version.
+    /// Returns the data of a version, taken through the migrations that were passed to [`Doc::migrate`].
     ///
     /// # Errors
     /// Here and below: [`NotFound`](ErrorKind::NotFound) if there is no such version.
     pub fn view(&self, id: u64) -> Promise<Causal<S>> {
+        let saved = self.saved(id);
+        self.spawn(async |doc| doc.migrated(saved.await?, |migrator| migrator))
+    }
+
+    fn saved(&self, id: u64) -> Promise<Causal<S>> {
         if self.is_at_relay {
             return self.spawn(async move |doc| {
                 Ok(Causal::decode(&ask(&doc, "GET", &format!("/{id}?format=bytes"), String::new()).await?)?)
@@ -111,15 +116,18 @@ impl<S: Schema> Versions<S> {
     }
 
     /// Makes the document look like a version, in one edit that can be undone. Concurrent edits stay. Returns the places that
-    /// [cannot be restored](Causal::restore_into).
+    /// [cannot be restored](Causal::restore_into). The version goes through the migrations, as for a [view](Self::view).
     pub fn restore(&self, id: u64) -> Promise<Vec<Path>> {
-        let old = self.view(id);
+        let old = self.saved(id);
         self.spawn(async |doc| {
             let old = old.await?;
             let is_known = || doc.node().read_causal(|state| old.seen().is_subset(state.seen()));
             if !is_known() && (doc.synced(SYNC_WITHIN).await.is_err() || !is_known()) {
                 return Err(Error::new(ErrorKind::Offline, "the version has edits that have not arrived here"));
             }
+            let seen = doc.node().read_causal(|state| state.seen().clone());
+            let old = doc.migrated(old, |migrator| migrator.for_restore(seen.clone()))?;
+            doc.node().merge_migration(Migrator::drafts(&old));
             doc.edit(|root, _| old.restore_into(root)).await
         })
     }

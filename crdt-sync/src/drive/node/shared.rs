@@ -6,7 +6,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use crdt_core::plain::Shape;
-use crdt_core::{Conflict, DotSet};
+use crdt_core::{Conflict, DotSet, Migrator};
 
 use super::acking::Home;
 use super::commit::Turns;
@@ -63,6 +63,15 @@ impl Shared {
 
     pub(super) fn watch_conflicts(&self, shape: Shape) -> Vec<Conflict> {
         self.with_replica(|replica, _| replica.watch_conflicts(Some(shape)))
+    }
+
+    /// Tells a migrator the time, and whether this replica may only read.
+    pub(super) fn situate(&self, migrator: Migrator) -> Migrator {
+        let migrator = migrator.at(self.now().wall.0);
+        match self.read(AnyReplica::readable) {
+            Some(at_server) => migrator.read_only(at_server),
+            None => migrator,
+        }
     }
 
     /// Merges the whole state that a migration has filled. Returns whether it was new.

@@ -1,7 +1,7 @@
 //! A document as JSON, like a snapshot in JavaScript without its empty fields.
 
-use crdt_core::Document;
 use crdt_core::plain::{Shape, Stored, Type, View};
+use crdt_core::{Document, Migration};
 use serde_json::Value as Json;
 
 /// Without a schema, the stored kinds decide.
@@ -9,6 +9,7 @@ pub(super) fn document(document: &Document, schema: Option<&Shape>) -> Json {
     let mut json = shown(View::new(schema.unwrap_or(&Shape::new(Type::Any)), Stored::Record(document)));
     if let Json::Object(fields) = &mut json {
         fields.remove(Document::VOTERS);
+        fields.remove(Migration::FIELD);
     }
     json
 }

@@ -16,8 +16,9 @@ const LAYERS: &[&str] = &[
     "types",
     "visibility",
     "plain",
+    "migration",
     "history",
-    "versions migration",
+    "versions",
     "estimate parallel serialize textbook",
     "laws",
 ];

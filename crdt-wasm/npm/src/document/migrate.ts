@@ -1,8 +1,11 @@
-// Fills new fields from old ones.
-import { utf8 } from "../base/bytes.js";
+// Fills new fields from old ones. crdt-core decides when, and which result stays.
+import { type Bytes, hex, utf8, Writer } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
-import type { Data, Schema, Snapshot } from "../fields/schema.js";
-import { bytesOf, ok, seam } from "../ffi/wasm.js";
+import { idsOfSnapshots } from "../fields/order.js";
+import { shapeOf } from "../fields/plain/write.js";
+import { type AnyType, checkSchema, type Data, type Schema, type Snapshot } from "../fields/schema.js";
+import { MigrationQuery } from "../ffi/tables.js";
+import { answerOf, bytesOf, seam } from "../ffi/wasm.js";
 import { createDoc, type Doc } from "./doc.js";
 import { written } from "./seed.js";
 
@@ -12,19 +15,51 @@ export interface Migration<Old extends Schema, New extends Schema> {
   readonly name: string;
   /** The old fields. */
   readonly from: Old;
-  /** The data of the new fields. It must depend on its argument alone. */
+  /** The data of the new fields. It must depend on its argument alone. {@link idsOf} gives the ids of the items in it. */
   to(old: Snapshot<Old>): Data<New>;
 }
+
+/** A migration whose new fields have left the schema, as a later migration has replaced them. */
+export interface EarlierMigration<Old extends Schema, New extends Schema> extends Migration<Old, New> {
+  /** The new fields. */
+  readonly into: New;
+}
+
+type AnyMigration = Migration<Schema, Schema> & { readonly into?: Schema };
+
+const BYTES_MAX = 256 << 20;
+const NOTHING = new Uint8Array();
+
+/** The migrations of each document by name, in the order of their first calls. */
+const runners = new WeakMap<object, Map<string, Runner>>();
+
+/** @internal */
+export const migrationsOf = <S extends Schema>(doc: Doc<S>): AnyMigration[] => Array.from(runners.get(doc)?.values() ?? [], ({ migration }) => migration);
+
+/** @internal */
+export const shapeOfSchema = (fields: Schema): Bytes => shapeOf({ kind: "struct", fields } as AnyType);
 
 /** Reads a document with another schema: the old fields after a migration, with all that older clients have written since. */
 export function readAs<const Old extends Schema, S extends Schema>(doc: Doc<S>, schema: Old): Snapshot<Old> {
   doc.inside.core.notInEdit("readAs");
-  const other = createDoc({ schema, documentId: doc.documentId, initial: bytesOf(seam.encode(doc.inside.core.doc)) });
+  return snapshotOf(schema, doc.documentId, bytesOf(seam.encode(doc.inside.core.doc)));
+}
+
+function snapshotOf<S extends Schema>(schema: S, documentId: string, initial: Uint8Array): Snapshot<S> {
+  const other = createDoc({ schema, documentId, initial });
   try {
     return other.snapshot();
   } finally {
     other.dispose();
   }
+}
+
+/** The ids of the items in the snapshot of a list, as its `ids()` gave them. @throws `BAD_VALUE` for a copy, or any other array. */
+export function idsOf(items: readonly unknown[]): readonly string[] {
+  const ids = idsOfSnapshots.get(items);
+  if (ids && ids.length === items.length) return [...ids];
+  if (Array.isArray(items) && items.length === 0) return [];
+  throw new CrdtError("BAD_VALUE", "idsOf takes the snapshot of a list, not a copy of it");
 }
 
 /**
@@ -34,28 +69,121 @@ export function readAs<const Old extends Schema, S extends Schema>(doc: Doc<S>, 
  * ```ts
  * migrate(doc, { name: "title as text", from: { title: t.lwwRegister<string>() }, to: ({ title }) => ({ title }) });
  * ```
- * If their old data differed, the longest result stays. The others are removed when they meet it, with the notice `migrated`.
- * @returns whether it wrote something.
+ * Of different results, one that has seen more of the old data wins over one that has seen less. The notice `migrated` tells of a
+ * result that was replaced, and of edits in the old fields that the remaining one has missed.
+ * @returns whether it wrote a result.
  * @throws what `assign` throws, and `SCHEMA` if `to` gives data for one of the old fields.
  */
-export function migrate<const Old extends Schema, S extends Schema>(doc: Doc<S>, { name, from, to }: Migration<Old, S>): boolean {
+export function migrate<const Old extends Schema, S extends Schema>(doc: Doc<S>, migration: Migration<Old, S>): boolean;
+/** Runs a migration whose new fields have left the schema. Call it before the migration that reads them. */
+export function migrate<const Old extends Schema, const New extends Schema, S extends Schema>(doc: Doc<S>, migration: EarlierMigration<Old, New>): boolean;
+export function migrate(doc: Doc<Schema>, migration: AnyMigration): boolean {
+  const { name, from } = migration;
   if (typeof name !== "string" || name === "") throw new CrdtError("BAD_VALUE", "a migration needs a name");
   const { inside } = doc;
   inside.core.notInEdit("migrate");
-  const ask = (draft: Uint8Array = new Uint8Array()) => bytesOf(seam.migration(inside.core.doc, utf8(name), draft));
-  let writers = 0;
-  const settle = () => {
-    const known = writers;
-    writers = ok(seam.writers(inside.core.doc));
-    const removal = writers === known ? undefined : ask();
-    if (removal?.length && doc.merge(removal).grew) inside.notices.tell({ kind: "migrated", name });
-  };
-  inside.arrivals.tasks.set(name, settle);
-  settle();
-  if (ask().length > 0) return false;
-  const data = to(readAs(doc, from));
-  checkNew(from, inside.definition.schema, data);
-  return doc.merge(written(inside.definition.schema, undefined, (root) => root.assign(data), ask)).grew;
+  checkSchema(from);
+  const all = runners.get(doc) ?? new Map<string, Runner>();
+  const runner = all.get(name) ?? new Runner(doc, migration);
+  runner.migration = migration;
+  const wrote = runner.update(true);
+  runners.set(doc, all.set(name, runner));
+  inside.arrivals.tasks.set(name, () => runner.update(false));
+  return wrote;
+}
+
+/**
+ * Says that the edits which a migration has missed so far are dealt with. No replica reports them again.
+ * @throws `BAD_VALUE` unless `migrate` was called with this name.
+ */
+export function dismissMissed<S extends Schema>(doc: Doc<S>, name: string): void {
+  const runner = runners.get(doc)?.get(name);
+  if (!runner) throw new CrdtError("BAD_VALUE", "dismissMissed takes the name of a migration that was passed to migrate");
+  doc.inside.core.notInEdit("dismissMissed");
+  doc.merge(bytesOf(runner.ask(MigrationQuery.Dismiss)));
+}
+
+/** @internal Keeps one migration of one document up to date. */
+export class Runner {
+  /** That of the state which was examined last. */
+  #digest = "";
+  #removedResults: number | undefined;
+  #missed = "";
+  #isUpdating = false;
+
+  /** @param restorer has the dots of the replica that will restore the document, if that is a version. */
+  constructor(
+    readonly doc: Doc<Schema>,
+    public migration: AnyMigration,
+    readonly restorer: Uint8Array = NOTHING,
+  ) {}
+
+  ask(query: MigrationQuery, data: Uint8Array = NOTHING): Bytes {
+    const about = new Writer(BYTES_MAX);
+    about.block(utf8(this.migration.name));
+    about.raw(shapeOfSchema(this.migration.from));
+    about.raw(this.restorer);
+    return seam.migration(this.doc.inside.core.doc, query, about.done(), data, Date.now());
+  }
+
+  /** Only a call of `migrate` makes the first result: edits that arrive may be the first part of a sync. */
+  update(isCalled: boolean): boolean {
+    if (this.#isUpdating || (!isCalled && this.#digest === hex(this.ask(MigrationQuery.Digest)))) return false;
+    const [{ name, from, into }, { documentId, inside }] = [this.migration, this.doc];
+    let wrote: boolean;
+    const replaced: unknown[] = [];
+    this.#isUpdating = true;
+    try {
+      this.#removedResults ??= this.#need().removedResults;
+      for (const states = answerOf(this.ask(MigrationQuery.Replaced)); !states.done; ) replaced.push(snapshotOf(into ?? inside.definition.schema, documentId, states.block()));
+      wrote = this.write(isCalled);
+    } finally {
+      this.#isUpdating = false;
+    }
+    if (inside.core.closed) return wrote;
+    const [known, told, answer] = [this.#removedResults, this.#missed, this.ask(MigrationQuery.Missed)];
+    [this.#digest, this.#removedResults, this.#missed] = [hex(this.ask(MigrationQuery.Digest)), this.#need().removedResults, hex(answer)];
+    const notices: object[] = replaced.map((data) => ({ replaced: data }));
+    if (replaced.length === 0 && this.#removedResults > known) notices.push({});
+    const missed = answerOf(answer);
+    if (!missed.done && this.#missed !== told) notices.push({ missed: Object.freeze({ removed: missed.float(), written: snapshotOf(from, documentId, missed.block()) }) });
+    for (const notice of notices) inside.notices.tell({ kind: "migrated", name, ...notice });
+    return wrote;
+  }
+
+  /** Merges a result if one is needed, and the removal of the others. @returns whether it wrote a result. */
+  write(mayBeFirst: boolean): boolean {
+    const { isFirst, isNew, isComparison } = this.#need();
+    const isNeeded = isNew || (isFirst && mayBeFirst);
+    let result: Uint8Array | undefined;
+    try {
+      if (isNeeded || isComparison) result = this.#result();
+    } catch (error) {
+      // The document has its result, and the old fields may be erased by now.
+      if (isNeeded) throw error;
+    }
+    const answer = bytesOf(this.ask(MigrationQuery.Finish, result));
+    return this.doc.merge(answer.subarray(1)).grew && isNeeded && answer[0] === 1;
+  }
+
+  #need() {
+    const from = answerOf(this.ask(MigrationQuery.Need));
+    return { isFirst: from.byte() === 1, isNew: from.byte() === 1, isComparison: from.byte() === 1, removedResults: from.u32() };
+  }
+
+  /** The id of its writer, and its state. */
+  #result(): Bytes {
+    const { from, into = this.doc.inside.definition.schema } = this.migration;
+    const [data, result] = [this.migration.to(readAs(this.doc, from)), new Writer(BYTES_MAX)];
+    checkNew(from, into, data);
+    const writerOf = (draft: Bytes) => {
+      const writer = bytesOf(this.ask(MigrationQuery.Writer, draft));
+      result.raw(writer);
+      return writer;
+    };
+    result.raw(written(into, undefined, (root) => root.assign(data), writerOf));
+    return result.done();
+  }
 }
 
 /** The result is added to the document, so an old field would have its content twice. */

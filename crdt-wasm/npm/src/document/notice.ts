@@ -12,8 +12,13 @@ export type Notice =
    * `path`. The other one is kept and passed on, but not shown.
    */
   | { readonly kind: "otherKind"; readonly path: Path; readonly found: Kind }
-  /** Replicas have run this migration on different data, and one result stays. `readAs` shows all edits of the old fields. */
-  | { readonly kind: "migrated"; readonly name: string }
+  /**
+   * A result of this migration was replaced by another one. On the replica that has removed it, `replaced` is the snapshot as it
+   * looked with that result. Or, with `missed`, the old fields have edits that the result has not seen: `written` is a snapshot of
+   * the old fields with only what they wrote, and `removed` counts the values, characters and items that they removed or replaced.
+   * Those are reported at each opening, until `dismissMissed`.
+   */
+  | { readonly kind: "migrated"; readonly name: string; readonly replaced?: unknown; readonly missed?: { readonly written: unknown; readonly removed: number } }
   /** Another replica used the same id, for example because a browser profile was copied. This replica continues with a new id. */
   | { readonly kind: "replicaChanged"; readonly replicaId: string }
   /**

@@ -171,6 +171,17 @@ export const enum Watch {
   End = 2,
 }
 
+/** What is asked about a migration. */
+export const enum MigrationQuery {
+  Digest = 0,
+  Need = 1,
+  Writer = 2,
+  Finish = 3,
+  Replaced = 4,
+  Missed = 5,
+  Dismiss = 6,
+}
+
 /** A form of plain data. These follow the tags of values. */
 export const enum Form {
   Absent = 10,

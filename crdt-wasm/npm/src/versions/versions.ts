@@ -9,6 +9,7 @@ import type { Change } from "../fields/change.js";
 import { named, readPath } from "../fields/plain/read.js";
 import type { Schema } from "../fields/schema.js";
 import { answerOf, ok, seam } from "../ffi/wasm.js";
+import { migrated } from "./migrated.js";
 import { restoreEntries, restoreValues } from "./restore.js";
 
 /** A saved version of a document. */
@@ -40,6 +41,9 @@ export interface Archive {
 
 /**
  * The saved versions of one document. Where a method takes a version, pass its `id`, or the bytes of {@link encode}.
+ *
+ * `view`, `diff` and `restore` take a version through the migrations that were passed to `migrate`. They reject with `SCHEMA` if it
+ * is older than another migration, which has filled a field of the schema.
  *
  * All methods reject with `STORAGE` if the store fails, with `BAD_BYTES` or `UNSUPPORTED_FORMAT` if they cannot read what it has,
  * and with `DISPOSED` once the document is closed.
@@ -106,7 +110,7 @@ export class Versions<S extends Schema> {
    * arrive, as after the notice `reissued`, pass `force`. That writes what differs, as `assign` does.
    */
   async restore(version: number | Uint8Array, { origin, force }: { origin?: unknown; force?: boolean } = {}): Promise<{ readonly skipped: readonly Path[] }> {
-    const [state, { core }] = [await this.#stateOf(version), this.#doc.inside];
+    const [state, { core }] = [await this.#stateOf(version, !force), this.#doc.inside];
     const inOneStep = async (restore: () => Path[]) =>
       core.step(() => {
         const skipped = restore();
@@ -155,8 +159,8 @@ export class Versions<S extends Schema> {
     return createDoc({ schema: this.#doc.inside.definition.schema as S, initial });
   }
 
-  async #stateOf(version: number | Uint8Array): Promise<Uint8Array> {
-    return isBytes(version) ? withoutName(version) : this.encode(version as number);
+  async #stateOf(version: number | Uint8Array, isRestore = false): Promise<Uint8Array> {
+    return migrated(this.#doc, isBytes(version) ? withoutName(version) : await this.encode(version as number), isRestore);
   }
 }
 

@@ -232,3 +232,13 @@ plainDoc.assign({ named: { a: { size: { x: 1 } } } });
 plainDoc.root.any.assign({ a: new Date() });
 // @ts-expect-error: cannot be removed
 t.wholeMap(t.pnCounter());
+
+{
+  const { createDoc, idsOf, migrate, t } = await import("crdt-wasm");
+  const [a, b] = [{ todos: t.wholeList(t.lwwRegister<string>()) }, { ids: t.wholeList(t.text()) }];
+  const doc = createDoc({ schema: { count: t.counter() } });
+  migrate(doc, { name: "ids", from: a, into: b, to: ({ todos }) => ({ ids: idsOf(todos) }) });
+  migrate(doc, { name: "count", from: b, to: ({ ids }) => ({ count: ids.length }) });
+  // @ts-expect-error The schema has no such field.
+  migrate(doc, { name: "ids", from: a, to: ({ todos }) => ({ ids: idsOf(todos) }) });
+}

@@ -4,7 +4,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use crdt_core::plain::{TOPS, spell_id};
 use crdt_core::{
-    Authors, Change, Document, DotSet, GSet, Observed, Parent, Path, Splice, Step, Value, Version, WholeJson,
+    Authors, Change, Document, DotSet, GSet, Migration, Observed, Parent, Path, Splice, Step, Value, Version, WholeJson,
 };
 use serde_json::{Value as Json, json};
 
@@ -36,7 +36,8 @@ pub(super) fn step(step: &Step) -> Json {
 
 /// `None` in the fields that are not the application's.
 fn path(path: &Path) -> Option<Json> {
-    let is_ours = matches!(path.first(), Some(Step::Field(name)) if name == AUTHORS || name == Document::VOTERS);
+    let ours = [AUTHORS, Document::VOTERS, Migration::FIELD];
+    let is_ours = matches!(path.first(), Some(Step::Field(name)) if ours.contains(&name.as_str()));
     (!is_ours).then(|| WholeJson::place_of(path).iter().map(step).collect())
 }
 

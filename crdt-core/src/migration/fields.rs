@@ -1,0 +1,125 @@
+//! Tells old fields from new ones. A field is its names in the structs around it, and its kind.
+
+use alloc::vec::Vec;
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::record::Record;
+use super::{Migration, Part, insert_all_of};
+use crate::collections::nested::Nested as _;
+use crate::data::shape::Shape;
+use crate::state::indexed::{Indexed, first_entry, runs_among};
+use crate::visibility::Located;
+use crate::{Causal, Document, DotSet, DotStore, Kind, Node, Path, Step};
+
+const OWN_FIELDS: [&str; 3] = ["$authors", Migration::FIELD, Document::VOTERS];
+
+/// Returns the key of the field that an entry lies in, and its path.
+fn field_of<S: DotStore>(entry: &S::Entry) -> (u64, Path) {
+    let (mut path, mut kinds, mut key) = (Path::new(), Vec::new(), Vec::new());
+    S::default().observe(entry, &mut path);
+    S::kinds_of(entry, &mut kinds);
+    path.truncate(kinds.iter().take_while(|kind| **kind == Kind::Record).count());
+    for step in &path {
+        if let Step::Field(name) = step {
+            key.extend_from_slice(name.as_bytes());
+            key.push(0xff);
+        }
+    }
+    key.extend(kinds.get(path.len()).map(|kind| *kind as u8));
+    (xxh3_64(&key), path)
+}
+
+/// Returns the keys of the fields that hold some dots.
+pub(super) fn fields_of<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<u64> {
+    let mut fields = Vec::new();
+    for run in runs_among(held, dots) {
+        let (field, _) = field_of::<S>(&first_entry(held, run));
+        if !fields.contains(&field) {
+            fields.push(field);
+        }
+    }
+    fields
+}
+
+/// Returns the keys of the fields that some migrations have filled. The records know those whose entries were all replaced.
+fn filled<S: DotStore>(held: &Indexed<S>, is_meant: &dyn Fn(Migration) -> bool) -> Vec<u64> {
+    let (live, mut results) = (held.live.to_dot_set(), DotSet::new());
+    let is_result = |writer| matches!(Migration::of(writer), Some((migration, Part::Result)) if is_meant(migration));
+    live.rows().filter(|row| is_result(row.0)).for_each(|(writer, _)| insert_all_of(writer, &live, &mut results));
+    let mut fields = fields_of(held, &results);
+    for (_, record) in Record::all(held, &live).iter().filter(|(_, record)| is_result(record.result)) {
+        fields.extend_from_slice(&record.fields);
+    }
+    fields
+}
+
+/// Returns the live dots that a shape has a place for. Without one, those outside the new fields and the library's own.
+pub(super) fn old_dots<S: DotStore>(state: &Causal<S>, migration: Migration, shape: Option<&Shape>) -> DotSet {
+    let mut old = DotSet::new();
+    let new = if shape.is_none() { filled(&state.held, &|other| other == migration) } else { Vec::new() };
+    for run in runs_among(&state.held, &state.live()) {
+        let entry = first_entry(&state.held, run);
+        let (field, path) = field_of::<S>(&entry);
+        let is_own = matches!(path.first(), Some(Step::Field(name)) if OWN_FIELDS.contains(&name.as_str()));
+        let fits = |shape| Located::<S>::new(run, entry, shape).fit.leaves_at.is_none();
+        if !is_own && shape.map_or(!new.contains(&field), fits) {
+            old.insert_dots(run);
+        }
+    }
+    old
+}
+
+/// Adds the dots in the fields of a shape. Unlike [`old_dots`], it copies no entry and skips other fields.
+pub(super) fn add_dots(document: &Document, shape: &Shape, dots: &mut DotSet) {
+    for (name, field) in &shape.fields {
+        match field.kind().and_then(|kind| document.get(name.as_str(), kind)) {
+            Some(Node::Record(inner)) => add_dots(inner, field, dots),
+            Some(node) => node.visit(&mut |run, _| _ = dots.insert_dots(run)),
+            None => {}
+        }
+    }
+}
+
+/// The fields that a version lacks only because it is older than the migrations that have filled them.
+pub(crate) struct LackedFields(Vec<u64>);
+
+impl LackedFields {
+    pub(crate) fn new<S: DotStore>(version: &Causal<S>, present: &Indexed<S>, except: &[Migration]) -> Self {
+        let mut fields =
+            filled(present, &|migration| !migration.has_run(&version.seen) && !except.contains(&migration));
+        if !fields.is_empty() {
+            let own = fields_of(&version.held, &version.live());
+            fields.retain(|field| !own.contains(field));
+        }
+        Self(fields)
+    }
+
+    /// Returns the path of such a field, if an entry lies in one and its shape shows it.
+    pub(crate) fn around<S: DotStore>(&self, at: &Located<S>) -> Option<Path> {
+        if self.0.is_empty() || at.fit.leaves_at.is_some() {
+            return None;
+        }
+        let (field, path) = field_of::<S>(&at.entry);
+        self.0.contains(&field).then_some(path)
+    }
+}
+
+impl Migration {
+    /// Returns the fields of a shape that are empty in a version only because it is older than a migration, other than these.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn fields_lacked<S: DotStore>(
+        version: &Causal<S>,
+        present: &Causal<S>,
+        shape: &Shape,
+        except: &[Self],
+    ) -> Vec<Path> {
+        let lacked = LackedFields::new(version, &present.held, except);
+        let runs = if lacked.0.is_empty() { Vec::new() } else { runs_among(&present.held, &present.live()) };
+        let around = |run| lacked.around(&Located::<S>::new(run, first_entry(&present.held, run), shape));
+        let mut paths = runs.into_iter().filter_map(around).into_vec();
+        paths.dedup();
+        paths
+    }
+}

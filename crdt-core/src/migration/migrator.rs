@@ -1,0 +1,321 @@
+//! Runs a migration on one replica.
+
+use alloc::vec::Vec;
+
+use super::fields::{add_dots, fields_of, old_dots};
+use super::record::Record;
+use super::results::Results;
+use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_all_of, lower_half, remover_of};
+use crate::collections::nested::Nested as _;
+use crate::data::shape::{ANY, Shape};
+use crate::{Causal, Document, Dot, DotSet, DotStore, EditError, Merge as _, ReplicaId, Summary, Writer};
+
+/// A [`Migration`], with what a replica knows about it: its old fields, the time, and whether the replica may write.
+///
+/// ```
+/// use crdt_core::{Causal, DotStore, EditError, LwwRegister, Merge, Migration, Migrator, ReplicaId, Text, Timestamp, Writer};
+///
+/// crdt_core::fields! { pub struct Old { name: LwwRegister<String> } }
+/// crdt_core::fields! { pub struct Note { name: LwwRegister<String>, title: Text } }
+///
+/// let migrator = Migrator::new(Migration::named("title as text")).reading(Old::plain_shape());
+/// let (mut note, mut old_client) = (Causal::<Note>::new(), Writer::new(ReplicaId::from_u128(1)));
+/// let _ = note.edit(&mut old_client, |note| note.name().write(Timestamp::new(1, 0), "Plan"));
+/// note.merge(migrator.run(&note, |new| Ok::<_, EditError>(new.title().push(note.name().get().unwrap())))?);
+///
+/// let _ = note.edit(&mut old_client, |note| note.name().write(Timestamp::new(2, 0), "Late"));
+/// assert_eq!(migrator.missed(&note).unwrap().written.name().get().unwrap(), "Late");
+/// note.merge(migrator.dismiss(&note));
+/// assert!(migrator.missed(&note).is_none());
+/// # Ok::<(), EditError>(())
+/// ```
+#[derive(Clone, Debug)]
+pub struct Migrator {
+    migration: Migration,
+    old: Option<Shape>,
+    time_ms: u64,
+    role: Role,
+}
+
+#[derive(Clone, Debug)]
+enum Role {
+    Writer,
+    /// With the dots that the server has.
+    Reader(DotSet),
+    /// With the dots that the restoring replica has seen.
+    Restorer(DotSet),
+}
+
+/// The edits of the old fields that the result of a migration has not seen.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Missed<S: DotStore> {
+    /// A state with only what they wrote. It is for reading: do not merge it.
+    pub written: Causal<S>,
+    /// How many values, characters and items they removed or replaced.
+    pub removed: u64,
+}
+
+/// What a state needs the new data for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Need {
+    /// For nothing.
+    Nothing,
+    /// The migration has not run.
+    FirstResult,
+    /// Its results are gone or outdated.
+    NewResult,
+    /// Its result has no record. It gets one if the present data gives the same result.
+    Comparison,
+}
+
+impl Migrator {
+    /// Makes one for a replica that may write. All data outside the new fields counts as old.
+    #[must_use]
+    pub fn new(migration: Migration) -> Self {
+        Self { migration, old: None, time_ms: u64::MAX, role: Role::Writer }
+    }
+
+    /// Names the old fields. Then edits elsewhere do not decide which result stays, and are not [missed](Self::missed).
+    #[must_use]
+    pub fn reading(self, old: Shape) -> Self {
+        Self { old: Some(old), ..self }
+    }
+
+    /// Sets the time, in milliseconds since 1970. If each of two results has seen old data that the other has not, the earlier stays.
+    #[must_use]
+    pub fn at(self, time_ms: u64) -> Self {
+        Self { time_ms, ..self }
+    }
+
+    /// Says that the replica may only read at its server, which has these dots. Then its own result gives way to any that the server
+    /// has, and it removes none of those.
+    #[must_use]
+    pub fn read_only(self, at_server: DotSet) -> Self {
+        Self { role: Role::Reader(at_server), ..self }
+    }
+
+    /// Makes it migrate a version, which a replica that has seen these dots will then [restore](Causal::restore_into). Merge
+    /// [`drafts`](Self::drafts) into that replica first. The version is good for nothing else afterwards.
+    #[must_use]
+    pub fn for_restore(self, seen: DotSet) -> Self {
+        Self { role: Role::Restorer(seen), ..self }
+    }
+
+    /// Returns a state without data. It makes a replica know the items of a version that was migrated [for a restore](Self::for_restore).
+    #[must_use]
+    pub fn drafts<S: DotStore>(version: &Causal<S>) -> Causal<S> {
+        let mut drafts = Causal::<S>::new();
+        for (writer, _) in version.seen.rows().filter(|row| matches!(Migration::of(row.0), Some((_, Part::Draft)))) {
+            insert_all_of(writer, &version.seen, &mut drafts.seen);
+        }
+        drafts
+    }
+
+    /// Returns what to merge into a state: what `fill` writes into an empty one if a result is needed, and the removal of all other
+    /// results. Call it after opening, and again after a sync.
+    ///
+    /// `fill` writes only new fields, as its result is added to the old ones. It runs twice, and must write the same each time. So give
+    /// it `Timestamp::default()` as the time.
+    ///
+    /// # Errors
+    /// That of `fill`.
+    pub fn run<S: DotStore, E: From<EditError>>(
+        &self,
+        state: &Causal<S>,
+        fill: impl Fn(&mut S::Cursor<'_>) -> Result<(), E>,
+    ) -> Result<Causal<S>, E> {
+        if matches!(self.need(state), Need::Nothing | Need::Comparison) {
+            return Ok(self.finish(state, None));
+        }
+        let by = |writer| {
+            let mut filled = Causal::<S>::with_seed(state.hash_seed());
+            filled.try_edit(&mut Writer::new(writer), &fill).map(|_| filled)
+        };
+        let writer = self.writer(state, &by(ReplicaId::from_bytes([1; 16]))?.encode());
+        Ok(self.finish(state, Some((writer, by(writer)?))))
+    }
+
+    /// Returns the edits of the old fields that the result has not seen, if there are any. It visits all entries. Of a result that
+    /// has no record, as one of release `0dd9c20b`, it returns all old data.
+    #[must_use]
+    pub fn missed<S: DotStore>(&self, state: &Causal<S>) -> Option<Missed<S>> {
+        let (results, present, nothing) = (self.results(state), self.present(state), Summary::default());
+        let winner = results.winner()?;
+        let history = if winner.is_recorded { &winner.history } else { &nothing };
+        let (dots, removed) = (results.unseen(history, &present), results.unremoved(history, &present).len());
+        (!dots.is_empty() || removed > 0).then(|| {
+            let mut written = Causal::<S>::with_seed(state.hash_seed());
+            written.merge(state.restrict(&dots));
+            let shape = self.old.as_ref().unwrap_or(&ANY);
+            written.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
+                _ = root.bring_into_view(shape, &dots);
+            });
+            Missed { written, removed }
+        })
+    }
+
+    /// Returns what to merge into a state once the [missed](Self::missed) edits are dealt with. From then on they count as seen by
+    /// the result, on all replicas.
+    #[must_use]
+    pub fn dismiss<S: DotStore>(&self, state: &Causal<S>) -> Causal<S> {
+        let results = self.results(state);
+        results.winner().map(|winner| self.record(state, &results, winner.writer, state)).unwrap_or_default()
+    }
+
+    /// Returns the state as it looks with each result that [`run`](Self::run) would remove, and no other one. That shows what users
+    /// have deleted and moved there, too.
+    #[must_use]
+    pub fn replaced<S: DotStore>(&self, state: &Causal<S>) -> Vec<Causal<S>> {
+        let results = self.results(state);
+        let only = |loser| {
+            let (mut copy, mut others) = (state.clone(), Causal::<S>::new());
+            for other in results.live().into_iter().filter(|other| *other != loser) {
+                insert_all_of(other, &state.seen, &mut others.seen);
+            }
+            copy.merge(others);
+            copy
+        };
+        self.losers(&results).into_iter().map(only).into_vec()
+    }
+
+    /// The first step of [`run`](Self::run).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn need<S: DotStore>(&self, state: &Causal<S>) -> Need {
+        let results = self.results(state);
+        match (self.needs_result(&results), self.migration.has_run(&state.seen)) {
+            (true, false) => Need::FirstResult,
+            (true, true) => Need::NewResult,
+            _ if results.winner().is_some_and(|winner| !winner.is_recorded) => Need::Comparison,
+            _ => Need::Nothing,
+        }
+    }
+
+    /// The second step: the writer of a result that has these bytes when it is written under an id of ones.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn writer<S: DotStore>(&self, state: &Causal<S>, draft: &[u8]) -> ReplicaId {
+        let mut rest = lower_half(self.migration.writer(draft));
+        if self.need(state) == Need::NewResult {
+            // Equal dots may be retired. It passes for the longest result, so that release `0dd9c20b` keeps it, too.
+            let earlier = self.migration.writers(Part::Result, &state.seen);
+            let length = earlier.iter().map(|writer| (lower_half(*writer) >> HASH_BITS) + 1).fold(0, u64::max);
+            let hash = if length > LENGTH_MAX { rest ^ earlier.len() as u64 } else { rest };
+            rest = length.min(LENGTH_MAX) << HASH_BITS | hash & ((1 << HASH_BITS) - 1);
+        }
+        let writer = self.migration.id(Part::Result, rest);
+        match &self.role {
+            Role::Restorer(seen) if seen.last(writer) == 0 => self.migration.id(Part::Draft, rest),
+            _ => writer,
+        }
+    }
+
+    /// The last step. It takes what that writer has written, if anything was needed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn finish<S: DotStore>(&self, state: &Causal<S>, result: Option<(ReplicaId, Causal<S>)>) -> Causal<S> {
+        let (results, seen, mut all) = (self.results(state), &state.seen, Causal::<S>::with_seed(state.hash_seed()));
+        let (is_needed, is_restore) = (self.needs_result(&results), matches!(self.role, Role::Restorer(_)));
+        let mut losers = self.losers(&results);
+        match result {
+            Some((writer, result)) if is_needed => {
+                // An empty result can outdate another one only if something was removed.
+                let is_telling = !result.seen.is_empty() || seen.len() > state.live_len() as u64;
+                if is_telling && !is_restore {
+                    all.merge(self.record(state, &results, writer, &result));
+                }
+                all.merge(result);
+            }
+            Some((writer, result)) if !is_restore && results.live().contains(&writer) => {
+                all.merge(self.record(state, &results, writer, &result));
+            }
+            // The last live result goes only with its replacement.
+            None if is_needed => losers.clear(),
+            _ => {}
+        }
+        if let Role::Reader(at_server) = &self.role
+            && results.live().iter().any(|writer| at_server.last(*writer) > 0)
+        {
+            // Its own records would make it replace the server's result after a restart, before it knows that it only reads.
+            for (writer, record) in Record::all(&state.held, seen) {
+                let is_shared = at_server.last(writer) > 0 || at_server.last(record.result) > 0;
+                losers.extend((results.get(record.result).is_some() && !is_shared).then_some(writer));
+            }
+        }
+        for loser in losers {
+            insert_all_of(loser, seen, &mut all.seen);
+            let draft = Dot::known(self.migration.id(Part::Draft, 0), 1);
+            all.seen.insert(if is_restore { draft } else { remover_of(loser, seen) });
+        }
+        if let Role::Restorer(present) = &self.role {
+            // Now the version is not older than the migration, even if its result is empty.
+            for writer in self.migration.writers(Part::Result, present) {
+                if seen.last(writer) == 0 {
+                    insert_all_of(writer, present, &mut all.seen);
+                }
+            }
+        }
+        all
+    }
+
+    /// How many results were removed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn removed_results(&self, seen: &DotSet) -> usize {
+        let writers = self.migration.writers(Part::Result, seen);
+        writers.into_iter().filter(|writer| seen.contains(remover_of(*writer, seen))).count()
+    }
+
+    /// Changes whenever another answer of the migrator may. It visits only the old fields.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn digest(&self, state: &Causal<Document>) -> u64 {
+        let (own, mut dots) = (Migration::dots_among(&state.seen).digest(), DotSet::new());
+        self.old.iter().for_each(|shape| add_dots(state, shape, &mut dots));
+        dots.digest() ^ own.rotate_left(32) ^ u64::from(matches!(self.role, Role::Writer))
+    }
+
+    fn present<S: DotStore>(&self, state: &Causal<S>) -> Summary {
+        Summary { seen: state.seen.clone(), live: old_dots(state, self.migration, self.old.as_ref()) }
+    }
+
+    fn results<S: DotStore>(&self, state: &Causal<S>) -> Results {
+        Results::new(self.migration, &state.seen, &Record::all(&state.held, &state.seen), &|| self.present(state).live)
+    }
+
+    fn needs_result(&self, results: &Results) -> bool {
+        if matches!(self.role, Role::Reader(_)) { results.winner().is_none() } else { results.needs_result() }
+    }
+
+    fn losers(&self, results: &Results) -> Vec<ReplicaId> {
+        let mut live = results.live();
+        match &self.role {
+            Role::Reader(at_server) => {
+                let has_shared = live.iter().any(|writer| at_server.last(*writer) > 0);
+                live.retain(|writer| has_shared && at_server.last(*writer) == 0);
+                live
+            }
+            _ if results.needs_result() => live,
+            _ => results.losers(),
+        }
+    }
+
+    /// Records that a result has seen the present data, unless that is known. `holder` has its entries.
+    fn record<S: DotStore>(
+        &self,
+        state: &Causal<S>,
+        results: &Results,
+        result: ReplicaId,
+        holder: &Causal<S>,
+    ) -> Causal<S> {
+        let (history, mut dots) = (self.present(state), DotSet::new());
+        if results.get(result).is_some_and(|known| known.is_recorded && results.covers(&known.history, &history)) {
+            return Causal::new();
+        }
+        insert_all_of(result, &holder.seen, &mut dots);
+        let fields = fields_of(&holder.held, &dots);
+        Record { result, time_ms: self.time_ms, fields, history }.to_state(self.migration)
+    }
+}

@@ -1,0 +1,128 @@
+//! Decides which result of a migration stays.
+//!
+//! A result is *outdated* if another one has seen all of its old data, and more. Among the others the earliest stays, as users have
+//! had most time to work on it. A count of edits could not replace the comparison: a removed entry does not say which field it was in.
+//!
+//! Replicas that know different records, and releases that keep the longest result, can decide differently. So all results may be
+//! removed, or all but an outdated one. Then the migration runs again, on data that has all that any of them had seen.
+
+use alloc::vec::Vec;
+
+use super::record::Record;
+use super::{Migration, Part, insert_all_of, remover_of};
+use crate::collections::nested::Nested as _;
+use crate::{DotSet, ReplicaId, Summary};
+
+/// All that a state knows of the results of one migration.
+pub(super) struct Results {
+    all: Vec<Candidate>,
+    /// The dots of the removed results of all migrations. They are no old data for a migration that follows.
+    void: DotSet,
+}
+
+pub(super) struct Candidate {
+    pub(super) writer: ReplicaId,
+    /// Whether it has written something, and was not removed.
+    pub(super) is_live: bool,
+    pub(super) is_recorded: bool,
+    /// The join of its records. Without one, it is taken to have seen the present data, and to be the earliest.
+    pub(super) history: Summary,
+    time_ms: u64,
+    edits_seen: u64,
+}
+
+impl Results {
+    /// `old` returns the dots that are live in the old fields now.
+    pub(super) fn new(
+        migration: Migration,
+        seen: &DotSet,
+        records: &[(ReplicaId, Record)],
+        old: &dyn Fn() -> DotSet,
+    ) -> Self {
+        let mut void = DotSet::new();
+        for (writer, _) in seen.rows() {
+            if Migration::of(writer).is_some() && seen.contains(remover_of(writer, seen)) {
+                insert_all_of(writer, seen, &mut void);
+            }
+        }
+        let mut writers = migration.writers(Part::Result, seen);
+        for (_, Record { result, .. }) in records {
+            // An empty result has a record, but no dots.
+            if Migration::of(*result) == Some((migration, Part::Result)) && !writers.contains(result) {
+                writers.push(*result);
+            }
+        }
+        let recorders = migration.writers(Part::Record, seen);
+        let candidate = |writer| {
+            let (mut history, mut gone, mut time_ms) = (Summary::default(), DotSet::new(), None);
+            for (_, record) in records.iter().filter(|(_, record)| record.result == writer) {
+                history.seen.union_with(&record.history.seen);
+                history.live.union_with(&record.history.live);
+                gone.union_with(&record.history.seen.difference(&record.history.live));
+                time_ms = Some(record.time_ms.min(time_ms.unwrap_or(u64::MAX)));
+            }
+            history.live.subtract(&gone);
+            Candidate {
+                writer,
+                is_live: seen.last(writer) > 0 && void.last(writer) == 0,
+                is_recorded: time_ms.is_some(),
+                history: if time_ms.is_some() { history } else { Summary { seen: seen.clone(), live: old() } },
+                time_ms: time_ms.unwrap_or(0),
+                edits_seen: recorders.iter().filter_map(|it| Record::edits_seen(*it, writer)).max().unwrap_or(u64::MAX),
+            }
+        };
+        Self { all: writers.into_iter().map(candidate).into_vec(), void }
+    }
+
+    pub(super) fn get(&self, writer: ReplicaId) -> Option<&Candidate> {
+        self.all.iter().find(|result| result.writer == writer)
+    }
+
+    pub(super) fn live(&self) -> Vec<ReplicaId> {
+        self.all.iter().filter(|result| result.is_live).map(|result| result.writer).into_vec()
+    }
+
+    /// Returns the best of the live results.
+    pub(super) fn winner(&self) -> Option<&Candidate> {
+        let live = || self.all.iter().filter(|result| result.is_live);
+        live().max_by_key(|result| {
+            let is_outdated = live().any(|other| self.outdates(other, result));
+            (!is_outdated, u64::MAX - result.time_ms, result.edits_seen, result.writer)
+        })
+    }
+
+    pub(super) fn losers(&self) -> Vec<ReplicaId> {
+        let mut losers = self.live();
+        losers.retain(|writer| self.winner().is_some_and(|winner| winner.writer != *writer));
+        losers
+    }
+
+    /// Whether no result is live, or a removed or empty one outdates the winner.
+    pub(super) fn needs_result(&self) -> bool {
+        self.winner().is_none_or(|winner| {
+            self.all.iter().any(|other| !other.is_live && other.is_recorded && self.outdates(other, winner))
+        })
+    }
+
+    /// Whether one history has all insertions and removals that another one has in the old fields.
+    pub(super) fn covers(&self, one: &Summary, other: &Summary) -> bool {
+        self.unseen(one, other).is_empty() && self.unremoved(one, other).is_empty()
+    }
+
+    /// The entries of the other history that one has not seen.
+    pub(super) fn unseen(&self, one: &Summary, other: &Summary) -> DotSet {
+        other.live.difference(&one.seen).difference(&self.void)
+    }
+
+    /// The entries of one history that the other has removed. Those of an earlier migration count only if nothing has replaced them.
+    pub(super) fn unremoved(&self, one: &Summary, other: &Summary) -> DotSet {
+        let removed = one.live.intersection(&other.seen).difference(&other.live);
+        if other.live.is_empty() { removed } else { removed.difference(&self.void) }
+    }
+
+    /// A result that is known to have seen the present data outdates one that is only taken to, unless that data is erased.
+    fn outdates(&self, one: &Candidate, other: &Candidate) -> bool {
+        let is_surer = one.is_recorded && !other.is_recorded && !other.history.live.is_empty();
+        self.covers(&one.history, &other.history) && (is_surer || !self.covers(&other.history, &one.history))
+    }
+}

@@ -1,0 +1,178 @@
+//! Which result of a migration stays, what it has missed, and versions from before it.
+
+use std::collections::BTreeSet;
+
+use crdt_core::laws::op::below;
+use crdt_core::{
+    Causal, DotStore, EditError, LwwRegister, Merge, Migration, Migrator, OrSet, ReplicaId, Step, Text, Timestamp,
+    Writer,
+};
+use quickcheck::Gen;
+
+crdt_core::fields! { struct Old { tags: OrSet<u64> } }
+crdt_core::fields! { struct Note { tags: OrSet<u64>, line: Text, zoom: LwwRegister<u64> } }
+
+#[derive(Clone)]
+struct Device(Causal<Note>);
+
+fn migration() -> Migration {
+    Migration::named("tags as a line")
+}
+
+fn migrator() -> Migrator {
+    Migrator::new(migration()).reading(Old::plain_shape())
+}
+
+fn line_of(note: &Note) -> String {
+    note.tags().iter().collect::<BTreeSet<_>>().into_iter().map(|tag| format!("{tag};")).collect()
+}
+
+impl Device {
+    fn with(tags: &[u64]) -> Self {
+        let mut device = Self(Causal::new());
+        tags.iter().for_each(|tag| device.edit(1, |note| _ = note.tags().insert(*tag)));
+        device
+    }
+
+    fn edit(&mut self, writer: u128, f: impl FnOnce(&mut <Note as DotStore>::Cursor<'_>)) {
+        let _ = self.0.edit(&mut Writer::new(ReplicaId::from_u128(u128::MAX / 2 + writer)), f);
+    }
+
+    fn migrate(&mut self, migrator: &Migrator) {
+        let line = line_of(&self.0);
+        let written = migrator.run(&self.0, |new| {
+            new.line().push(&line);
+            Ok::<_, EditError>(())
+        });
+        self.0.merge(written.unwrap());
+    }
+
+    fn line(&self) -> String {
+        self.0.line().to_string()
+    }
+}
+
+/// The laptop has missed a removal. Its result is the longer and the earlier one.
+fn office_and_laptop(tags: &[u64]) -> [Device; 2] {
+    let mut laptop = Device::with(tags);
+    let mut office = laptop.clone();
+    office.edit(1, |note| _ = note.tags().remove(&tags[0]));
+    laptop.migrate(&migrator().at(1));
+    office.migrate(&migrator().at(2));
+    [office, laptop]
+}
+
+#[test]
+fn a_result_that_has_seen_a_removal_wins_even_if_it_is_empty() {
+    for (tags, line) in [(&[7, 8][..], "8;"), (&[7], "")] {
+        let [mut office, laptop] = office_and_laptop(tags);
+        office.0.merge(laptop.0);
+        assert_eq!(migrator().replaced(&office.0)[0].line().to_string(), format!("7;{line}"));
+        office.migrate(&migrator());
+        assert_eq!(office.line(), line);
+    }
+}
+
+#[test]
+fn settling_by_the_seen_dots_keeps_the_result_that_has_seen_more_edits() {
+    let [mut office, laptop] = office_and_laptop(&[7, 8]);
+    office.0.merge(laptop.0);
+    office.0.merge(migration().settle::<Note>(office.0.seen()));
+    assert_eq!(office.line(), "8;");
+}
+
+#[test]
+fn a_data_type_that_is_no_struct_keeps_the_result_that_has_seen_more_edits() {
+    let mut office = Causal::<Text>::new();
+    let mut laptop = office.clone();
+    office.mark(&mut Writer::new(ReplicaId::from_u128(1)));
+    let migrate = |text: &mut Causal<Text>, words: &str| {
+        let written = migration().run(text, |new| {
+            new.push(words);
+            Ok::<_, EditError>(())
+        });
+        text.merge(written.unwrap());
+    };
+    migrate(&mut office, "new");
+    migrate(&mut laptop, "older and longer");
+    office.merge(laptop);
+    migrate(&mut office, "a third");
+    assert_eq!(office.to_string(), "new");
+}
+
+#[test]
+fn a_restore_leaves_a_field_that_is_newer_than_the_version_unless_that_was_migrated() {
+    let mut version = Device::with(&[7, 8]);
+    let [mut office, _] = office_and_laptop(&[7, 8]);
+    let mut skipped = Vec::new();
+    office.clone().edit(1, |note| skipped = version.0.restore_into(note));
+    assert_eq!(skipped, [[Step::Field("line".into())]]);
+
+    version.migrate(&migrator().for_restore(office.0.seen().clone()));
+    office.0.merge(Migrator::drafts(&version.0));
+    office.edit(1, |note| skipped = version.0.restore_into(note));
+    office.migrate(&migrator());
+    assert_eq!((office.line(), skipped), ("7;8;".into(), Vec::new()));
+}
+
+/// Each device knows which edits of the old field it has seen, by their numbers.
+#[test]
+fn no_result_stays_that_has_seen_less_than_another_and_all_that_it_lacks_is_missed() {
+    let (mut contests, mut misses) = (0, 0);
+    for seed in 0..150 {
+        let g = &mut Gen::from_size_and_seed(10, seed);
+        let (mut devices, mut runs) = (vec![(Device::with(&[100, 101, 102]), BTreeSet::new()); 3], Vec::new());
+        let mut migrate = |(device, history): &mut (Device, BTreeSet<u64>), time_ms| {
+            let before = device.0.live();
+            device.migrate(&migrator().at(time_ms));
+            if !device.0.live().is_subset(&before) {
+                runs.push((history.clone(), device.line()));
+            }
+        };
+        for step in 0..14 {
+            let (at, other) = (below(g, 3), devices[below(g, 3)].clone());
+            let (device, history) = &mut devices[at];
+            let oldest = device.0.tags().iter().min().copied();
+            match (below(g, 6), oldest) {
+                (0, _) => {
+                    device.edit(at as u128 + 2, |note| _ = note.tags().insert(200 + step));
+                    history.insert(step);
+                }
+                (1, Some(tag)) => {
+                    device.edit(at as u128 + 2, |note| _ = note.tags().remove(&tag));
+                    history.insert(tag);
+                }
+                (2, _) => {
+                    (0..9).for_each(|n| device.edit(at as u128 + 2, |it| it.zoom().write(Timestamp::new(n, 0), n)))
+                }
+                (3, _) => {
+                    device.0.merge(other.0.0);
+                    history.extend(other.1);
+                }
+                _ => migrate(&mut devices[at], below(g, 100) as u64),
+            }
+        }
+        for round in 0..6 {
+            for other in devices.clone() {
+                devices[round % 3].0.0.merge(other.0.0);
+                devices[round % 3].1.extend(other.1);
+            }
+            migrate(&mut devices[round % 3], 100);
+        }
+        let (device, line) = (&devices[0].0, devices[0].0.line());
+        assert!(devices.iter().all(|other| other.0.0 == device.0), "seed {seed}");
+        let is_outdated = |seen: &BTreeSet<u64>| {
+            runs.iter().any(|(more, other)| *other != line && seen.is_subset(more) && seen != more)
+        };
+        assert!(runs.iter().any(|(seen, own)| *own == line && !is_outdated(seen)), "seed {seed}: {line} of {runs:?}");
+        let missed = migrator().missed(&device.0);
+        for tag in device.0.tags().iter() {
+            let is_missed = missed.as_ref().is_some_and(|missed| missed.written.tags().contains(tag));
+            assert_ne!(line.contains(&format!("{tag};")), is_missed, "seed {seed}: {tag}");
+        }
+        assert!(line == line_of(&device.0) || missed.is_some(), "seed {seed}");
+        contests += usize::from(runs.iter().any(|(_, other)| *other != line));
+        misses += usize::from(missed.is_some());
+    }
+    assert!(contests > 50 && misses > 50, "{contests} contests, {misses} misses");
+}

@@ -1,0 +1,83 @@
+//! The migrations of an open document. Its versions go through them, too.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crdt_core::plain::Shape;
+use crdt_core::{Causal, DotStore, Merge as _, Migration, Migrator, Missed};
+
+use super::{Doc, Schema};
+use crate::drive::node::error::Error;
+
+type Fill<S> = dyn Fn(&S, &mut <S as DotStore>::Cursor<'_>) -> Result<(), Error> + Send + Sync;
+
+/// In the order of their first calls.
+pub(super) type Migrations<S> = Mutex<Vec<Known<S>>>;
+
+#[derive(Clone)]
+pub(super) struct Known<S: Schema> {
+    migration: Migration,
+    migrator: Migrator,
+    fill: Arc<Fill<S>>,
+}
+
+impl<S: Schema> Doc<S> {
+    /// Runs a [`Migration`], unless some replica has. `old` is the shape of the old fields. `fill` reads the present data, and
+    /// writes the new fields as [`Migrator::run`] demands. Returns whether the data has changed.
+    ///
+    /// Call it after opening, and again after a sync. Until the document is closed, its [versions](Self::versions) are migrated
+    /// before they are viewed or restored.
+    ///
+    /// # Errors
+    /// That of `fill`.
+    pub fn migrate(
+        &self,
+        name: &str,
+        old: Shape,
+        fill: impl Fn(&S, &mut S::Cursor<'_>) -> Result<(), Error> + Send + Sync + 'static,
+    ) -> Result<bool, Error> {
+        let migration = Migration::named(name);
+        let known = Known { migration, migrator: Migrator::new(migration).reading(old), fill: Arc::new(fill) };
+        let has_changed = self.node().migrate_with(known.migrator.clone(), &*known.fill)?;
+        let mut all = self.migrations();
+        match all.iter_mut().find(|other| other.migration == migration) {
+            Some(earlier) => *earlier = known,
+            None => all.push(known),
+        }
+        Ok(has_changed)
+    }
+
+    /// Returns the edits of the old fields that the result of a migration has not seen. It is `None` if there are none, or if
+    /// [`migrate`](Self::migrate) was not called with this name.
+    #[must_use]
+    pub fn missed(&self, name: &str) -> Option<Missed<S>> {
+        let migrator = self.migrator(name)?;
+        self.node().read_causal(|state| migrator.missed(state))
+    }
+
+    /// Says that the [missed](Self::missed) edits are dealt with, on all replicas.
+    pub fn dismiss_missed(&self, name: &str) {
+        if let Some(migrator) = self.migrator(name) {
+            self.node().dismiss_missed(migrator);
+        }
+    }
+
+    pub(super) fn migrated(
+        &self,
+        mut version: Causal<S>,
+        adapt: impl Fn(Migrator) -> Migrator,
+    ) -> Result<Causal<S>, Error> {
+        let all = self.migrations().clone();
+        for Known { migrator, fill, .. } in all {
+            version.merge(adapt(migrator).run(&version, |new| fill(&version, new))?);
+        }
+        Ok(version)
+    }
+
+    fn migrator(&self, name: &str) -> Option<Migrator> {
+        self.migrations().iter().find(|known| known.migration == Migration::named(name)).map(|it| it.migrator.clone())
+    }
+
+    fn migrations(&self) -> MutexGuard<'_, Vec<Known<S>>> {
+        self.0.migrations.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

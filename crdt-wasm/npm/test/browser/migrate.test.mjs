@@ -1,0 +1,55 @@
+// A user who may only read runs a migration, through a real relay.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { migrate, t } from "crdt-wasm";
+import { webSocket } from "crdt-wasm/connect";
+import { openDocuments } from "crdt-wasm/documents";
+import { memoryStore } from "crdt-wasm/store";
+import WebSocket from "ws";
+
+import { until } from "../wait.mjs";
+import { startRelay } from "./relay.mjs";
+
+const [before, after] = [{ todos: t.wholeList(t.lwwRegister()) }, { tasks: t.wholeList(t.text()) }];
+const migration = { name: "tasks", from: before, to: ({ todos }) => ({ tasks: todos }) };
+
+for (const newer of ["reader", "writer", "neither"]) {
+  test(`a reader ends equal to the writers and can log out, if ${newer} has seen more`, async (context) => {
+    const relay = await startRelay('[documents.plan]\ntokens = "write"\nreaders = "read"\n');
+    context.after(relay.stop);
+    const start = (token) => openDocuments({ store: memoryStore(), server: webSocket(relay.url, { token, open: (url, protocols) => new WebSocket(url, protocols) }) });
+    const [old, writer, reader] = await Promise.all([start("write"), start("write"), start("read")]);
+    context.after(() => Promise.all([old, writer, reader].map((documents) => documents.dispose())));
+    async function visit(documents, schema, f) {
+      const page = await documents.open({ schema, documentId: "plan" });
+      f?.(page.doc);
+      await page.whenSynced();
+      await page.close();
+    }
+    await visit(old, before, (doc) => doc.assign({ todos: ["milk", "Bob"] }));
+    for (const documents of [writer, reader]) await visit(documents, before);
+    if (newer !== "neither") {
+      await visit(old, before, ({ root }) => root.todos.push("pay"));
+      await visit({ reader, writer }[newer], before);
+    }
+
+    const read = await reader.open({ schema: after, documentId: "plan" });
+    assert.ok(migrate(read.doc, migration));
+    await read.whenSynced();
+    const written = await writer.open({ schema: after, documentId: "plan" });
+    migrate(written.doc, migration);
+    written.doc.root.tasks.at(0).update("oat milk");
+    const expected = ["oat milk", "Bob", ...(newer === "writer" ? ["pay"] : [])];
+    await until(() => String(read.doc.snapshot().tasks) === String(expected));
+    await read.whenSynced();
+    await read.close();
+
+    // It migrates before it hears again that it may only read.
+    const again = await reader.open({ schema: after, documentId: "plan" });
+    assert.equal(migrate(again.doc, migration), false);
+    await again.whenSynced();
+    assert.deepEqual([again.doc.snapshot().tasks, written.doc.snapshot().tasks], [expected, expected]);
+    assert.deepEqual(await reader.logout(), { done: true, unsent: [] });
+  });
+}

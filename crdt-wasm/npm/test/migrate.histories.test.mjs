@@ -1,0 +1,225 @@
+// Migrations on devices that were apart: which result stays, what is reported, and versions from before them.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { copyOf, createDoc, dismissMissed, idsOf, migrate, readAs, t } from "crdt-wasm";
+import { memoryStore } from "crdt-wasm/store";
+import { openVersions } from "crdt-wasm/versions";
+
+import { chance } from "./chance.mjs";
+import { meet, sleep } from "./help.mjs";
+import { forSeeds } from "./plain/data.mjs";
+
+const rows = (title) => t.wholeList(t.struct({ title, note: t.text() }));
+const [a, b, c] = [{ todos: t.wholeList(t.struct({ title: t.lwwRegister() })) }, { tasks: rows(t.text()) }, { cards: rows(t.lwwRegister()) }];
+const toTasks = { name: "tasks", from: a, into: b, to: ({ todos }) => ({ tasks: todos }) };
+const toCards = { name: "cards", from: b, to: ({ tasks }) => ({ cards: tasks }) };
+const RELEASES = [[a, []], [b, [toTasks]], [c, [toTasks, toCards]]];
+
+/** Opens some bytes as one release of an application does. `told` gets its notices and conflicts. */
+function open(release, initial, told = []) {
+  const [fields, migrations] = RELEASES[release];
+  const doc = createDoc({ schema: { ...fields, zoom: t.lwwRegister() }, documentId: "d", initial });
+  doc.onNotice((notice) => told.push(notice));
+  doc.onConflict(({ written }) => told.push({ written }));
+  for (const migration of migrations) migrate(doc, migration);
+  return Object.assign(doc, { told, list: doc.root[Object.keys(fields)[0]] });
+}
+
+function withTodos(...titles) {
+  const doc = open(0);
+  doc.assign({ todos: titles.map((title) => ({ title })) });
+  return doc;
+}
+
+const titlesOf = (doc) => doc.list.snapshot().map(({ title }) => title);
+
+for (const release of [1, 2]) {
+  test(`a stale device changes nothing, however much it has edited elsewhere, after ${release} migrations`, async () => {
+    const old = withTodos("milk", "Bob", "an obsolete thing");
+    const stale = open(0, old.encode());
+    for (let zoom = 0; zoom < 50; zoom++) stale.root.zoom.set(zoom);
+    const laptop = open(release, stale.encode());
+    old.list.remove(2);
+    await sleep(2);
+    const office = open(release, old.encode());
+    office.list.at(0).note.update("a week of notes");
+    office.list.remove(1);
+    meet(laptop, office);
+    for (const doc of [laptop, office]) assert.deepEqual(doc.list.snapshot(), [{ title: "milk", note: "a week of notes" }]);
+    assert.deepEqual(office.told.filter(({ missed, written }) => missed ?? written), []);
+  });
+}
+
+test("equal results of different histories count once, with everybody's edits", () => {
+  const old = withTodos("milk");
+  const phone = open(1, old.encode());
+  old.list.assign([{ title: "tea" }]);
+  old.list.assign([{ title: "milk" }]);
+  const laptop = open(1, old.encode());
+  phone.list.at(0).note.update("one");
+  laptop.list.at(0).title.insert(4, "!");
+  meet(phone, laptop);
+  assert.deepEqual([phone.list.snapshot(), phone.told, laptop.told], [[{ title: "milk!", note: "one" }], [], []]);
+});
+
+test("a replaced result is reported whole, with its deletions", async () => {
+  const old = withTodos("milk", "Bob");
+  const office = open(1, old.encode());
+  office.list.at(0).note.update("oat");
+  office.list.remove(1);
+  old.list.push({ title: "pay" });
+  const laptop = open(1, old.encode());
+  laptop.merge(office.encode());
+  await sleep(0);
+  assert.deepEqual(titlesOf(laptop), ["milk", "Bob", "pay"]);
+  assert.deepEqual(laptop.told.find(({ replaced }) => replaced).replaced.tasks, [{ title: "milk", note: "oat" }]);
+  assert.ok(laptop.told.some(({ written }) => written === "oat"));
+});
+
+test("late edits of the old fields are reported at each opening, until they are dismissed", async () => {
+  const old = withTodos("milk", "Bob", "tea");
+  const doc = open(1, old.encode());
+  old.list.at(1).title.set("Ann");
+  old.list.remove(0);
+  doc.merge(old.encode());
+  const again = open(1, doc.encode());
+  dismissMissed(doc, "tasks");
+  const last = open(1, doc.encode());
+  await sleep(0);
+  const notice = { kind: "migrated", name: "tasks", missed: { written: { todos: [{ title: "Ann" }] }, removed: 3 } };
+  assert.deepEqual([doc.told, again.told, last.told], [[notice], [notice], []]);
+  assert.throws(() => dismissMissed(doc, "other"), { code: "BAD_VALUE" });
+});
+
+test("a later migration reports that an earlier one's result has given way to an empty one", async () => {
+  const old = withTodos("milk");
+  const doc = open(2, old.encode());
+  old.list.remove(0);
+  doc.merge(open(1, old.encode()).encode());
+  await sleep(0);
+  assert.ok(doc.told.some(({ name, missed }) => name === "cards" && missed.removed > 0));
+});
+
+test("`to` carries a reference to an item over", () => {
+  const from = { ...a, chosen: t.lwwRegister() };
+  const old = createDoc({ schema: from, documentId: "d" });
+  old.assign({ todos: [{ title: "milk" }, { title: "Bob" }] });
+  old.root.chosen.set(old.root.todos.ids()[1]);
+  const doc = createDoc({ schema: { titles: t.lwwMap(), current: t.text() }, documentId: "d", initial: old.encode() });
+  migrate(doc, { name: "by id", from, to: ({ todos, chosen }) => ({ current: chosen, titles: Object.fromEntries(idsOf(todos).map((id, at) => [id, todos[at].title])) }) });
+  assert.equal(doc.snapshot().titles[doc.snapshot().current], "Bob");
+  assert.throws(() => idsOf([1]), { code: "BAD_VALUE" });
+});
+
+for (const release of [1, 2]) {
+  test(`versions from before ${release} migrations are viewed and restored with their content`, async () => {
+    const [old, store] = [withTodos(), memoryStore()];
+    const [before, saved] = [await openVersions(old, { store }), []];
+    for (const titles of [[], ["milk", "Bob"], ["Bob", "pay"]]) {
+      old.assign({ todos: titles.map((title) => ({ title })) });
+      saved.push([(await before.save()).id, titles]);
+    }
+    for (const [id, titles] of saved) {
+      for (const force of [false, true]) {
+        const doc = open(release, old.encode());
+        doc.list.push({ title: "later" });
+        const [versions, twin, history] = [await openVersions(doc, { store }), open(release, doc.encode()), doc.undo()];
+        assert.deepEqual(Object.values((await versions.view(id)).snapshot())[0].map(({ title }) => title), titles);
+        assert.deepEqual(await versions.restore(id, { force }), { skipped: [] });
+        if (!force) await (await openVersions(twin, { store })).restore(id);
+        const restored = open(release, doc.encode());
+        meet(restored, twin);
+        assert.deepEqual(titlesOf(restored), titles);
+        history.undo();
+        assert.deepEqual(titlesOf(doc), ["Bob", "pay", "later"]);
+      }
+    }
+    const doc = open(release, old.encode());
+    const versions = await openVersions(doc, { store });
+    assert.deepEqual(await versions.diff(saved[2][0]), []);
+    doc.merge(await copyOf(await versions.view(saved[1][0])));
+    assert.deepEqual(titlesOf(doc), ["Bob", "pay"]);
+  });
+}
+
+test("without its migration, an older version is refused, but an older client still restores it", async () => {
+  const [old, store] = [withTodos("milk"), memoryStore()];
+  const before = await openVersions(old, { store });
+  const { id } = await before.save();
+  old.list.push({ title: "Bob" });
+  old.merge(open(2, old.encode()).encode());
+  const doc = createDoc({ schema: c, documentId: "d", initial: old.encode() });
+  const versions = await openVersions(doc, { store });
+  for (const call of ["view", "restore", "diff"]) await assert.rejects(versions[call](id), { code: "SCHEMA", message: /^cards/ });
+  migrate(doc, toCards);
+  await assert.rejects(versions.view(id), { code: "SCHEMA", message: /^tasks/ });
+  assert.deepEqual([await before.restore(id), titlesOf(old), readAs(old, c).cards.length], [{ skipped: [] }, ["milk"], 2]);
+});
+
+for (const newest of [1, 2]) {
+  test(`in random histories with ${newest} migrations, each word shows once, was removed, or is reported`, async (context) => {
+    const tally = { contested: 0, equal: 0, reported: 0 };
+    let now = 0;
+    context.mock.method(Date, "now", () => now);
+    await forSeeds(160, async (_, seed) => {
+      const [below, told, words, removed, runs] = [chance(seed), [], ["<a>", "<b>", "<c>"], new Set(), []];
+      const first = withTodos(...words);
+      // `history` has the edits of the first schema that a device has seen.
+      const devices = [0, 1, 2].map(() => ({ release: 0, doc: open(0, first.encode(), told), history: new Set() }));
+      let current;
+      const spy = context.mock.method(toTasks, "to", ({ todos }) => (runs.push([new Set(current.history), String(todos.map(({ title }) => title))]), { tasks: todos }));
+      const word = () => words[words.push(`<${words.length}>`) - 1];
+      const restart = (release) => {
+        const { doc } = current;
+        Object.assign(current, { release, doc: open(release, doc.encode(), told) });
+        doc.dispose();
+      };
+      const take = ({ doc, history }) => (history.forEach((edit) => current.history.add(edit)), current.doc.merge(doc.encode()));
+      const notes = [];
+      for (let step = 0; step < 18; step++) {
+        [current, now] = [devices[below(3)], 1e12 + 1_000 * step + below(20_000)];
+        const { doc, release, history } = current;
+        const [act, count] = [below(9), titlesOf(doc).length];
+        if (act === 0) take(devices[below(3)]);
+        else if (act === 1) for (let zoom = 0; zoom < 9; zoom++) doc.root.zoom.set(zoom);
+        else if (act < 4) restart(Math.min(newest, release + below(3)));
+        else if (release > 0) {
+          if (count > 0) doc.list.at(below(count)).note.insert(0, notes[notes.push(word()) - 1]);
+        } else if (act === 4) history.add(doc.list.push({ title: word() }) && words.at(-1));
+        else if (act === 5 && count > 0) {
+          const at = below(count);
+          history.add(`-${titlesOf(doc)[at]}`);
+          removed.add(titlesOf(doc)[at]);
+          doc.list.remove(at);
+        }
+      }
+      for (current of devices) restart(newest);
+      for (let round = 0; round < 3; round++) for (current of devices) devices.forEach(take);
+      const last = open(newest, current.doc.encode());
+      await sleep(0);
+      spy.mock.restore();
+
+      for (const { doc } of devices) assert.deepEqual(doc.encode(), last.encode());
+      const [titles, shown] = [titlesOf(last), JSON.stringify(last.list)];
+      const missed = last.told.filter((notice) => notice.missed);
+      // A whole snapshot has nearly all words, so it does not count. The old fields must be reported to a new device, too.
+      const reports = JSON.stringify([missed, told.filter(({ written }) => written)]);
+      for (const each of words) {
+        assert.ok(shown.split(each).length <= 2, `${each} shows twice`);
+        assert.ok(shown.includes(each) || removed.has(each) || reports.includes(each), `${each} is lost`);
+        assert.ok(!(shown.includes(each) && removed.has(each)) || missed.length > 0, `${each} is back`);
+      }
+      if (newest === 1) {
+        const isOutdated = (seen) => runs.some(([more, other]) => other !== String(titles) && more.size > seen.size && [...seen].every((edit) => more.has(edit)));
+        assert.ok(runs.some(([seen, own]) => own === String(titles) && !isOutdated(seen)), "an outdated result stays");
+      }
+      const isEqual = runs.every(([, own]) => own === runs[0][1]);
+      if (isEqual && newest === 1) assert.ok(notes.every((note) => shown.includes(note)));
+      tally[isEqual ? "equal" : "contested"]++;
+      tally.reported += Number(notes.some((note) => !shown.includes(note)));
+      for (const doc of [first, last, ...devices.map((device) => device.doc)]) doc.dispose();
+    });
+    assert.ok(tally.contested >= 10 && tally.equal >= 1 && tally.reported >= 5, JSON.stringify(tally));
+  });
+}

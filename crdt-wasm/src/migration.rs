@@ -1,0 +1,80 @@
+//! The functions of the seam for migrations. JavaScript makes the new data, and crdt-core decides all else.
+
+use crdt_sync::crdt_core::{Migration, Migrator, Need};
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use crate::code::Code;
+use crate::convert::In;
+use crate::rows::dots;
+use crate::seam::{bytes, with};
+use crate::tables::MigrationQuery;
+
+fn read_migration(from: &mut In<'_>) -> Result<Migration, Code> {
+    Ok(Migration::named(str::from_utf8(from.bytes()?).map_err(|_| Code::BadValue)?))
+}
+
+/// Answers a query about a migration. `about` is its name, its old shape, and for a restore what the restoring replica has seen.
+#[wasm_bindgen]
+pub fn migration(doc: u32, query: u32, about: &[u8], data: &[u8], wall: f64) -> Vec<u8> {
+    bytes(|out| {
+        with(doc, |doc| {
+            let (mut from, state) = (In::new(about), doc.replica.state());
+            let migrator = Migrator::new(read_migration(&mut from)?).reading(from.shape(0)?).at(wall as u64);
+            let migrator = match (from.rest(), doc.replica.readable()) {
+                ([], None) => migrator,
+                ([], Some(at_server)) => migrator.read_only(at_server),
+                (seen, _) => migrator.for_restore(dots(seen)?),
+            };
+            match MigrationQuery::of(query).ok_or(Code::BadBytes)? {
+                MigrationQuery::Digest => out.raw(&migrator.digest(state).to_le_bytes()),
+                MigrationQuery::Need => {
+                    let need = migrator.need(state);
+                    [Need::FirstResult, Need::NewResult, Need::Comparison]
+                        .iter()
+                        .for_each(|it| out.u8((*it == need).into()));
+                    out.u32(migrator.removed_results(state.seen()));
+                }
+                MigrationQuery::Writer => out.id(migrator.writer(state, data)),
+                MigrationQuery::Finish => {
+                    let mut from = In::new(data);
+                    let result = if data.is_empty() { None } else { Some((from.id()?, doc.decode(from.rest())?)) };
+                    let written = migrator.finish(state, result);
+                    out.u8(Migration::changes_data(written.seen()).into());
+                    out.raw(&written.encode());
+                }
+                MigrationQuery::Replaced => migrator.replaced(state).iter().for_each(|it| out.bytes(&it.encode())),
+                MigrationQuery::Missed => {
+                    if let Some(missed) = migrator.missed(state) {
+                        out.count(missed.removed);
+                        out.bytes(&missed.written.encode());
+                    }
+                }
+                MigrationQuery::Dismiss => out.raw(&migrator.dismiss(state).encode()),
+            }
+            Ok(())
+        })
+    })
+}
+
+/// What a replica merges before it restores this document, which is a migrated version.
+#[wasm_bindgen]
+pub fn migration_drafts(doc: u32) -> Vec<u8> {
+    bytes(|out| with(doc, |doc| Ok(out.raw(&Migrator::drafts(doc.replica.state()).encode()))))
+}
+
+/// The fields of a shape that a version lacks because of a migration. The names of the known migrations follow the shape.
+#[wasm_bindgen]
+pub fn fields_lacked(doc: u32, version: &[u8], about: &[u8]) -> Vec<u8> {
+    bytes(|out| {
+        with(doc, |doc| {
+            let (mut from, mut known) = (In::new(about), Vec::new());
+            let shape = from.shape(0)?;
+            while !from.left().is_empty() {
+                known.push(read_migration(&mut from)?);
+            }
+            let lacked = Migration::fields_lacked(&doc.decode(version)?, doc.replica.state(), &shape, &known);
+            lacked.iter().for_each(|path| out.path(path));
+            Ok(())
+        })
+    })
+}
