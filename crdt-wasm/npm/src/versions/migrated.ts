@@ -19,7 +19,13 @@ export function migrated<S extends Schema>(doc: Doc<S>, version: Uint8Array, isR
     about.raw(shapeOfSchema(schema));
     for (const { name } of migrations) about.block(utf8(name));
     const lacked = answerOf(seam.fields_lacked(core.doc, version, about.done()));
-    if (!lacked.done) throw new CrdtError("SCHEMA", `${readPath(lacked).map(({ value }) => value).join(".")}: the version is older than the migration that has filled it: call migrate first`);
+    if (!lacked.done)
+      throw new CrdtError(
+        "SCHEMA",
+        `${readPath(lacked)
+          .map(({ value }) => value)
+          .join(".")}: the version is older than the migration that has filled it: call migrate first`,
+      );
   }
   if (migrations.length === 0) return version;
   const copy = createDoc({ schema: definition.schema, initial: version });
