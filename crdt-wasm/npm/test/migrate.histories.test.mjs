@@ -8,7 +8,7 @@ import { openVersions } from "crdt-wasm/versions";
 
 import { chance } from "./chance.mjs";
 import { meet, sleep } from "./help.mjs";
-import { forSeeds } from "./plain/data.mjs";
+import { bare, forSeeds } from "./plain/data.mjs";
 
 const rows = (title) => t.wholeList(t.struct({ title, note: t.text() }));
 const [a, b, c] = [{ todos: t.wholeList(t.struct({ title: t.lwwRegister() })) }, { tasks: rows(t.text()) }, { cards: rows(t.lwwRegister()) }];
@@ -84,8 +84,10 @@ test("late edits of the old fields are reported at each opening, until they are 
   old.list.remove(0);
   doc.merge(old.encode());
   const again = open(1, doc.encode());
-  dismissMissed(doc, "tasks");
-  const last = open(1, doc.encode());
+  const dismissing = createDoc({ schema: b, documentId: "d", initial: doc.encode() });
+  dismissing.onNotice(({ name }) => dismissMissed(dismissing, name));
+  migrate(dismissing, toTasks);
+  const last = open(1, dismissing.encode());
   await sleep(0);
   const notice = { kind: "migrated", name: "tasks", missed: { written: { todos: [{ title: "Ann" }] }, removed: 3 } };
   assert.deepEqual([doc.told, again.told, last.told], [[notice], [notice], []]);
@@ -142,6 +144,23 @@ for (const release of [1, 2]) {
     assert.deepEqual(titlesOf(doc), ["Bob", "pay"]);
   });
 }
+
+test("a version is restored into each type of field that a migration has filled", async () => {
+  const [from, store] = [{ name: t.lwwRegister() }, memoryStore()];
+  const schema = { name: t.text(), rich: t.richText(), tree: t.tree(t.text()), json: t.wholeJson(), map: t.wholeMap(t.text()), count: t.counter(), last: t.lwwRegister() };
+  const to = ({ name }) => ({ name, rich: name, tree: { root: [{ data: name, children: [] }] }, json: { names: [name] }, map: { [name]: name }, count: name.length, last: name });
+  const [old, migration] = [createDoc({ schema: from, documentId: "d" }), { name: "all", from, to }];
+  old.root.name.set("Draft");
+  const { id } = await (await openVersions(old, { store })).save();
+  old.root.name.set("Plan");
+  const [doc, expected] = [createDoc({ schema, documentId: "d", initial: old.encode() }), createDoc({ schema })];
+  migrate(doc, migration);
+  await (await openVersions(doc, { store })).restore(id);
+  const again = createDoc({ schema, documentId: "d", initial: doc.encode() });
+  expected.assign(to({ name: "Draft" }));
+  assert.equal(migrate(again, migration), false);
+  assert.deepEqual([bare(doc), bare(again)], [bare(expected), bare(expected)]);
+});
 
 test("without its migration, an older version is refused, but an older client still restores it", async () => {
   const [old, store] = [withTodos("milk"), memoryStore()];

@@ -86,10 +86,16 @@ export function migrate(doc: Doc<Schema>, migration: AnyMigration): boolean {
   const all = runners.get(doc) ?? new Map<string, Runner>();
   const runner = all.get(name) ?? new Runner(doc, migration);
   runner.migration = migration;
-  const wrote = runner.update(true);
+  // First, as a listener of its notices may call `dismissMissed`.
   runners.set(doc, all.set(name, runner));
-  inside.arrivals.tasks.set(name, () => runner.update(false));
-  return wrote;
+  try {
+    inside.arrivals.tasks.set(name, () => runner.update(false));
+    return runner.update(true);
+  } catch (error) {
+    all.delete(name);
+    inside.arrivals.tasks.delete(name);
+    throw error;
+  }
 }
 
 /**
