@@ -16,7 +16,7 @@ use crate::replica::{Doc, spelled_key};
 use crate::seam::{bytes, with_new_items};
 use crate::tables::{PlanOp, Planned};
 
-/// About so many bytes are written in one edit, which becomes one record. A record has at most 65,536 dots, and a letter is one.
+/// About so many bytes of a batch are written in one edit of the replica.
 pub(crate) const EDIT_BYTES: usize = 24 << 10;
 /// An edit may grow to this if that completes a new item.
 pub(crate) const ITEM_BYTES: usize = 32 << 10;

@@ -1,7 +1,7 @@
 //! What comes out: frames, rows, changes and events, in one buffer.
 
 use crdt_sync::crdt_core::small::Nested as _;
-use crdt_sync::crdt_core::{Causal, Delta, Document, DotRun, DotSet, Merge as _, Step};
+use crdt_sync::crdt_core::{COUNTER_MAX, Causal, Delta, Document, DotRun, DotSet, Merge as _, Step};
 use crdt_sync::{Event, Outcome, PeerId, RefuseReason, RepairTier};
 
 use crate::acks::without_gap;
@@ -10,6 +10,7 @@ use crate::change;
 use crate::code::Code;
 use crate::convert::Out;
 use crate::replica::Doc;
+use crate::rows::dots_to_bytes;
 use crate::tables::{Happened, Misfit, Output};
 
 impl Doc {
@@ -44,12 +45,24 @@ impl Doc {
         }
         // A frame that its peer could not read ends the link.
         self.write_events();
-        if self.deltas.is_some_and(|link| self.replica.take_left_out(link)) {
-            self.items.u8(Output::Delta as u8);
-            self.items.bytes(&[]);
-        }
+        self.write_left_out(None);
         out.f64(self.replica.poll_timeout().map_or(-1.0, |due| due.0 as f64));
         out.raw(&core::mem::take(&mut self.items).into_bytes());
+    }
+
+    /// Reports that the deltas lack edits, if they do, with a version that has none of these. `before` is the own counter before
+    /// the batch that has just ended. Without it, nothing is known of the edits, and there is no version.
+    pub(crate) fn write_left_out(&mut self, before: Option<u64>) {
+        if !self.deltas.is_some_and(|link| self.replica.take_left_out(link)) {
+            return;
+        }
+        let version = before.map(|before| {
+            let mut batch = DotSet::new();
+            batch.insert_run(self.replica.id(), before + 1, COUNTER_MAX);
+            dots_to_bytes(&self.replica.state().seen().difference(&batch))
+        });
+        self.items.u8(Output::LeftOut as u8);
+        self.items.bytes(&version.unwrap_or_default());
     }
 
     pub(crate) fn write_events(&mut self) {

@@ -44,9 +44,6 @@ const LINK_BYTES_MAX: usize = 1 << 20;
 /// A record is closed once it has about this size between two batches. So records of small batches fit a datagram.
 const RECORD_BYTES: usize = 1_200;
 
-/// The same within a batch. Peers get a smaller batch in one step. If it fits no frame of a link, a repair brings it.
-const BATCH_BYTES: usize = 24 << 10;
-
 /// Makes an edit at the root, with the handles at hand.
 pub(crate) type Editor<'e> = dyn FnMut(&mut Edit<'_, Document>, &Handles) -> Result<(), Code> + 'e;
 
@@ -122,13 +119,16 @@ impl Doc {
         config.limits.log_bytes_max = LOG_BYTES_MAX;
         config.limits.log_memory_bytes_max = LOG_BYTES_MAX;
         config.limits.link_bytes_max = LINK_BYTES_MAX;
-        config.limits.flush_bytes = BATCH_BYTES;
+        // Between batches, this closes a record at a sixteenth of its dots. The next batch has the rest, and can still be pushed.
+        config.limits.flush_bytes = 16 * RECORD_BYTES;
         let part = |at: usize| u64::from_le_bytes(seed[at..at + 8].try_into().expect("eight bytes"));
         let (time_hi, state_seed) = (stored.time_hi, stored.seed);
         let mut acks = core::mem::take(&mut stored.acks);
         let ledger = Ledger::new(core::mem::take(&mut stored.checkpoints), &acks);
         let (state, loaded) = stored.into_loaded(scope, fresh);
-        let replica = Replica::open_state(state, loaded, config, fresh, seed, now)?;
+        let mut replica = Replica::open_state(state, loaded, config, fresh, seed, now)?;
+        // A batch is atomic, because it lies in one record. If that fits no frame, a repair brings it.
+        replica.group_edits();
         acks.note(replica.id(), 0);
         let written = rows::Written { time_hi, uncovered: replica.frontier().clone() };
         let mut doc = Self {
@@ -461,6 +461,7 @@ impl Doc {
         }
         self.replica.flush_if_full(RECORD_BYTES, self.now);
         self.settle();
+        self.write_left_out(before);
         out.count(ticket?.0);
         out.id(self.replica.id());
         let last = self.own_last();

@@ -59,6 +59,7 @@ tables! {
         Changed = 4,
         Event = 5,
         Withdraw = 6,
+        LeftOut = 7,
     }
 
     /// An event of a document.

@@ -49,6 +49,8 @@ pub(super) struct Journal<S: Model> {
     sketch: LiveSketch,
     log: Log<S>,
     open: Option<OpenRecord<S>>,
+    /// No edit closes the open record, as the next one may belong to the same group.
+    groups_edits: bool,
     pending: Pending,
     #[cfg(feature = "feed")]
     feed: Option<Feed>,
@@ -59,6 +61,7 @@ pub(super) struct Journal<S: Model> {
 /// Edits since the last batch: one record in the making.
 struct OpenRecord<S: Model> {
     own: Own,
+    /// Incomplete once the record has too many dots to be sent.
     delta: S::Delta,
     /// About how long its bytes will be.
     len: usize,
@@ -150,6 +153,7 @@ impl<S: Model> Journal<S> {
             sketch: LiveSketch::asleep(SketchKey::of(config)),
             log: Log::new(&loaded.log),
             open: None,
+            groups_edits: false,
             pending,
             #[cfg(feature = "feed")]
             feed: None,

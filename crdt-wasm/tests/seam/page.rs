@@ -171,6 +171,7 @@ impl Page {
                     polled.events.push(kind);
                     polled.answers.extend(from.event(kind));
                 }
+                7 => _ = from.bytes(),
                 other => panic!("no item has the tag {other}"),
             }
         }

@@ -157,14 +157,23 @@ impl<S: Model> Replica<S> {
         let untold = faulty!(self.config, RemovalUntold) && delta.entry_count() == 0;
         let told = if untold { self.data_type().retiring(delta.own().clone(), DotSet::new()) } else { delta };
         self.extend_open_record(own, told, now);
-        if self.journal.extend_lease(own.last) {
-            let ticket = self.journal.next_ticket();
-            self.commit(now);
+        let (needs_lease, ticket) = (self.journal.extend_lease(own.last), self.journal.next_ticket());
+        if self.journal.groups_edits() {
             return ticket;
         }
-        let ticket = self.journal.next_ticket();
-        self.flush_if_full(self.config.limits.flush_bytes, now);
+        if needs_lease {
+            self.commit(now);
+        } else {
+            self.flush_if_full(self.config.limits.flush_bytes, now);
+        }
         ticket
+    }
+
+    /// Keeps edits that follow each other in one record from now on, whatever their size. Stores and peers then get a group of
+    /// edits whole or not at all. Pass no other input within a group, and call [`flush_if_full`](Self::flush_if_full) after it.
+    #[doc(hidden)]
+    pub fn group_edits(&mut self) {
+        self.journal.group_edits();
     }
 
     /// Flushes if the latest edits take about this many bytes. The size is an estimate, so half as many may be enough.

@@ -21,6 +21,13 @@ const ID_BYTES: usize = 24;
 /// Up to this weight, an estimate is too far below every limit to need the bytes.
 const WEIGHED_MAX: usize = 512;
 
+impl<S: Model> OpenRecord<S> {
+    /// Such a record is neither logged nor sent. The store and repairs read its entries from the state, so it needs no copy of them.
+    fn has_too_many_dots(&self, config: &Config) -> bool {
+        self.own.last - self.own.first >= config.limits.record_dots_max
+    }
+}
+
 impl<S: Model> Journal<S> {
     /// When the open record has to be closed, if there is one.
     pub(crate) fn record_due(&self) -> Option<Steady> {
@@ -47,11 +54,19 @@ impl<S: Model> Journal<S> {
         HEAD_BYTES + delta.weigh().0 + HEAD_BYTES * delta.retired().run_count()
     }
 
+    pub(crate) fn group_edits(&mut self) {
+        self.groups_edits = true;
+    }
+
+    pub(crate) fn groups_edits(&self) -> bool {
+        self.groups_edits
+    }
+
     /// Whether the open record has to be closed before this edit. A dot that was skipped (somebody else's, under this id) ends
-    /// the run that a record is. So does what would make it too long to be pushed.
+    /// the run that a record is. So does what would make it too long to be pushed, unless edits come in groups.
     pub(crate) fn ends_record(&self, config: &Config, own: Own, len: usize) -> bool {
-        let bytes_max = config.limits.record_bytes_max;
-        self.open.as_ref().is_some_and(|open| open.own.last + 1 != own.first || open.len + len > bytes_max)
+        let is_too_long = |open: &OpenRecord<S>| !self.groups_edits && open.len + len > config.limits.record_bytes_max;
+        self.open.as_ref().is_some_and(|open| open.own.last + 1 != own.first || is_too_long(open))
     }
 
     pub(crate) fn extend_record(
@@ -66,8 +81,10 @@ impl<S: Model> Journal<S> {
         match &mut self.open {
             Some(open) => {
                 open.own.last = own.last;
-                open.delta.join(delta);
-                open.len += len;
+                open.len = open.len.saturating_add(len);
+                if !open.has_too_many_dots(config) {
+                    open.delta.join(delta);
+                }
             }
             None => {
                 self.open = Some(OpenRecord {
@@ -86,13 +103,15 @@ impl<S: Model> Journal<S> {
     pub(crate) fn is_record_full(&mut self, config: &Config, bytes: usize) -> bool {
         let (Some(open), limits) = (&mut self.open, &config.limits) else { return false };
         let dots = open.own.last - open.own.first + 1;
+        let share = (limits.flush_bytes / bytes.max(1)).clamp(1, 16) as u64;
+        if dots >= limits.record_dots_max / share {
+            return true;
+        }
         // What was overwritten since is not in it, and a name that many entries share is in it once.
-        let heavy = open.len >= bytes && {
+        open.len >= bytes && {
             open.len = open.delta.encode().len();
             2 * open.len >= bytes
-        };
-        let share = (limits.flush_bytes / bytes.max(1)).clamp(1, 16) as u64;
-        heavy || dots >= limits.record_dots_max / share
+        }
     }
 
     pub(crate) fn take_open_record(&mut self, config: &Config) -> Option<(Own, S::Delta)> {
@@ -101,6 +120,9 @@ impl<S: Model> Journal<S> {
             self.move_frontier();
             #[cfg(any(test, feature = "sim"))]
             self.frontier.clone_from(&open.frontier);
+        }
+        if open.has_too_many_dots(config) {
+            return Some((open.own, open.delta.data_type().retiring(open.own.to_dot_set(), DotSet::new())));
         }
         Some((open.own, open.delta))
     }

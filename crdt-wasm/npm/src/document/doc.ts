@@ -116,9 +116,8 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * Combines many edits into one: listeners are called once, at the end. Each edit is visible at once, also inside the function.
    * An `edit` inside another `edit` becomes part of it.
    *
-   * It is not a transaction. If it writes more than about 10 kB, or makes more than 60,000 writes, other replicas may get its writes
-   * in several steps, in order. A write to a `boundedCounter` uses 20 of those bytes for each replica that this one has given rights to.
-   * For all or nothing, write one value, or use {@link commit}.
+   * The store and other replicas get the edit whole or not at all, whatever its size. It does not keep others from editing
+   * concurrently: use {@link commit} for that.
    *
    * If the function throws, the edits before that stay, listeners are called, and the error is passed on.
    *
@@ -337,8 +336,8 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   /**
    * Calls a function with the bytes of each edit made here, once it is stored. Use it to send edits over a transport of your own:
    * a replica that merges the bytes has the edit. `origin` is what was passed to `edit`. If bytes get lost, `deltaSince` gives
-   * what is missing. The bytes hold the whole document after a very large edit, or after many edits behind a slow store. They
-   * have no origin then.
+   * what is missing. An edit is never split, so its bytes are as long as it is large. Several very large edits in a row, or many
+   * edits behind a slow store, come together and without an origin.
    * @returns a function that removes the listener.
    */
   onDelta(listener: (bytes: Bytes, origin: unknown) => void): () => void {

@@ -7,6 +7,13 @@ import type { Core } from "../fields/core.js";
 import { bytesOf, ok, seam } from "../ffi/wasm.js";
 import type { PendingWrites } from "./writes.js";
 
+interface Owed {
+  /** The version before the first of the edits, if it is known. */
+  readonly since?: Bytes | undefined;
+  /** Several edits have none. */
+  readonly origin?: unknown;
+}
+
 export class DeltaExport {
   /** The origin of the latest edit, or of the merge that is running. */
   origin: unknown;
@@ -15,9 +22,9 @@ export class DeltaExport {
   readonly #deferred: Deferred;
   readonly #listeners = new Listeners<[bytes: Bytes, origin: unknown]>();
   /** Edits were left out of the deltas: they were too large, or too many for a slow store. */
-  #isOwing = false;
+  #owed: Owed | undefined;
   /** The bytes that stand in for them, until their ticket is stored. */
-  #whole: [bytes: Bytes, ticket: number] | undefined;
+  #substitute: [bytes: Bytes, ticket: number, origin: unknown] | undefined;
 
   constructor(core: Core, writes: PendingWrites, deferred: Deferred) {
     [this.#core, this.#writes, this.#deferred] = [core, writes, deferred];
@@ -63,26 +70,36 @@ export class DeltaExport {
     return bytes;
   }
 
-  /** Passes a delta on. One without bytes says that edits were left out. */
+  /** Passes a delta on. */
   emit(bytes: Bytes, source: unknown): void {
     const origin = this.origin ?? source;
-    if (bytes.length > 0) this.#deferred.add(() => this.#listeners.emit(bytes, origin));
-    else this.#isOwing = true;
+    this.#deferred.add(() => this.#listeners.emit(bytes, origin));
   }
 
-  /** Sends the whole document in place of edits that were left out. Only one copy at a time waits for the store. */
+  /** Notes that an edit was left out, which was made on this version. Without bytes, any edits may have been left out. */
+  owe(version: Bytes): void {
+    if (version.length === 0) this.#owed = {};
+    else this.#owed = this.#owed ? { since: this.#owed.since } : { since: version, origin: this.origin };
+  }
+
+  /** Sends one delta in place of the edits that were left out. Only one at a time waits for the store. */
   sendOwed(): void {
     while (this.#core.machine.usable && !this.#core.isEditing) {
-      if (!this.#whole && this.#isOwing) [this.#whole, this.#isOwing] = [this.take("onDelta", seam.encode), false];
-      const whole = this.#whole;
-      if (!whole || !this.#writes.isDurable(whole[1])) return;
-      this.#whole = undefined;
-      this.#deferred.add(() => this.#listeners.emit(whole[0], undefined));
+      if (!this.#substitute && this.#owed) {
+        const { since, origin } = this.#owed;
+        this.#substitute = [...this.take("onDelta", (doc) => (since ? seam.delta_since(doc, since) : seam.encode(doc))), origin];
+        this.#owed = undefined;
+      }
+      if (!this.#substitute) return;
+      const [bytes, ticket, origin] = this.#substitute;
+      if (!this.#writes.isDurable(ticket)) return;
+      this.#substitute = undefined;
+      this.#deferred.add(() => this.#listeners.emit(bytes, origin));
     }
   }
 
-  /** The document was opened again from its store. A copy that waits may hold edits that are lost now. */
+  /** The document was opened again from its store. A delta that waits may hold edits that are lost now. */
   reopen(): void {
-    if (this.#whole) [this.#whole, this.#isOwing] = [undefined, true];
+    if (this.#substitute || this.#owed) [this.#substitute, this.#owed] = [undefined, {}];
   }
 }

@@ -158,6 +158,10 @@ export class DocRuntime implements Outputs {
     this.deltas.emit(bytes, this.arrivals.source);
   }
 
+  leftOut(version: Bytes): void {
+    this.deltas.owe(version);
+  }
+
   changed(changes: Reader): void {
     this.core.changed(changes, this.arrivals.source);
     for (const task of this.arrivals.tasks.values()) this.deferred.add(() => this.core.closed || task());

@@ -15,6 +15,8 @@ export interface Outputs {
   /** The store has to forget some dots before the next rows. */
   withdraw(withdrawal: Bytes): void;
   delta(bytes: Bytes): void;
+  /** The deltas lack edits that were made since this version. Without bytes, they may lack any. */
+  leftOut(version: Bytes): void;
   changed(changes: Reader): void;
   happened(what: Happened, from: Reader): void;
   /** All outputs are handed on. A listener that edits now comes after every change that is in the document. */
@@ -250,6 +252,8 @@ export class WasmDoc {
         return outputs.persist(from.float(), readRows(from));
       case Output.Delta:
         return outputs.delta(from.ownBlock());
+      case Output.LeftOut:
+        return outputs.leftOut(from.ownBlock());
       case Output.Changed:
         return outputs.changed(from);
       case Output.Event:

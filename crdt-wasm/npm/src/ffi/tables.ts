@@ -24,6 +24,7 @@ export const enum Output {
   Changed = 4,
   Event = 5,
   Withdraw = 6,
+  LeftOut = 7,
 }
 
 /** An event of a document. */
