@@ -173,7 +173,7 @@ pub struct Meta {
     /// The counter of the last dot that the replica may have made under this id. In [`Lease`](crate::Durability::Lease)
     /// mode, the end of the reserved counters.
     pub last: u64,
-    /// An upper bound, in milliseconds since 1970, of all timestamps that the replica has issued.
+    /// An upper bound, in milliseconds since 1970, of all timestamps that the replica has issued. A clean close lowers it.
     pub time_hi: u64,
     /// Whether the replica was closed cleanly. In [`Lease`](crate::Durability::Lease) mode, it takes a fresh id if not.
     pub clean: bool,

@@ -30,6 +30,7 @@ mod rows;
 mod seam;
 mod table;
 mod tables;
+mod time_bounds;
 mod tree;
 mod unchecked;
 mod unsent;

@@ -122,7 +122,7 @@ impl Doc {
         // Between batches, this closes a record at a sixteenth of its dots. The next batch has the rest, and can still be pushed.
         config.limits.flush_bytes = 16 * RECORD_BYTES;
         let part = |at: usize| u64::from_le_bytes(seed[at..at + 8].try_into().expect("eight bytes"));
-        let (time_hi, state_seed) = (stored.time_hi, stored.seed);
+        let (time_hi, state_seed) = (stored.time_bounds.highest(), stored.seed);
         let mut acks = core::mem::take(&mut stored.acks);
         let ledger = Ledger::new(core::mem::take(&mut stored.checkpoints), &acks);
         let (state, loaded) = stored.into_loaded(scope, fresh);

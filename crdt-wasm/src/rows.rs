@@ -6,13 +6,14 @@
 //! 's' · hash u64                                →  the same: many rows folded into few, none of them long
 //! 'm' · id                                      →  1 · time u64 · u32 n · n × (id · last u64)   no stamp above it; retired
 //! 'm' · run 8 · ticket u64 (big-endian)         →  the same: who was retired then
+//! 'm' · run 8 · ticket u64 · is released u8     →  1 · time u64 · u32 0    no stamp of that run above it, until a later ticket
 //! 'm' · id · acked u64 (big-endian)             →  1 · acked u64 · u32 0   a local writer, and how far it is confirmed
 //! 's' · id · first u64 · hash u64 · number u64  →  as 'd' above: unsent edits begin here, on these running totals
 //! 'm' · id · first u64 · hash u64               →  1 · 0 u64 · u32 0       those edits have left
 //! 's' · hash u64 · 'c'                          →  1 · bytes (dots) · empty delta   these are causes of other stored edits
 //! 's' · hash u64 · 'c'                          →  1 · bytes (no dots) · delta      staged entries of a download
 //! ```
-//! To versions that do not know the last five kinds, they are times long past and entries that the store has seen.
+//! To versions that do not know the last six kinds, they are bounds on stamps and entries that the store has seen.
 //! A fold writes all ones for `acked` in its key, and drops staged entries.
 //!
 //! If the delta creates just the dots that were received, a row 'd' or 's' is `3 · delta`.
@@ -31,6 +32,7 @@ use crdt_sync::{Limits, Loaded, Meta, Payload, Persist, Record, Replica, ScopeId
 use crate::acks::Acks;
 use crate::code::Code;
 use crate::convert::{In, Out};
+use crate::time_bounds::{self, TimeBounds};
 use crate::unchecked::has_check;
 use crate::unsent::{Checkpoints, Ledger, Name, Row, name_of};
 
@@ -71,7 +73,7 @@ pub(crate) struct Stored {
     pub(crate) received: DotSet,
     /// Received dots that are known not to be in the frontier.
     covered: DotSet,
-    pub(crate) time_hi: u64,
+    pub(crate) time_bounds: TimeBounds,
     pub(crate) acks: Acks,
     pub(crate) checkpoints: Checkpoints,
     retired: Vec<(ReplicaId, u64)>,
@@ -90,7 +92,7 @@ impl Stored {
             state,
             received,
             covered: DotSet::with_seed(seed),
-            time_hi: 0,
+            time_bounds: TimeBounds::default(),
             acks: Acks::default(),
             checkpoints: Checkpoints::default(),
             retired: Vec::new(),
@@ -131,6 +133,7 @@ impl Stored {
                 [RECORD, ..] => self.take_record(row?).map_err(blame)?,
                 [DELTA | SNAPSHOT, ..] => self.take_delta(row?).map_err(blame)?,
                 [META, name @ ..] if name.len() == 24 => self.take_ack(name, row?).map_err(blame)?,
+                [META, name @ ..] if name.len() == 17 => self.take_time_bound(name, row?).map_err(blame)?,
                 [META, ..] => self.take_meta(row?).map_err(blame)?,
                 _ => return Err(Code::UnsupportedFormat),
             }
@@ -201,12 +204,17 @@ impl Stored {
 
     fn take_meta(&mut self, row: &[u8]) -> Result<(), Code> {
         let mut from = format(row)?;
-        self.time_hi = self.time_hi.max(from.u64()?);
+        self.time_bounds.add_fixed(from.u64()?);
         for _ in 0..from.u32()? {
             let (replica, last) = (from.id()?, from.u64()?);
             self.retire(replica, last);
         }
         from.end()
+    }
+
+    fn take_time_bound(&mut self, name: &[u8], row: &[u8]) -> Result<(), Code> {
+        self.time_bounds.add(crate::convert::array(name)?, format(row)?.u64()?);
+        Ok(())
     }
 
     fn take_ack(&mut self, name: &[u8], row: &[u8]) -> Result<(), Code> {
@@ -233,7 +241,7 @@ impl Stored {
             scope,
             replica: fresh,
             last: 0,
-            time_hi: self.time_hi,
+            time_hi: self.time_bounds.highest(),
             clean: true,
             marker: 0,
             acked: Vec::new(),
@@ -281,9 +289,10 @@ impl Stored {
             delta.merge(piece);
             rows.put_snapshot(&received, &delta);
         }
-        if is_first && (self.time_hi > 0 || !self.retired.is_empty()) {
+        let time_hi = if is_first { self.time_bounds.fold(|name, bound| rows.put_time_bound(name, bound)) } else { 0 };
+        if is_first && (time_hi > 0 || !self.retired.is_empty()) {
             // Of a writer that nobody is, so that no tab writes the same.
-            rows.put(&meta_key(ReplicaId::from_u128(0)), &meta_row(self.time_hi, &self.retired));
+            rows.put(&meta_key(ReplicaId::from_u128(0)), &meta_row(time_hi, &self.retired));
         }
         if is_first && !self.covered.is_empty() {
             rows.put_covered(&self.covered.intersection(&self.received));
@@ -402,6 +411,10 @@ impl<'o> Rows<'o> {
         self.put(&[&[SNAPSHOT][..], &hash(&row).to_be_bytes(), &[COVERED]].concat(), &row);
     }
 
+    fn put_time_bound(&mut self, name: &time_bounds::Name, bound: u64) {
+        self.put(&[&[META][..], name].concat(), &meta_row(bound, &[]));
+    }
+
     /// Tabs may know different counters, so each counter has a key of its own.
     fn put_ack(&mut self, writer: ReplicaId, name: u64, acked: u64) {
         let mut key = meta_key(writer);
@@ -504,9 +517,9 @@ pub(crate) fn write(
         key.extend(persist.ticket.0.to_be_bytes());
         rows.put(&key, &meta_row(0, &batch.retired));
     }
-    if let Some(meta) = batch.meta.as_ref().filter(|meta| meta.time_hi > *time_hi) {
+    if let Some(meta) = batch.meta.as_ref().filter(|meta| meta.time_hi != *time_hi) {
+        rows.put_time_bound(&time_bounds::name(run, persist.ticket.0, meta.time_hi < *time_hi), meta.time_hi);
         *time_hi = meta.time_hi;
-        rows.put(&meta_key(meta.replica), &meta_row(meta.time_hi, &[]));
     }
     ledger.write(batch, replica, &mut |row| rows.put_unsent(row));
     acks.store_new(&batch.received, |writer, acked| rows.put_ack(writer, acked, acked));

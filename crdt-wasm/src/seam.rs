@@ -394,6 +394,16 @@ pub fn flush(doc: u32, steady: f64, wall: f64) -> f64 {
     number(at(doc, (steady, wall), flush))
 }
 
+/// Closes the open record, and gives back the timestamps that the store has reserved. A later edit reserves them again.
+#[wasm_bindgen]
+pub fn release_timestamps(doc: u32, steady: f64, wall: f64) -> f64 {
+    done(at(doc, (steady, wall), |doc| {
+        doc.replica.release_timestamps(doc.now);
+        doc.settle();
+        Ok(())
+    }))
+}
+
 /// A counter's number, where JavaScript has it exactly.
 #[wasm_bindgen]
 pub fn counter(doc: u32, handle: u32) -> f64 {

@@ -245,7 +245,10 @@ impl<S: Model> Journal<S> {
         if own.last > 1 {
             self.moved.covered.insert_run(own.replica, 1, own.last - 1);
         }
-        if let Err(skew) = self.clock.observe(now.wall.0, record.time) {
+        // After a crash, the own clock is ahead. It stamps commits and the edits of guests, which arrive like those of a peer.
+        if record.time > self.clock.last()
+            && let Err(skew) = self.clock.observe(now.wall.0, record.time)
+        {
             self.tell_skew(events, own.replica, skew.by_ms, now);
         }
     }

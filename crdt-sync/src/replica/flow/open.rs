@@ -156,10 +156,22 @@ impl<S: Model> Replica<S> {
     }
 
     /// Writes the latest edits, and marks the store as cleanly closed. Afterwards the replica refuses edits.
+    ///
+    /// An open store reserves timestamps ten seconds ahead, so that they never go back after a crash. This gives them back.
     pub fn close(&mut self, now: Now) {
         self.journal.save_clean(true);
         self.commit(now);
         self.identity.set_frozen(true);
+    }
+
+    /// Writes the latest edits, and gives the reserved timestamps back as [`close`](Self::close) does. The replica stays open, for a
+    /// driver that does not know whether it will run again.
+    #[doc(hidden)]
+    pub fn release_timestamps(&mut self, now: Now) {
+        // Closing the open record takes a timestamp.
+        self.commit(now);
+        self.journal.release_timestamps(now);
+        self.commit(now);
     }
 
     pub(super) fn meta(&mut self) -> Meta {

@@ -168,7 +168,19 @@ impl<S: Model> Journal<S> {
             self.disk.time_hi = (issued.ms() + 1).max(now.wall.0.saturating_add(TIME_AHEAD_MS));
             self.pending.meta = true;
         }
+        if self.disk.clean {
+            self.release_timestamps(now);
+        }
         self.pending.meta && self.has_disk()
+    }
+
+    /// Lowers the bound on timestamps to those that were issued, unless the wall clock has passed it. The next timestamp raises it again.
+    pub(crate) fn release_timestamps(&mut self, now: Now) {
+        let issued = self.clock.last();
+        let bound = issued.ms() + u64::from(issued.counter() > 0);
+        if bound.max(now.wall.0) < self.disk.time_hi {
+            (self.disk.time_hi, self.pending.meta) = (bound, true);
+        }
     }
 
     /// Hands the batch to the driver. Without a disk it is durable at once.

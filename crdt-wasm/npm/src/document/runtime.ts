@@ -289,7 +289,7 @@ export class DocRuntime implements Outputs {
     await this.#recovery.done;
     try {
       const hadFailed = wasReported && keeper.failure;
-      if (!keeper.failure) machine.quietly(() => writes.flush());
+      if (!keeper.failure) machine.quietly(() => writes.finish());
       await keeper.close(() => this.links?.closeAll());
       if (!hadFailed && keeper.failure && writes.isUnsaved) throw keeper.failure;
     } finally {

@@ -84,6 +84,12 @@ export class PendingWrites {
     this.#machine.poll();
   }
 
+  /** Flushes for what may be the last time, and gives back the timestamps that the store has reserved. */
+  finish(): void {
+    ok(seam.release_timestamps(this.#machine.doc, steady(), Date.now()));
+    this.#machine.poll();
+  }
+
   /** Resolves when all edits made or received so far are stored, which begins at once. */
   async stored(): Promise<void> {
     const { keeper } = this;
@@ -129,7 +135,7 @@ export class PendingWrites {
   readonly #leave = (): void => {
     const { keeper } = this;
     if (!keeper || keeper.failure || !this.#machine.usable) return;
-    this.flush();
+    this.finish();
     keeper.leave();
   };
 }
