@@ -576,7 +576,7 @@ impl<S: Model> Repairs<S> {
         out: &mut Vec<RepairAction<S>>,
     ) -> bool {
         let kept = if exchange.taken().is_some() {
-            self.staged.save(view, out);
+            self.staged.save(out);
             true
         } else {
             let (entries, bytes) = exchange.into_entries(view.state.data_type());

@@ -1,6 +1,7 @@
 //! The operations of the protocol on states.
 
 use core::any::Any;
+use std::borrow::Cow;
 
 use crdt_core::{
     BoundedCounter, Causal, Change, Checkpoint, Conflict, ConflictWatch, Delta, Document, Dot, DotSet, DotStore,
@@ -44,7 +45,7 @@ pub trait StateOps<M: Model>: Any {
     fn merge_owned(&mut self, delta: M::Delta) -> bool;
     /// Merges a delta.
     fn merge_borrowed(&mut self, delta: &M::Delta) -> bool;
-    fn merge_reporting(&mut self, delta: &M::Delta, outline: Outline) -> (Vec<Change>, Vec<Path>);
+    fn merge_reporting(&mut self, delta: Cow<'_, M::Delta>, outline: Outline) -> (Vec<Change>, Vec<Path>);
     fn mark(&mut self, writer: &mut Writer) -> Dot;
     fn forget_removed(&mut self);
     /// Calls [`Checkpoint::new`].
@@ -148,8 +149,12 @@ impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
         self.merge(M::as_delta(delta))
     }
 
-    fn merge_reporting(&mut self, delta: &M::Delta, outline: Outline) -> (Vec<Change>, Vec<Path>) {
-        self.merge_reporting(M::as_delta(delta), outline)
+    fn merge_reporting(&mut self, delta: Cow<'_, M::Delta>, outline: Outline) -> (Vec<Change>, Vec<Path>) {
+        let delta = match delta {
+            Cow::Owned(delta) => Cow::Owned(M::into_delta(delta)),
+            Cow::Borrowed(delta) => Cow::Borrowed(M::as_delta(delta)),
+        };
+        self.merge_reporting_from(delta, outline)
     }
 
     fn mark(&mut self, writer: &mut Writer) -> Dot {

@@ -20,8 +20,8 @@ pub(crate) struct Amount {
 pub(super) struct Staged<S: Model> {
     entries: S::Delta,
     bytes: usize,
-    /// Those that the store lacks.
-    unsaved: DotSet,
+    /// The rows that the store lacks, one for each part that has arrived.
+    unsaved: Vec<(Dot, Vec<u8>)>,
     /// `None` if the store has none either.
     until: Option<Steady>,
     /// Keys the hash tables of what a store kept: it came from peers.
@@ -30,7 +30,7 @@ pub(super) struct Staged<S: Model> {
 
 impl<S: Model> Staged<S> {
     pub(super) fn new(data: DataType<S>, seed: u64) -> Self {
-        Self { entries: data.new_delta(), bytes: 0, unsaved: DotSet::new(), until: None, seed }
+        Self { entries: data.new_delta(), bytes: 0, unsaved: Vec::new(), until: None, seed }
     }
 
     /// Takes in what a store kept; rows that are none are left out.
@@ -65,25 +65,28 @@ impl<S: Model> Staged<S> {
         if !rest.is_subset(retired) || !rest.is_disjoint(view.state.seen()) {
             return self.entries.restrict(dots);
         }
-        (self.bytes, self.unsaved) = (0, DotSet::new());
+        (self.bytes, self.unsaved) = (0, Vec::new());
         take_delta::<S>(&mut self.entries)
     }
 
     pub(super) fn add(&mut self, entries: S::Delta, bytes: usize, view: &View<'_, S>) {
         let fresh = entries.own().difference(self.dots());
+        // A part is encoded as it came. To find its entries in the stage again would copy them.
+        if let Some(first) = rows::first_of(&fresh).filter(|_| view.config.durability != Durability::Memory) {
+            let row = if fresh == *entries.own() { entries.encode() } else { entries.restrict(&fresh).encode() };
+            self.unsaved.push((first, row));
+        }
         // Entries under known dots count if they differ, as they may replace shorter ones.
         if self.entries.join(entries) {
             self.bytes = self.bytes.saturating_add(bytes);
         }
-        self.unsaved.union_with(&fresh);
         self.until = Some(view.now.steady + view.config.timing.staged_for);
     }
 
-    /// Has the store keep what was added, as one row.
-    pub(super) fn save(&mut self, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
-        let dots = core::mem::take(&mut self.unsaved);
-        if let Some(first) = rows::first_of(&dots).filter(|_| view.config.durability != Durability::Memory) {
-            out.push(RepairAction::Stage(vec![(first, self.entries.restrict(&dots).encode())]));
+    /// Has the store keep what was added.
+    pub(super) fn save(&mut self, out: &mut Vec<RepairAction<S>>) {
+        if !self.unsaved.is_empty() {
+            out.push(RepairAction::Stage(core::mem::take(&mut self.unsaved)));
         }
     }
 
@@ -104,7 +107,7 @@ impl<S: Model> Staged<S> {
             return false;
         }
         self.add(entries, bytes, view);
-        self.save(view, out);
+        self.save(out);
         true
     }
 

@@ -139,7 +139,7 @@ impl Taking {
             Message::Transfer(repair, TransferMessage::Offer { done, total }) => {
                 (self.done, self.total) = (done, total);
                 // The answer waits for the disk, so a slow one slows the sender down.
-                work.staged.save(work.view, work.out);
+                work.staged.save(work.out);
                 work.send(Message::Transfer(repair, TransferMessage::Pull));
             }
             _ => return Step::Cancels(CancelReason::OutOfTurn),

@@ -1,5 +1,6 @@
 //! What a reader notices of a merge.
 
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
 use super::Causal;
@@ -29,12 +30,21 @@ impl<S: DotStore> Causal<S> {
     /// The same, with only one change for each new thing that is outlined.
     #[doc(hidden)]
     pub fn merge_reporting(&mut self, delta: &Delta<S>, outline: Outline) -> (Vec<Change>, Vec<Path>) {
+        self.merge_reporting_from(Cow::Borrowed(delta), outline)
+    }
+
+    /// Like [`merge_reporting`](Self::merge_reporting). An empty state takes over the entries of an owned delta without a copy.
+    #[doc(hidden)]
+    pub fn merge_reporting_from(&mut self, delta: Cow<'_, Delta<S>>, outline: Outline) -> (Vec<Change>, Vec<Path>) {
         let mut reporter = Reporter::new(self, Reporting { outline, is_in_order: false, has_paths: false }, false);
-        let retired = self.retired_by(delta);
+        let retired = self.retired_by(&delta);
         let sizes = [retired.iter().map(|dots| dots.len() as usize).sum(), delta.entry_count()];
-        self.for_each_turn(delta, &retired, &mut |turn, entry| _ = reporter.touch(self, turn, entry, sizes));
+        self.for_each_turn(&delta, &retired, &mut |turn, entry| _ = reporter.touch(self, turn, entry, sizes));
         reporter.begin_step(self, delta.retired());
-        self.merge(delta);
+        match delta {
+            Cow::Owned(delta) => self.merge(delta),
+            Cow::Borrowed(delta) => self.merge(delta),
+        };
         let report = reporter.finish(self);
         (report.changes, report.unseen)
     }

@@ -305,12 +305,12 @@ impl<S: Model> Replica<S> {
                 let unfit = delta.mismatches().into_iter().filter(|value| moves.added.contains(value.dot)).into_vec();
                 self.events.extend((!unfit.is_empty()).then_some(Event::Mismatches(unfit)));
             }
-            self.merge_changes(&delta)
+            self.merge_changes(delta)
         } else {
             let places = if self.config.report_places { self.state.places_of(&delta) } else { Vec::new() };
             #[cfg(feature = "feed")]
             if self.journal.offer_to_feed(&self.config, &self.state, &delta, &moves, self.identity.instance()) {
-                self.merge_changes(&delta);
+                self.merge_changes(delta);
                 return (moves, places.into_iter().map(touched).into_vec());
             }
             match delta {
@@ -322,7 +322,7 @@ impl<S: Model> Replica<S> {
         (moves, changes)
     }
 
-    pub(super) fn merge_changes(&mut self, delta: &S::Delta) -> Vec<Change> {
+    fn merge_changes(&mut self, delta: Cow<'_, S::Delta>) -> Vec<Change> {
         #[cfg(feature = "feed")]
         let fresh = self.journal.feed().is_some().then(|| delta.own().difference(self.state.seen()));
         let (changes, unseen) = self.state.merge_reporting(delta, self.outline);

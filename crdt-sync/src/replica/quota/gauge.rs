@@ -1,5 +1,7 @@
 //! The size of the data. To measure it costs an encoding of all, so edits only move an estimate.
 
+use std::borrow::Cow;
+
 use crdt_core::{Change, DotSet, Kind, Moves, Observed, Outline};
 
 use crate::model::{DeltaOps as _, Model, StateOps as _};
@@ -61,7 +63,7 @@ pub(super) fn adds_only_tombstones<S: Model>(delta: &S::Delta, moves: &Moves) ->
     added.visit_kinds(&mut |kinds| {
         all_may_be_one &= matches!(kinds.last(), Some(Kind::LwwMap | Kind::RwSet | Kind::DwFlag))
     });
-    let changes = || added.data_type().state_with_seed(0).merge_reporting(&added, Outline::Nothing).0;
+    let changes = || added.data_type().state_with_seed(0).merge_reporting(Cow::Borrowed(&added), Outline::Nothing).0;
     moves.replaced.is_empty() && all_may_be_one && changes().iter().all(shows_nothing)
 }
 
