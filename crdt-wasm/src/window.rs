@@ -65,7 +65,8 @@ impl Doc {
     pub(crate) fn move_window(&mut self) {
         let is_due = |window: &Window| window.asked.is_none() && self.unconfirmed(window) > 0;
         // The question would close the record in the middle of a batch.
-        if self.before.is_some() || self.replica.config().voters.is_none() || !self.window.as_ref().is_some_and(is_due) {
+        if self.before.is_some() || self.replica.config().voters.is_none() || !self.window.as_ref().is_some_and(is_due)
+        {
             return;
         }
         let own = self.written();

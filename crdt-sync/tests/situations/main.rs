@@ -2,6 +2,7 @@
 //! would compile the whole machine anew.
 
 mod asking;
+mod atomic;
 mod bars;
 mod bounds;
 mod bytes;
@@ -43,7 +44,9 @@ mod retire;
 mod rights;
 mod sessions;
 mod strange;
+mod timestamps;
 mod transfers;
+mod unlogged;
 mod unshown;
 mod upgrade;
 mod usurped;
