@@ -450,7 +450,7 @@ test("folding lets others have their turn, keeps what is written meanwhile, and 
           // Another tab has put other rows in place of these.
           if (rival) {
             const [all] = await kept.load();
-            const its = ([key]) => key[0] === 0x72;
+            const its = ([key]) => key[0] === 0x72 || key[0] === 0x64;
             const renamed = Array.from(splitRows(all), (row) => (its(row) ? [Uint8Array.of(...row[0], 9), row[1]] : row));
             await kept.compact(() => packRows(renamed));
           }
