@@ -36,11 +36,11 @@ const SLICE_MS = 8;
 const SLICE_BYTES = 16 << 10;
 
 /**
- * Whether rows with such a key make no fold due: a part of the state, a mark of edits that have left, how far a writer is confirmed, or
- * a part of a download, which a fold would drop.
+ * Whether rows with such a key make no fold due: a part of the state, a mark of edits that have left, how far a writer is confirmed,
+ * reserved timestamps, or a part of a download, which a fold would drop.
  */
 function isOfFold(key: Uint8Array): boolean {
-  return key[0] === 0x73 || (key[0] === 0x6d && key.length === 33) || (key.length === 25 && key[17] === 0xff);
+  return key[0] === 0x73 || (key[0] === 0x6d && (key.length === 33 || key.length === 18)) || (key.length === 25 && key[17] === 0xff);
 }
 
 /** Adds the rows of a piece that make a fold due to `fresh`, and returns the bytes of the others. */
