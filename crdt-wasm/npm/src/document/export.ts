@@ -87,7 +87,10 @@ export class DeltaExport {
     while (this.#core.machine.usable && !this.#core.isEditing) {
       if (!this.#substitute && this.#owed) {
         const { since, origin } = this.#owed;
-        this.#substitute = [...this.take("onDelta", (doc) => (since ? seam.delta_since(doc, since) : seam.encode(doc))), origin];
+        this.#substitute = [
+          ...this.take("onDelta", (doc) => (since ? seam.delta_since(doc, since) : seam.encode(doc))),
+          origin,
+        ];
         this.#owed = undefined;
       }
       if (!this.#substitute) return;
