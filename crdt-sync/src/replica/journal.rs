@@ -49,6 +49,8 @@ pub(super) struct Journal<S: Model> {
     sketch: LiveSketch,
     log: Log<S>,
     open: Option<OpenRecord<S>>,
+    /// No edit closes the open record, as the next one may belong to the same group.
+    groups_edits: bool,
     pending: Pending,
     #[cfg(feature = "feed")]
     feed: Option<Feed>,
@@ -59,6 +61,7 @@ pub(super) struct Journal<S: Model> {
 /// Edits since the last batch: one record in the making.
 struct OpenRecord<S: Model> {
     own: Own,
+    /// Incomplete once the record has too many dots to be sent.
     delta: S::Delta,
     /// About how long its bytes will be.
     len: usize,
@@ -150,6 +153,7 @@ impl<S: Model> Journal<S> {
             sketch: LiveSketch::asleep(SketchKey::of(config)),
             log: Log::new(&loaded.log),
             open: None,
+            groups_edits: false,
             pending,
             #[cfg(feature = "feed")]
             feed: None,
@@ -241,7 +245,10 @@ impl<S: Model> Journal<S> {
         if own.last > 1 {
             self.moved.covered.insert_run(own.replica, 1, own.last - 1);
         }
-        if let Err(skew) = self.clock.observe(now.wall.0, record.time) {
+        // After a crash, the own clock is ahead. It stamps commits and the edits of guests, which arrive like those of a peer.
+        if record.time > self.clock.last()
+            && let Err(skew) = self.clock.observe(now.wall.0, record.time)
+        {
             self.tell_skew(events, own.replica, skew.by_ms, now);
         }
     }

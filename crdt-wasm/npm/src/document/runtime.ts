@@ -158,6 +158,10 @@ export class DocRuntime implements Outputs {
     this.deltas.emit(bytes, this.arrivals.source);
   }
 
+  leftOut(version: Bytes): void {
+    this.deltas.owe(version);
+  }
+
   changed(changes: Reader): void {
     this.core.changed(changes, this.arrivals.source);
     for (const task of this.arrivals.tasks.values()) this.deferred.add(() => this.core.closed || task());
@@ -285,7 +289,7 @@ export class DocRuntime implements Outputs {
     await this.#recovery.done;
     try {
       const hadFailed = wasReported && keeper.failure;
-      if (!keeper.failure) machine.quietly(() => writes.flush());
+      if (!keeper.failure) machine.quietly(() => writes.finish());
       await keeper.close(() => this.links?.closeAll());
       if (!hadFailed && keeper.failure && writes.isUnsaved) throw keeper.failure;
     } finally {
