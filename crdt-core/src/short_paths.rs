@@ -19,11 +19,13 @@ pub(crate) enum ShortPath {
     Overwrite,
     /// A long run of text is loaded into large leaves.
     LargeLeaf,
+    /// A copy shares such a leaf. It is closed with them.
+    SharedLeaf,
 }
 
 std::thread_local! {
     /// How often each was taken. None while it is closed.
-    static TAKEN: [Cell<Option<u64>>; 5] = const { [const { Cell::new(Some(0)) }; 5] };
+    static TAKEN: [Cell<Option<u64>>; 6] = const { [const { Cell::new(Some(0)) }; 6] };
 }
 
 impl ShortPath {

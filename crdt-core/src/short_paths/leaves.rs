@@ -4,7 +4,7 @@ use std::prelude::rust_2024::*;
 
 use super::ShortPath;
 use crate::types::sequence::tests::{Chance, seeds};
-use crate::{Causal, Change, History, Merge, ReplicaId, Side, Text, Writer, decode};
+use crate::{Causal, Change, Delta, History, Merge, ReplicaId, Side, Text, Writer, decode};
 
 /// What a replica showed after a step: its text, the changes, the bytes of the delta, and three answers about one place.
 type Seen = (String, Vec<Change>, Vec<u8>, [usize; 3]);
@@ -13,6 +13,22 @@ type Seen = (String, Vec<Change>, Vec<u8>, [usize; 3]);
 fn long_text(chance: &mut Chance) -> String {
     let words = ["plain words ", "a short line\n", "plain words ", "wörter 😀 "];
     (0..3).map(|_| words[chance.below(words.len())].repeat(1_000 + chance.below(1_500))).collect()
+}
+
+/// Rebuilds a state as a sync does: from decoded parts, which may come in any order.
+fn synced(state: &Causal<Text>, chance: &mut Chance) -> Causal<Text> {
+    let (dots, mut stage) = (Vec::from_iter(state.live().iter()), Delta::<Text>::new());
+    let mut parts = Vec::from_iter(dots.chunks(9_000 + chance.below(20_000)));
+    while !parts.is_empty() {
+        let part = state.restrict(&parts.swap_remove(chance.below(parts.len())).iter().copied().collect());
+        stage.merge(Delta::<Text>::decode(&part.encode()).unwrap());
+    }
+    let mut copy = Causal::<Text>::new();
+    copy.merge(&stage);
+    copy.merge(state);
+    copy.validate().unwrap();
+    assert!(copy.encode() == state.encode());
+    copy
 }
 
 fn play(seed: u64) -> (Vec<Seen>, Vec<u8>) {
@@ -41,8 +57,10 @@ fn play(seed: u64) -> (Vec<Seen>, Vec<u8>) {
         let index = state.resolve(&anchor);
         let answers = [index, state.utf16_at(index), state.index_at_utf16(state.len_utf16() / 2)];
         seen.push((state.to_string(), twin.merge_changes(&delta), delta.encode(), answers));
-        if chance.below(4) == 0 {
-            *state = loaded(&state.encode());
+        match chance.below(4) {
+            0 => *state = loaded(&state.encode()),
+            1 => *state = synced(state, chance),
+            _ => {}
         }
     }
     (seen, people[0].0.encode())
@@ -54,5 +72,6 @@ fn a_text_in_large_leaves_gives_the_bytes_values_changes_and_undo_of_one_in_smal
     for seed in seeds.clone() {
         assert!(play(seed) == ShortPath::LargeLeaf.without(|| play(seed)), "seed {seed}");
     }
-    assert!(ShortPath::LargeLeaf.taken() > 3 * seeds.count() as u64, "{} leaves", ShortPath::LargeLeaf.taken());
+    assert!(ShortPath::LargeLeaf.taken() > 3 * seeds.clone().count() as u64, "{} leaves", ShortPath::LargeLeaf.taken());
+    assert!(ShortPath::SharedLeaf.taken() > 3 * seeds.count() as u64, "{} shared", ShortPath::SharedLeaf.taken());
 }

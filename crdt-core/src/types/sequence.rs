@@ -44,6 +44,7 @@ mod renamed;
 mod reserved;
 mod restored;
 mod rope;
+mod shared;
 pub(crate) mod single;
 #[cfg(test)]
 pub(crate) mod tests;

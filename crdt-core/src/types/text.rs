@@ -369,7 +369,7 @@ impl DotStore for Text {
         let source = from.known();
         let sequence = self.sequence_mut();
         let here = sequence.enter(source.branch(*slot));
-        sequence.insert(dots, here, &source.text_of(dots, *slot));
+        sequence.copy(dots, here, source, *slot);
         here
     }
 

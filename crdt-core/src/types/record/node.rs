@@ -438,3 +438,7 @@ impl<S: DotStore> DotStore for Box<S> {
         size_of::<S>() + (**self).heap_bytes()
     }
 }
+
+/// Each field of each item in a page takes this much. See [`Large`](crate::collections::small::Large).
+#[cfg(all(crdt_small, target_arch = "wasm32"))]
+const _: () = assert!(size_of::<Node>() <= 64);

@@ -23,8 +23,7 @@ const SCANNED_MAX: usize = 8;
 pub(super) struct Table<K> {
     row: Vec<Option<(K, Node)>>,
     index: Option<Box<Index>>,
-    /// In halves, so that it pads nothing in a page.
-    seed: [u32; 2],
+    seed: u64,
 }
 
 #[derive(Clone, Default)]
@@ -50,11 +49,11 @@ impl<K: Clone> Clone for Table<K> {
 
 impl<K: Ord + Hash> Table<K> {
     pub(super) fn with_seed(seed: u64) -> Self {
-        Self { row: Vec::new(), index: None, seed: [seed as u32, (seed >> 32) as u32] }
+        Self { row: Vec::new(), index: None, seed }
     }
 
     pub(super) fn seed(&self) -> u64 {
-        u64::from(self.seed[1]) << 32 | u64::from(self.seed[0])
+        self.seed
     }
 
     pub(super) fn len(&self) -> usize {
@@ -66,7 +65,7 @@ impl<K: Ord + Hash> Table<K> {
     }
 
     fn half<Q: Hash + ?Sized>(&self, name: &Q, kind: Kind) -> u32 {
-        hash::of(self.seed(), name) as u32 ^ kind as u32
+        hash::of(self.seed, name) as u32 ^ kind as u32
     }
 
     /// Whether a name is in a slot. Any number may be asked for.
@@ -117,7 +116,7 @@ impl<K: Ord + Hash> Table<K> {
 
     pub(super) fn remove(&mut self, slot: u32) {
         if self.len() == 1 {
-            *self = Self::with_seed(self.seed());
+            *self = Self::with_seed(self.seed);
             return;
         }
         let Some((name, node)) = self.row[slot as usize].take() else { unreachable!("a place names a full slot") };

@@ -58,8 +58,21 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Merge, Removable, ReplicaId, T
 #[doc(alias = "LWWReg")]
 pub struct LwwRegister<T: Element> {
     // Alone there is at most one, under its replica's dot 1, which then names the replica only.
-    // The time lies beside the dot, where a pair with the value would leave a gap.
-    siblings: Slab<(Dot, Timestamp, T)>,
+    siblings: Slab<Write<T>>,
+}
+
+/// One struct, as nested tuples would leave gaps. In a page, each field of each item takes the room of a register.
+#[derive(Clone)]
+struct Write<T> {
+    dot: Dot,
+    stamp: Timestamp,
+    value: T,
+}
+
+impl<T> Write<T> {
+    fn parts(&self) -> (Dot, (Timestamp, &T)) {
+        (self.dot, (self.stamp, &self.value))
+    }
 }
 
 impl<T: Element> LwwRegister<T> {
@@ -70,28 +83,28 @@ impl<T: Element> LwwRegister<T> {
     }
 
     pub(crate) fn value_at(&self, slot: u32) -> &T {
-        &self.siblings.get(slot).2
+        &self.siblings.get(slot).value
     }
 
     /// In any order.
     pub(crate) fn writes(&self) -> impl Iterator<Item = (Dot, (Timestamp, &T))> {
-        self.siblings.iter().map(|(_, (dot, stamp, value))| (*dot, (*stamp, value)))
+        self.siblings.iter().map(|(_, write)| write.parts())
     }
 
     pub(crate) fn winner(&self) -> Option<(Dot, (Timestamp, &T))> {
         let writes = self.siblings.iter().map(|(_, write)| write);
-        writes.max_by_key(|(dot, stamp, value)| (stamp, dot, value)).map(|(dot, stamp, value)| (*dot, (*stamp, value)))
+        writes.max_by_key(|Write { dot, stamp, value }| (stamp, dot, value)).map(Write::parts)
     }
 
     /// Returns the writes by dot.
-    fn sorted(&self) -> SmallVec<[&(Dot, Timestamp, T); 1]> {
+    fn sorted(&self) -> SmallVec<[&Write<T>; 1]> {
         let mut writes: SmallVec<[_; 1]> = self.siblings.iter().map(|(_, write)| write).collect();
-        writes.order_by_key(|write| write.0);
+        writes.order_by_key(|write| write.dot);
         writes
     }
 
     fn dots(&self) -> SmallVec<[Dot; 1]> {
-        self.sorted().iter().map(|write| write.0).collect()
+        self.sorted().iter().map(|write| write.dot).collect()
     }
 
     /// What ranks registers that stand alone. A dot that a write had in a causal store names only its replica here.
@@ -133,14 +146,14 @@ impl<T: Element> LwwRegister<T> {
     }
 
     fn alone(stamp: Timestamp, replica: ReplicaId, value: T) -> Self {
-        Self { siblings: Slab::of((Dot::known(replica, 1), stamp, value)) }
+        Self { siblings: Slab::of(Write { dot: Dot::known(replica, 1), stamp, value }) }
     }
 
     /// Takes a write that ranks above all here, and then stands alone. Returns whether it did.
     #[inline]
     fn keep_later(&mut self, stamp: Timestamp, replica: ReplicaId, value: &T) -> bool {
-        if let Some(only) = self.siblings.only_mut().filter(|(_, before, _)| *before < stamp) {
-            *only = (Dot::known(replica, 1), stamp, value.clone());
+        if let Some(only) = self.siblings.only_mut().filter(|only| only.stamp < stamp) {
+            *only = Write { dot: Dot::known(replica, 1), stamp, value: value.clone() };
             return true;
         }
         let is_later = Some((stamp, replica, value)) > self.rank();
@@ -203,7 +216,7 @@ impl<T: Element> DotStore for LwwRegister<T> {
     }
 
     fn graft(&mut self, dot: Dot, (stamp, value): Self::Entry) -> u32 {
-        self.siblings.insert((dot, stamp, value))
+        self.siblings.insert(Write { dot, stamp, value })
     }
 
     #[inline]
@@ -216,12 +229,12 @@ impl<T: Element> DotStore for LwwRegister<T> {
     }
 
     fn entry(&self, _: Dot, slot: &u32) -> Self::Entry {
-        let (_, stamp, value) = self.siblings.get(*slot);
+        let Write { stamp, value, .. } = self.siblings.get(*slot);
         (*stamp, value.clone())
     }
 
     fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
-        self.siblings.iter().for_each(|(slot, (dot, ..))| visit((*dot).into(), slot));
+        self.siblings.iter().for_each(|(slot, write)| visit(write.dot.into(), slot));
     }
 
     /// What is read, and no more: a concurrent write that loses is no change.
@@ -247,12 +260,12 @@ impl<T: Element> DotStore for LwwRegister<T> {
             (Vec::with_capacity(stores.len()), Vec::<SmallVec<[Dot; 1]>>::with_capacity(stores.len()));
         for store in stores {
             let writes = store.sorted();
-            dots.push(writes.iter().map(|write| write.0).collect());
+            dots.push(writes.iter().map(|write| write.dot).collect());
             entries.extend_from_slice(&writes);
         }
         to.dots(dots.iter().map(|dots| dots.iter().copied()), ENTRIES_PER_BYTE);
-        to.stamps(entries.len(), |at| entries[at].1);
-        to.column(&entries.iter().map(|(.., value)| value).into_vec());
+        to.stamps(entries.len(), |at| entries[at].stamp);
+        to.column(&entries.iter().map(|write| &write.value).into_vec());
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {

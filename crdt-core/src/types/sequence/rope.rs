@@ -14,8 +14,8 @@ use super::order::{Order, Point, ROOT};
 use crate::collections::nested::Nested as _;
 use crate::collections::utf8::byte_at;
 use crate::data::change::Extent;
-pub(crate) use leaf::extent;
-use leaf::{ELEMENTS_MAX, LARGE, Leaf, has_break, may_stay_large};
+use leaf::{ELEMENTS_MAX, Letters, has_break, may_stay_large};
+pub(crate) use leaf::{LARGE, Leaf, extent};
 pub(crate) use span::Span;
 use sums::Sums;
 
@@ -318,7 +318,7 @@ impl Rope {
 
     /// All texts, in order.
     pub(crate) fn texts(&self) -> impl Iterator<Item = &str> + Clone {
-        self.blocks.iter().flat_map(|block| block.leaves.iter().map(|leaf| leaf.text.as_str()))
+        self.blocks.iter().flat_map(|block| block.leaves.iter().map(|leaf| &*leaf.text))
     }
 
     /// Notes that a change is about to be made at a gap. Returns how many elements a reader sees before it in its leaf.
@@ -383,7 +383,7 @@ impl Rope {
         }
         let len = extent(span.shown(), text);
         last.len += span.len;
-        leaf.text.insert_str(tail.byte, text);
+        leaf.text.to_mut().insert_str(tail.byte, text);
         if has_break(text) {
             (leaf.has_break, block.has_break) = (true, true);
         }
@@ -398,19 +398,19 @@ impl Rope {
     /// Puts a span into a gap. `is_last` says that nothing of its branch, and nothing that hangs on that, stands behind the gap.
     pub(crate) fn insert(&mut self, gap: Gap, span: Span, text: &str, is_last: bool) {
         let (len, has_break) = (extent(span.shown(), text), has_break(text));
-        self.len += len;
-        if self.blocks.is_empty() {
-            let leaf = Leaf { spans: Vec::from([span]), text: text.into(), len, has_break };
-            self.blocks = Vec::from([Block { leaves: Vec::from([leaf]), len, has_break }]);
-            return self.settle(Gap::default());
+        if self.leaf(gap).is_none_or(Leaf::is_shared) && self.is_end_of_leaf(gap) {
+            let gap =
+                self.add_leaf(gap, Leaf { spans: Vec::from([span]), text: Letters::Own(text.into()), len, has_break });
+            return self.settle(gap);
         }
+        self.len += len;
         let before = self.approach(gap);
         self.sums.change(gap.block, |sum| *sum += len);
         let block = &mut self.blocks[gap.block];
         block.len += len;
         let leaf = &mut block.leaves[gap.leaf];
         let byte = leaf.byte_at(before);
-        leaf.text.insert_str(byte, text);
+        leaf.text.to_mut().insert_str(byte, text);
         leaf.has_break |= has_break;
         block.has_break |= has_break;
         leaf.len += len;
@@ -439,6 +439,40 @@ impl Rope {
         self.settle(gap);
     }
 
+    /// Whether nothing of its leaf follows a gap. That holds in an empty rope, too.
+    pub(crate) fn is_end_of_leaf(&self, gap: Gap) -> bool {
+        self.leaf(gap).is_none_or(|leaf| gap.span + 1 == leaf.spans.len() && gap.offset == leaf.spans[gap.span].len)
+    }
+
+    /// Returns the leaf whose shared text is exactly the elements that follow a gap.
+    pub(crate) fn shared_leaf(&self, gap: Gap, elements: u32) -> Option<&Leaf> {
+        self.leaf(gap).filter(|leaf| leaf.is_shared() && leaf.len.len == elements as usize)
+    }
+
+    /// Puts a leaf into a gap at the [end of one](Self::is_end_of_leaf). Returns the gap at its start.
+    pub(crate) fn add_leaf(&mut self, gap: Gap, leaf: Leaf) -> Gap {
+        let (len, has_break) = (leaf.len, leaf.has_break);
+        self.len += len;
+        self.recent = Recent::default();
+        let Some(block) = self.blocks.get_mut(gap.block) else {
+            self.blocks = Vec::from([Block { leaves: Vec::from([leaf]), len, has_break }]);
+            return Gap::default();
+        };
+        block.leaves.insert(gap.leaf + 1, leaf);
+        block.len += len;
+        block.has_break |= has_break;
+        self.sums.change(gap.block, |sum| *sum += len);
+        let mut start = Gap { block: gap.block, leaf: gap.leaf + 1, span: 0, offset: 0 };
+        if block.leaves.len() > LEAVES_MAX {
+            self.split_block(gap.block);
+            if let Some(leaf) = start.leaf.checked_sub(self.blocks[gap.block].leaves.len()) {
+                start = Gap { block: gap.block + 1, leaf, ..start };
+            }
+        }
+        self.finger.set(start);
+        start
+    }
+
     /// Takes out elements that follow a gap in its span. If `remember` is set, their place stays. Returns whether that
     /// makes a new grave: whoever deletes letter by letter leaves only one.
     pub(crate) fn remove(&mut self, gap: Gap, elements: u32, remember: bool) -> bool {
@@ -450,7 +484,7 @@ impl Rope {
             let (start, end) = (leaf.byte_at(first), leaf.byte_at(first + elements as usize));
             let len = extent(elements as usize, &leaf.text[start..end]);
             let had_break = has_break(&leaf.text[start..end]);
-            leaf.text.drain(start..end);
+            leaf.text.to_mut().drain(start..end);
             if had_break {
                 leaf.has_break = has_break(&leaf.text);
             }
@@ -509,7 +543,8 @@ impl Rope {
                 at += 1;
                 left -= leaf.len.len;
                 text = rest;
-                leaf.text = here.into();
+                leaf.text =
+                    if leaf.len.len == LARGE { Letters::Shared(here.into()) } else { Letters::Own(here.into()) };
                 leaf.len = extent(leaf.len.len, here);
                 leaf.has_break = has_break(here);
                 block.len += leaf.len;

@@ -1,6 +1,9 @@
 //! A few spans with their text.
 
+use core::ops::Deref;
+
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::{Gap, Span};
@@ -16,13 +19,58 @@ const FEW: usize = 4;
 const LOADED_MAX: usize = ELEMENTS_MAX - ELEMENTS_MAX / FEW;
 
 /// A long run [may lie](may_stay_large) in leaves of this many elements. The first edit in one cuts it up.
-pub(super) const LARGE: usize = 16 * ELEMENTS_MAX;
+pub(crate) const LARGE: usize = 16 * ELEMENTS_MAX;
+
+/// The text of a leaf. Copies of a large leaf share theirs until it is edited.
+#[derive(Clone)]
+pub(super) enum Letters {
+    Own(String),
+    Shared(Arc<str>),
+}
+
+impl Letters {
+    #[inline]
+    pub(super) fn to_mut(&mut self) -> &mut String {
+        if let Self::Shared(_) = self {
+            self.unshare();
+        }
+        let Self::Own(text) = self else { unreachable!() };
+        text
+    }
+
+    #[cold]
+    fn unshare(&mut self) {
+        *self = Self::Own(String::from(&**self));
+    }
+
+    pub(super) fn capacity(&self) -> usize {
+        if let Self::Own(text) = self { text.capacity() } else { self.len() }
+    }
+}
+
+impl Default for Letters {
+    fn default() -> Self {
+        Self::Own(String::new())
+    }
+}
+
+impl Deref for Letters {
+    type Target = str;
+
+    #[inline]
+    fn deref(&self) -> &str {
+        match self {
+            Self::Own(text) => text,
+            Self::Shared(text) => text,
+        }
+    }
+}
 
 /// It has at least one span.
 #[derive(Clone, Default)]
-pub(super) struct Leaf {
+pub(crate) struct Leaf {
     pub(super) spans: Vec<Span>,
-    pub(super) text: String,
+    pub(super) text: Letters,
     pub(super) len: Extent,
     /// Whether the text has a `\n`.
     pub(super) has_break: bool,
@@ -38,7 +86,12 @@ impl Leaf {
         if is_long {
             let spans = Vec::from([rest[0].take(LARGE as u32)]);
             rest[0] = rest[0].skip(LARGE as u32);
-            return Self { spans, text: String::new(), len: Extent { len: LARGE, utf16: LARGE }, has_break: false };
+            return Self {
+                spans,
+                text: Letters::default(),
+                len: Extent { len: LARGE, utf16: LARGE },
+                has_break: false,
+            };
         }
         let (mut count, mut len) = (0, 0);
         while count < rest.len().min(SPANS_MAX - SPANS_MAX / FEW) && len < LOADED_MAX {
@@ -50,7 +103,16 @@ impl Leaf {
         spans[last].len -= over as u32;
         rest[last] = rest[last].skip(spans[last].len);
         *rest = &mut core::mem::take(rest)[if over > 0 { last } else { count }..];
-        Self { spans, text: String::new(), len: Extent { len: len - over, utf16: len - over }, has_break: false }
+        Self { spans, text: Letters::default(), len: Extent { len: len - over, utf16: len - over }, has_break: false }
+    }
+
+    /// A leaf with the same text for another span.
+    pub(crate) fn with_span(&self, span: Span) -> Self {
+        Self { spans: Vec::from([span]), text: self.text.clone(), len: self.len, has_break: self.has_break }
+    }
+
+    pub(super) fn is_shared(&self) -> bool {
+        matches!(self.text, Letters::Shared(_))
     }
 
     /// How many elements a reader sees before a gap.
@@ -79,7 +141,7 @@ impl Leaf {
     pub(super) fn absorb(&mut self, next: &Self) {
         let seam = self.spans.len().saturating_sub(1);
         self.spans.extend_from_slice(&next.spans);
-        self.text.push_str(&next.text);
+        self.text.to_mut().push_str(&next.text);
         self.len += next.len;
         self.has_break |= next.has_break;
         self.join(seam);
@@ -105,7 +167,8 @@ impl Leaf {
             at + 1
         };
         let stays = self.spans[..at].iter().map(Span::shown).sum();
-        let text = self.text.split_off(self.byte_at(stays));
+        let byte = self.byte_at(stays);
+        let text = Letters::Own(self.text.to_mut().split_off(byte));
         let spans = self.spans.split_off(at);
         let all = self.len;
         self.len = extent(stays, &self.text);
