@@ -206,4 +206,4 @@ pub use value::{Element, Fields, Float, Value};
 pub use versions::{Archive, ArchiveFull, Authors, Retention, Version};
 #[cfg(not(crdt_small))]
 pub use visibility::mismatch::Mismatch;
-pub use visibility::{Conflict, ConflictKind, ConflictWatch};
+pub use visibility::{Conflict, ConflictKind, ConflictWatch, Sender};

@@ -3,11 +3,12 @@
 //! Its state lies in parts with private fields. A part may read those before it, and changes only itself:
 //!
 //! ```text
-//!   roster · identity · journal · links · voting ──► View ──► delivery · rescue · order · calls · rights · quota
+//!   roster · identity · journal · links · voting ──► View ──► delivery · rescue · order · calls · rights · quota · conflicts
 //! ```
 //! `flow/` takes each input through the parts, and applies their actions. `docs/architecture.md` has the whole picture.
 
 mod calls;
+mod conflicts;
 mod delivery;
 mod flow;
 mod health;
@@ -94,7 +95,7 @@ pub struct Replica<S: Model> {
     calls: Calls,
     rights: Rights<S>,
     quota: Quota,
-    conflicts: Option<Box<crdt_core::ConflictWatch>>,
+    conflicts: Option<Box<conflicts::Conflicts>>,
     outline: crdt_core::Outline,
     /// The paths that were written to, if somebody follows one.
     #[cfg(feature = "drive")]

@@ -1,26 +1,45 @@
 //! The functions of the seam for what no reader sees: conflicts, erasure and copies.
 
+use crdt_sync::crdt_core::plain::{Shape, Type};
 use crdt_sync::crdt_core::{Conflict, ConflictWatch, Document, Dot, Edit, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use crate::convert::Out;
+use crate::convert::{In, Out};
 use crate::replica::Doc;
 use crate::seam::{bytes, with};
 use crate::tables::Watch;
 
-/// The conflicts that the document holds. `watch` says whether later ones are told as events.
+/// The conflicts that the document holds, with those of the `stored` edits, which are blocks. `watch` says whether later ones are told
+/// as events. Its end answers those that have waited.
 #[wasm_bindgen]
-pub fn conflicts(doc: u32, watch: u32) -> Vec<u8> {
+pub fn conflicts(doc: u32, watch: u32, stored: &[u8]) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
+            let (mut from, mut edits, shape) = (In::new(stored), Vec::new(), (*doc.shape).clone());
+            while !from.left().is_empty() {
+                edits.push(from.bytes()?.to_vec());
+            }
             let conflicts = match Watch::of(watch) {
-                Some(Watch::AsBefore) => ConflictWatch::new((*doc.shape).clone()).look(doc.replica.state()),
-                watch => doc.replica.watch_conflicts((watch == Some(Watch::Begin)).then(|| (*doc.shape).clone())),
+                Some(Watch::AsBefore) => {
+                    let (mut watch, state) = (ConflictWatch::new(shape), doc.replica.state());
+                    let mut conflicts = watch.recall(state, &edits);
+                    conflicts.append(&mut watch.look(state));
+                    conflicts
+                }
+                Some(Watch::Begin) => doc.replica.watch_conflicts_with(shape, &edits),
+                Some(Watch::Untyped) => doc.replica.watch_conflicts_with(Shape::new(Type::Any), &edits),
+                _ => doc.replica.watch_conflicts(None),
             };
             doc.write_conflicts(&conflicts, out);
             Ok(())
         })
     })
+}
+
+/// The edit of a conflict, with the removed items that the watch remembers.
+#[wasm_bindgen]
+pub fn complete_conflict(doc: u32, edit: &[u8]) -> Vec<u8> {
+    bytes(|out| with(doc, |doc| Ok(doc.replica.complete_conflict(edit))).map(|edit| out.raw(&edit)))
 }
 
 /// Writes the edit of a conflict again, or drops it. Answers the changes.
@@ -78,6 +97,7 @@ impl Doc {
                 .into_iter()
                 .for_each(|dot| out.value(author(dot).unwrap_or(&Value::Null)));
             out.bytes(&conflict.edit);
+            out.u8(self.replica.state().is_live(conflict.dot).into());
         }
     }
 }

@@ -116,7 +116,9 @@ impl Doc {
     }
 
     fn merge_whole(&mut self, state: &Causal<Document>, frontier: &DotSet) -> Result<(), Code> {
-        let delta = state.diff_to(self.replica.state());
+        // A removal that has lost shows only in the dots that both sides have retired.
+        let here = self.replica.state();
+        let delta = if self.replica.watches_conflicts() { state.delta_since(here.seen()) } else { state.diff_to(here) };
         let seen = state.seen().difference(delta.own());
         self.merge_missing(delta, &seen, frontier)
     }

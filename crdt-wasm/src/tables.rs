@@ -205,6 +205,7 @@ tables! {
         AsBefore = 0,
         Begin = 1,
         End = 2,
+        Untyped = 3,
     }
 
     /// What is asked about a migration.

@@ -54,8 +54,10 @@ where
 {
     fn edit(&mut self, shape: &Shape, f: &dyn Fn(&mut History<S>, &mut S::Cursor<'_>)) -> Edited<S> {
         let reporting = Some(Reporting { outline: Outline::Nothing, is_in_order: false, has_paths: false });
-        let (options, mut twin) =
-            (EditOptions { reporting, has_entries: true, unchecked_max: usize::MAX }, self.state.clone());
+        let (options, mut twin) = (
+            EditOptions { reporting, has_entries: true, has_removed: false, unchecked_max: usize::MAX },
+            self.state.clone(),
+        );
         let mut edit = |root: &mut S::Cursor<'_>| {
             f(&mut self.history, root);
             Ok::<(), EditError>(())

@@ -445,6 +445,12 @@ impl<'a, S: DotStore> Transaction<'a, S> {
         self.refused
     }
 
+    /// Encodes a state of the removed entries, if there are any. The edit cannot be undone afterwards.
+    pub(crate) fn encode_removed(&mut self) -> alloc::vec::Vec<u8> {
+        let held = self.taken.take().and_then(|taken| taken.into_store(self.seed()));
+        held.map(|held| Causal { held: *held, seen: self.delta.retired.clone() }.encode()).unwrap_or_default()
+    }
+
     /// Keeps what was done. There must be no [`refusal`](Self::refusal).
     #[inline]
     pub(crate) fn commit(mut self) {

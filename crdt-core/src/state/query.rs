@@ -190,6 +190,13 @@ pub(crate) struct Visibility {
     pub(crate) blockers: DotSet,
     /// What a move or a style says, and what holds instead.
     pub(crate) values: Option<[Value; 2]>,
+    /// The styles that show in place of this one, or of a part of it. If the rest shows, [`winner`](Self::winner) is one of them
+    /// that was certainly concurrent.
+    pub(crate) covers: DotSet,
+    /// Turns a mark that has lost in part into one that confirms that winner there.
+    pub(crate) confirms: bool,
+    /// Without a shape, also takes a place for JSON if this replica has lately seen its tag go.
+    pub(crate) recalls_tags: bool,
     pub(crate) is_in_json: bool,
     /// Whether a name on the path has several kinds, and no shape tells which one readers use.
     pub(crate) is_unclear: bool,
@@ -210,6 +217,9 @@ impl Visibility {
             winner: None,
             blockers: DotSet::new(),
             values: None,
+            covers: DotSet::new(),
+            confirms: false,
+            recalls_tags: false,
             is_in_json: false,
             is_unclear: false,
             lacks_item: false,

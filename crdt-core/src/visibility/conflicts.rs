@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::{Located, add_near};
+use super::removals::Removals;
+use super::{Located, Sender, add_near, part_of};
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
@@ -12,7 +13,7 @@ use crate::state::indexed::first_entry;
 use crate::state::query::{Detail, Hidden};
 use crate::types::json::shown::is_of_seed;
 use crate::types::view;
-use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Kind, Merge as _, Path, ReplicaId, Step, Writer};
+use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Kind, Merge as _, Path, Step};
 
 /// What one writer wrote at one place, and no reader sees because of a concurrent edit.
 ///
@@ -55,7 +56,7 @@ pub struct Conflict {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum ConflictKind {
-    /// A concurrent write has won.
+    /// A concurrent write has won, against another write or against the removal of a value.
     Overruled,
     /// What it was written in was removed or replaced.
     Removed,
@@ -63,7 +64,7 @@ pub enum ConflictKind {
     Moved,
     /// Somebody else has moved the node, too. The stored data does not tell whether they had seen this move.
     MovedAgain,
-    /// A mark or an attribute of a rich text has lost, or its text is gone.
+    /// A mark or an attribute of a rich text has lost, wholly or in part, or its text is gone.
     Styled,
 }
 
@@ -77,34 +78,52 @@ impl<S: DotStore> Causal<S> {
 }
 
 /// Tells of each conflict of one state once, in the merge that causes it.
+///
+/// It keeps the entries that those merges remove, up to 4 MiB, so that [an item can come back whole](Self::complete).
 #[derive(Clone, Debug)]
 pub struct ConflictWatch {
-    shape: Shape,
-    told: DotSet,
+    pub(super) shape: Shape,
+    /// The hidden entries that it has met.
+    pub(super) told: DotSet,
+    pub(super) removals: Removals,
 }
 
 /// A hidden entry, with the path of the outermost hidden thing around it.
-struct Lost {
-    root: Path,
+pub(super) struct Lost {
+    pub(super) root: Path,
+    /// Tells that thing from others that have had its path.
+    pub(super) origin: Option<Dot>,
     /// Moves and styles are told one by one.
     alone: Option<Dot>,
-    dots: DotRun,
+    pub(super) dots: DotRun,
     path: Path,
+    winner: Option<Dot>,
+    /// Whether its own writer has hidden it, as an undo does that brings back a value with those that had lost to it.
+    is_replaced: bool,
+}
+
+/// Says whether a mark and one that covers a part of it are known to be concurrent.
+type Concurrency<'a> = &'a dyn Fn(Dot, Dot) -> bool;
+
+pub(super) fn dots_of(group: &[Lost]) -> DotSet {
+    DotSet::from_iter(group.iter().map(|lost| lost.dots))
 }
 
 impl ConflictWatch {
     /// Watches what this shape shows.
     #[must_use]
     pub fn new(shape: Shape) -> Self {
-        Self { shape, told: DotSet::new() }
+        Self { shape, told: DotSet::new(), removals: Removals::default() }
     }
 
     /// Returns the conflicts that it has not told of yet. It visits all entries, so call it once, after loading.
     pub fn look<S: DotStore>(&mut self, state: &Causal<S>) -> Vec<Conflict> {
-        self.among(state, &state.live(), &Indexed::with_seed(0), None)
+        self.among(state, &state.live(), &Indexed::with_seed(0), None, &|_, _| false)
     }
 
     /// Merges a delta, and returns the conflicts that this causes. Takes time in what the delta changes.
+    ///
+    /// A delta does not say what its writer had seen. So a removal that has lost is reported only by a replica of crdt-sync.
     pub fn merge<S: DotStore>(&mut self, state: &mut Causal<S>, delta: &Delta<S>) -> Vec<Conflict> {
         let merging = Self::before(state, delta);
         state.merge(delta);
@@ -123,29 +142,79 @@ impl ConflictWatch {
 
     /// The second half.
     #[doc(hidden)]
-    pub fn after<S: DotStore>(&mut self, state: &Causal<S>, (gone, fresh): &(Causal<S>, DotSet)) -> Vec<Conflict> {
+    pub fn after<S: DotStore>(&mut self, state: &Causal<S>, merging: &(Causal<S>, DotSet)) -> Vec<Conflict> {
+        self.after_from(state, merging, None)
+    }
+
+    /// The second half, for a delta that has come in causal order from this sender.
+    #[doc(hidden)]
+    pub fn after_from<S: DotStore>(
+        &mut self,
+        state: &Causal<S>,
+        (gone, fresh): &(Causal<S>, DotSet),
+        sender: Option<&Sender>,
+    ) -> Vec<Conflict> {
+        let remover = fresh.only_run().and_then(|(writer, _, last)| Dot::new(writer, last));
         let mut near = fresh.clone();
         add_near(&state.held.store, (&state.held, fresh), false, &mut near);
         add_near(&state.held.store, (&gone.held, &gone.seen), true, &mut near);
-        self.among(state, &near, &gone.held, fresh.only_run().and_then(|(writer, _, last)| Dot::new(writer, last)))
+        let is_concurrent = |mark, cover| {
+            sender.is_some_and(|sender| match (fresh.contains(mark), fresh.contains(cover)) {
+                (true, false) => true,
+                (false, true) => sender.has_missed(mark),
+                _ => false,
+            })
+        };
+        let mut conflicts = self.among(state, &near, &gone.held, remover, &is_concurrent);
+        if let Some(sender) = sender {
+            self.add_lost_removals(state, (gone, fresh, remover), sender, &mut conflicts);
+        }
+        if !gone.seen.is_empty() {
+            // Whoever has missed the first of these dots has missed the removal.
+            self.note_removal(gone.encode(), &gone.seen, remover.and(fresh.iter().next()));
+        }
+        conflicts
+    }
+
+    /// Whether a conflict is about a whole value or a move, which the next one of its writer at that place replaces.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_whole_value<S: DotStore>(&self, state: &Causal<S>, conflict: &Conflict) -> bool {
+        let is_value = |entry| {
+            let at = Located::<S>::new(conflict.dot.into(), entry, &self.shape);
+            at.path == conflict.path
+                && matches!(at.kind, Kind::LwwRegister | Kind::LwwMap | Kind::OrMap | Kind::List | Kind::Tree)
+        };
+        conflict.kind != ConflictKind::Removed && state.held.entry(conflict.dot).is_some_and(is_value)
     }
 
     /// Those of some entries that are hidden in the state, by root and writer.
-    fn lost<S: DotStore>(&self, state: &Causal<S>, held: &Indexed<S>, dots: &DotSet, detail: Detail) -> Vec<Lost> {
+    fn lost<S: DotStore>(
+        &self,
+        state: &Causal<S>,
+        (held, dots): (&Indexed<S>, &DotSet),
+        detail: Detail,
+        is_concurrent: Concurrency<'_>,
+    ) -> Vec<Lost> {
         let mut lost = Vec::new();
         Located::each(held, dots, &self.shape, &mut |at| {
-            let (visibility, root) = at.ask(&state.held.store, detail);
-            let root = || Located::<S>::new(at.dots, root, &self.shape).path;
-            let is_told = detail == Detail::Around || at.fit.leaves_at.is_none() && !is_of_seed(at.dots.first());
+            let ((visibility, root), dot) = (at.watch(&state.held.store, detail), at.dots.first());
+            let is_told = detail == Detail::Around || at.fit.leaves_at.is_none() && !is_of_seed(dot);
+            let is_rival = |cover: &Dot| cover.replica() != dot.replica() && is_concurrent(dot, *cover);
+            let winner = visibility.winner.or_else(|| visibility.covers.iter().find(is_rival));
             if is_told
-                && visibility.hidden.is_some_and(|hidden| hidden != Hidden::Tombstone)
+                && visibility.hidden.map_or(winner.is_some(), |hidden| hidden != Hidden::Tombstone)
                 && visibility.origin.is_none_or(|origin| state.seen.contains(origin))
             {
                 lost.push(Lost {
-                    root: root(),
-                    alone: visibility.values.map(|_| at.dots.first()),
+                    root: Located::<S>::new(at.dots, root, &self.shape).path,
+                    origin: visibility.origin,
+                    alone: visibility.values.map(|_| dot),
                     dots: at.dots,
                     path: at.path,
+                    winner,
+                    is_replaced: visibility.hidden == Some(Hidden::Overruled)
+                        && winner.is_some_and(|winner| winner.replica() == dot.replica()),
                 });
             }
         });
@@ -155,74 +224,94 @@ impl ConflictWatch {
         lost
     }
 
-    fn among<S: DotStore>(
+    /// Those of some entries that lie in something which the state hides. They need not be in the state.
+    pub(super) fn enclosed<S: DotStore>(&self, state: &Causal<S>, entries: (&Indexed<S>, &DotSet)) -> Vec<Lost> {
+        self.lost(state, entries, Detail::Around, &|_, _| false)
+    }
+
+    pub(super) fn among<S: DotStore>(
         &mut self,
         state: &Causal<S>,
         dots: &DotSet,
         gone: &Indexed<S>,
         remover: Option<Dot>,
+        is_concurrent: Concurrency<'_>,
     ) -> Vec<Conflict> {
-        let lost = self.lost(state, &state.held, &dots.difference(&self.told), Detail::Entry);
-        let removed =
-            if lost.is_empty() { Vec::new() } else { self.lost(state, gone, &gone.live.to_dot_set(), Detail::Around) };
-        let dots_of = |group: &[Lost]| DotSet::from_iter(group.iter().map(|lost| lost.dots));
+        let mut lost = self.lost(state, (&state.held, &dots.difference(&self.told)), Detail::Entry, is_concurrent);
         self.told.union_with(&dots_of(&lost));
+        lost.retain(|lost| !lost.is_replaced);
+        let removed = if lost.is_empty() { Vec::new() } else { self.enclosed(state, (gone, &gone.live.to_dot_set())) };
         let is_one = |one: &Lost, other: &Lost| {
             (&one.root, one.alone, one.dots.first().replica())
                 == (&other.root, other.alone, other.dots.first().replica())
         };
-        let conflict = |group: &[Lost]| {
-            let Lost { root, dots, path, .. } = &group[0];
-            let shared = |other: &Lost| path.iter().zip(&other.path).take_while(|(one, other)| one == other).count();
-            let mut path = path[..group.iter().map(shared).min()?].to_vec();
-            path.pop_if(|step| matches!(step, Step::Element(_)));
-            let at = Located::<S>::new(*dots, first_entry(&state.held, *dots), &self.shape);
-            let visibility = at.ask(&state.held.store, Detail::All).0;
-            let kind = match (visibility.hidden?, &visibility.values) {
-                (_, Some(_)) if at.kind == Kind::RichText => ConflictKind::Styled,
-                (Hidden::Outranked, _) => ConflictKind::MovedAgain,
-                (_, Some(_)) => ConflictKind::Moved,
-                (Hidden::Removed, None) => ConflictKind::Removed,
-                _ => ConflictKind::Overruled,
-            };
+        let mut conflicts = Vec::new();
+        for group in lost.chunk_by(is_one) {
             // What this merge has removed with the item comes back with it.
+            let root = &group[0].root;
             let around =
                 &removed[removed.partition_point(|it| it.root < *root)..removed.partition_point(|it| it.root <= *root)];
-            let parts = [part_of(&state.held, &dots_of(group)), part_of(gone, &dots_of(around))];
-            let edit = super::rewrite::encode(&parts);
-            let [own, _] = parts;
-            let read = || [own, part_of(&state.held, &visibility.blockers)].map(|part| self.read(part, &path));
-            let [written, shown] = visibility.values.map_or_else(read, |values| values.map(Snapshot::from));
-            let winner = visibility.winner.or(remover.filter(|_| !around.is_empty()));
-            (written != shown || kind == ConflictKind::Removed).then_some(Conflict {
-                kind,
-                path,
-                written,
-                shown,
-                dot: dots.first(),
-                winner,
-                edit,
-            })
+            let mut around = part_of(gone, &dots_of(around));
+            let remover = remover.filter(|_| !around.seen.is_empty());
+            around.seen.extend(remover);
+            // Edits in two values of one place cannot show together, so each value has a report of its own.
+            let mut rest = dots_of(group);
+            while !rest.is_empty() {
+                let (viewed, mut apart) = part_of(&state.held, &rest).in_view(&self.shape, Hidden::Removed);
+                if apart == rest {
+                    apart = DotSet::new();
+                }
+                let own = part_of(&state.held, &rest.difference(&apart));
+                let group = group.iter().filter(|lost| own.seen.contains(lost.dots.first())).into_vec();
+                conflicts.extend(self.conflict(state, &group, [&own, &around, &viewed], remover));
+                rest = apart;
+            }
+        }
+        conflicts
+    }
+
+    fn conflict<S: DotStore>(
+        &self,
+        state: &Causal<S>,
+        group: &[&Lost],
+        [own, around, viewed]: [&Causal<S>; 3],
+        remover: Option<Dot>,
+    ) -> Option<Conflict> {
+        let Lost { dots, path, winner, .. } = group.first()?;
+        let shared = |other: &&Lost| path.iter().zip(&other.path).take_while(|(one, other)| one == other).count();
+        let mut path = path[..group.iter().map(shared).min()?].to_vec();
+        path.pop_if(|step| matches!(step, Step::Element(_)));
+        let at = Located::<S>::new(*dots, first_entry(&state.held, *dots), &self.shape);
+        let visibility = at.watch(&state.held.store, Detail::All).0;
+        let kind = match (visibility.hidden, &visibility.values) {
+            (_, Some(_)) if at.kind == Kind::RichText => ConflictKind::Styled,
+            (Some(Hidden::Outranked), _) => ConflictKind::MovedAgain,
+            (_, Some(_)) => ConflictKind::Moved,
+            (Some(Hidden::Removed), None) => ConflictKind::Removed,
+            _ => ConflictKind::Overruled,
         };
-        lost.chunk_by(is_one).filter_map(conflict).into_vec()
+        let read = || [self.read(viewed, &path), self.shown_by(state, &visibility.blockers, &path)];
+        let [written, shown] = visibility.values.map_or_else(read, |values| values.map(Snapshot::from));
+        (written != shown || kind == ConflictKind::Removed).then(|| Conflict {
+            kind,
+            path,
+            written,
+            shown,
+            dot: dots.first(),
+            winner: winner.or(remover),
+            edit: super::rewrite::encode([own, around]),
+        })
     }
 
     /// What some entries alone would show at a place.
-    fn read<S: DotStore>(&self, mut part: Causal<S>, path: &[Step]) -> Snapshot {
-        let dots = part.seen.clone();
-        part.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
-            _ = root.bring_into_view(&self.shape, &dots)
-        });
+    pub(super) fn shown_by<S: DotStore>(&self, state: &Causal<S>, dots: &DotSet, path: &[Step]) -> Snapshot {
+        self.read(&part_of(&state.held, dots).in_view(&self.shape, Hidden::Removed).0, path)
+    }
+
+    fn read<S: DotStore>(&self, part: &Causal<S>, path: &[Step]) -> Snapshot {
         let read = view::with(&self.shape, Some(&part.held.store), |root| {
             path.iter().try_fold(root, |at, step| at.below(step)).map(|at| at.read())
         });
         read.flatten().unwrap_or_default()
     }
-}
-
-/// A state that has seen nothing but these entries.
-fn part_of<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Causal<S> {
-    let mut part = Indexed::with_seed(held.live.seed());
-    held.live.among(dots, |dots, place| part.copy_in(dots, &held.store, place));
-    Causal { seen: part.live.to_dot_set(), held: part }
 }

@@ -87,3 +87,45 @@ fn a_repair_names_the_remover_and_never_another_writer() {
     repair.merge(there.edit(&mut carol, |notes| notes.at("friday").unwrap().push("?")).0);
     assert_eq!(removers(&repair), [None], "with edits of two writers, the remover is not known");
 }
+
+#[test]
+fn a_mark_that_loses_a_part_is_told_and_can_be_written_again() {
+    let link = |by: &mut Replica<RichText>, range, to: &str| {
+        by.edit(|text| text.main().mark(range, "link", to, crdt_core::Expand::None))
+    };
+    let mut here = Replica::<RichText>::new(1);
+    let _ = here.edit(|text| text.main().insert(0, "read the contract"));
+    let mut there = here.fork(2);
+    let _ = link(&mut here, 0..8, "/a");
+    here.merge(&link(&mut there, 5..17, "/b"));
+    let [conflict] = &here.state.conflicts()[..] else { panic!("one link has lost a word") };
+    assert_eq!(conflict.kind, ConflictKind::Styled);
+
+    let _ = here.edit(|text| conflict.write_again(text, Timestamp::default()).unwrap());
+    let _ = link(&mut there, 0..8, "/a");
+    assert_eq!((plain::read(&*here.state), here.state.conflicts()), (plain::read(&*there.state), vec![]));
+}
+
+#[test]
+fn a_stored_edit_comes_back_with_the_items_that_went_later() {
+    type Board = WholeMap<String, WholeMap<String, Text>>;
+    let mut here = Replica::<Board>::new(1);
+    let _ = here.edit(|board| {
+        let mut column = board.insert("week");
+        column.insert("monday").push("Call");
+        column.insert("friday").push("Pay");
+    });
+    let mut there = here.fork(2);
+    let _ = here.edit(|board| board.at("week").unwrap().at("monday").unwrap().push(" Bob"));
+    let (mine, shape) = (plain::read(&*here.state), <Board as crdt_core::DotStore>::plain_shape());
+    let mut watch = ConflictWatch::new(shape.clone());
+    let told = watch.merge(&mut here.state, &there.edit(|board| _ = board.at("week").unwrap().remove("monday")));
+    assert_eq!(watch.merge(&mut here.state, &there.edit(|board| _ = board.remove("week"))), []);
+    let stored = [watch.complete(&here.state, &told[0].edit)];
+
+    let _ = here.edit(|board| board.as_mut().sweep_hidden());
+    assert_eq!(here.state.conflicts(), []);
+    let recalled = ConflictWatch::new(shape).recall(&here.state, &stored);
+    let _ = here.edit(|board| recalled[0].write_again(board, Timestamp::default()).unwrap());
+    assert_eq!(plain::read(&*here.state), mine);
+}

@@ -8,6 +8,7 @@
 //! running.rs    its node, link and status       sender.rs     sends the edits of closed documents
 //! ```
 
+mod conflicts;
 mod data;
 mod doc;
 mod events;

@@ -12,8 +12,11 @@ pub(crate) enum Effect<'r> {
         bytes_max: usize,
         /// See [`EditOptions::has_entries`].
         has_entries: bool,
-        /// What to report, and where.
-        report: Option<(Reporting, &'r mut Report)>,
+        /// See [`EditOptions::has_removed`].
+        has_removed: bool,
+        /// What to report.
+        reporting: Option<Reporting>,
+        report: &'r mut Report,
     },
     /// The edit is rolled back, and only its delta remains.
     RollBack { bytes_max: usize },
@@ -54,11 +57,10 @@ pub(crate) fn run_edit<S: DotStore, M: Holds<S>>(
     let (Effect::Apply { bytes_max, .. } | Effect::RollBack { bytes_max }) = effect;
     let check = |delta: &Delta<S>| if fits(delta, bytes_max) { Ok(()) } else { Err(Abort(Some(EditError::TooLarge))) };
     let edited = match effect {
-        Effect::Apply { has_entries, report, .. } => {
-            let reporting = report.as_ref().map(|(wanted, _)| *wanted);
-            let options = EditOptions { reporting, has_entries, unchecked_max: bytes_max / 2 };
+        Effect::Apply { has_entries, has_removed, reporting, report, .. } => {
+            let options = EditOptions { reporting, has_entries, has_removed, unchecked_max: bytes_max / 2 };
             state.try_edit_with(writer, options, &mut edit, &check).map(|(delta, made)| {
-                report.into_iter().zip([made]).for_each(|((_, report), made)| *report = made);
+                *report = made;
                 delta
             })
         }

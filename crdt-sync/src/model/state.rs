@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use crdt_core::{
     BoundedCounter, Causal, Change, Checkpoint, Conflict, ConflictWatch, Delta, Document, Dot, DotSet, DotStore,
-    EditError, Merge as _, Moves, Outline, Path, ReplicaId, Writer,
+    EditError, Merge as _, Moves, Outline, Path, ReplicaId, Sender, Writer,
 };
 
 use super::delta::fits;
@@ -66,12 +66,16 @@ pub trait StateOps<M: Model>: Any {
         is_own: &dyn Fn(ReplicaId) -> bool,
         bytes_max: usize,
     ) -> Result<M::Delta, EditError>;
-    /// Calls [`ConflictWatch::look`].
-    fn find_conflicts(&self, watch: &mut ConflictWatch) -> Vec<Conflict>;
+    /// Calls [`ConflictWatch::recall`] and [`ConflictWatch::look`].
+    fn find_conflicts(&self, watch: &mut ConflictWatch, stored: &[Vec<u8>]) -> Vec<Conflict>;
+    /// Calls [`ConflictWatch::complete`].
+    fn complete_conflict(&self, watch: &ConflictWatch, edit: &[u8]) -> Vec<u8>;
+    /// Calls [`ConflictWatch::is_whole_value`].
+    fn is_whole_value(&self, watch: &ConflictWatch, conflict: &Conflict) -> bool;
     /// Keeps what the merge of this delta will remove, for [`conflicts_after`](Self::conflicts_after).
     fn conflicts_before(&self, delta: &M::Delta) -> Box<dyn Any>;
     /// Returns the conflicts that the merge has caused.
-    fn conflicts_after(&self, watch: &mut ConflictWatch, before: &dyn Any) -> Vec<Conflict>;
+    fn conflicts_after(&self, watch: &mut ConflictWatch, before: &dyn Any, sender: Option<&Sender>) -> Vec<Conflict>;
 }
 
 impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
@@ -195,16 +199,26 @@ impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
         self.inherit_rights(writer, M::as_delta(entry), is_own, |delta| check_size(delta, bytes_max)).map(M::from_delta)
     }
 
-    fn find_conflicts(&self, watch: &mut ConflictWatch) -> Vec<Conflict> {
-        watch.look(self)
+    fn find_conflicts(&self, watch: &mut ConflictWatch, stored: &[Vec<u8>]) -> Vec<Conflict> {
+        let mut conflicts = watch.recall(self, stored);
+        conflicts.append(&mut watch.look(self));
+        conflicts
+    }
+
+    fn complete_conflict(&self, watch: &ConflictWatch, edit: &[u8]) -> Vec<u8> {
+        watch.complete(self, edit)
+    }
+
+    fn is_whole_value(&self, watch: &ConflictWatch, conflict: &Conflict) -> bool {
+        watch.is_whole_value(self, conflict)
     }
 
     fn conflicts_before(&self, delta: &M::Delta) -> Box<dyn Any> {
         Box::new(ConflictWatch::before(self, M::as_delta(delta)))
     }
 
-    fn conflicts_after(&self, watch: &mut ConflictWatch, before: &dyn Any) -> Vec<Conflict> {
-        watch.after(self, before.downcast_ref().expect("the same state has made it"))
+    fn conflicts_after(&self, watch: &mut ConflictWatch, before: &dyn Any, sender: Option<&Sender>) -> Vec<Conflict> {
+        watch.after_from(self, before.downcast_ref().expect("the same state has made it"), sender)
     }
 }
 

@@ -38,6 +38,7 @@ mod announce;
 mod ask;
 mod carry;
 mod commit;
+mod conflicts;
 mod connect;
 mod edit;
 #[cfg(feature = "relay")]

@@ -462,3 +462,27 @@ fn many_documents_share_their_files_and_their_socket() {
     println!("{count} documents: {descriptors} descriptors, {sockets} socket, {bytes} bytes each");
     assert!(descriptors <= 32 && sockets <= 1 && bytes < 8_000);
 }
+
+#[test]
+fn a_card_comes_back_whole_after_its_closed_document_was_sent() {
+    crdt_core::fields! { struct Board { cards: crdt_core::WholeMap<String, Text> } }
+    let world = World::new("");
+    let (ann, bob) = (world.device("ann"), world.device("bob"));
+    let [hers, his] = [&ann, &bob].map(|documents| documents.open::<Board>("board").wait().unwrap());
+    let card = |doc: &Doc<Board>| doc.to_json()["cards"]["tea"].clone();
+    his.assign_json(&json!({ "cards": { "tea": "Tea" } })).wait().unwrap();
+    until(|| card(&hers) == "Tea");
+
+    ann.pause();
+    hers.assign_json(&json!({ "cards": { "tea": "Tea, green" } })).wait().unwrap();
+    hers.close().wait().unwrap();
+    his.assign_json(&json!({ "cards": {} })).wait().unwrap();
+    his.synced(LONG).wait().unwrap();
+    ann.resume();
+    ann.synced(LONG).wait().unwrap();
+    drop(ann);
+
+    let hers = world.device("ann").open::<Board>("board").wait().unwrap();
+    hers.write_again(&hers.watch_conflicts()[0]).wait().unwrap();
+    assert_eq!(card(&hers), "Tea, green");
+}

@@ -16,7 +16,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "links",
             "view",
             "delivery",
-            "rescue order calls rights quota",
+            "rescue order calls rights quota conflicts",
             "flow",
             "health session",
         ],

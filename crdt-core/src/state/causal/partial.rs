@@ -1,5 +1,7 @@
 //! An edit that makes only what its caller uses.
 
+use alloc::vec::Vec;
+
 use super::Causal;
 use super::report::{Report, Reporter, Reporting};
 use crate::state::edit::{Observer, Transaction};
@@ -13,6 +15,8 @@ pub struct EditOptions {
     pub reporting: Option<Reporting>,
     /// Whether the delta has its entries. One without says only which dots were taken and retired, and must never be merged.
     pub has_entries: bool,
+    /// Whether the report has the [removed](Report::removed) entries.
+    pub has_removed: bool,
     /// The delta is checked only if an entry [weighs](DotStore::weigh) more than this.
     pub unchecked_max: usize,
 }
@@ -42,7 +46,8 @@ impl<S: DotStore> Causal<S> {
         if transaction.heaviest > options.unchecked_max {
             allow(&transaction.entries())?;
         }
+        let removed = if options.has_removed { transaction.encode_removed() } else { Vec::new() };
         transaction.commit();
-        Ok((delta, reporter.map(|reporter| reporter.finish(self)).unwrap_or_default()))
+        Ok((delta, Report { removed, ..reporter.map(|reporter| reporter.finish(self)).unwrap_or_default() }))
     }
 }

@@ -34,6 +34,8 @@ pub struct Report {
     pub unseen: Vec<Path>,
     /// See [`Causal::paths_of`]. Only an edit that asks for them has these.
     pub paths: Vec<Path>,
+    /// An encoded state of the entries that an edit has removed, if it asks for them.
+    pub removed: Vec<u8>,
 }
 
 /// What a [`Report`] says.

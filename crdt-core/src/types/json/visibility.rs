@@ -47,7 +47,10 @@ pub(crate) fn answer(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, un
             visibility.is_in_json = visibility.is_in_json
                 || *name == marker()
                 || match visibility.json_depth {
-                    None => !matches!(slot, Slot::Field(..)) && Shown::guess(slot).is_some(),
+                    None => {
+                        !matches!(slot, Slot::Field(..)) && Shown::guess(slot).is_some()
+                            || visibility.recalls_tags && matches!(slot, Slot::Key(map, key) if map.has_lost_tag(key))
+                    }
                     Some(depth) => depth > 0 && depth == depth_of(entry),
                 };
             visibility.is_unclear |=

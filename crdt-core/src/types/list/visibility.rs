@@ -20,7 +20,12 @@ impl<M: Removable> Items<M> {
         let (rule, is_there) = (Rule::of(&item.branch), Self::has(list, item));
         let winner = list.filter(|_| rule == Rule::Value).and_then(|list| Some((list, list.winner()?)));
         if let Some((list, winner)) = winner.filter(|(list, winner)| list.find(item) != Some(*winner)) {
-            visibility.overrule(list.id_of(winner));
+            // An undo brings back all values of a key. Its writer's own copy is then the winner.
+            list.visit_keepers(winner, &mut |keeper, _| {
+                if visibility.winner.is_none_or(|known| known.replica() != dot.replica()) {
+                    visibility.overrule(keeper.first());
+                }
+            });
             if detail == Detail::All {
                 list.visit_item(winner, &mut |dots, _| _ = visibility.blockers.insert_dots(dots));
             }

@@ -46,7 +46,7 @@ pub(super) fn fields(mut styles: Vec<&Style>) -> Fields {
 
 impl<'a> Window<'a> {
     /// Where each of the chosen marks wins among them, with its index.
-    fn winners(&self, is_chosen: &dyn Fn(usize) -> bool) -> Vec<(Range<usize>, usize)> {
+    pub(super) fn winners(&self, is_chosen: &dyn Fn(usize) -> bool) -> Vec<(Range<usize>, usize)> {
         let mut ends = Vec::new();
         for (index, mark) in
             self.marks.iter().enumerate().filter(|(index, mark)| is_chosen(*index) && !mark.range.is_empty())

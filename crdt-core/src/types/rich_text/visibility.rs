@@ -27,6 +27,50 @@ impl Flow {
         styles.extend(window.loose);
         styles
     }
+
+    /// The same style, with a rank that wins at these places.
+    fn on_top(&self, style: &Style, names: &[Name]) -> Arc<Style> {
+        let rank = self.styles_near(names).iter().fold(0, |rank, held| held.style.rank.saturating_add(1).max(rank));
+        Arc::new(Style { key: style.key.clone(), rank, value: style.value.clone(), shape: style.shape })
+    }
+
+    /// Finds the marks with other values that show in place of a part of this one. A mark outranks those that its writer saw, so
+    /// one of equal rank was concurrent.
+    fn judge_parts(
+        &self,
+        window: &Window<'_>,
+        (style, names): (&mut Arc<Style>, &mut Vec<Name>),
+        visibility: &mut Visibility,
+    ) {
+        let Some(own) = window.marks.iter().find(|mark| mark.held.dot == visibility.dot) else { return };
+        let mut chosen = None;
+        for (range, index) in window.winners(&|index| window.marks[index].held.style.key == style.key) {
+            let rival = window.marks[index].held;
+            let lost = window.trimmed(range.start.max(own.range.start)..range.end.min(own.range.end));
+            if lost.is_empty() || rival.style.value == style.value {
+                continue;
+            }
+            visibility.covers.insert(rival.dot);
+            if visibility.winner.is_none() {
+                let is_tied = rival.style.rank == style.rank && rival.dot.replica() != visibility.dot.replica();
+                (visibility.winner, chosen) = (is_tied.then_some(rival.dot), Some((&rival.style, lost)));
+            }
+        }
+        let Some((rival, lost)) = chosen else { return };
+        visibility.values = Some([&style.value, &rival.value].map(|value| Fields::of(&[(&style.key, value)])));
+        *style = self.on_top(if visibility.confirms { rival } else { style }, names);
+        if visibility.confirms {
+            let name = |at: &usize| Some(self.order().name(self.order().point_at(*at)?));
+            *names = [lost.start, lost.end - 1, lost.end].iter().filter_map(name).into_vec();
+            let shape = match (rival.shape, names.len()) {
+                (Shape::Fixed, _) => Shape::Fixed,
+                (_, 2) => Shape::Open,
+                _ => Shape::Bounded,
+            };
+            names.truncate(shape.places());
+            Arc::get_mut(style).into_iter().for_each(|style| style.shape = shape);
+        }
+    }
 }
 
 impl RichText {
@@ -34,7 +78,7 @@ impl RichText {
         &self,
         flow: &Flow,
         dot: Dot,
-        (style, names): (&mut Arc<Style>, &[Name]),
+        (style, names): (&mut Arc<Style>, &mut Vec<Name>),
         visibility: &mut Visibility,
     ) {
         let window = flow.window_at(names);
@@ -46,7 +90,9 @@ impl RichText {
             _ if !self.has_tracks(flow) => Vec::new(),
             _ if style.shape == Shape::Flow => flow.own_styles(),
             (Some((behind, _)), _) => window.attributes_at(*behind).into_vec(),
-            _ if !window.unseen(&|_| false).contains(&dot) => return,
+            _ if !window.unseen(&|_| false).contains(&dot) => {
+                return flow.judge_parts(&window, (style, names), visibility);
+            }
             (_, own) => {
                 let covers = |mark: &&super::window::Placed<'_>| {
                     own.is_some_and(|own| !own.range.is_empty() && mark.range.contains(&own.range.start))
@@ -59,7 +105,7 @@ impl RichText {
         if *shown == style.value || style.is_part_of(shown) {
             // A null mark with nothing below it.
             visibility.hidden = (*shown == Value::Null && style.shape > Shape::Element).then_some(Hidden::Tombstone);
-            return;
+            return flow.judge_parts(&window, (style, names), visibility);
         }
         visibility.hidden = Some(match winner {
             _ if (style.value == Value::Null || style.key == IDS) && style.shape <= Shape::Element => Hidden::Tombstone,
@@ -70,9 +116,9 @@ impl RichText {
         });
         (visibility.winner, visibility.origin) = (winner.map(|held| held.dot), names.first().map(Name::id));
         visibility.values = Some([&style.value, shown].map(|value| Fields::of(&[(&style.key, value)])));
-        if winner.is_some() {
-            let rank = flow.styles_near(names).iter().fold(0, |rank, held| held.style.rank.saturating_add(1).max(rank));
-            *style = Arc::new(Style { key: style.key.clone(), rank, value: style.value.clone(), shape: style.shape });
+        if let Some(winner) = winner {
+            visibility.covers.insert(winner.dot);
+            *style = flow.on_top(style, names);
         }
     }
 

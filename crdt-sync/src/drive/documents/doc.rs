@@ -197,12 +197,16 @@ impl<S: Schema> Doc<S> {
     }
 
     /// Returns the edits that concurrent ones have hidden, and tells subscribers of later ones. Call it before you edit.
+    ///
+    /// The first call also returns the conflicts that arose while the closed document was sent.
     pub fn watch_conflicts(&self) -> Vec<Conflict> {
-        self.node().watch_conflicts(S::plain_shape())
+        self.node().core.with_replica(|replica, _| self.0.running.watch_conflicts(replica, S::plain_shape()))
     }
 
     /// Writes a hidden edit again.
     pub fn write_again(&self, conflict: &Conflict) -> Promise<()> {
+        let mut conflict = conflict.clone();
+        conflict.edit = self.node().core.with_replica(|replica, _| replica.complete_conflict(&conflict.edit));
         self.try_edit(|root, now| Ok(conflict.write_again(root, now)?))
     }
 

@@ -3,9 +3,11 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use crdt_core::ReplicaId;
+use crdt_core::plain::{Shape, Type};
+use crdt_core::{Conflict, ReplicaId};
 
 use super::Status;
+use super::conflicts::Unheard;
 use super::events::{DocEvent, Origin, Subscribers};
 use super::registry::{AnyDoc, Claim, Registry};
 use super::storage::{MarkingStorage, Sent};
@@ -47,6 +49,9 @@ pub(super) struct Tracker {
     is_unsent: bool,
     pub(super) status: Status,
     pub(super) subscribers: Subscribers,
+    unheard: Arc<Watch<Unheard>>,
+    /// Whether the sender has opened it.
+    is_in_background: bool,
 }
 
 impl Running {
@@ -65,12 +70,25 @@ impl Running {
             is_unsent: registry.state.read(|state| state.unsent.contains_key(&name)),
             status: Status::Connecting,
             subscribers: Subscribers::default(),
+            unheard: Arc::clone(&storage.unheard),
+            is_in_background: false,
         }));
         let node = AnyNode::start(data, &registry.workers, Box::new(storage), Config::new(ScopeId::named(&name)))?;
         let mut opening = node.core.subscription();
         std::iter::from_fn(|| opening.wait(Duration::ZERO)).for_each(|event| tracker.event(&event));
         Driver::observe(&node.core.driver(), Arc::clone(&tracker))?;
         Ok((Arc::new(Self { tracker, registry, name, node: Watch::new(Some((node.clone(), None))) }), node))
+    }
+
+    /// Keeps the conflicts from now on for whoever watches the document next.
+    pub(super) fn keep_conflicts(&self, node: &AnyNode) {
+        self.tracker.update(|tracker| tracker.is_in_background = true);
+        node.core.with_replica(|replica, _| replica.watch_conflicts(Some(Shape::new(Type::Any))));
+    }
+
+    /// Begins to watch, and returns the conflicts that the document has, with those that were kept.
+    pub(super) fn watch_conflicts(&self, replica: &mut AnyReplica, shape: Shape) -> Vec<Conflict> {
+        replica.watch_conflicts_with(shape, &self.tracker.read(|tracker| tracker.unheard.update(Unheard::take)))
     }
 
     /// Lets others find it, and connects it.
@@ -111,6 +129,13 @@ impl Running {
     /// Blocks until all is written, and the document is free.
     pub(super) fn close(&self) -> Result<(), Error> {
         let closed = self.node.update(Option::take).map_or(Ok(()), |(node, _link)| {
+            if let Some(unheard) = self.tracker.read(|it| it.is_in_background.then(|| Arc::clone(&it.unheard))) {
+                node.core.with_replica(|replica, _| {
+                    unheard.update(|unheard| unheard.complete(|edit| replica.complete_conflict(edit)));
+                    let waiting = replica.watch_conflicts(None);
+                    unheard.update(|unheard| unheard.add(&waiting));
+                });
+            }
             node.close(|| self.tracker.update(|tracker| tracker.unlink(Status::Closed)))
         });
         Ok(closed?)
@@ -170,6 +195,7 @@ impl Tracker {
     fn hear(&mut self, event: &Event) {
         let link = match event {
             Event::Changed { changes, .. } => return self.subscribers.tell_changes(changes.clone(), Origin::Remote),
+            Event::Conflicts(all) if self.is_in_background => return self.unheard.update(|unheard| unheard.add(all)),
             Event::Conflicts(all) => return self.subscribers.tell(DocEvent::Conflicts(all.clone())),
             Event::Mismatches(all) => return self.subscribers.tell(DocEvent::Mismatches(all.clone())),
             Event::RolledBack { .. }

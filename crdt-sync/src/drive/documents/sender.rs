@@ -58,8 +58,8 @@ fn waiting(state: &State, retries: bool) -> Vec<String> {
     waiting.into_iter().map(|(name, _)| name.clone()).collect()
 }
 
-/// Syncs until the server has all edits, or will not get them now. It also takes what the server has, so the next opening finds the
-/// conflicts of these edits.
+/// Syncs until the server has all edits, or will not get them now. It also takes what the server has, so it finds the conflicts
+/// of these edits before others sweep them away.
 async fn send(registry: &Arc<Registry>, name: String) -> Option<Status> {
     let (all, named) = (Arc::clone(registry), name.clone());
     let opening = spawn_blocking(move || {
@@ -67,6 +67,7 @@ async fn send(registry: &Arc<Registry>, name: String) -> Option<Status> {
             all.state.update(|state| state.unsent.contains_key(&named).then(|| state.try_claim(&all, &named))?)?;
         Some(
             Running::start(claim, data_type::<Document, _>())
+                .inspect(|(running, node)| running.keep_conflicts(node))
                 .map(|(running, _)| running)
                 .inspect(|running| running.register(None)),
         )

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use crdt_core::DotSet;
 
+use super::conflicts::Unheard;
 use super::registry::Claim;
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::disk::{self, Committed};
@@ -94,6 +95,8 @@ impl Sent {
 pub(super) struct MarkingStorage {
     storage: DocumentStorage,
     pub(super) sent: Arc<Watch<Sent>>,
+    /// Stored as the cursor of the document, which has no other use on a device.
+    pub(super) unheard: Arc<Watch<Unheard>>,
     /// The last field, so the next one gets it after all is written.
     claim: Claim,
 }
@@ -115,7 +118,8 @@ impl MarkingStorage {
             }
             Ok((storage.expect("it was held or created"), sqlite))
         })?;
-        Ok(Self { storage, sent: Arc::new(Watch::new(Sent { sqlite, id, dots: DotSet::new(), is_marked })), claim })
+        let sent = Arc::new(Watch::new(Sent { sqlite, id, dots: DotSet::new(), is_marked }));
+        Ok(Self { storage, sent, unheard: Arc::default(), claim })
     }
 
     /// An edit and its mark are one transaction. What the server has supplied needs no mark.
@@ -131,6 +135,16 @@ impl MarkingStorage {
 
     fn store(&self) -> &Store {
         &self.claim.registry.store
+    }
+}
+
+impl Drop for MarkingStorage {
+    fn drop(&mut self) {
+        if let Some(bytes) = self.unheard.update(Unheard::take_bytes) {
+            self.storage.set_cursor(&bytes);
+            // If this fails, the document still has its hidden edits.
+            let _ = self.storage.settle();
+        }
     }
 }
 
@@ -150,6 +164,7 @@ impl disk::Store for MarkingStorage {
 impl Storage for MarkingStorage {
     fn load(&mut self) -> Result<Loaded, StorageError> {
         let loaded = self.storage.load();
+        self.unheard.update(|unheard| *unheard = Unheard::decode(&self.storage.cursor().unwrap_or_default()));
         self.store().named(loaded).inspect(|loaded| {
             self.sent.update(|sent| !sent.is_marked && sent.dots.union_with(&loaded.received));
         })

@@ -51,9 +51,15 @@ impl<S: Model> Replica<S> {
         let effect = Effect::Apply {
             bytes_max: self.entry_bytes_max(),
             has_entries: !self.is_alone() || self.quota.is_on(),
-            report: wanted.map(|wanted| (wanted, &mut report)),
+            has_removed: self.conflicts.is_some(),
+            reporting: wanted,
+            report: &mut report,
         };
         let Some(delta) = editor(&mut self.state, self.identity.writer_mut(), effect)? else { return Ok(None) };
+        if let Some(conflicts) = &mut self.conflicts {
+            let by = own_of::<S>(&delta).map(|own| own.last_dot());
+            conflicts.watch_mut().note_removal(core::mem::take(&mut report.removed), delta.retired(), by);
+        }
         #[cfg(feature = "drive")]
         self.touched.iter_mut().for_each(|touched| touched.append(&mut report.paths));
         #[cfg(feature = "feed")]
@@ -120,6 +126,7 @@ impl<S: Model> Replica<S> {
     pub fn forget_log(&mut self, now: Now) {
         self.commit(now);
         self.journal.forget_log();
+        self.conflicts.iter_mut().for_each(|conflicts| conflicts.watch_mut().forget_removed());
     }
 
     pub(super) fn check_editable(&self) -> Result<(), EditError> {

@@ -206,7 +206,7 @@ impl<S: Model> Replica<S> {
         now: Now,
     ) {
         let mut news = News { received: received.difference(self.journal.received()), ..News::default() };
-        let (moves, changes) = self.merge_delta(delta);
+        let (moves, changes) = self.merge_delta(delta, super::conflicts::Arrival::State(received, now));
         self.journal.note_moves(&moves);
         news.changes = changes;
         self.delivery.outbox.announce(&news.received);

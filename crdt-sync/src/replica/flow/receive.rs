@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use crdt_core::plain::Shape;
 use crdt_core::small::Nested as _;
-use crdt_core::{Change, Conflict, ConflictWatch, Dot, DotSet, Moves, Observed, ReplicaId};
+use crdt_core::{Change, Dot, DotSet, Moves, Observed, ReplicaId};
 
+use super::conflicts::Arrival;
 use super::connect::{CANCEL, HELLO};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::replica::Replica;
@@ -242,7 +242,7 @@ impl<S: Model> Replica<S> {
         if faulty!(self.config, LargestTimeWins) && record.time < self.journal.clock().last() {
             self.state.merge_owned(self.data_type().retiring(own.to_dot_set(), DotSet::new()));
         } else {
-            self.merge_payload(&record.payload, own, news);
+            self.merge_payload(&record.payload, own, Arrival::Record(&record, from, now), news);
         }
         self.journal.note_received(own);
         if own.replica == self.voting.group() {
@@ -254,10 +254,16 @@ impl<S: Model> Replica<S> {
         self.log_and_spread(record, from, now);
     }
 
-    fn merge_payload(&mut self, payload: &Payload<S>, own: crate::terms::Own, news: &mut News) {
+    fn merge_payload(
+        &mut self,
+        payload: &Payload<S>,
+        own: crate::terms::Own,
+        arrival: Arrival<'_, S>,
+        news: &mut News,
+    ) {
         match payload {
             Payload::Edit(delta) => {
-                let (moves, changes) = self.merge_delta(Cow::Borrowed(delta));
+                let (moves, changes) = self.merge_delta(Cow::Borrowed(delta), arrival);
                 self.journal.note_moves(&moves);
                 // Records of many in a row often change one place. Where only places are told, once is enough.
                 let is_told = !self.config.report_changes && news.changes.last() == changes.first();
@@ -278,12 +284,10 @@ impl<S: Model> Replica<S> {
     }
 
     /// Merges a delta; says which dots it moved, and what a reader sees differently.
-    pub(super) fn merge_delta(&mut self, delta: Cow<'_, S::Delta>) -> (Moves, Vec<Change>) {
-        let merging = self.conflicts.is_some().then(|| self.state.conflicts_before(&delta));
+    pub(super) fn merge_delta(&mut self, delta: Cow<'_, S::Delta>, arrival: Arrival<'_, S>) -> (Moves, Vec<Change>) {
+        let merging = self.conflicts.is_some().then(|| self.before_watched_merge(&delta, arrival));
         let merged = self.merge_into_state(delta);
-        let conflicts =
-            self.conflicts.as_mut().zip(merging).map(|(watch, merging)| self.state.conflicts_after(watch, &*merging));
-        self.events.extend(conflicts.filter(|all| !all.is_empty()).map(Event::Conflicts));
+        merging.into_iter().for_each(|merging| self.after_watched_merge(merging));
         merged
     }
 
@@ -349,7 +353,7 @@ impl<S: Model> Replica<S> {
         }
         self.tell_equivocation(record.own.last_dot());
         if let Payload::Edit(delta) = &record.payload {
-            let (moves, changes) = self.merge_delta(Cow::Borrowed(delta));
+            let (moves, changes) = self.merge_delta(Cow::Borrowed(delta), Arrival::Other);
             self.journal.note_moves(&moves);
             news.changes.extend(changes);
         }
@@ -379,12 +383,6 @@ impl<S: Model> Replica<S> {
     /// [`Config::report_places`](crate::Config::report_places).
     pub fn report_places(&mut self, wanted: bool) {
         self.config.report_places = wanted;
-    }
-
-    /// Returns the conflicts in what this shape shows, and tells of later ones as [`Event::Conflicts`]. `None` ends that.
-    pub fn watch_conflicts(&mut self, shape: Option<Shape>) -> Vec<Conflict> {
-        self.conflicts = shape.map(|shape| Box::new(ConflictWatch::new(shape)));
-        self.conflicts.as_mut().map(|watch| self.state.find_conflicts(watch)).unwrap_or_default()
     }
 
     pub(super) fn tell(&mut self, news: News) {

@@ -325,7 +325,7 @@ impl<S: Model> Replica<S> {
     }
 
     fn merge_own(&mut self, delta: &S::Delta, news: &mut News) {
-        let (moves, changes) = self.merge_delta(Cow::Borrowed(delta));
+        let (moves, changes) = self.merge_delta(Cow::Borrowed(delta), super::conflicts::Arrival::Other);
         self.journal.note_moves(&moves);
         news.changes.extend(changes);
     }

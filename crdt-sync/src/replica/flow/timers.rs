@@ -30,6 +30,7 @@ impl<S: Model> Replica<S> {
             self.calls.due(),
             self.rights.due(),
             self.quota.due(),
+            self.conflicts.as_ref().and_then(|conflicts| conflicts.due()),
         ]
         .into_iter()
         .flatten()
@@ -42,6 +43,7 @@ impl<S: Model> Replica<S> {
             return;
         }
         self.calls.notice_sleep(now);
+        self.release_conflicts(now.steady);
         if self.journal.record_due().is_some_and(|due| due <= now.steady) {
             self.commit(now);
         }

@@ -1,8 +1,8 @@
 // Edits that concurrent ones have hidden.
-import { type Bytes, hex, isBytes, type Reader } from "../base/bytes.js";
+import { type Bytes, hex, isBytes, type Reader, Writer } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import type { Path } from "../base/field.js";
-import { soon } from "../base/host.js";
+import { attempt, soon } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
 import { spell } from "../base/path.js";
 import { readValue } from "../base/values.js";
@@ -10,7 +10,7 @@ import type { Base } from "../fields/base.js";
 import type { Core } from "../fields/core.js";
 import { named, readData, readPath } from "../fields/plain/read.js";
 import { assignAgain } from "../fields/plain/report.js";
-import { answerOf, seam } from "../ffi/wasm.js";
+import { answerOf, bytesOf, seam } from "../ffi/wasm.js";
 import { Watch } from "../ffi/tables.js";
 
 const KINDS = ["overruled", "removed", "moved", "movedAgain", "styled"] as const;
@@ -18,11 +18,11 @@ const KINDS = ["overruled", "removed", "moved", "movedAgain", "styled"] as const
 /** What one writer wrote at one place, and nobody sees because of a concurrent edit. IndexedDB can store it. */
 export interface Conflict {
   /**
-   * * `overruled`: a concurrent write has won.
+   * * `overruled`: a concurrent write has won. If it has won against a removal, `written` is `undefined`, or `false` for a flag.
    * * `removed`: the item, node, object or array that it was written in was removed or replaced.
    * * `moved`: a move was overruled. `written` and `shown` have its `index`, and in a tree its `parent`.
    * * `movedAgain`: somebody else has moved the node, too, and the document does not tell whether they had seen this move.
-   * * `styled`: a mark or attribute of a rich text has lost, or its text is gone. `written` and `shown` are `{ key: value }`.
+   * * `styled`: a mark or attribute of a rich text has lost, wholly or in part, or its text is gone. `written` and `shown` are `{ key: value }`.
    */
   readonly kind: "overruled" | "removed" | "moved" | "movedAgain" | "styled";
   /** If several edits in one item are hidden, this is the innermost place around them. */
@@ -42,24 +42,70 @@ export interface Conflict {
   readonly edit: Bytes;
 }
 
+/** The edits of reports that outlast an opening of the document, as they have the removed items. */
+export interface StoredConflicts {
+  /** Those that no listener has got. They are reported even if the document has swept them away. */
+  readonly unheard: readonly Bytes[];
+  readonly heard: readonly Bytes[];
+  add(edit: Bytes, to: "heard" | "unheard"): void;
+  /** If there are any, returns a function to call once a listener has got them. It replaces them by the edits that are to stay. */
+  hear(): ((edits: readonly Bytes[]) => void) | undefined;
+  erase(): Promise<void>;
+}
+
+/** The reports whose edits the document had when they were made. */
+const held = new WeakSet<Conflict>();
+const isWorthStoring = (conflict: Conflict) => conflict.local && conflict.kind === "removed" && held.has(conflict);
+
 export class Conflicts {
   readonly listeners = new Listeners<[Conflict]>();
+  stored: StoredConflicts | undefined;
 
   constructor(readonly core: Core) {}
 
   all(watch = Watch.AsBefore): Conflict[] {
-    return this.read(answerOf(seam.conflicts(this.core.doc, watch)));
+    const [{ unheard = [], heard = [] } = {}, edits] = [this.stored, new Writer(Infinity)];
+    for (const edit of [...unheard, ...heard]) edits.block(edit);
+    const [all, old] = [this.read(answerOf(seam.conflicts(this.core.doc, watch, edits.done()))), new Set(heard.map(hex))];
+    return all.filter((conflict) => old.size === 0 || held.has(conflict) || !old.has(hex(conflict.edit)));
   }
 
   listen(listener: (conflict: Conflict) => void): () => void {
     this.core.mayListen();
-    const [held, first] = [this.all(Watch.Begin), new Listeners<[Conflict]>()];
+    const [found, first] = [this.all(Watch.Begin), new Listeners<[Conflict]>()];
     const ends = [first.add(listener), this.listeners.add(listener)];
-    if (held.length > 0) soon(() => held.forEach((conflict) => first.emit(conflict)));
+    const heard = this.stored?.hear();
+    if (found.length > 0 || heard) {
+      soon(() => {
+        if (!first.empty) heard?.(found.filter(isWorthStoring).map(({ edit }) => edit));
+        found.forEach((conflict) => first.emit(conflict));
+      });
+    }
     return () => {
       for (const end of ends) end();
       if (this.listeners.empty && this.core.machine.usable) this.all(Watch.End);
     };
+  }
+
+  tell(conflict: Conflict): void {
+    if (isWorthStoring(conflict)) this.stored?.add(conflict.edit, "heard");
+    this.listeners.emit(conflict);
+  }
+
+  /** Tells the reports that wait for the end of a stream of writes, and stores what only the watch knows. */
+  close(): void {
+    if (this.listeners.empty) return;
+    attempt(() => {
+      const heard = this.stored?.heard ?? [];
+      const whole = heard.map((edit) => this.complete(edit));
+      if (whole.some((edit, nth) => edit.length !== heard[nth]?.length)) this.stored?.hear()?.(whole);
+      for (const conflict of this.all(Watch.End)) this.tell(conflict);
+    });
+  }
+
+  /** The edit of a report, with the removed items around it that the watch remembers. */
+  complete(edit: Bytes): Bytes {
+    return bytesOf(seam.complete_conflict(this.core.doc, edit)).slice();
   }
 
   /** The document was opened anew. */
@@ -73,7 +119,9 @@ export class Conflicts {
       const [written, shown] = [0, 1].map(() => readData(from, kind === "overruled" || kind === "removed" ? type : undefined));
       const [replica, local] = [hex(from.raw(16)), from.byte() === 1];
       const [author, by] = [readValue(from), readValue(from)].map((user) => (typeof user === "string" ? user : undefined));
-      return Object.freeze({ kind, path, written, shown, replica, local, author, by, edit: from.ownBlock() });
+      const conflict = Object.freeze({ kind, path, written, shown, replica, local, author, by, edit: from.ownBlock() });
+      if (from.byte() === 1) held.add(conflict);
+      return conflict;
     });
   }
 
@@ -86,7 +134,7 @@ export class Conflicts {
       if (conflict.edit.length === 0) return void (again && assignAgain(core.root, conflict));
       core.admit((conflict.path as string[]).reduce(below, core.root));
       try {
-        core.undone(answerOf(seam.settle_conflict(core.doc, conflict.edit, Number(again))), origin);
+        core.undone(answerOf(seam.settle_conflict(core.doc, again ? this.complete(conflict.edit) : conflict.edit, Number(again))), origin);
       } catch (error) {
         if (!CrdtError.is(error) || error.code !== "OUT_OF_RANGE") throw error;
         throw new CrdtError("OUT_OF_RANGE", `${spell(conflict.path)}: the edit is damaged, its parent or its text is gone, or it would put a node below itself`);

@@ -307,7 +307,8 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
 
   /**
    * Calls a function for each edit that a concurrent one has hidden: first for those that the document holds, then for each new one.
-   * Later edits sweep hidden ones away, so call this right after opening.
+   * Later edits sweep hidden ones away, so call this right after opening. While people keep overruling each other at one value, the
+   * report waits for their last write.
    * @returns a function that removes the listener.
    */
   onConflict(listener: (conflict: Conflict) => void): () => void {
@@ -320,9 +321,10 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   }
 
   /**
-   * Writes a hidden edit again, in place of what shows. An item that it lies in comes back: whole if `onConflict` saw its removal
-   * hide the edit, and else with this edit alone.
-   * @throws `OUT_OF_RANGE` if a move would close a cycle or its parent is gone, or if the text of a mark is gone.
+   * Writes a hidden edit again, in place of what shows. An item that it lies in comes back: whole if it went while `onConflict`
+   * listened or `openDocuments` sent the document, and else with this edit alone. It leaves out a move that would close a cycle or whose
+   * parent is gone, and a mark whose text is gone.
+   * @throws `OUT_OF_RANGE` if nothing else is left of the edit.
    */
   writeAgain(conflict: Conflict, options: { origin?: unknown } = {}): void {
     this.inside.conflicts.settle(conflict, true, options.origin);

@@ -244,7 +244,7 @@ export class DocRuntime implements Outputs {
         break;
       case Happened.Conflicts:
         for (const conflict of this.conflicts.read(from))
-          this.deferred.add(() => this.conflicts.listeners.emit(conflict));
+          this.deferred.add(() => this.conflicts.tell(conflict));
         break;
       case Happened.AsksForReaders:
         void this.keeper?.lookForReaders();
@@ -272,6 +272,7 @@ export class DocRuntime implements Outputs {
   /** Closes the document. Resolves when all edits are stored, and rejects if the last write fails. A later call does nothing. */
   async close(): Promise<void> {
     const { core, keeper, machine, writes } = this;
+    if (!core.closed) this.conflicts.close();
     if (core.closed) return;
     core.closed = true;
     // The last edits reach `onDelta`. With a store, they do so once they are stored.

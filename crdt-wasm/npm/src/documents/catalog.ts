@@ -1,4 +1,5 @@
 // Which documents a store has. The catalog is a document itself, so tabs share it. It never goes to a server.
+import type { Bytes } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { attempt, later } from "../base/host.js";
 import { newDocumentId, openDoc, type OpenOptions, type StoredDoc } from "../document/doc.js";
@@ -7,6 +8,7 @@ import { archiveIdOf, inTurn } from "../store/archive.js";
 import { type Lease, take } from "../store/locks.js";
 import { STALLED_AFTER_MS } from "../store/stall.js";
 import type { Store } from "../store/store.js";
+import { CatalogConflicts } from "./conflicts.js";
 import { countAsUnsent, hasUnsent } from "./handle.js";
 
 type Signal = NonNullable<OpenOptions<Schema>["signal"]>;
@@ -29,6 +31,8 @@ const schema = {
   ended: t.gSet<string>(),
   /** Whether the logout leaves documents with unsent edits. Another tab may make some before it hears of the logout. */
   spares: t.ewFlag(),
+  /** The edits of reports, by document. `isUsed` stays when they go, as the store may still have them. */
+  conflicts: t.map(t.struct({ unheard: t.orSet<Bytes>(), heard: t.orSet<Bytes>(), isUsed: t.ewFlag() })),
 };
 
 export type Catalog = StoredDoc<typeof schema>;
@@ -93,6 +97,7 @@ export async function deleteAll(options: Options, ended: string | undefined, dis
         if (spared.includes(id)) unsent.add(id);
         else known.delete(id);
       }
+      for (const id of Object.keys(catalog.root.conflicts.snapshot())) if (!spared.includes(id)) await new CatalogConflicts(catalog, id).erase();
       return spared;
     }
   } finally {

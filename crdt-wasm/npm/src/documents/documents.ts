@@ -12,6 +12,7 @@ import { checkSchema, type Schema } from "../fields/schema.js";
 import { type Lease, take } from "../store/locks.js";
 import type { Store } from "../store/store.js";
 import { alone, type Catalog, CATALOG_ID, deleteAll, deleteOne, hasEnded, inTime, isUnsent, openCatalog, reread, unknownTo } from "./catalog.js";
+import { CatalogConflicts } from "./conflicts.js";
 import { gated } from "./gate.js";
 import { countAsUnsent, type DocHandle, hasUnsent, isSynced, Shared, SYNC_WAIT } from "./handle.js";
 import { type Obstacle, send, Sender } from "./sender.js";
@@ -173,6 +174,7 @@ export class Documents {
         }
         await deleteOne(this.#options.store, documentId);
         await this.#catalog.edit(() => [known, inUse, unsent].forEach((set) => set.delete(documentId))).stored;
+        await new CatalogConflicts(this.#catalog, documentId).erase();
         return { done: true, unsent: [] };
       } finally {
         attempt(() => closing.delete(documentId));
@@ -272,6 +274,7 @@ export class Documents {
     this.#alive();
     const doc = await openDoc({ ...this.#options, schema, documentId: id, links: server ? [server] : [] });
     if (isNew) countAsUnsent(doc);
+    doc.inside.conflicts.stored = new CatalogConflicts(this.#catalog, id);
     return doc;
   }
 
@@ -318,7 +321,7 @@ export class Documents {
       if (!this.#catalog.root.known.has(id)) return undefined;
       const server = wanted && this.#serverOf(id);
       const doc = await openDoc({ ...this.#options, schema: {}, documentId: id });
-      const sending = server && hasUnsent(doc) ? send(doc, server, wanted) : Promise.resolve(undefined);
+      const sending = server && hasUnsent(doc) ? new CatalogConflicts(this.#catalog, id).watch(doc, () => send(doc, server, wanted)) : Promise.resolve(undefined);
       const obstacle = await sending.finally(() => doc.dispose());
       isUnsent = hasUnsent(doc);
       return obstacle;

@@ -27,7 +27,7 @@ export function send(doc: StoredDoc<Schema>, server: Hub, wanted: Promise<void>)
     const look = () => {
       const { state } = link.status.snapshot();
       if (state === "offline" || state === "refused") resolve(doc.status.snapshot().deleted ? "deleted" : state);
-      // It also takes what the server has. So the next opening finds the conflicts of these edits, even if others have swept them since.
+      // It also takes what the server has. So it finds the conflicts of these edits before others sweep them away.
       return doc.status.snapshot().server === "synced";
     };
     void Promise.race([doc.until(look, { within: TRY_MS }), wanted]).catch(() => {}).then(() => resolve(undefined));

@@ -170,6 +170,7 @@ export const enum Watch {
   AsBefore = 0,
   Begin = 1,
   End = 2,
+  Untyped = 3,
 }
 
 /** What is asked about a migration. */

@@ -152,6 +152,7 @@ export class Versions<S extends Schema> {
     core.machine.wake();
     await inside.writes.stored();
     await keeper?.purge();
+    await inside.conflicts.stored?.erase();
     return { kept } as Erased as R;
   }
 

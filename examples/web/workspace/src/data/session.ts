@@ -4,7 +4,7 @@ import { indexedDb } from "crdt-wasm/store";
 import { signIn } from "crdt-wasm/versions";
 import { createContext, use } from "react";
 
-import { holdUnsent, watchOverruled } from "../overruled/edits";
+import { checkSent, watchOverruled } from "../overruled/edits";
 import { localNames, readLocal, removeLocal, writeLocal } from "./local";
 
 /** What settings.json holds; see the README. */
@@ -53,6 +53,6 @@ export async function startSession(user: string, onLogout: (deleted: Promise<unk
     if (storage === "failed" && server !== "synced") event.preventDefault();
   });
   const session = { user, settings, documents };
-  holdUnsent(session);
+  checkSent(session);
   return session;
 }

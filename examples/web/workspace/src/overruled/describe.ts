@@ -8,6 +8,7 @@ const LETTERS_MAX = 120;
 export function describe(doc: StoredDoc<Schema>, { kind, path, written, by = "somebody" }: Conflict): string {
   if (kind === "styled") return `You formatted some text (${formatOf(written)}), and ${by} formatted it differently.`;
   if (kind === "removed") return `You wrote ${quote(written)} in something that ${by} deleted.`;
+  if (kind === "overruled" && !written) return `You cleared something, and ${by} set it at the same time.`;
   if (kind === "overruled") return `You wrote ${quote(written)}, and ${by} replaced it.`;
 
   // Only the nodes of trees are moved: pages, columns and cards.

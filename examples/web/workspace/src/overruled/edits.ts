@@ -35,7 +35,7 @@ export function watchOverruled(doc: StoredDoc<Schema>) {
     const { documentId } = doc;
     const { kind, replica, path, written } = conflict;
     const edit = btoa(Array.from(conflict.edit, (byte) => String.fromCharCode(byte)).join(""));
-    // Each tab and each opening reports it. Only the first report of a removal has the whole item in its bytes.
+    // Each tab and each opening reports it. Later reports of a removal may have other bytes.
     const name = PREFIX + JSON.stringify([documentId, replica, path, kind === "removed" ? written : edit]);
     if (readLocal(name) !== null) return;
     const noted = { documentId, time: Date.now(), words: describe(doc, conflict), conflict: { ...conflict, edit } };
@@ -43,24 +43,17 @@ export function watchOverruled(doc: StoredDoc<Schema>) {
   });
 }
 
-/** Keeps documents open until their edits are sent. A deleted card comes back whole only if the listener saw it go. */
-export function holdUnsent(session: Session) {
-  const { status } = session.documents;
-  const held = new Set<string>();
-  const hold = async (documentId: string) => {
-    held.add(documentId);
-    const { doc, close, closed } = await open(session, documentId);
-    const look = () => doc.status.snapshot().server === "synced" && void close().catch(() => {});
-    const stop = doc.status.subscribe(look);
-    look();
-    await closed;
-    stop();
-    held.delete(documentId);
-  };
-  // One that cannot be opened says why when the user goes there.
-  const follow = () => status.snapshot().unsent.forEach((id) => held.has(id) || hold(id).catch(() => {}));
-  status.subscribe(follow);
-  follow();
+/** Opens each document once its edits were sent in the background, so that its conflicts show wherever the user is. */
+export function checkSent(session: Session) {
+  const { status, ids } = session.documents;
+  let before = status.snapshot().unsent;
+  status.subscribe(() => {
+    const { unsent } = status.snapshot();
+    const sent = before.filter((id) => !unsent.includes(id) && ids.snapshot().includes(id));
+    before = unsent;
+    // One that cannot be opened says why when the user goes there.
+    for (const id of sent) open(session, id).then(({ close }) => close()).catch(() => {});
+  });
 }
 
 /** The oldest first. */

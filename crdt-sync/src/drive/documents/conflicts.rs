@@ -1,0 +1,50 @@
+//! The conflicts that arose while a closed document was sent. They wait in its store until somebody watches it.
+
+use crdt_core::Conflict;
+
+/// An application that never watches would else fill the store.
+const EDITS_MAX: usize = 1_000;
+
+#[derive(Default)]
+pub(super) struct Unheard {
+    /// The [edits](Conflict::edit) of their reports.
+    edits: Vec<Vec<u8>>,
+    is_changed: bool,
+}
+
+impl Unheard {
+    /// Reads what [`take_bytes`](Self::take_bytes) has made: each edit behind its length in four bytes.
+    pub(super) fn decode(mut bytes: &[u8]) -> Self {
+        let next = || {
+            let (len, rest) = bytes.split_first_chunk()?;
+            let (edit, rest) = rest.split_at_checked(u32::from_le_bytes(*len) as usize)?;
+            bytes = rest;
+            Some(edit.to_vec())
+        };
+        Self { edits: std::iter::from_fn(next).collect(), is_changed: false }
+    }
+
+    /// Returns the bytes to store, if they have changed.
+    pub(super) fn take_bytes(&mut self) -> Option<Vec<u8>> {
+        let framed = |edit: &Vec<u8>| [&(edit.len() as u32).to_le_bytes()[..], edit].concat();
+        std::mem::take(&mut self.is_changed).then(|| self.edits.iter().flat_map(framed).collect())
+    }
+
+    pub(super) fn add(&mut self, conflicts: &[Conflict]) {
+        let room = EDITS_MAX.saturating_sub(self.edits.len());
+        self.edits.extend(conflicts.iter().take(room).map(|conflict| conflict.edit.clone()));
+        self.is_changed |= !conflicts.is_empty();
+    }
+
+    /// Replaces each edit by a more complete one.
+    pub(super) fn complete(&mut self, complete: impl Fn(&[u8]) -> Vec<u8>) {
+        if self.is_changed {
+            self.edits.iter_mut().for_each(|edit| *edit = complete(edit));
+        }
+    }
+
+    pub(super) fn take(&mut self) -> Vec<Vec<u8>> {
+        self.is_changed |= !self.edits.is_empty();
+        std::mem::take(&mut self.edits)
+    }
+}

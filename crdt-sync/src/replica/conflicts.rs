@@ -1,0 +1,98 @@
+//! The watch for conflicts, and the reports that wait for the end of a stream of writes.
+//!
+//! While two people drag one shape, each frame overrules a write. Its writer replaces it in the next frame, so only the last one
+//! needs a report.
+
+use core::time::Duration;
+
+use crdt_core::{Conflict, ConflictWatch, Dot, Path};
+
+use crate::terms::Steady;
+
+/// So long the first report from a live link waits for a second write: a few frames.
+const START: Duration = Duration::from_millis(60);
+/// A stream has ended after so long without a conflict.
+const QUIET: Duration = Duration::from_millis(250);
+/// A call that merges bytes reports before it returns, except after so many conflicts of one stream.
+const PROMPT_REPORTS: u32 = 2;
+
+pub(super) struct Conflicts {
+    watch: ConflictWatch,
+    /// By path.
+    streams: Vec<Stream>,
+    due: Option<Steady>,
+}
+
+/// The recent conflicts of one value.
+struct Stream {
+    path: Path,
+    /// The last lost write of each writer that has not written again, with its report if that still waits.
+    losses: Vec<(Dot, Option<Conflict>)>,
+    /// How often a writer has replaced a lost write.
+    rounds: u32,
+    ends_at: Steady,
+}
+
+impl Conflicts {
+    pub(super) fn new(watch: ConflictWatch) -> Self {
+        Self { watch, streams: Vec::new(), due: None }
+    }
+
+    pub(super) fn watch(&self) -> &ConflictWatch {
+        &self.watch
+    }
+
+    pub(super) fn watch_mut(&mut self) -> &mut ConflictWatch {
+        &mut self.watch
+    }
+
+    pub(super) fn due(&self) -> Option<Steady> {
+        self.due
+    }
+
+    /// Takes the conflict of a whole value. Returns it unless it has to wait.
+    pub(super) fn hold(&mut self, conflict: Conflict, is_live: bool, now: Steady) -> Option<Conflict> {
+        let at = self.streams.partition_point(|stream| stream.path < conflict.path);
+        if self.streams.get(at).is_none_or(|stream| stream.path != conflict.path) {
+            self.streams
+                .insert(at, Stream { path: conflict.path.clone(), losses: Vec::new(), rounds: 0, ends_at: now });
+        }
+        let stream = &mut self.streams[at];
+        let replaces = |new: Dot, old: Dot| new.replica() == old.replica() && new.counter() > old.counter();
+        let before = stream.losses.len();
+        stream.losses.retain(|(old, held)| {
+            // A move and a value may have one path.
+            let is_move = |conflict: &Conflict| conflict.kind != crdt_core::ConflictKind::Overruled;
+            held.as_ref().is_some_and(|held| is_move(held) != is_move(&conflict))
+                || !replaces(conflict.dot, *old) && !conflict.winner.is_some_and(|winner| replaces(winner, *old))
+        });
+        stream.rounds += u32::from(stream.losses.len() < before);
+        stream.ends_at = now + if is_live && stream.rounds == 0 { START } else { QUIET };
+        let (dot, waits) = (conflict.dot, is_live || stream.rounds >= PROMPT_REPORTS);
+        let (held, told) = if waits { (Some(conflict), None) } else { (None, Some(conflict)) };
+        stream.losses.push((dot, held));
+        if waits {
+            self.due = Some(self.due.map_or(stream.ends_at, |due| due.min(stream.ends_at)));
+        }
+        told
+    }
+
+    /// Returns the reports of the streams that have ended.
+    pub(super) fn release(&mut self, now: Steady) -> Vec<Conflict> {
+        let (mut ended, mut due) = (Vec::new(), None::<Steady>);
+        self.streams.retain_mut(|stream| {
+            let is_waiting = stream.losses.iter().any(|(_, held)| held.is_some());
+            if stream.ends_at > now {
+                if is_waiting {
+                    due = Some(due.map_or(stream.ends_at, |due| due.min(stream.ends_at)));
+                }
+                return true;
+            }
+            stream.losses.iter_mut().for_each(|(_, held)| ended.extend(held.take()));
+            // With slow frames, the stream goes on after its first report.
+            stream.rounds == 0 && stream.ends_at + QUIET > now
+        });
+        self.due = due;
+        ended
+    }
+}

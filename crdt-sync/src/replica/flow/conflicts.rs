@@ -1,0 +1,105 @@
+//! Conflicts: from the merges that cause them to their events.
+
+use core::any::Any;
+
+use crdt_core::plain::Shape;
+use crdt_core::{Conflict, ConflictWatch, DotSet, Sender};
+
+use crate::model::{DeltaOps as _, Model, StateOps as _};
+use crate::replica::Replica;
+use crate::replica::conflicts::Conflicts;
+use crate::terms::{Event, LinkKind, Mode, Now, PeerId, Steady};
+use crate::wire::Record;
+
+/// How a delta has come.
+pub(super) enum Arrival<'a, S: Model> {
+    /// In a record, perhaps from a peer.
+    Record(&'a Record<S>, Option<PeerId>, Now),
+    /// As what this replica lacks of a state that has received these dots.
+    State(&'a DotSet, Now),
+    /// A second time, or from the own store.
+    Other,
+}
+
+/// What is known before a merge.
+pub(super) struct Merging {
+    before: Box<dyn Any>,
+    sender: Option<Sender>,
+    /// Whether it comes from a link whose ends are in step, and when.
+    timing: Option<(bool, Steady)>,
+}
+
+impl<S: Model> Replica<S> {
+    /// Returns the conflicts in what this shape shows, and tells of later ones as [`Event::Conflicts`]. While writers keep
+    /// overruling each other at one value, that event waits for their last write. `None` ends the watch, and returns what waits.
+    pub fn watch_conflicts(&mut self, shape: Option<Shape>) -> Vec<Conflict> {
+        match shape {
+            Some(shape) => self.watch_conflicts_with(shape, &[]),
+            None => self.conflicts.take().map(|mut conflicts| conflicts.release(Steady(u64::MAX))).unwrap_or_default(),
+        }
+    }
+
+    /// Begins to [watch](Self::watch_conflicts), and also [recalls](ConflictWatch::recall) the stored edits of earlier conflicts.
+    pub fn watch_conflicts_with(&mut self, shape: Shape, stored: &[Vec<u8>]) -> Vec<Conflict> {
+        let mut watch = ConflictWatch::new(shape);
+        let found = self.state.find_conflicts(&mut watch, stored);
+        match &mut self.conflicts {
+            Some(conflicts) => conflicts.watch_mut().continue_as(watch),
+            None => self.conflicts = Some(Box::new(Conflicts::new(watch))),
+        }
+        found
+    }
+
+    /// Returns whether it [watches](Self::watch_conflicts) for conflicts.
+    #[must_use]
+    pub fn watches_conflicts(&self) -> bool {
+        self.conflicts.is_some()
+    }
+
+    /// Returns the edit of a conflict with the removed items that the watch [remembers](ConflictWatch::complete).
+    #[must_use]
+    pub fn complete_conflict(&self, edit: &[u8]) -> Vec<u8> {
+        self.conflicts.as_ref().map_or_else(|| edit.to_vec(), |all| self.state.complete_conflict(all.watch(), edit))
+    }
+
+    pub(super) fn before_watched_merge(&self, delta: &S::Delta, arrival: Arrival<'_, S>) -> Merging {
+        let sender = |seen, has_causes| {
+            (self.config.mode == Mode::Causal).then(|| Sender { retired: delta.retired().clone(), seen, has_causes })
+        };
+        let is_live = |peer: PeerId| {
+            self.links.get(peer).is_some_and(|link| link.kind != LinkKind::Hint) && !self.delivery.repairs.is_open(peer)
+        };
+        let (sender, timing) = match arrival {
+            Arrival::Record(record, from, now) => {
+                (sender(None, !record.after.is_empty()), Some((from.is_some_and(is_live), now.steady)))
+            }
+            Arrival::State(received, now) => (sender(Some(received.clone()), true), Some((false, now.steady))),
+            Arrival::Other => (None, None),
+        };
+        Merging { before: self.state.conflicts_before(delta), sender, timing }
+    }
+
+    pub(super) fn after_watched_merge(&mut self, Merging { before, sender, timing }: Merging) {
+        let Some(conflicts) = &mut self.conflicts else { return };
+        let found = self.state.conflicts_after(conflicts.watch_mut(), &*before, sender.as_ref());
+        let mut told = timing.filter(|_| !found.is_empty()).map(|(_, now)| conflicts.release(now)).unwrap_or_default();
+        for conflict in found {
+            told.extend(match timing.filter(|_| self.state.is_whole_value(conflicts.watch(), &conflict)) {
+                Some((is_live, now)) => conflicts.hold(conflict, is_live, now),
+                None => Some(conflict),
+            });
+        }
+        self.tell_conflicts(told);
+    }
+
+    pub(super) fn release_conflicts(&mut self, now: Steady) {
+        let ended = self.conflicts.as_mut().map(|conflicts| conflicts.release(now));
+        self.tell_conflicts(ended.unwrap_or_default());
+    }
+
+    fn tell_conflicts(&mut self, conflicts: Vec<Conflict>) {
+        if !conflicts.is_empty() {
+            self.events.push_back(Event::Conflicts(conflicts));
+        }
+    }
+}

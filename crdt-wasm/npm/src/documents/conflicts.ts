@@ -1,0 +1,84 @@
+// Keeps reports of conflicts in the catalog, as only they have the removed items around a hidden edit.
+import type { Bytes } from "../base/bytes.js";
+import { attempt } from "../base/host.js";
+import type { Conflict, StoredConflicts } from "../document/conflicts.js";
+import type { StoredDoc } from "../document/doc.js";
+import { Watch } from "../ffi/tables.js";
+import { ok, seam } from "../ffi/wasm.js";
+import type { Schema } from "../fields/schema.js";
+import type { Catalog } from "./catalog.js";
+
+/** For each document. An application that never listens would else fill the catalog. */
+const EDITS_MAX = 1_000;
+
+export class CatalogConflicts implements StoredConflicts {
+  constructor(
+    readonly catalog: Catalog,
+    readonly documentId: string,
+  ) {}
+
+  get unheard(): readonly Bytes[] {
+    return this.#edits("unheard");
+  }
+
+  get heard(): readonly Bytes[] {
+    return this.#edits("heard");
+  }
+
+  add(edit: Bytes, to: "heard" | "unheard"): void {
+    this.#change((entry) => {
+      entry.isUsed.enable();
+      if (entry[to].size < EDITS_MAX) entry[to].add(edit);
+    });
+  }
+
+  hear(): ((edits: readonly Bytes[]) => void) | undefined {
+    const { heard, unheard } = this;
+    if (heard.length + unheard.length === 0) return undefined;
+    return (edits) => {
+      this.#change((entry) => {
+        for (const edit of heard) entry.heard.delete(edit);
+        for (const edit of unheard) entry.unheard.delete(edit);
+      });
+      for (const edit of edits) this.add(edit, "heard");
+    };
+  }
+
+  /** Leaves no trace of them in the store. */
+  async erase(): Promise<void> {
+    const { root, inside } = this.catalog;
+    if (!root.conflicts.has(this.documentId)) return;
+    await this.catalog.edit(() => root.conflicts.delete(this.documentId)).stored;
+    ok(seam.forget_log(inside.core.doc));
+    inside.machine.wake();
+    await inside.writes.stored();
+    await inside.keeper?.purge();
+  }
+
+  /** Keeps this device's conflicts that arise while a document without a schema syncs. */
+  async watch<R>(doc: StoredDoc<Schema>, sync: () => Promise<R>): Promise<R> {
+    const [{ conflicts }, found] = [doc.inside, [] as Conflict[]];
+    conflicts.all(Watch.Untyped);
+    const stop = conflicts.listeners.add((conflict) => found.push(conflict));
+    try {
+      return await sync();
+    } finally {
+      stop();
+      attempt(() => {
+        const edits = found.filter(({ local }) => local).map(({ edit }) => conflicts.complete(edit));
+        for (const { local, edit } of conflicts.all(Watch.End)) if (local) edits.push(edit);
+        for (const edit of edits) this.add(edit, "unheard");
+      });
+    }
+  }
+
+  #edits(set: "heard" | "unheard"): readonly Bytes[] {
+    const { root, inside } = this.catalog;
+    return !inside.core.closed && root.conflicts.has(this.documentId) ? root.conflicts.get(this.documentId)[set].snapshot() : [];
+  }
+
+  /** If the catalog refuses, the document still has the hidden edit. */
+  #change(f: (entry: ReturnType<Catalog["root"]["conflicts"]["get"]>) => void): void {
+    attempt(() => this.catalog.edit(() => f(this.catalog.root.conflicts.get(this.documentId))));
+  }
+}

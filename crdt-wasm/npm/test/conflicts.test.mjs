@@ -1,0 +1,246 @@
+// The law of conflicts over random schemas and histories: each edit is shown, was replaced by somebody who had seen it, or is reported.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { t } from "crdt-wasm";
+
+import { withPeople } from "./conflicts/people.mjs";
+import { bare, forSeeds, mapValues, placesOf, tokensOf, typeOf } from "./plain/data.mjs";
+import { sleep } from "./wait.mjs";
+
+/** Whether a form has to keep or report what arrived after its base. */
+const FORMS_SPARE_UNSEEN = false;
+
+const without = (items, ...others) => items.filter((item) => !others.some((other) => other.includes(item)));
+const dataOf = (doc) => ({ x: doc.snapshot().x });
+
+/** Counts what a run has reached, and fails if that is not all of these. */
+function tally(context, names) {
+  const counts = Object.fromEntries(names.map((name) => [name, 0]));
+  return {
+    add: (name, count = 1) => (counts[name] = (counts[name] ?? 0) + count),
+    check() {
+      context.diagnostic(JSON.stringify(counts));
+      assert.deepEqual(names.filter((name) => counts[name] === 0), [], "all cases are reached");
+    },
+  };
+}
+
+/** What a document shows: its values, and each pair of a mark's value and a letter that has it. */
+function factsOf(doc) {
+  const runs = doc.root.rich.snapshot().flatMap(({ content }) => content);
+  return [...tokensOf(doc), ...runs.flatMap(({ text, marks }) => tokensOf(marks).flatMap((mark) => tokensOf(text).map((letter) => mark + letter)))];
+}
+
+test("each edit is shown, was replaced by somebody who had seen it, or is reported", async (context) => {
+  const reached = tally(context, ["overruled", "removed", "styled", "linked", "undo", "form", "restart", "sent while closed", "written again", "told to its author"]);
+  await forSeeds(160, async (make, seed) => {
+    const [{ shape, schema }, isLinked] = [make.root(), seed % 4 === 0];
+    await withPeople(["Ann", "Bob", "Cem"].slice(0, 2 + make.below(2)), { ...schema, rich: t.richText() }, isLinked, async (people, meet) => {
+      const [written, replaced, writers, forms, settled] = [[], [], new Map(), new Map(), new Set()];
+      /** Runs an act, and notes what it has brought into its author's view and taken out of it. */
+      const act = (person, run, { isNew = () => true, wasSeen = () => true } = {}) => {
+        const before = factsOf(person.doc);
+        run(person.doc);
+        const after = factsOf(person.doc);
+        for (const fact of without(after, before)) {
+          if (isNew(fact)) written.push(fact);
+          writers.set(fact, [...(writers.get(fact) ?? []), person.name]);
+        }
+        replaced.push(...without(before, after).filter(wasSeen));
+      };
+      const edit = (person) => act(person, (doc) => doc.assign(make.vary(shape, dataOf(doc))));
+      const acts = [
+        edit,
+        edit,
+        edit,
+        (person) => {
+          const [{ rich }, mark] = [person.doc.root, make.token()];
+          const from = 2 * make.below(rich.length / 2);
+          act(person, () => rich.mark(from, from + 2 + 2 * make.below((rich.length - from) / 2), "link", mark));
+        },
+        (person) => act(person, () => reached.add("undo", Number(make.below(3) ? person.history.undo() : person.history.redo())), { isNew: (fact) => fact.length === 2 }),
+        (person) => {
+          const base = forms.get(person);
+          if (!base) return forms.set(person, dataOf(person.doc));
+          const form = make.vary(shape, base);
+          forms.delete(person);
+          const typed = without(tokensOf(form), tokensOf(base));
+          act(person, (doc) => doc.assign(form, { base }), { wasSeen: (fact) => !FORMS_SPARE_UNSEEN || tokensOf(base).includes(fact) });
+          written.push(...typed);
+          return reached.add("form");
+        },
+        (person) => {
+          const report = person.reports.find((it) => it.local && !settled.has(it) && tokensOf(it.written).length > 0);
+          if (!report) return;
+          settled.add(report);
+          act(person, (doc) => doc.writeAgain(structuredClone(report)), { isNew: (fact) => fact.length === 2 });
+          assert.deepEqual(without(tokensOf(report.written), tokensOf(person.doc)), [], "what is written again shows");
+          reached.add("written again");
+        },
+        async (person) => {
+          forms.delete(person);
+          await person.restart();
+          reached.add("restart");
+        },
+        ...Array.from({ length: 3 }, () => async (person) => {
+          if (!isLinked) return void person.doc.merge(await (await make.of(people).open()).encode());
+          const isClosed = make.below(2) && person.documents.status.snapshot().unsent.length > 0;
+          if (isClosed) await person.close();
+          await person.sync();
+          if (make.below(3)) person.documents.pause();
+          reached.add("sent while closed", Number(isClosed));
+        }),
+      ];
+
+      act(people[0], (doc) => {
+        doc.assign(make.data(shape));
+        doc.root.rich.insert(0, make.some(make.token, 4).join(""));
+      });
+      people[0].history.clear();
+      await meet();
+      for (const person of people) person.documents.pause();
+      for (let step = 0; step < 30; step += 1) {
+        const person = make.of(people);
+        await person.open();
+        await make.of(acts)(person);
+      }
+      await meet();
+      const [shown, data] = [factsOf(people[0].doc), JSON.stringify(people[0].doc)];
+      for (const person of people) assert.equal(JSON.stringify(await person.restart()), data);
+      await sleep(0);
+
+      const reports = people.flatMap((person) => person.reports);
+      const reported = tokensOf(reports.map((report) => report.written));
+      const hidden = without(written, shown, replaced);
+      // Of marks with different ranks, only a replica that gets one after the other knows that they were concurrent.
+      const isKnown = (fact) => fact.length === 2 || people.length === 2;
+      assert.deepEqual(hidden.filter((fact) => isKnown(fact) && !reported.includes(fact.slice(0, 2))), [], "lost without a report");
+      for (const { kind, author, written: lost } of reports) {
+        reached.add(kind);
+        if (author) assert.deepEqual(tokensOf(lost).filter((token) => writers.get(token)?.includes(author) === false), [], `not written by ${author}`);
+      }
+      for (const token of hidden.filter((fact) => fact.length === 2)) {
+        const isHeard = people.some((person) => person.reports.some((it) => it.local && tokensOf(it.written).includes(token)));
+        reached.add(isHeard ? "told to its author" : `told only to others ${isLinked ? "over links" : "by states"}`);
+      }
+      reached.add("linked", Number(isLinked));
+    });
+  });
+  reached.check();
+});
+
+/** The names of the cards around each value. */
+function cardsAround(data, names = [], found = new Map()) {
+  if (Object(data) !== data) for (const token of tokensOf(data)) found.set(token, names);
+  else for (const part of Object.values(data)) cardsAround(part, [...names, ...tokensOf(data.name)], found);
+  return found;
+}
+
+test("an edit comes back with all cards around it, whoever writes it again and whenever they went", async (context) => {
+  const reached = tally(context, ["open", "closed", "reloaded", "by the remover", "nested"]);
+  await forSeeds(120, async (make, seed) => {
+    const card = (depth) => ({ struct: { name: "lwwRegister", part: depth ? { [make.of(["wholeList", "wholeMap", "tree"])]: card(depth - 1) } : make.of(["text", "wholeJson", "orSet", "lwwMap"]) } });
+    const shape = (make.last = { struct: { x: card(1 + make.below(2)).struct.part } });
+    const way = ["open", "closed", "reloaded", "by the remover"][seed % 4];
+    await withPeople(["Ann", "Bob"], mapValues(shape.struct, typeOf), true, async ([ann, bob], meet) => {
+      ann.doc.assign(make.data(shape));
+      await meet();
+      for (const person of [ann, bob]) person.documents.pause();
+      const [start, mine] = [tokensOf(ann.doc), [structuredClone(ann.doc.snapshot())]];
+      const leaves = placesOf(shape, mine, 0).filter(({ key }) => key === "part").filter(({ inner }) => !inner);
+      if (leaves.length === 0) return;
+      const { kind, around, path } = make.of(leaves);
+      around.part = kind === "text" ? around.part + make.token() : kind === "orSet" ? [...around.part, make.token()] : { ...around.part, new: make.token() };
+      ann.doc.assign(mine[0]);
+      const [token] = without(tokensOf(ann.doc), start);
+      const cards = cardsAround(ann.doc.snapshot()).get(token);
+
+      // Bob removes the innermost card, the outermost one, or one after the other.
+      const ends = path.flatMap((step, at) => (step === "part" ? at - Number(path[at - 1] === "data") : [])).toReversed();
+      const removed = ends.length > 1 ? make.of([ends, ends.slice(0, 1), ends.slice(1)]) : ends;
+      for (const end of removed) {
+        const theirs = structuredClone(bob.doc.snapshot());
+        const container = path.slice(0, end - 1).reduce((at, step) => at[step], theirs);
+        if (Array.isArray(container)) container.splice(path[end - 1], 1);
+        else delete container[path[end - 1]];
+        bob.doc.assign(theirs);
+        await bob.sync();
+      }
+      if (way === "closed") await ann.close();
+      await ann.sync();
+      await meet();
+      if (way === "reloaded") await ann.restart();
+      await sleep(0);
+      const { doc, reports } = way === "by the remover" ? bob : ann;
+      const report = reports.findLast(({ written }) => tokensOf(written).includes(token));
+      assert.deepEqual([report.author, report.local], ["Ann", way !== "by the remover"]);
+      doc.writeAgain(report);
+      assert.deepEqual(cardsAround(doc.snapshot()).get(token), cards, way);
+      reached.add(way);
+      reached.add("nested", Number(removed.length > 1));
+    });
+  });
+  reached.check();
+});
+
+const twice = (first, second) => (field, make) => (first(field, make), second(field, make));
+const nodes = [..."abc"].map((data) => ({ data, children: [] }));
+const moveInto = (to) => (tree) => tree.move(tree.children()[0], tree.children()[to]);
+const link = (from, to) => (text, make) => text.mark(from, to, "link", make.token());
+const setDay = (field, make) => field.set(make.token());
+/** A type, its first content, and two edits that cannot both show. */
+const RIVALS = {
+  untick: [t.ewFlag(), (flag) => flag.enable(), (flag) => flag.disable(), twice((flag) => flag.disable(), (flag) => flag.enable())],
+  tick: [t.dwFlag(), (flag) => flag.enable(), (flag) => flag.disable(), twice((flag) => flag.disable(), (flag) => flag.enable())],
+  clear: [t.lwwRegister(), setDay, (field) => field.clear(), setDay],
+  "clear of several values": [t.mvRegister(), setDay, (field) => field.clear(), setDay],
+  element: [t.orSet(), (set) => set.add("a"), (set) => set.delete("a"), twice((set) => set.delete("a"), (set) => set.add("a"))],
+  key: [t.wholeMap(t.text()), (map) => map.set("a", "old"), (map) => map.delete("a"), (map) => map.set("a", "new")],
+  "key of JSON": [t.wholeJson(), (json) => json.setIn(["a"], { b: 1 }), (json) => json.deleteIn(["a"]), (json) => json.setIn(["a"], "new")],
+  "move in a list": [t.wholeList(t.text()), (list) => list.assign([..."abc"]), (list) => list.move(0, 1), (list) => list.move(0, 2)],
+  "move in a tree": [t.tree(t.text()), (tree) => tree.assign({ root: nodes }), moveInto(1), moveInto(2)],
+  "part of a mark": [t.richText(), (text) => text.insert(0, "abcdef"), link(0, 4), link(2, 6)],
+  "part of a mark of lower rank": [t.richText(), (text) => text.insert(0, "abcdef"), link(0, 4), twice(link(2, 6), link(2, 6))],
+};
+
+test("a move, an untick, a removal or a part of a mark that loses is reported, and can be written again", async (context) => {
+  const names = Object.keys(RIVALS);
+  const reached = tally(context, [...names, "told to its author"]);
+  await forSeeds(16 * names.length, async (make, seed) => {
+    const [name, isLinked] = [names[seed % names.length], make.below(2) === 0];
+    const [type, prepare, ...edits] = RIVALS[name];
+    const [schema, fieldOf] = make.of([
+      [{ x: type }, ({ root }) => root.x],
+      [{ x: t.wholeList(t.struct({ part: type })) }, ({ root }) => (root.x.at(0) ?? root.x.push()).part],
+      [{ x: t.map(t.struct({ part: type })) }, ({ root }) => root.x.get("key").part],
+    ].slice(0, name === "tick" ? 1 : 3));
+    make.last = { name, isLinked, around: schema.x.kind };
+    await withPeople(["Ann", "Bob"], schema, isLinked, async (people, meet) => {
+      prepare(fieldOf(people[0].doc), make);
+      await meet();
+      if (make.below(2)) edits.reverse();
+      const viewOf = ({ doc }) => JSON.stringify(bare({ it: fieldOf(doc).snapshot() }), (_, it) => (it?.marks && !it.text.includes("c") ? undefined : it));
+      const meant = people.map((person, nth) => {
+        person.documents.pause();
+        edits[nth](fieldOf(person.doc), make);
+        return viewOf(person);
+      });
+      await meet();
+      const keyOf = (view) => (type.kind === "richText" ? tokensOf(view).join() : view);
+      const lost = 1 - meant.map(keyOf).indexOf(keyOf(viewOf(people[0])));
+      // Closing tells the reports that wait.
+      for (const person of people) await person.close();
+      const heard = people.filter(({ reports }) => reports.length > 0);
+      assert.ok(heard.length > 0, "reported");
+      for (const { reports } of heard) assert.deepEqual(reports.map(({ author }) => author), [people[lost].name]);
+      const person = make.of(heard);
+      (await person.open()).writeAgain(person.reports[0]);
+      await meet();
+      assert.deepEqual([keyOf(viewOf(people[1 - lost])), person.doc.conflicts()], [keyOf(meant[lost]), []]);
+      reached.add(name);
+      reached.add(heard.includes(people[lost]) ? "told to its author" : `told only to others ${isLinked ? "over links" : "by states"}`);
+    });
+  });
+  reached.check();
+});
