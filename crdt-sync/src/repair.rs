@@ -295,6 +295,12 @@ impl<S: Model> Repairs<S> {
         self.links.get_mut(&peer).into_iter().for_each(Link::forget_agreed);
     }
 
+    /// What the peer had received before the open repair, if its commit counts the edits from here, too.
+    pub(crate) fn take_had(&mut self, peer: PeerId) -> Option<DotSet> {
+        let (repair, had) = self.links.get_mut(&peer)?.had.take()?;
+        self.open.get(&peer).is_some_and(|open| open.id == repair).then_some(had)
+    }
+
     /// Whether a repair with this peer is under way.
     #[must_use]
     pub fn is_open(&self, peer: PeerId) -> bool {

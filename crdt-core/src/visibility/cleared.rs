@@ -22,13 +22,16 @@ pub struct Sender {
     pub retired: DotSet,
     /// All that the sender has seen. `None` if the delta has only edits of one writer.
     pub seen: Option<DotSet>,
+    /// Those of them that no other edit has followed, as far as that is known.
+    pub frontier: DotSet,
     /// Whether that writer has received anything since its previous delta.
     pub has_causes: bool,
 }
 
 impl Sender {
+    /// Whether the edits in the delta are known to be concurrent with this one.
     pub(super) fn has_missed(&self, dot: Dot) -> bool {
-        self.seen.as_ref().is_some_and(|seen| !seen.contains(dot))
+        self.seen.as_ref().is_some_and(|seen| !seen.contains(dot)) || self.frontier.contains(dot)
     }
 }
 
@@ -139,7 +142,8 @@ impl ConflictWatch {
                 empty.insert(dot);
                 continue;
             };
-            let is_unseen = sender.seen.as_ref().is_none_or(|seen| seen.is_disjoint(&there));
+            let is_unseen = (sender.seen.as_ref())
+                .is_none_or(|seen| seen.is_disjoint(&there) && by.is_none_or(|by| !seen.contains(by)));
             let loser = if there.is_subset(fresh) {
                 by
             } else {

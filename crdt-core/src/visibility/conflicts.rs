@@ -203,7 +203,7 @@ impl ConflictWatch {
             let is_rival = |cover: &Dot| cover.replica() != dot.replica() && is_concurrent(dot, *cover);
             let winner = visibility.winner.or_else(|| visibility.covers.iter().find(is_rival));
             if is_told
-                && visibility.hidden.map_or(winner.is_some(), |hidden| hidden != Hidden::Tombstone)
+                && (winner.is_some() || visibility.hidden.is_some_and(|hidden| hidden != Hidden::Tombstone))
                 && visibility.origin.is_none_or(|origin| state.seen.contains(origin))
             {
                 lost.push(Lost {

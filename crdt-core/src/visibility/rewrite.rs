@@ -102,7 +102,7 @@ impl<S: DotStore> Edit<'_, S> {
                 let at = Located::<S>::new(dots, entry, shape);
                 let query = Visibility { confirms: true, ..at.query(Detail::Entry) };
                 let (visibility, mark) = at.ask_with(&self.held().store, query);
-                if visibility.winner.is_none() || visibility.hidden.is_some() {
+                if visibility.winner.is_none() || visibility.covers.is_empty() {
                     break;
                 }
                 self.put(mark);

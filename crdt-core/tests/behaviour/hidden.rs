@@ -35,7 +35,13 @@ macro_rules! hidden_laws {
 
                     let mut copy = here.state.without_hidden(&shape);
                     assert_eq!(plain::read(&*copy), plain::read(&*here.state), "a copy");
-                    assert!(copy.conflicts().iter().all(|it| matches!(it.kind, ConflictKind::Moved | ConflictKind::MovedAgain)));
+                    // Moves stay in a copy, and so do marks that show in part.
+                    let shows = |it: &crdt_core::Conflict| {
+                        let mut without = copy.clone();
+                        without.merge(crdt_core::Delta::retiring(crdt_core::DotSet::new(), [it.dot].into_iter().collect()));
+                        it.kind == ConflictKind::Styled && plain::read(&*without) != plain::read(&*copy)
+                    };
+                    assert!(copy.conflicts().iter().all(|it| matches!(it.kind, ConflictKind::Moved | ConflictKind::MovedAgain) || shows(it)));
                     copy.merge(&here.state);
                     assert_eq!(plain::read(&*copy), plain::read(&*here.state), "a copy that is merged back");
 

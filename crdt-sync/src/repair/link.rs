@@ -17,6 +17,8 @@ pub(super) struct Link {
     /// What both had received after the last repairs, by hash, the newest first. Two, as the message that ends a
     /// repair may be lost.
     agreed: VecDeque<(u64, DotSet)>,
+    /// What the opener of this repair had received before it merged the answer from here.
+    pub(super) had: Option<(RepairId, DotSet)>,
     /// The least that the next repair here must use: raised after something went wrong.
     pub(super) least: Plan,
     /// What the key of its sketches is mixed with: something else after a sum was wrong once.
@@ -53,6 +55,7 @@ impl Link {
     pub(super) fn new(now: Steady) -> Self {
         Self {
             agreed: VecDeque::new(),
+            had: None,
             least: Plan::Ask,
             salt: 0,
             over: VecDeque::new(),

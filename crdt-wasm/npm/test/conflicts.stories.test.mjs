@@ -31,7 +31,7 @@ test("a mark whose text is gone does not keep the typed text from coming back", 
   bob.root.cards.remove(0);
   meet(ann, bob);
   ann.writeAgain(ann.conflicts()[0]);
-  assert.deepEqual([ann.snapshot().cards[0][0].content, ann.conflicts()], [[{ text: " Green." }], []]);
+  assert.deepEqual([ann.snapshot().cards[0][0].content, ann.conflicts()], [[{ text: " Green.", marks: {} }], []]);
 });
 
 test("a value that an undo brings back hidden is no edit of the one who undoes", async () => {
@@ -65,7 +65,7 @@ test("text in one of two values of a key has a report of its own", () => {
     ann.root.weeks.get("first").get("monday").insert(0, "typed ");
     bob.root.weeks.set("first", { monday: "other" });
     meet(ann, bob);
-    ann.writeAgain(told.find(({ written }) => JSON.stringify(written).includes("typed")));
+    for (const report of told) if (JSON.stringify(report.written).includes("typed")) ann.writeAgain(report);
     assert.match(ann.snapshot().weeks.first.monday, /^typed /);
   }
 });

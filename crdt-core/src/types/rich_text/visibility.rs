@@ -52,8 +52,9 @@ impl Flow {
             }
             visibility.covers.insert(rival.dot);
             if visibility.winner.is_none() {
-                let is_tied = rival.style.rank == style.rank && rival.dot.replica() != visibility.dot.replica();
-                (visibility.winner, chosen) = (is_tied.then_some(rival.dot), Some((&rival.style, lost)));
+                let is_foreign = rival.dot.replica() != visibility.dot.replica();
+                visibility.winner = (is_foreign && rival.style.rank == style.rank).then_some(rival.dot);
+                chosen = chosen.filter(|_| !is_foreign).or(Some((&rival.style, lost)));
             }
         }
         let Some((rival, lost)) = chosen else { return };
@@ -107,16 +108,20 @@ impl RichText {
             visibility.hidden = (*shown == Value::Null && style.shape > Shape::Element).then_some(Hidden::Tombstone);
             return flow.judge_parts(&window, (style, names), visibility);
         }
+        let is_removal = (style.value == Value::Null || style.key == IDS) && style.shape <= Shape::Element;
+        // If its own writer has replaced it, that is no conflict.
+        let is_replaced = winner.is_some_and(|held| held.dot.replica() == dot.replica());
         visibility.hidden = Some(match winner {
-            _ if (style.value == Value::Null || style.key == IDS) && style.shape <= Shape::Element => Hidden::Tombstone,
-            // Its own writer has replaced it, so it is no conflict.
-            Some(held) if held.dot.replica() == dot.replica() => Hidden::Tombstone,
+            _ if is_removal || is_replaced => Hidden::Tombstone,
             Some(_) => Hidden::Overruled,
             None => Hidden::Removed,
         });
-        (visibility.winner, visibility.origin) = (winner.map(|held| held.dot), names.first().map(Name::id));
+        visibility.origin = names.first().map(Name::id);
         visibility.values = Some([&style.value, shown].map(|value| Fields::of(&[(&style.key, value)])));
-        if let Some(winner) = winner {
+        if is_replaced && style.shape > Shape::Element {
+            flow.judge_parts(&window, (style, names), visibility);
+        } else if let Some(winner) = winner.filter(|_| !is_removal) {
+            visibility.winner = (!is_replaced).then_some(winner.dot);
             visibility.covers.insert(winner.dot);
             *style = flow.on_top(style, names);
         }

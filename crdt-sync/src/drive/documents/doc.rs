@@ -206,7 +206,7 @@ impl<S: Schema> Doc<S> {
     /// Writes a hidden edit again.
     pub fn write_again(&self, conflict: &Conflict) -> Promise<()> {
         let mut conflict = conflict.clone();
-        conflict.edit = self.node().core.with_replica(|replica, _| replica.complete_conflict(&conflict.edit));
+        conflict.edit = self.node().core.with_replica(|replica, _| Running::complete(replica, &conflict.edit));
         self.try_edit(|root, now| Ok(conflict.write_again(root, now)?))
     }
 

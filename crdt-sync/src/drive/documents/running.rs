@@ -91,6 +91,12 @@ impl Running {
         replica.watch_conflicts_with(shape, &self.tracker.read(|tracker| tracker.unheard.update(Unheard::take)))
     }
 
+    /// Is not generic, so that an application does not compile the replica's part of it.
+    #[inline(never)]
+    pub(super) fn complete(replica: &AnyReplica, edit: &[u8]) -> Vec<u8> {
+        replica.complete_conflict(edit)
+    }
+
     /// Lets others find it, and connects it.
     pub(super) fn register(self: &Arc<Self>, doc: Option<Weak<AnyDoc>>) {
         self.registry.state.update(|state| {

@@ -179,6 +179,7 @@ impl<S: Model> Exchange<S> {
         let whole = *plan == Plan::Whole;
         let mut joined = theirs.received.clone();
         joined.union_with(&finish.since);
+        work.link.had = Some((self.id, joined.clone()));
         joined.union_with(&self.told.received);
         // Edits of the roster leave no entries. The answer belongs to what was told here and to no earlier moment, or its
         // frontier would leave out what it never heard of.

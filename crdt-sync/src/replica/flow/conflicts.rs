@@ -15,8 +15,8 @@ use crate::wire::Record;
 pub(super) enum Arrival<'a, S: Model> {
     /// In a record, perhaps from a peer.
     Record(&'a Record<S>, Option<PeerId>, Now),
-    /// As what this replica lacks of a state that has received these dots.
-    State(&'a DotSet, Now),
+    /// As what this replica lacks of a state that has received these dots. A repair also has the frontier of that.
+    State(&'a DotSet, Option<&'a DotSet>, Now),
     /// A second time, or from the own store.
     Other,
 }
@@ -63,17 +63,20 @@ impl<S: Model> Replica<S> {
     }
 
     pub(super) fn before_watched_merge(&self, delta: &S::Delta, arrival: Arrival<'_, S>) -> Merging {
-        let sender = |seen, has_causes| {
-            (self.config.mode == Mode::Causal).then(|| Sender { retired: delta.retired().clone(), seen, has_causes })
+        let sender = |seen: Option<&DotSet>, frontier: Option<&DotSet>, has_causes| {
+            let (retired, frontier) = (delta.retired().clone(), frontier.cloned().unwrap_or_default());
+            (self.config.mode == Mode::Causal).then(|| Sender { retired, seen: seen.cloned(), frontier, has_causes })
         };
         let is_live = |peer: PeerId| {
             self.links.get(peer).is_some_and(|link| link.kind != LinkKind::Hint) && !self.delivery.repairs.is_open(peer)
         };
         let (sender, timing) = match arrival {
             Arrival::Record(record, from, now) => {
-                (sender(None, !record.after.is_empty()), Some((from.is_some_and(is_live), now.steady)))
+                (sender(None, None, !record.after.is_empty()), Some((from.is_some_and(is_live), now.steady)))
             }
-            Arrival::State(received, now) => (sender(Some(received.clone()), true), Some((false, now.steady))),
+            Arrival::State(received, frontier, now) => {
+                (sender(Some(received), frontier, true), Some((false, now.steady)))
+            }
             Arrival::Other => (None, None),
         };
         Merging { before: self.state.conflicts_before(delta), sender, timing }

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use crdt_core::{DotSet, Moves, ReplicaId};
 
+use super::conflicts::Arrival;
 use super::receive::News;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::repair::{RepairAction, Repairs, View};
@@ -206,7 +207,9 @@ impl<S: Model> Replica<S> {
         now: Now,
     ) {
         let mut news = News { received: received.difference(self.journal.received()), ..News::default() };
-        let (moves, changes) = self.merge_delta(delta, super::conflicts::Arrival::State(received, now));
+        let had = from.and_then(|peer| self.delivery.repairs.take_had(peer));
+        let arrival = Arrival::State(had.as_ref().unwrap_or(received), from.map(|_| frontier), now);
+        let (moves, changes) = self.merge_delta(delta, arrival);
         self.journal.note_moves(&moves);
         news.changes = changes;
         self.delivery.outbox.announce(&news.received);

@@ -97,7 +97,7 @@ export async function deleteAll(options: Options, ended: string | undefined, dis
         if (spared.includes(id)) unsent.add(id);
         else known.delete(id);
       }
-      for (const id of Object.keys(catalog.root.conflicts.snapshot())) if (!spared.includes(id)) await new CatalogConflicts(catalog, id).erase();
+      for (const id of catalog.root.conflicts.keys()) if (!spared.includes(id)) await new CatalogConflicts(catalog, id).erase();
       return spared;
     }
   } finally {
