@@ -97,7 +97,7 @@ fn a_repair_names_the_remover_and_never_another_writer() {
 #[test]
 fn a_mark_that_loses_a_part_is_told_and_can_be_written_again() {
     let link = |by: &mut Replica<RichText>, range, to: &str| {
-        by.edit(|text| text.main().mark(range, "link", to, crdt_core::Expand::None))
+        by.edit(|text| text.main().mark(range, "link", to, crdt_core::types::rich_text::Expand::None))
     };
     let mut here = Replica::<RichText>::new(1);
     let _ = here.edit(|text| text.main().insert(0, "read the contract"));

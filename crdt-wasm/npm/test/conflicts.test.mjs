@@ -71,12 +71,17 @@ test("each edit is shown, was replaced by somebody who had seen it, or is report
           return reached.add("form");
         },
         (person) => {
-          const report = person.reports.find((it) => it.local && !settled.has(it) && tokensOf(it.written).length > 0);
+          const report = person.reports.find((it) => !settled.has(it) && tokensOf(it.written).length > 0);
           if (!report) return;
           settled.add(report);
+          const before = JSON.stringify(person.doc);
           act(person, (doc) => doc.writeAgain(structuredClone(report)), { isNew: (fact) => fact.length === 2 });
           assert.deepEqual(without(tokensOf(report.written), tokensOf(person.doc)), [], "what is written again shows");
+          for (const token of tokensOf(report.written)) writers.set(token, [...(writers.get(token) ?? []), person.name]);
           reached.add("written again");
+          if (make.below(2) || before === JSON.stringify(person.doc)) return;
+          act(person, () => person.history.undo(), { isNew: () => false });
+          assert.equal(JSON.stringify(person.doc), before, "writing again is undone");
         },
         async (person) => {
           forms.delete(person);

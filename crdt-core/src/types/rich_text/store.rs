@@ -216,6 +216,9 @@ impl DotStore for RichText {
                 (Part::Text(text), Query::Near(Near { dots, is_gone: true, found })) => {
                     found.union_with(&near(&[dots.first(), dots.last()].map(|dot| text.place(dot))));
                 }
+                (Part::Text(text), Query::Near(Near { dots, found, .. })) => {
+                    flow.add_ties(&[dots.first(), dots.last()].map(|dot| text.place(dot)), found);
+                }
                 _ => {}
             }
         }

@@ -9,23 +9,34 @@ use super::{Axis, Flow, FlowId, RichText};
 use crate::collections::nested::Nested as _;
 use crate::state::query::{Hidden, Visibility};
 use crate::types::sequence::Name;
-use crate::{Anchor, Dot, Fields, Value};
+use crate::{Anchor, Dot, DotSet, Fields, Value};
 
 impl Flow {
-    fn window_at(&self, names: &[Name]) -> Window<'_> {
+    fn window_at(&self, names: &[Name], margin: usize) -> Window<'_> {
         let at = |name: Option<&Name>| name.map_or(0, |name| self.text.resolve(&Anchor::behind(name)));
         let (one, other) = (at(names.first()), at(names.get(1).or(names.first())));
-        Window::new(self, one.min(other)..one.max(other), WHOLE)
+        Window::new(self, one.min(other)..one.max(other), margin)
     }
 
     /// The styles of the blocks at some places, and those of the whole flow.
     pub(super) fn styles_near(&self, names: &[Name]) -> Vec<&Held> {
-        let (mut styles, window) = (self.own_styles(), self.window_at(names));
+        let (mut styles, window) = (self.own_styles(), self.window_at(names, WHOLE));
         window.marks.iter().for_each(|mark| styles.push(mark.held));
         window.attributes.iter().for_each(|(_, held)| styles.push(held));
         window.originals.iter().for_each(|(_, held)| styles.push(held));
         styles.extend(window.loose);
         styles
+    }
+
+    /// Adds the concurrent marks with different values that meet at some places.
+    pub(super) fn add_ties(&self, names: &[Name], found: &mut DotSet) {
+        let window = self.window_at(names, 1);
+        let is_level = |one: &Style, other: &Style| (&one.key, one.rank) == (&other.key, other.rank);
+        for marks in window.marks.chunk_by(|one, other| is_level(&one.held.style, &other.held.style)) {
+            if marks[0].held.style.value != marks[marks.len() - 1].held.style.value {
+                marks.iter().for_each(|mark| _ = found.insert(mark.held.dot));
+            }
+        }
     }
 
     /// The same style, with a rank that wins at these places.
@@ -82,7 +93,7 @@ impl RichText {
         (style, names): (&mut Arc<Style>, &mut Vec<Name>),
         visibility: &mut Visibility,
     ) {
-        let window = flow.window_at(names);
+        let window = flow.window_at(names, WHOLE);
         if window.originals.iter().any(|(_, held)| held.dot == dot) || flow.copies_of(style) > 0 {
             return;
         }

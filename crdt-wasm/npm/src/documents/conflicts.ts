@@ -74,7 +74,9 @@ export class CatalogConflicts implements StoredConflicts {
 
   #edits(set: "heard" | "unheard"): readonly Bytes[] {
     const { root, inside } = this.catalog;
-    return !inside.core.closed && root.conflicts.has(this.documentId) ? root.conflicts.get(this.documentId)[set].snapshot() : [];
+    return !inside.core.closed && root.conflicts.has(this.documentId)
+      ? root.conflicts.get(this.documentId)[set].snapshot()
+      : [];
   }
 
   /** If the catalog refuses, the document still has the hidden edit. */
