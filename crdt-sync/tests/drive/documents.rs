@@ -465,7 +465,7 @@ fn many_documents_share_their_files_and_their_socket() {
 
 #[test]
 fn a_card_comes_back_whole_after_its_closed_document_was_sent() {
-    crdt_core::fields! { struct Board { cards: crdt_core::WholeMap<String, Text> } }
+    crdt_core::fields! { struct Board { cards: WholeMap<String, Text> } }
     let world = World::new("");
     let (ann, bob) = (world.device("ann"), world.device("bob"));
     let [hers, his] = [&ann, &bob].map(|documents| documents.open::<Board>("board").wait().unwrap());

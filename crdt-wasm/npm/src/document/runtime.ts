@@ -243,8 +243,7 @@ export class DocRuntime implements Outputs {
         this.notices.tell({ kind: "contested", edits: from.float(), data: this.#snapshotOf(from.block()) });
         break;
       case Happened.Conflicts:
-        for (const conflict of this.conflicts.read(from))
-          this.deferred.add(() => this.conflicts.tell(conflict));
+        for (const conflict of this.conflicts.read(from)) this.deferred.add(() => this.conflicts.tell(conflict));
         break;
       case Happened.AsksForReaders:
         void this.keeper?.lookForReaders();

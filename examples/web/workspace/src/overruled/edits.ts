@@ -52,7 +52,10 @@ export function checkSent(session: Session) {
     const sent = before.filter((id) => !unsent.includes(id) && ids.snapshot().includes(id));
     before = unsent;
     // One that cannot be opened says why when the user goes there.
-    for (const id of sent) open(session, id).then(({ close }) => close()).catch(() => {});
+    for (const id of sent)
+      open(session, id)
+        .then(({ close }) => close())
+        .catch(() => {});
   });
 }
 
