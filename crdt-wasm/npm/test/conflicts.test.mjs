@@ -8,9 +8,6 @@ import { withPeople } from "./conflicts/people.mjs";
 import { bare, forSeeds, mapValues, placesOf, tokensOf, typeOf } from "./plain/data.mjs";
 import { sleep } from "./wait.mjs";
 
-/** Whether a form has to keep or report what arrived after its base. */
-const FORMS_SPARE_UNSEEN = false;
-
 const without = (items, ...others) => items.filter((item) => !others.some((other) => other.includes(item)));
 const dataOf = (doc) => ({ x: doc.snapshot().x });
 
@@ -66,7 +63,7 @@ test("each edit is shown, was replaced by somebody who had seen it, or is report
           const form = make.vary(shape, base);
           forms.delete(person);
           const typed = without(tokensOf(form), tokensOf(base));
-          act(person, (doc) => doc.assign(form, { base }), { wasSeen: (fact) => !FORMS_SPARE_UNSEEN || tokensOf(base).includes(fact) });
+          act(person, (doc) => doc.assign(form, { base }), { wasSeen: (fact) => tokensOf(base).includes(fact) });
           written.push(...typed);
           return reached.add("form");
         },
@@ -74,14 +71,16 @@ test("each edit is shown, was replaced by somebody who had seen it, or is report
           const report = person.reports.find((it) => !settled.has(it) && tokensOf(it.written).length > 0);
           if (!report) return;
           settled.add(report);
-          const before = JSON.stringify(person.doc);
+          // A key of a `map` or an item of a `list` goes with the last thing in it, even if that is hidden.
+          const read = /"(list|map)"/.test(JSON.stringify(shape)) ? (doc) => factsOf(doc).join() : JSON.stringify;
+          const before = read(person.doc);
           act(person, (doc) => doc.writeAgain(structuredClone(report)), { isNew: (fact) => fact.length === 2 });
           assert.deepEqual(without(tokensOf(report.written), tokensOf(person.doc)), [], "what is written again shows");
           for (const token of tokensOf(report.written)) writers.set(token, [...(writers.get(token) ?? []), person.name]);
           reached.add("written again");
-          if (make.below(2) || before === JSON.stringify(person.doc)) return;
+          if (make.below(2) || before === read(person.doc)) return;
           act(person, () => person.history.undo(), { isNew: () => false });
-          assert.equal(JSON.stringify(person.doc), before, "writing again is undone");
+          assert.equal(read(person.doc), before, "writing again is undone");
         },
         async (person) => {
           forms.delete(person);
