@@ -9,23 +9,79 @@ use super::{Axis, Flow, FlowId, RichText};
 use crate::collections::nested::Nested as _;
 use crate::state::query::{Hidden, Visibility};
 use crate::types::sequence::Name;
-use crate::{Anchor, Dot, Fields, Value};
+use crate::{Anchor, Dot, DotSet, Fields, Value};
 
 impl Flow {
-    fn window_at(&self, names: &[Name]) -> Window<'_> {
+    fn window_at(&self, names: &[Name], margin: usize) -> Window<'_> {
         let at = |name: Option<&Name>| name.map_or(0, |name| self.text.resolve(&Anchor::behind(name)));
         let (one, other) = (at(names.first()), at(names.get(1).or(names.first())));
-        Window::new(self, one.min(other)..one.max(other), WHOLE)
+        Window::new(self, one.min(other)..one.max(other), margin)
     }
 
     /// The styles of the blocks at some places, and those of the whole flow.
     pub(super) fn styles_near(&self, names: &[Name]) -> Vec<&Held> {
-        let (mut styles, window) = (self.own_styles(), self.window_at(names));
+        let (mut styles, window) = (self.own_styles(), self.window_at(names, WHOLE));
         window.marks.iter().for_each(|mark| styles.push(mark.held));
         window.attributes.iter().for_each(|(_, held)| styles.push(held));
         window.originals.iter().for_each(|(_, held)| styles.push(held));
         styles.extend(window.loose);
         styles
+    }
+
+    /// Adds the concurrent marks with different values that meet at some places.
+    pub(super) fn add_ties(&self, names: &[Name], found: &mut DotSet) {
+        let window = self.window_at(names, 1);
+        let is_level = |one: &Style, other: &Style| (&one.key, one.rank) == (&other.key, other.rank);
+        for marks in window.marks.chunk_by(|one, other| is_level(&one.held.style, &other.held.style)) {
+            if marks[0].held.style.value != marks[marks.len() - 1].held.style.value {
+                marks.iter().for_each(|mark| _ = found.insert(mark.held.dot));
+            }
+        }
+    }
+
+    /// The same style, with a rank that wins at these places.
+    fn on_top(&self, style: &Style, names: &[Name]) -> Arc<Style> {
+        let rank = self.styles_near(names).iter().fold(0, |rank, held| held.style.rank.saturating_add(1).max(rank));
+        Arc::new(Style { key: style.key.clone(), rank, value: style.value.clone(), shape: style.shape })
+    }
+
+    /// Finds the marks with other values that show in place of a part of this one. A mark outranks those that its writer saw, so
+    /// one of equal rank was concurrent.
+    fn judge_parts(
+        &self,
+        window: &Window<'_>,
+        (style, names): (&mut Arc<Style>, &mut Vec<Name>),
+        visibility: &mut Visibility,
+    ) {
+        let Some(own) = window.marks.iter().find(|mark| mark.held.dot == visibility.dot) else { return };
+        let mut chosen = None;
+        for (range, index) in window.winners(&|index| window.marks[index].held.style.key == style.key) {
+            let rival = window.marks[index].held;
+            let lost = window.trimmed(range.start.max(own.range.start)..range.end.min(own.range.end));
+            if lost.is_empty() || rival.style.value == style.value {
+                continue;
+            }
+            visibility.covers.insert(rival.dot);
+            if visibility.winner.is_none() {
+                let is_foreign = rival.dot.replica() != visibility.dot.replica();
+                visibility.winner = (is_foreign && rival.style.rank == style.rank).then_some(rival.dot);
+                chosen = chosen.filter(|_| !is_foreign).or(Some((&rival.style, lost)));
+            }
+        }
+        let Some((rival, lost)) = chosen else { return };
+        visibility.values = Some([&style.value, &rival.value].map(|value| Fields::of(&[(&style.key, value)])));
+        *style = self.on_top(if visibility.confirms { rival } else { style }, names);
+        if visibility.confirms {
+            let name = |at: &usize| Some(self.order().name(self.order().point_at(*at)?));
+            *names = [lost.start, lost.end - 1, lost.end].iter().filter_map(name).into_vec();
+            let shape = match (rival.shape, names.len()) {
+                (Shape::Fixed, _) => Shape::Fixed,
+                (_, 2) => Shape::Open,
+                _ => Shape::Bounded,
+            };
+            names.truncate(shape.places());
+            Arc::get_mut(style).into_iter().for_each(|style| style.shape = shape);
+        }
     }
 }
 
@@ -34,10 +90,10 @@ impl RichText {
         &self,
         flow: &Flow,
         dot: Dot,
-        (style, names): (&mut Arc<Style>, &[Name]),
+        (style, names): (&mut Arc<Style>, &mut Vec<Name>),
         visibility: &mut Visibility,
     ) {
-        let window = flow.window_at(names);
+        let window = flow.window_at(names, WHOLE);
         if window.originals.iter().any(|(_, held)| held.dot == dot) || flow.copies_of(style) > 0 {
             return;
         }
@@ -46,7 +102,9 @@ impl RichText {
             _ if !self.has_tracks(flow) => Vec::new(),
             _ if style.shape == Shape::Flow => flow.own_styles(),
             (Some((behind, _)), _) => window.attributes_at(*behind).into_vec(),
-            _ if !window.unseen(&|_| false).contains(&dot) => return,
+            _ if !window.unseen(&|_| false).contains(&dot) => {
+                return flow.judge_parts(&window, (style, names), visibility);
+            }
             (_, own) => {
                 let covers = |mark: &&super::window::Placed<'_>| {
                     own.is_some_and(|own| !own.range.is_empty() && mark.range.contains(&own.range.start))
@@ -59,20 +117,24 @@ impl RichText {
         if *shown == style.value || style.is_part_of(shown) {
             // A null mark with nothing below it.
             visibility.hidden = (*shown == Value::Null && style.shape > Shape::Element).then_some(Hidden::Tombstone);
-            return;
+            return flow.judge_parts(&window, (style, names), visibility);
         }
+        let is_removal = (style.value == Value::Null || style.key == IDS) && style.shape <= Shape::Element;
+        // If its own writer has replaced it, that is no conflict.
+        let is_replaced = winner.is_some_and(|held| held.dot.replica() == dot.replica());
         visibility.hidden = Some(match winner {
-            _ if (style.value == Value::Null || style.key == IDS) && style.shape <= Shape::Element => Hidden::Tombstone,
-            // Its own writer has replaced it, so it is no conflict.
-            Some(held) if held.dot.replica() == dot.replica() => Hidden::Tombstone,
+            _ if is_removal || is_replaced => Hidden::Tombstone,
             Some(_) => Hidden::Overruled,
             None => Hidden::Removed,
         });
-        (visibility.winner, visibility.origin) = (winner.map(|held| held.dot), names.first().map(Name::id));
+        visibility.origin = names.first().map(Name::id);
         visibility.values = Some([&style.value, shown].map(|value| Fields::of(&[(&style.key, value)])));
-        if winner.is_some() {
-            let rank = flow.styles_near(names).iter().fold(0, |rank, held| held.style.rank.saturating_add(1).max(rank));
-            *style = Arc::new(Style { key: style.key.clone(), rank, value: style.value.clone(), shape: style.shape });
+        if is_replaced && style.shape > Shape::Element {
+            flow.judge_parts(&window, (style, names), visibility);
+        } else if let Some(winner) = winner.filter(|_| !is_removal) {
+            visibility.winner = (!is_replaced).then_some(winner.dot);
+            visibility.covers.insert(winner.dot);
+            *style = flow.on_top(style, names);
         }
     }
 
