@@ -8,8 +8,8 @@ import { createDoc, t, takeInstructions } from "./growth/meter.mjs";
 const BOUNDS = {
   "a keystroke, with its merge at a second replica": 145_000,
   "a new item by push": 82_000,
-  "a new item from data": 159_000,
-  "a frame that drags 200 shapes, with undo and onChange": 84_000_000,
+  "a new item from data": 152_000,
+  "a frame that drags 200 shapes, with undo and onChange": 73_000_000,
 };
 
 const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
