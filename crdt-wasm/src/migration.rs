@@ -59,7 +59,12 @@ pub fn migration(doc: u32, query: u32, about: &[u8], data: &[u8], wall: f64) -> 
 /// What a replica merges before it restores this document, which is a migrated version.
 #[wasm_bindgen]
 pub fn migration_drafts(doc: u32) -> Vec<u8> {
-    bytes(|out| with(doc, |doc| Ok(out.raw(&Migrator::drafts(doc.replica.state()).encode()))))
+    bytes(|out| {
+        with(doc, |doc| {
+            out.raw(&Migrator::drafts(doc.replica.state()).encode());
+            Ok(())
+        })
+    })
 }
 
 /// The fields of a shape that a version lacks because of a migration. The names of the known migrations follow the shape.

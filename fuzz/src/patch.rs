@@ -9,6 +9,7 @@ mod api {
     mod edit;
     mod patch;
     mod read;
+    mod results;
     mod schema;
 
     /// Stands for an answer with an error.
