@@ -26,9 +26,8 @@ pub use migrator::{Migrator, Missed, Need};
 
 use alloc::vec::Vec;
 
-use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
-
 use self::results::Results;
+use crate::collections::hash::{xxh3_64, xxh3_128};
 use crate::collections::nested::Nested as _;
 use crate::{Causal, Dot, DotSet, DotStore, EditError, ReplicaId};
 

@@ -23,8 +23,8 @@ pub use memory::MemoryStorage;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use crdt_core::small::xxh3_64;
 use crdt_core::{Dot, DotSet, ReplicaId};
-use xxhash_rust::xxh3::xxh3_64;
 
 use crate::storage::rows::dots_of;
 use crate::terms::{Opening, Own, ScopeId, StorageError, StorageFault, Ticket};

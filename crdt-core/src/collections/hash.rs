@@ -66,3 +66,18 @@ impl Hasher for Words {
         self.0
     }
 }
+
+/// XXH3 with 64 bits. The library inlines its code for all lengths, so a page calls it only here.
+#[cfg_attr(crdt_small, inline(never))]
+#[cfg_attr(not(crdt_small), inline)]
+#[must_use]
+pub fn xxh3_64(bytes: &[u8]) -> u64 {
+    xxhash_rust::xxh3::xxh3_64(bytes)
+}
+
+/// XXH3 with 128 bits.
+#[inline(never)]
+#[must_use]
+pub fn xxh3_128(bytes: &[u8]) -> u128 {
+    xxhash_rust::xxh3::xxh3_128(bytes)
+}

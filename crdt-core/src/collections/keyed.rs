@@ -40,15 +40,15 @@ impl<K: Clone, V: Clone> Clone for Keyed<K, V> {
 /// A slot, and the low half of its key's hash. The half costs 4 bytes and saves looking at the key in its slot, most
 /// likely a cache miss, while the table grows and where keys are absent.
 #[derive(Clone, Copy)]
-struct Found {
-    half: u32,
-    slot: u32,
+pub(crate) struct Found {
+    pub(crate) half: u32,
+    pub(crate) slot: u32,
 }
 
 impl Found {
     /// No closure, so that all tables grow by the same code.
     #[inline]
-    fn hash(&self) -> u64 {
+    pub(crate) fn hash(&self) -> u64 {
         Half(self.half).hash()
     }
 }

@@ -20,7 +20,7 @@ pub use {
 #[cfg(crdt_small)]
 pub use {map::Map as BTreeMap, set::Set as BTreeSet, vec::OneOrMore as SmallVec};
 
-pub use crate::collections::hash::of as hash_of;
+pub use crate::collections::hash::{of as hash_of, xxh3_64, xxh3_128};
 pub use crate::collections::nested::Nested;
 pub use crate::collections::sort::Sort;
 

@@ -2,10 +2,9 @@
 
 use alloc::vec::Vec;
 
-use xxhash_rust::xxh3::xxh3_64;
-
 use super::record::Record;
 use super::{Migration, Part, insert_all_of};
+use crate::collections::hash::xxh3_64;
 use crate::collections::nested::Nested as _;
 use crate::data::shape::Shape;
 use crate::state::indexed::{Indexed, first_entry, runs_among};
@@ -57,7 +56,12 @@ fn filled<S: DotStore>(held: &Indexed<S>, is_meant: &dyn Fn(Migration) -> bool) 
 /// Returns the live dots that a shape has a place for. Without one, those outside the new fields and the library's own.
 pub(super) fn old_dots<S: DotStore>(state: &Causal<S>, migration: Migration, shape: Option<&Shape>) -> DotSet {
     let mut old = DotSet::new();
-    let new = if shape.is_none() { filled(&state.held, &|other| other == migration) } else { Vec::new() };
+    // A page always names its old fields.
+    let new = if cfg!(not(crdt_small)) && shape.is_none() {
+        filled(&state.held, &|other| other == migration)
+    } else {
+        Vec::new()
+    };
     for run in runs_among(&state.held, &state.live()) {
         let entry = first_entry(&state.held, run);
         let (field, path) = field_of::<S>(&entry);

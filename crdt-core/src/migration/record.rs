@@ -6,10 +6,9 @@
 
 use alloc::vec::Vec;
 
-use xxhash_rust::xxh3::xxh3_64;
-
 use super::{HASH_BITS, LENGTH_MAX, Migration, Part, lower_half};
 use crate::codec::{Decoder, Encoder, Ids};
+use crate::collections::hash::xxh3_64;
 use crate::collections::nested::Nested as _;
 use crate::state::indexed::Indexed;
 use crate::{Canonical as _, Causal, Document, Dot, DotSet, DotStore, Path, ReplicaId, Step, Summary, Value, Writer};

@@ -490,7 +490,7 @@ impl<S: DotStore> Causal<S> {
     /// Encodes the whole state. An attacker can forge a state with a given hash.
     #[must_use]
     pub fn content_digest(&self) -> u128 {
-        xxhash_rust::xxh3::xxh3_128(&self.encode())
+        crate::collections::hash::xxh3_128(&self.encode())
     }
 
     /// Forgets where removed text and list items stood, and frees that memory. The value and its bytes stay as they are.

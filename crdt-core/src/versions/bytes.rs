@@ -8,10 +8,9 @@
 
 use alloc::vec::Vec;
 
-use xxhash_rust::xxh3::xxh3_64;
-
 use super::archive::{Archive, Pool, Version};
 use crate::codec::{DecodeLimits, Decoder, Encoder, Ids};
+use crate::collections::hash::xxh3_64;
 use crate::{Canonical as _, Causal, DecodeError, DecodeErrorKind, DotStore, Summary};
 
 const FORMAT: u8 = 0xA1;

@@ -94,9 +94,10 @@ impl ConflictWatch {
             .extend(writer.filter(|_| sender.seen.is_none() && !emptied.is_empty()).map(|by| (by, emptied)));
         self.removals = removals;
         // Several removed entries may have had one place.
-        for nth in (known..conflicts.len()).rev() {
-            if conflicts[known..nth].iter().any(|other| other.edit == conflicts[nth].edit) {
-                conflicts.remove(nth);
+        let mut winners = DotSet::new();
+        for conflict in conflicts.split_off(known) {
+            if conflict.winner.is_none_or(|winner| winners.insert(winner)) {
+                conflicts.push(conflict);
             }
         }
     }

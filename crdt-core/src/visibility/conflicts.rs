@@ -96,7 +96,7 @@ pub(super) struct Lost {
     /// Moves and styles are told one by one.
     alone: Option<Dot>,
     pub(super) dots: DotRun,
-    path: Path,
+    pub(super) path: Path,
     winner: Option<Dot>,
     /// Whether its own writer has hidden it, as an undo does that brings back a value with those that had lost to it.
     is_replaced: bool,
@@ -182,10 +182,13 @@ impl ConflictWatch {
     pub fn is_whole_value<S: DotStore>(&self, state: &Causal<S>, conflict: &Conflict) -> bool {
         let is_value = |entry| {
             let at = Located::<S>::new(conflict.dot.into(), entry, &self.shape);
-            at.path == conflict.path
-                && matches!(at.kind, Kind::LwwRegister | Kind::LwwMap | Kind::OrMap | Kind::List | Kind::Tree)
+            let is_replaced = match conflict.kind {
+                ConflictKind::Removed => at.kind == Kind::LwwRegister,
+                _ => matches!(at.kind, Kind::LwwRegister | Kind::LwwMap | Kind::OrMap | Kind::List | Kind::Tree),
+            };
+            is_replaced && at.path == conflict.path
         };
-        conflict.kind != ConflictKind::Removed && state.held.entry(conflict.dot).is_some_and(is_value)
+        state.held.entry(conflict.dot).is_some_and(is_value)
     }
 
     /// Those of some entries that are hidden in the state, by root and writer.

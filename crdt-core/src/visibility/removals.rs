@@ -1,12 +1,17 @@
 //! Remembers the entries that were removed lately, as the state keeps no trace of them.
 
+use core::panic::AssertUnwindSafe;
+
 use alloc::collections::VecDeque;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
+
+use spin::Once;
 
 use super::conflicts::dots_of;
 use super::rewrite::{decode, encode};
-use super::{Conflict, ConflictWatch, add_part};
-use crate::{Causal, Dot, DotSet, DotStore, ReplicaId};
+use super::{Conflict, ConflictWatch, Located, add_part};
+use crate::{Causal, Dot, DotSet, DotStore, ReplicaId, Step};
 
 const BYTES_MAX: usize = 4 << 20;
 /// About what a removal takes beside its encoded entries.
@@ -23,6 +28,8 @@ pub(super) struct Removal {
     pub(super) by: Option<Dot>,
     /// One entry alone is no item with content.
     has_several: bool,
+    /// The ids of the items and nodes that the entries lie in. They are known once the entries were decoded, and save doing that again.
+    items: Arc<AssertUnwindSafe<Once<DotSet>>>,
 }
 
 #[derive(Clone, Default, Debug)]
@@ -43,7 +50,8 @@ impl ConflictWatch {
             return;
         }
         *bytes += entries.len() + OVERHEAD_BYTES;
-        all.push_back(Removal { entries, open: dots.difference(&self.told), by, has_several: dots.len() > 1 });
+        let (open, items) = (dots.difference(&self.told), Arc::default());
+        all.push_back(Removal { entries, open, by, has_several: dots.len() > 1, items });
         while *bytes > BYTES_MAX
             && let Some(oldest) = all.pop_front()
         {
@@ -68,13 +76,21 @@ impl ConflictWatch {
     #[must_use]
     pub fn complete<S: DotStore>(&self, state: &Causal<S>, edit: &[u8]) -> Vec<u8> {
         let Some([own, mut around]) = decode::<S>(edit) else { return edit.to_vec() };
-        let root_in =
-            |state: &Causal<S>| self.enclosed(state, (&own.held, &own.seen)).pop().map(|it| (it.root, it.origin));
+        let root_in = |state: &Causal<S>| {
+            let lost = self.enclosed(state, (&own.held, &own.seen)).pop()?;
+            let has_inner = lost.path.iter().skip(lost.root.len()).any(|step| !matches!(step, Step::Field(_)));
+            Some((lost.root, lost.origin, has_inner))
+        };
         // The state with the items that were found. Each one uncovers the next, which has gone before it.
         let (mut restored, mut root) = (None::<Causal<S>>, root_in(state));
         for removal in self.removals.all.iter().rev().filter(|removal| removal.has_several) {
-            let Some((path, origin)) = &root else { break };
+            let Some((path, origin, has_inner)) = &root else { break };
+            if matches!((path.last(), removal.items.get()), (Some(Step::Item { id, .. }), Some(items)) if !items.contains(*id))
+            {
+                continue;
+            }
             let Ok(gone) = Causal::<S>::decode(&removal.entries) else { continue };
+            removal.items.call_once(|| self.items_of(&gone));
             let now = restored.as_ref().unwrap_or(state);
             let mut inside = self.enclosed(now, (&gone.held, &gone.seen.difference(&self.told)));
             inside.retain(|it| it.root == *path && it.origin == *origin);
@@ -85,13 +101,28 @@ impl ConflictWatch {
             if found.is_subset(&around.seen) {
                 break;
             }
+            add_part(&mut around, &gone.held, &found);
+            if !has_inner {
+                break;
+            }
             let restored = restored.get_or_insert_with(|| state.clone());
             add_part(restored, &gone.held, &found);
-            add_part(&mut around, &gone.held, &found);
             let next = root_in(restored);
             root = if next == root { None } else { next };
         }
         encode([&own, &around])
+    }
+
+    fn items_of<S: DotStore>(&self, gone: &Causal<S>) -> DotSet {
+        let mut items = DotSet::new();
+        Located::each(&gone.held, &gone.seen, &self.shape, &mut |at| {
+            for step in &at.path {
+                if let Step::Item { id, .. } = step {
+                    items.insert(*id);
+                }
+            }
+        });
+        items
     }
 
     /// Reports the stored [edits](Conflict::edit) of earlier conflicts again, with their whole items, even if they were swept away

@@ -9,8 +9,8 @@ use core::time::Duration;
 
 use crdt_core::small::BTreeMap;
 use crdt_core::small::Nested as _;
+use crdt_core::small::xxh3_64;
 use crdt_core::{DotSet, ReplicaId};
-use xxhash_rust::xxh3::xxh3_64;
 
 use self::known::Base;
 pub(crate) use self::known::Known;

@@ -1,7 +1,7 @@
 //! The terms of the one order of commits.
 
 use crdt_core::ReplicaId;
-use xxhash_rust::xxh3::xxh3_128;
+use crdt_core::small::xxh3_128;
 
 use crate::terms::ScopeId;
 

@@ -5,7 +5,7 @@ use core::fmt;
 use crdt_core::ReplicaId;
 use crdt_core::small::Nested as _;
 use crdt_core::small::Sort as _;
-use xxhash_rust::xxh3::xxh3_64;
+use crdt_core::small::xxh3_64;
 
 /// The replicas of a scope that form its quorums. A replica asks them for an acknowledgement by a
 /// [majority](crate::Ack::Majority), and for reads at the levels [`quorum`](crate::Level::quorum) and

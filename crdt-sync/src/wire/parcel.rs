@@ -18,7 +18,7 @@
 
 use core::fmt;
 
-use xxhash_rust::xxh3::xxh3_128;
+use crdt_core::small::xxh3_128;
 
 use crate::model::{DataType, Model};
 use crate::terms::{Config, FrameError, LinkKind, Open, RefuseReason};

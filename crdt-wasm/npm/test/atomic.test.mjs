@@ -135,3 +135,14 @@ test("onDelta gives an edit that fits no record with its origin, and without the
   assert.deepEqual(reader.merge(heard[0].bytes), { grew: true, waiting: 0 });
   assert.equal(outline(reader), outline(writer));
 });
+
+test("a large edit does not take the origin of the edit that follows it", async () => {
+  const doc = createDoc({ schema: { body: t.text(), count: t.counter() }, documentId: "d" });
+  const heard = [];
+  doc.onDelta((delta, origin) => delta.length > 1_000 && heard.push(origin));
+  doc.edit(() => doc.root.body.insert(0, "x".repeat(100_000)), { origin: "paste" });
+  doc.edit(() => doc.root.count.increment(), { origin: "skip" });
+  await new Promise(setImmediate);
+  assert.deepEqual(heard, [undefined]);
+  doc.dispose();
+});

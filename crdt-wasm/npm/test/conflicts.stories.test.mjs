@@ -169,3 +169,19 @@ test("erase and delete leave nothing of a removed card in the stored reports", a
     await documents.dispose();
   }
 });
+
+test("a stream of writes into a removed card gives no report for each write", async () => {
+  const options = { schema: { cards: t.wholeList(t.struct({ x: t.lwwRegister() })) }, documentId: "d" };
+  const ann = createDoc(options);
+  ann.root.cards.push({ x: 0 });
+  const [bob, reports] = [createDoc({ ...options, initial: ann.encode() }), []];
+  bob.onConflict(({ written }) => reports.push(written));
+  bob.root.cards.remove(0);
+  for (let x = 1; x <= 30; x++) {
+    ann.root.cards.at(0).x.set(x);
+    bob.merge(ann.encode());
+  }
+  await until(() => reports.at(-1) === 30);
+  assert.ok(reports.length < 10, `${reports}`);
+  for (const doc of [ann, bob]) doc.dispose();
+});

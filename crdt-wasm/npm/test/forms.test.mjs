@@ -219,3 +219,18 @@ test("what was typed into a rich text since the base is shown or reported", asyn
   });
   assert.ok(reports > 3, `${reports} reports`);
 });
+
+test("a base from JSON does not take a new row that resembles a removed one for that", async () => {
+  const row = t.struct({ title: t.lwwRegister(), body: t.lwwRegister(), done: t.ewFlag() });
+  const doc = createDoc({ schema: { rows: t.wholeList(row) }, documentId: "d" });
+  const { rows } = doc.root;
+  rows.assign([{ title: "Call Ann", body: "about the invoice" }, { title: "Shop", body: "for milk" }]);
+  const [base, reports] = [JSON.parse(JSON.stringify(rows.snapshot())), []];
+  doc.onConflict(({ kind }) => reports.push(kind));
+  rows.remove(0);
+  rows.push({ title: "Call", body: "about the invoice" });
+  rows.at(1).title.set("Call Bob");
+  rows.assign(base.with(0, { ...base[0], done: true }), { base });
+  await sleep(0);
+  assert.deepEqual([rows.snapshot().map(({ done }) => done), reports], [[false, false], ["removed"]]);
+});

@@ -120,3 +120,19 @@ test("a migration that would add to an old field is refused", () => {
   assert.throws(() => migrate(doc, { name: "m", from: before, to: (all) => all }), { code: "SCHEMA", message: /cards/ });
   assert.ok(migrate(doc, { name: "m", from: before, to: ({ board: { title } }) => ({ board: { title } }) }));
 });
+
+test("edits of a field that the schema still has are not missed, though `from` names it", () => {
+  const from = { name: t.lwwRegister(), notes: t.text() };
+  const old = createDoc({ schema: from, documentId: "d" });
+  old.root.name.set("Plan");
+  const doc = createDoc({ schema: { title: t.text(), notes: t.text() }, documentId: "d", initial: old.encode() });
+  const missed = [];
+  doc.onNotice((notice) => notice.missed && missed.push(notice.missed.written.name));
+  migrate(doc, { name: "title", from, to: ({ name }) => ({ title: name }) });
+  old.root.notes.insert(0, "typed");
+  doc.merge(old.encode());
+  assert.deepEqual(missed, []);
+  old.root.name.set("Late");
+  doc.merge(old.encode());
+  assert.deepEqual(missed, ["Late"]);
+});

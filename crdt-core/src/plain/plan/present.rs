@@ -52,9 +52,12 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
         leaves
     };
     let (mut owners, mut present, mut is_taken) = (None, vec![None; old.len()], vec![false; stored.len()]);
-    let mut is_same_row = |was: usize, is: usize| {
+    let is_certain = |was: usize, is: usize| {
         let has_same = |key| id_of(&old[was], key).is_some_and(|id| id_of(&stored[is], key) == Some(id));
-        if print(&old[was]) == print(&stored[is]) || has_same(id_key.unwrap_or("id")) {
+        print(&old[was]) == print(&stored[is]) || has_same(id_key.unwrap_or("id"))
+    };
+    let mut is_same_row = |was: usize, is: usize| {
+        if is_certain(was, is) {
             return true;
         }
         let [were, are] = owners.get_or_insert_with(|| {
@@ -80,6 +83,10 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
                 (present[was], is_taken[is]) = (Some(is), true);
             }
         }
+    }
+    // A changed row that has also left its order may as well be a new one that resembles a removed one.
+    for (was, has_moved) in displaced(&present).into_iter().enumerate() {
+        present[was].take_if(|is| has_moved && !is_certain(was, *is));
     }
     present
 }

@@ -28,7 +28,7 @@ struct Column<'s> {
     name: Cow<'s, str>,
     kind: Kind,
     present: Vec<usize>,
-    write: Box<dyn FnOnce(&mut Encoder<'_>) + 's>,
+    write: Box<dyn Fn(&mut Encoder<'_>) + 's>,
 }
 
 impl<'s> Columns<'s> {
@@ -50,7 +50,7 @@ impl<'s> Columns<'s> {
         name: Cow<'s, str>,
         kind: Kind,
         present: Vec<usize>,
-        write: impl FnOnce(&mut Encoder<'_>) + 's,
+        write: impl Fn(&mut Encoder<'_>) + 's,
     ) {
         if !present.is_empty() {
             self.columns.push(Column { name, kind, present, write: Box::new(write) });

@@ -11,6 +11,7 @@ use hashbrown::HashTable;
 use super::node::Node;
 use crate::Kind;
 use crate::collections::hash;
+use crate::collections::keyed::Found;
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 
@@ -28,14 +29,8 @@ pub(super) struct Table<K> {
 
 #[derive(Clone, Default)]
 struct Index {
-    /// The low half of each name's hash, and its slot.
-    slots: HashTable<(u32, u32)>,
+    slots: HashTable<Found>,
     free: Vec<u32>,
-}
-
-/// The hash table picks a bucket by the low bits, and tells neighbours apart by the high ones.
-fn spread((half, _): &(u32, u32)) -> u64 {
-    u64::from(*half) << 32 | u64::from(*half)
 }
 
 /// A copy keeps the spare room, so that its first new name does not move all nodes.
@@ -85,7 +80,12 @@ impl<K: Ord + Hash> Table<K> {
             return (0..self.row.len() as u32).find(|slot| self.is_at(name, kind, *slot));
         };
         let half = self.half(name, kind);
-        Some(index.slots.find(spread(&(half, 0)), |found| found.0 == half && self.is_at(name, kind, found.1))?.1)
+        Some(
+            index
+                .slots
+                .find(Found { half, slot: 0 }.hash(), |found| found.half == half && self.is_at(name, kind, found.slot))?
+                .slot,
+        )
     }
 
     /// Adds a node, and returns its slot. No node of its kind may have this name yet.
@@ -107,8 +107,8 @@ impl<K: Ord + Hash> Table<K> {
             let first = if self.index.is_some() { slot } else { 0 };
             for slot in first..=slot {
                 let (name, node) = self.at(slot);
-                let found = (self.half(name, node.kind()), slot);
-                self.index.get_or_insert_default().slots.insert_unique(spread(&found), found, spread);
+                let found = Found { half: self.half(name, node.kind()), slot };
+                self.index.get_or_insert_default().slots.insert_unique(found.hash(), found, Found::hash);
             }
         }
         slot
@@ -121,9 +121,9 @@ impl<K: Ord + Hash> Table<K> {
         }
         let Some((name, node)) = self.row[slot as usize].take() else { unreachable!("a place names a full slot") };
         if self.index.is_some() {
-            let found = (self.half(&name, node.kind()), slot);
+            let found = Found { half: self.half(&name, node.kind()), slot };
             let Index { slots, free } = &mut **self.index.get_or_insert_default();
-            if let Ok(entry) = slots.find_entry(spread(&found), |other| *other == found) {
+            if let Ok(entry) = slots.find_entry(found.hash(), |other| other.slot == slot) {
                 entry.remove();
             }
             free.push(slot);

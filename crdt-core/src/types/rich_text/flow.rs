@@ -3,7 +3,6 @@
 use core::fmt;
 use core::ops::{Range, RangeBounds};
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -14,6 +13,7 @@ use super::style::{Held, Shape, Style};
 use super::window::Window;
 use crate::collections::nested::Nested as _;
 use crate::collections::slab::Slab;
+use crate::collections::small::BTreeSet;
 use crate::types::sequence::{Name, Point, Sequence};
 use crate::types::text::bounds;
 use crate::{Dot, DotRun, DotSet, DotStore, Element, Fields, Text, Value};

@@ -6,10 +6,9 @@
 use alloc::string::String;
 use alloc::sync::Arc;
 
-use xxhash_rust::xxh3::xxh3_64;
-
 use crate::Dot;
 use crate::codec::NAME_BYTES_MAX;
+use crate::collections::hash::xxh3_64;
 use crate::state::edit::checkpoint::Renaming;
 
 /// The id of a [`Flow`](super::Flow). The default is that of the main text; a [`Table`](super::Table) has the others.

@@ -5,7 +5,7 @@
 //! copying the frame. One damaged frame in four billion passes. It is no signature: whoever writes a frame can make it
 //! fit.
 
-use xxhash_rust::xxh3::xxh3_64;
+use crdt_core::small::xxh3_64;
 
 /// How long the check is.
 pub(super) const CHECK_BYTES: usize = 4;

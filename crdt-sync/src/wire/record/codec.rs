@@ -14,8 +14,8 @@
 //! The dots it creates stand in front, so its delta does not repeat them, and columns of dots start at the first one.
 
 use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids, VERSION_MAX};
+use crdt_core::small::xxh3_64;
 use crdt_core::{COUNTER_MAX, DecodeError, DecodeErrorKind, DotSet, DotStore, ReplicaId, Timestamp};
-use xxhash_rust::xxh3::xxh3_64;
 
 use crate::model::{DataType, DeltaOps as _, Model, data_type};
 use crate::terms::{FrameError, Limits, Own};

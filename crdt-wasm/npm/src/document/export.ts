@@ -25,6 +25,10 @@ export class DeltaExport {
   #owed: Owed | undefined;
   /** The bytes that stand in for them, until their ticket is stored. */
   #substitute: [bytes: Bytes, ticket: number, origin: unknown] | undefined;
+  /** Whether the edits that are not passed on yet have several origins. A substitute for one of them holds the later ones, too. */
+  #isMixed = false;
+  #isPolled = true;
+  #ticket = 0;
 
   constructor(core: Core, writes: PendingWrites, deferred: Deferred) {
     [this.#core, this.#writes, this.#deferred] = [core, writes, deferred];
@@ -70,6 +74,12 @@ export class DeltaExport {
     return bytes;
   }
 
+  edited(origin: unknown, ticket = this.#ticket): void {
+    const isAlone = this.#isPolled && this.#writes.isDurable(this.#ticket) && !this.#owed;
+    this.#isMixed = !isAlone && (this.#isMixed || origin !== this.origin);
+    [this.origin, this.#ticket, this.#isPolled] = [origin, ticket, false];
+  }
+
   /** Passes a delta on. */
   emit(bytes: Bytes, source: unknown): void {
     const origin = this.origin ?? source;
@@ -84,12 +94,13 @@ export class DeltaExport {
 
   /** Sends one delta in place of the edits that were left out. Only one at a time waits for the store. */
   sendOwed(): void {
+    this.#isPolled = true;
     while (this.#core.machine.usable && !this.#core.isEditing) {
       if (!this.#substitute && this.#owed) {
         const { since, origin } = this.#owed;
         this.#substitute = [
           ...this.take("onDelta", (doc) => (since ? seam.delta_since(doc, since) : seam.encode(doc))),
-          origin,
+          this.#isMixed ? undefined : origin,
         ];
         this.#owed = undefined;
       }

@@ -116,6 +116,7 @@ export class Runner {
   #removedResults: number | undefined;
   #missed = "";
   #isUpdating = false;
+  #old: [from: Schema, shape: Bytes] | undefined;
 
   /** @param restorer has the dots of the replica that will restore the document, if that is a version. */
   constructor(
@@ -127,7 +128,7 @@ export class Runner {
   ask(query: MigrationQuery, data: Uint8Array = NOTHING): Bytes {
     const about = new Writer(BYTES_MAX);
     about.block(utf8(this.migration.name));
-    about.raw(shapeOfSchema(this.migration.from));
+    about.raw(this.#oldShape());
     about.raw(this.restorer);
     return seam.migration(this.doc.inside.core.doc, query, about.done(), data, Date.now());
   }
@@ -170,6 +171,18 @@ export class Runner {
     }
     const answer = bytesOf(this.ask(MigrationQuery.Finish, result));
     return this.doc.merge(answer.subarray(1)).grew && isNeeded && answer[0] === 1;
+  }
+
+  /** The shape of those fields of `from` that the schema has left, if there are any. Edits of the others show, so no result can miss them. */
+  #oldShape(): Bytes {
+    const { from } = this.migration;
+    if (this.#old?.[0] !== from) {
+      const stored = ([name, type]: [string, AnyType]) => hex(shapeOfSchema({ [name]: type }));
+      const kept = Object.entries(this.doc.inside.definition.schema).map(stored);
+      const left = Object.entries(from).filter((field) => !kept.includes(stored(field)));
+      this.#old = [from, shapeOfSchema(left.length > 0 ? Object.fromEntries(left) : from)];
+    }
+    return this.#old[1];
   }
 
   #need() {

@@ -307,7 +307,7 @@ export class DocRuntime implements Outputs {
   #committed({ last, edits = 0, ticket }: Committed, origin: unknown): void {
     this.identity.made = last;
     if (ticket !== undefined) this.writes.add(ticket, edits);
-    if (this.core.eager) this.deltas.origin = origin;
+    if (this.core.eager) this.deltas.edited(origin, ticket);
   }
 
   #stored(): void {
