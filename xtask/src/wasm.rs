@@ -30,11 +30,21 @@ const COMPILER: [&str; 3] = [
 ];
 
 /// What the build for pages adds.
-const FOR_SIZE: [&str; 2] = [
+const FOR_SIZE: [&str; 10] = [
     // Many small functions resemble each other, and compress better than few large ones.
     "-Cllvm-args=-inline-max-stacksize=16",
     // For `copies.rs` of `xtask/wasm-tools`.
     "-Cllvm-args=-max-store-memcpy=1",
+    // These passes move values into new locals, or copy and reorder blocks. Without them, equal source gives equal code more often.
+    // That saves 4.5 kB, and no counted instructions are added.
+    "-Cllvm-args=-disable-lsr",
+    "-Cllvm-args=-disable-machine-licm",
+    "-Cllvm-args=-disable-licm-promotion",
+    "-Cllvm-args=-disable-machine-cse",
+    "-Cllvm-args=-enable-pre=false",
+    "-Cllvm-args=-enable-load-pre=false",
+    "-Cllvm-args=-tail-dup-size=0",
+    "-Cllvm-args=-disable-block-placement",
 ];
 
 const OPTIMISER: [&str; 12] = [
