@@ -55,10 +55,10 @@ pub(super) enum Work {
     TypedAll(fn(u64) -> Call),
 }
 
-/// Constructors, and what the macros for structs use.
+/// Constructors, what the macros for structs use, and the methods of a view or a whole state, which belong to no one data type.
 pub(super) fn is_no_operation(module: &Path, name: &str) -> bool {
     ["new", "kind", "add_columns", "read_field", "packed_id", "place_of"].contains(&name)
-        || ["record/access", "record/columns", "record/fields", "record/originals"]
+        || ["record/access", "record/columns", "record/fields", "record/originals", "view", "convert", "counter/rights"]
             .iter()
             .any(|other| module == Path::new(other))
 }

@@ -117,13 +117,15 @@ test("a page that is loaded again and again without an edit leaves nothing behin
       (result.transaction("rows").objectStore("rows").count().onsuccess = ({ target }) => (result.close(), resolve(target.result)));
   }));
   await page.evaluate(() => open("idle").then(() => doc.edit(() => doc.root.stock.increment()).stored));
-  const before = await rows();
-  for (let load = 0; load < (process.env.SHORT ? 3 : 10); load++) {
+  let before;
+  for (let load = 0; load <= (process.env.SHORT ? 3 : 10); load++) {
     await page.reload();
     await until(() => page.evaluate(() => window.ready));
     await page.evaluate(() => open("idle"));
     await until(() => page.evaluate(() => doc.status.snapshot().storage === "saved"));
     assert.equal(await page.evaluate(() => doc.root.stock.value), 1);
+    // The page with the edit has given its reserved timestamps back as it went.
+    before ??= await rows();
   }
   assert.equal(await rows(), before);
   await page.close();

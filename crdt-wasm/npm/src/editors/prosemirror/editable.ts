@@ -12,7 +12,12 @@ export const isReadOnly = (view: EditorView): boolean =>
  * One plugin may serve several views, and a filter is not told of its view. So the plugin's state has to be an object that `init` makes
  * and `apply` keeps.
  */
-export function isRepairInReadOnlyView(tr: Transaction, state: EditorState, plugin: Plugin, views: Iterable<EditorView>): boolean {
+export function isRepairInReadOnlyView(
+  tr: Transaction,
+  state: EditorState,
+  plugin: Plugin,
+  views: Iterable<EditorView>,
+): boolean {
   const view = tr.docChanged && [...views].find((each) => plugin.getState(each.state) === plugin.getState(state));
   if (!view || !isReadOnly(view)) return false;
   // A filter sees a transaction before it is marked as appended. Its state has then left that of the view already.
