@@ -5,7 +5,7 @@ import { afterEach, test } from "node:test";
 import { createDoc, t } from "crdt-wasm";
 import { signIn } from "crdt-wasm/versions";
 
-import { meet, sleep } from "./help.mjs";
+import { meet, sleep, until } from "./help.mjs";
 import { bare, forSeeds, tokensOf } from "./plain/data.mjs";
 
 const LEAVES = ["text", "json", "wholeJson", "wholeJson", "orSet", "lwwMap", "lwwRegister", "mvRegister", "counter", "ewFlag"];
@@ -234,3 +234,26 @@ test("a base from JSON does not take a new row that resembles a removed one for 
   await sleep(0);
   assert.deepEqual([rows.snapshot().map(({ done }) => done), reports], [[false, false], ["removed"]]);
 });
+
+for (const container of ["wholeList", "list", "wholeMap", "tree"]) {
+  test(`reports of a form bring back a card of a ${container} that was removed after the save, once and whole`, async () => {
+    const card = t.struct({ title: t.lwwRegister(), note: t.text(), steps: t.wholeList(t.struct({ text: t.lwwRegister() })) });
+    const doc = createDoc({ schema: { cards: t[container](card) }, documentId: "d" });
+    const { cards } = doc.root;
+    const data = { title: "Tea", note: "green", steps: [{ text: "boil" }, { text: "pour" }] };
+    cards.assign({ wholeMap: { a: data }, tree: { root: [{ data }] } }[container] ?? [data]);
+    const idOf = () => (container === "wholeMap" ? "a" : container === "tree" ? cards.snapshot().root[0].id : cards.ids()[0]);
+    const shown = container === "wholeMap" || container === "tree" ? cards.get(idOf()) : cards.at(0);
+    const [base, reports] = [shown.snapshot(), []];
+    doc.onConflict((conflict) => reports.push(conflict));
+    shown.title.set("Bob's tea");
+    shown.steps.at(1).text.set("Bob pours");
+    shown.assign({ ...base, title: "Ann's tea", steps: base.steps.with(1, { text: "Ann pours" }) }, { base });
+    await until(() => reports.length === 2);
+    if (container === "wholeMap") cards.delete("a");
+    else cards.remove(idOf());
+    for (const report of reports) doc.writeAgain(report);
+    const all = container === "tree" ? cards.snapshot().root.map((node) => node.data) : Object.values(cards.snapshot());
+    assert.deepEqual(all, [{ title: "Bob's tea", note: "green", steps: [{ text: "boil" }, { text: "Bob pours" }] }]);
+  });
+}

@@ -37,6 +37,11 @@ export interface FormConflict {
 type Loss = Pick<FormConflict, "kind" | "path" | "written"> & Partial<FormConflict>;
 type Tree = TreeField<unknown, unknown>;
 
+/** For the path of each report, the items, nodes and whole values around it as the save left them, each at the index of its step. */
+const enclosing = new WeakMap<object, unknown[]>();
+/** For the root of each document, the ids of the items that were added again, by their old ids. */
+const newIds = new WeakMap<object, Map<unknown, Key>>();
+
 /** Gathers the conflicts of one `assign`. */
 export class SaveReport {
   /** Whether the call that plans the edits may also make them. */
@@ -82,7 +87,8 @@ export class SaveReport {
   /** Tells the document's listeners. Call it after the plan is written. */
   tell(): void {
     const { core } = this.field;
-    const tell = (loss: Loss) =>
+    const tell = (loss: Loss) => {
+      enclosing.set(loss.path, itemsAround(core.root, loss.path));
       core.onFormConflict?.(
         Object.freeze({
           shown: undefined,
@@ -94,6 +100,7 @@ export class SaveReport {
           ...loss,
         }),
       );
+    };
     for (const [path, written] of this.dropped)
       tell({ kind: "removed", path, written, replica: core.machine.replica, local: true });
     for (const [loss, isLost] of this.#losses) {
@@ -140,11 +147,63 @@ function dataAt(root: Base<unknown>, path: Path): unknown {
   return rest.reduce(below, at.type.large ? at.toJSON() : at.current());
 }
 
+function itemsAround(root: Base<unknown>, path: Path): unknown[] {
+  const items: unknown[] = [];
+  for (let [at] = placeAt(root, path.slice(0, -1)); at.up; at = at.up) {
+    const { kind, whole } = at.up.type;
+    if (kind === "list" || kind === "tree" || (kind === "map" && whole)) items[at.path.length - 1] = at.current();
+  }
+  return items;
+}
+
+/** Adds the outermost item around a report again if it was removed since. Returns the path in that copy. */
+function restoreItems(root: Base<unknown>, path: Path): Path {
+  const [items, ids] = [enclosing.get(path) ?? [], newIds.get(root) ?? new Map<unknown, Key>()];
+  newIds.set(root, ids);
+  const noteIds = (old: unknown, copy: unknown): void => {
+    if (Object(old) !== old || Object(copy) !== copy || ArrayBuffer.isView(old)) return;
+    idsOfSnapshots
+      .get(old as unknown[])
+      ?.forEach((id, at) => ids.set(id, idsOfSnapshots.get(copy as unknown[])?.[at] ?? id));
+    const [was, is] = [old, copy] as [Record<string, Key>, Record<string, Key>];
+    // A node of a tree shows its id.
+    if (was.children && was.id !== is.id) ids.set(was.id, is.id as Key);
+    for (const key of Object.keys(was)) noteIds(was[key], is[key]);
+  };
+  const now: Key[] = [];
+  let isCopy = false;
+  for (const [step, old] of path.entries()) {
+    const [around] = placeAt(root, now);
+    const isGone = step in items && around.lacks(old);
+    isCopy ||= isGone;
+    let name = (isCopy && ids.get(old)) || old;
+    if (isGone && around.lacks(name)) {
+      name = add(around, old, withOneValue(around.type.item, items[step]));
+      if (name !== old) ids.set(old, name);
+      noteIds(items[step], around.child(name).current());
+    }
+    now.push(name);
+  }
+  return isCopy ? now : path;
+}
+
+/** Adds an item or a node at the end, or a whole value under its key. Returns its id or key. */
+function add(around: Base<unknown>, name: Key, data: unknown): Key {
+  if (around.type.kind === "tree") return (around as Tree).create("root", data as never).id;
+  if (around.type.kind === "list") {
+    (around as ListField<unknown, unknown>).push(data as never);
+    return (around as ListField<unknown, unknown>).ids().at(-1) as string;
+  }
+  (around as WholeMap<unknown, unknown, string>).set(name as string, data as never);
+  return name;
+}
+
 /** Writes what a form's conflict reports. An item or a node that is gone is added at the end. */
 export function assignAgain(
   root: Base<unknown>,
-  { kind, path, written, shown }: { kind: string; path: readonly Value[]; written: unknown; shown: unknown },
+  { kind, path: reported, written, shown }: { kind: string; path: readonly Value[]; written: unknown; shown: unknown },
 ): unknown {
+  const path = restoreItems(root, reported as Path);
   const [way, name] = [path.slice(0, -1) as Path, path.at(-1) as string];
   const [around, rest] = placeAt(root, way);
   if (kind === "moved") return move(around, rest, name, written as { parent?: string; index: number });
@@ -158,11 +217,8 @@ export function assignAgain(
       : (around as LwwMap<Value>).set(name, written as Value);
   const data = withOneValue(around.type.item ?? around.type.fields?.[name], written) as never;
   // With a base, a rich text keeps what was typed after the save.
-  if (!around.lacks(name)) return around.child(name).assign(data, moments.has(shown as object) ? { base: shown } : {});
-  if (around.type.kind === "tree") return (around as Tree).create("root", data);
-  return around.type.kind === "list"
-    ? (around as ListField<unknown, unknown>).push(data)
-    : (around as WholeMap<unknown, unknown, string>).set(name, data);
+  if (around.lacks(name)) return add(around, name, data);
+  return around.child(name).assign(data, path === reported && moments.has(shown as object) ? { base: shown } : {});
 }
 
 function move(
