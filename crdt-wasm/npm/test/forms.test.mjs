@@ -86,8 +86,8 @@ test("a save reports an edit of any type if a merge would have hidden it, and no
     const merged = await reportsOf(offline, () => offline.merge(bob.encode()));
     ann.merge(bob.encode());
     const told = await reportsOf(ann, () => ann.assign(form, { base }));
-    // A node that Bob has put into a removed one stays.
-    if (merged.some(({ kind, local }) => kind === "removed" && !local) && !/tree/.test(JSON.stringify(shape))) {
+    // A node that Bob has put into a removed one stays. If he has only deleted something in it, that holds.
+    if (merged.some(({ kind, local, written }) => kind === "removed" && !local && written !== undefined) && !/tree/.test(JSON.stringify(shape))) {
       hidden++;
       assert.ok(told.some(({ local }) => !local));
     }
@@ -252,8 +252,21 @@ for (const container of ["wholeList", "list", "wholeMap", "tree"]) {
     await until(() => reports.length === 2);
     if (container === "wholeMap") cards.delete("a");
     else cards.remove(idOf());
-    for (const report of reports) doc.writeAgain(report);
+    for (const report of reports) doc.writeAgain(structuredClone(report));
     const all = container === "tree" ? cards.snapshot().root.map((node) => node.data) : Object.values(cards.snapshot());
     assert.deepEqual(all, [{ title: "Bob's tea", note: "green", steps: [{ text: "boil" }, { text: "Bob pours" }] }]);
   });
 }
+
+test("after a reload, a form's report brings its removed card back with the reported edit", async () => {
+  const options = { schema: { cards: t.wholeList(t.struct({ title: t.lwwRegister() })) }, documentId: "d" };
+  const doc = createDoc(options);
+  const card = doc.root.cards.push({ title: "Tea" });
+  const base = card.snapshot();
+  card.title.set("Bob's tea");
+  const [report] = await reportsOf(doc, () => card.assign({ title: "Ann's tea" }, { base }));
+  doc.root.cards.remove(0);
+  const reloaded = createDoc({ ...options, initial: doc.encode() });
+  reloaded.writeAgain(report);
+  assert.deepEqual(reloaded.snapshot(), { cards: [{ title: "Bob's tea" }] });
+});

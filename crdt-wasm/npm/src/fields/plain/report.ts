@@ -37,10 +37,17 @@ export interface FormConflict {
 type Loss = Pick<FormConflict, "kind" | "path" | "written"> & Partial<FormConflict>;
 type Tree = TreeField<unknown, unknown>;
 
-/** For the path of each report, the items, nodes and whole values around it as the save left them, each at the index of its step. */
-const enclosing = new WeakMap<object, unknown[]>();
+/**
+ * For the root of each document and the paths of its latest reports: the items, nodes and whole values around the path as the save left
+ * them, each at the index of its step.
+ */
+const enclosing = new WeakMap<object, Map<string, unknown[]>>();
+const PATHS_MAX = 1_000;
 /** For the root of each document, the ids of the items that were added again, by their old ids. */
 const newIds = new WeakMap<object, Map<unknown, Key>>();
+
+/** Forgets that data, as an erasure must. */
+export const forgetEnclosing = (root: object): boolean => enclosing.delete(root);
 
 /** Gathers the conflicts of one `assign`. */
 export class SaveReport {
@@ -88,7 +95,9 @@ export class SaveReport {
   tell(): void {
     const { core } = this.field;
     const tell = (loss: Loss) => {
-      enclosing.set(loss.path, itemsAround(core.root, loss.path));
+      const [paths, key] = [enclosing.get(core.root) ?? new Map<string, unknown[]>(), JSON.stringify(loss.path)];
+      paths.delete(paths.has(key) || paths.size < PATHS_MAX ? key : (paths.keys().next().value as string));
+      enclosing.set(core.root, paths.set(key, itemsAround(core.root, loss.path)));
       core.onFormConflict?.(
         Object.freeze({
           shown: undefined,
@@ -156,9 +165,12 @@ function itemsAround(root: Base<unknown>, path: Path): unknown[] {
   return items;
 }
 
-/** Adds the outermost item around a report again if it was removed since. Returns the path in that copy. */
+/** Adds the outermost item around a report again if it was removed since, empty if its data is not known. Returns the path in that copy. */
 function restoreItems(root: Base<unknown>, path: Path): Path {
-  const [items, ids] = [enclosing.get(path) ?? [], newIds.get(root) ?? new Map<unknown, Key>()];
+  const [items, ids] = [
+    enclosing.get(root)?.get(JSON.stringify(path)) ?? [],
+    newIds.get(root) ?? new Map<unknown, Key>(),
+  ];
   newIds.set(root, ids);
   const noteIds = (old: unknown, copy: unknown): void => {
     if (Object(old) !== old || Object(copy) !== copy || ArrayBuffer.isView(old)) return;
@@ -174,7 +186,7 @@ function restoreItems(root: Base<unknown>, path: Path): Path {
   let isCopy = false;
   for (const [step, old] of path.entries()) {
     const [around] = placeAt(root, now);
-    const isGone = step in items && around.lacks(old);
+    const isGone = step < path.length - 1 && around.lacks(old);
     isCopy ||= isGone;
     let name = (isCopy && ids.get(old)) || old;
     if (isGone && around.lacks(name)) {
