@@ -1,6 +1,7 @@
 //! Who may import whom. `docs/architecture.md` has the picture.
 
 mod core;
+mod page;
 
 use std::fs;
 use std::path::Path;
