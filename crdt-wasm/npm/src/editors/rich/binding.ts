@@ -81,6 +81,8 @@ export class Binding {
     else if (this.#isDispatching) session.isAstray = true;
     this.#isDispatching = false;
     this.#known = state.doc;
+    // The short path has just shown the present moment, so there is nothing to read again.
+    if (this.#isShowing && this.#directFrom(state.doc)) return;
     const isRecorded = edits[0]?.getMeta("addToHistory") !== false;
     if (edits.length === 0 || (!isRecorded && this.#isBlank(state.doc))) return session.wakeSoon();
     const draft = (now: Flow) => {
