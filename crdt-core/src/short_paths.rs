@@ -15,6 +15,8 @@ pub(crate) enum ShortPath {
     Write,
     /// It is read without one.
     Read,
+    /// A register removes what it overwrites without describing that place again to a reporter or a history.
+    KnownPlace,
     /// An undo step drops what it has overwritten itself.
     Overwrite,
     /// A long run of text is loaded into large leaves.
@@ -25,7 +27,7 @@ pub(crate) enum ShortPath {
 
 std::thread_local! {
     /// How often each was taken. None while it is closed.
-    static TAKEN: [Cell<Option<u64>>; 6] = const { [const { Cell::new(Some(0)) }; 6] };
+    static TAKEN: [Cell<Option<u64>>; 7] = const { [const { Cell::new(Some(0)) }; 7] };
 }
 
 impl ShortPath {

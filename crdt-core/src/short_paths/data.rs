@@ -27,7 +27,7 @@ const LEAVES: [Type; 11] = [
     Type::Json,
     Type::WholeJson,
 ];
-const CONTAINERS: [Type; 5] =
+pub(super) const CONTAINERS: [Type; 5] =
     [Type::Of(Kind::List), Type::WholeList, Type::Of(Kind::OrMap), Type::WholeMap, Type::Of(Kind::Tree)];
 const NAMES: [&str; 4] = ["a", "b", "c", "d"];
 
@@ -78,6 +78,7 @@ impl Schema {
             Self::Leaf(Type::Of(Kind::OrSet)) => {
                 Value::List((0..4i64).filter(|_| chance.below(2) == 0).map(Value::from).collect())
             }
+            Self::Leaf(Type::Of(Kind::MvRegister)) => Value::List(Vec::from([scalar(chance)])),
             Self::Leaf(Type::Of(Kind::LwwMap)) => map(old, chance, &|_, chance| scalar(chance)),
             Self::Leaf(Type::Of(Kind::Text)) => text(old, chance),
             Self::Leaf(Type::Of(Kind::RichText)) => {

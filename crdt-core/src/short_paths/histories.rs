@@ -5,7 +5,7 @@ use std::format;
 use std::prelude::rust_2024::*;
 
 use super::ShortPath;
-use super::data::Schema;
+use super::data::{CONTAINERS, Schema};
 use crate::plain::{Shape, Snapshot, Type};
 use crate::types::sequence::tests::{Chance, seeds};
 use crate::{
@@ -121,11 +121,11 @@ pub(super) fn schema_of(seed: u64) -> Schema {
     Schema::random(1 + seed as usize % 3, &mut Chance::new(!seed))
 }
 
-fn assert_bulk_is_general<S: DotStore>(schema: &Schema, seed: u64)
+fn assert_is_general<S: DotStore>(path: ShortPath, schema: &Schema, seed: u64)
 where
     for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
 {
-    let (short, general) = (play::<S>(schema, seed, 3), ShortPath::Bulk.without(|| play::<S>(schema, seed, 3)));
+    let (short, general) = (play::<S>(schema, seed, 3), path.without(|| play::<S>(schema, seed, 3)));
     assert_eq!(short.len(), general.len(), "seed {seed}");
     for (nth, (short, general)) in short.iter().zip(&general).enumerate() {
         let at = format!("seed {seed}, edit {nth}, {schema:?}");
@@ -138,15 +138,42 @@ where
 #[test]
 fn items_that_are_built_in_bulk_give_the_bytes_values_changes_and_undo_of_single_writes() {
     let seeds = seeds(18);
-    seeds.clone().for_each(|seed| assert_bulk_is_general::<Document>(&schema_of(seed), seed));
+    seeds.clone().for_each(|seed| assert_is_general::<Document>(ShortPath::Bulk, &schema_of(seed), seed));
     assert!(ShortPath::Bulk.taken() > 10 * seeds.count() as u64, "{} in bulk", ShortPath::Bulk.taken());
 }
 
 #[test]
 fn so_do_those_of_a_struct() {
     let seeds = seeds(8);
-    seeds.clone().for_each(|seed| assert_bulk_is_general::<Board>(&board(), seed));
+    seeds.clone().for_each(|seed| assert_is_general::<Board>(ShortPath::Bulk, &board(), seed));
     assert!(ShortPath::Bulk.taken() > 10 * seeds.count() as u64, "{} in bulk", ShortPath::Bulk.taken());
+}
+
+/// Registers of both kinds, alone and in each container. Random schemas overwrite too seldom.
+fn registers(seed: u64) -> Schema {
+    let [lww, mv] = [Kind::LwwRegister, Kind::MvRegister].map(|kind| Schema::Leaf(Type::Of(kind)));
+    let point = Schema::Struct(Vec::from([("a", lww), ("b", mv)]));
+    let chance = &mut Chance::new(!seed);
+    let around = |item, _| Schema::Around(CONTAINERS[chance.below(CONTAINERS.len())], Box::new(item));
+    let field = match seed % 6 {
+        0 => Schema::Leaf([Type::Of(Kind::LwwMap), Type::Json, Type::WholeJson][seed as usize / 6 % 3]),
+        kind => (0..kind.div_ceil(4)).fold(point.clone(), around),
+    };
+    Schema::Struct(Vec::from([("a", field), ("b", point)]))
+}
+
+#[test]
+fn a_register_that_knows_the_place_of_what_it_overwrites_gives_the_bytes_values_changes_and_undo_of_a_removal() {
+    let (path, seeds) = (ShortPath::KnownPlace, seeds(18));
+    for seed in seeds.clone() {
+        assert_is_general::<Document>(path, &registers(seed), seed);
+        match seed % 6 {
+            0 => assert_is_general::<Board>(path, &board(), seed),
+            1 => assert_is_general::<Document>(path, &schema_of(seed), seed),
+            _ => {}
+        }
+    }
+    assert!(path.taken() > 5 * seeds.count() as u64, "{} overwritten", path.taken());
 }
 
 #[test]

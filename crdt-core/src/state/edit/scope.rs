@@ -1,0 +1,73 @@
+//! The traits that connect a cursor to its transaction, and a transaction to its observer.
+
+use super::detached::Built;
+#[cfg(not(crdt_small))]
+use super::unfit;
+use crate::state::causal::Causal;
+use crate::state::indexed::Indexed;
+use crate::{Dot, DotRun, DotSet, DotStore, EditError, ReplicaId};
+
+/// A part of the state under edit.
+pub(crate) trait Scope<S: DotStore> {
+    fn store(&self) -> Option<&S>;
+    fn replica(&self) -> ReplicaId;
+    fn put(&mut self, entry: S::Entry);
+    fn retire(&mut self, dot: Dot);
+    fn ledger(&mut self) -> &mut dyn Ledger;
+
+    #[cfg(not(crdt_small))]
+    fn retire_unfit(&mut self, _: unfit::Below<'_>, _which: unfit::Which<'_>) {}
+
+    /// Whether a detached store may be attached here.
+    fn takes_stores(&self) -> bool {
+        false
+    }
+
+    /// Takes in a store that lies on the way of this entry. If it returns false, nothing has changed.
+    fn attach(&mut self, _way: S::Entry, _built: &mut Built<'_>) -> bool {
+        false
+    }
+
+    /// The store with its index, if this is the whole state.
+    fn whole(&self) -> Option<&Indexed<S>> {
+        None
+    }
+}
+
+/// What concerns the whole edit, whatever part of the state it is in.
+pub(crate) trait Ledger {
+    fn next_dot(&mut self, len: u64) -> Option<Dot>;
+    fn has_seen(&mut self, dot: Dot) -> bool;
+    fn retire_run(&mut self, dots: DotRun);
+    fn refuse(&mut self, error: EditError);
+    fn is_in_order(&mut self) -> bool;
+
+    /// The dots of the field `$voters` at the root. A page can't name a dot to remove, so it needs no such guard.
+    #[cfg(not(crdt_small))]
+    fn voters(&mut self) -> DotSet;
+
+    fn retire_hidden(&mut self, dots: DotRun) {
+        self.retire_run(dots);
+    }
+
+    /// Removes an entry of the register that the last `put` has written.
+    fn retire_overwritten(&mut self, dot: Dot) {
+        self.retire_run(dot.into());
+    }
+
+    /// Takes so many dots without an entry.
+    fn skip(&mut self, len: u64);
+
+    /// What the hash tables of the state are keyed by.
+    fn seed(&self) -> u64;
+}
+
+/// Hears of each write of an edit.
+pub(crate) trait Observer<S: DotStore> {
+    /// An entry is about to come.
+    fn putting(&mut self, state: &Causal<S>, dots: DotRun, entry: &S::Entry);
+    /// The entries of these dots are about to go.
+    fn retiring(&mut self, state: &Causal<S>, dots: &DotSet);
+    /// Not just the entry that was announced last has come, but a whole store on its way.
+    fn attached(&mut self, state: &Causal<S>, dots: DotRun);
+}

@@ -1,0 +1,360 @@
+//! Applies the writes of one edit to the state and to its delta, and rolls them back if the edit fails.
+
+use alloc::borrow::Cow;
+
+use super::detached::Built;
+use super::{Edit, Ledger, Observer, Reach, Scope};
+use crate::clock::dot::COUNTER_MAX;
+use crate::codec::DEPTH_MAX;
+use crate::state::causal::Causal;
+use crate::state::delta::Delta;
+use crate::state::entries::Entries;
+use crate::state::indexed::Indexed;
+use crate::{Dot, DotRun, DotSet, DotStore, EditError, ReplicaId, Writer};
+
+impl<S: DotStore> Causal<S> {
+    /// Edits through the plain cursor. A refused edit changes nothing.
+    pub(crate) fn edit_root(&mut self, writer: &mut Writer, f: &mut dyn FnMut(&mut Edit<'_, S>)) {
+        let mut delta = Delta::new();
+        let mut transaction = Transaction::new(self, writer, &mut delta, true);
+        f(&mut transaction.root());
+        if transaction.refusal().is_none() {
+            transaction.commit();
+        }
+    }
+}
+
+/// One edit of a whole state, from its first write to its delta.
+///
+/// Dropped before [`commit`](Self::commit) (the closure failed or panicked) it undoes what it did, if it was asked to
+/// remember; else it keeps what was done, so that the state stays valid.
+pub(crate) struct Transaction<'a, S: DotStore> {
+    pub(super) state: &'a mut Causal<S>,
+    pub(super) writer: &'a mut Writer,
+    pub(super) started_at: u64,
+    /// Written where its caller wants it: handing it over by value took a fifth of an insert.
+    pub(super) delta: &'a mut Delta<S>,
+    /// Entries that were taken out, if a failure is to be undone.
+    pub(super) taken: Option<Entries<S>>,
+    /// Why this edit cannot be. From then on nothing is written.
+    pub(super) refused: Option<EditError>,
+    pub(crate) observer: Option<&'a mut dyn Observer<S>>,
+    /// Whether the delta gets its entries.
+    pub(crate) has_entries: bool,
+    /// No entry weighs more than this.
+    pub(crate) heaviest: usize,
+}
+
+impl<'a, S: DotStore> Transaction<'a, S> {
+    /// Writes into `delta`, which must be empty.
+    pub(crate) fn new(
+        state: &'a mut Causal<S>,
+        writer: &'a mut Writer,
+        delta: &'a mut Delta<S>,
+        undoable: bool,
+    ) -> Self {
+        let taken = undoable.then(Entries::new);
+        let started_at = writer.last();
+        Self { started_at, state, writer, delta, taken, refused: None, observer: None, has_entries: true, heaviest: 0 }
+    }
+
+    pub(crate) fn cursor(&mut self) -> S::Cursor<'_> {
+        S::Cursor::from(self.root())
+    }
+
+    pub(crate) fn root(&mut self) -> Edit<'_, S> {
+        Edit { reach: Reach::Root(self) }
+    }
+
+    /// What it says; complete once there was no [`refusal`](Self::refusal).
+    pub(crate) fn delta(&self) -> &Delta<S> {
+        self.delta
+    }
+
+    /// A delta with its entries, also if it has not kept them.
+    pub(crate) fn entries(&self) -> Cow<'_, Delta<S>> {
+        if self.has_entries { Cow::Borrowed(self.delta) } else { Cow::Owned(self.state.restrict(&self.delta.own)) }
+    }
+
+    /// Why this edit cannot be; asked when the closure has returned, as what it did was in vain.
+    #[inline]
+    pub(crate) fn refusal(&mut self) -> Option<EditError> {
+        if self.refused.is_none() && self.lacks_a_dot() && !self.take_a_dot() {
+            self.refuse(EditError::Exhausted);
+        }
+        self.refused
+    }
+
+    /// Encodes a state of the removed entries, if there are any. The edit cannot be undone afterwards.
+    pub(crate) fn encode_removed(&mut self) -> alloc::vec::Vec<u8> {
+        let held = self.taken.take().and_then(|taken| taken.into_store(self.seed()));
+        held.map(|held| Causal { held: *held, seen: self.delta.retired.clone() }.encode()).unwrap_or_default()
+    }
+
+    /// Keeps what was done. There must be no [`refusal`](Self::refusal).
+    #[inline]
+    pub(crate) fn commit(mut self) {
+        self.taken = None;
+    }
+
+    /// An edit that can be undone says so at its end; any other stops here, before it has changed what would have to be
+    /// undone.
+    fn refuse(&mut self, error: EditError) {
+        assert!(self.taken.is_some(), "{error}");
+        self.refused = Some(error);
+    }
+
+    /// A removal is an edit like any other and takes a dot: equal sets of seen dots then mean equal states.
+    fn lacks_a_dot(&self) -> bool {
+        self.delta.own.is_empty() && !self.delta.retired.is_empty()
+    }
+
+    /// Whether red data is out of reach.
+    fn is_blue(&self) -> bool {
+        S::HAS_RED && !self.writer.is_in_order()
+    }
+
+    /// Whether some of these dots are live in red data.
+    fn has_red(&self, dots: &DotSet) -> bool {
+        let (held, mut red) = (&self.state.held, false);
+        held.live.among(dots, |dots, place| red |= S::is_red(&held.store.entry(dots.first(), place)));
+        red
+    }
+
+    /// Whether there was one.
+    fn take_a_dot(&mut self) -> bool {
+        let dot = self.writer.issue(&self.state.seen);
+        dot.is_some_and(|dot| self.delta.own.insert(dot))
+    }
+
+    /// Writes an entry that takes several dots.
+    #[inline(never)]
+    fn put_run(&mut self, len: u64, entry: S::Entry) {
+        let Some(dots) = self.writer.issue_run(&self.state.seen, len) else {
+            return self.refuse(EditError::Exhausted);
+        };
+        self.delta.own.insert_dots(dots);
+        if let Some(observer) = &mut self.observer {
+            observer.putting(self.state, dots, &entry);
+        }
+        if !self.has_entries {
+            return self.state.held.put_in_run(dots, entry);
+        }
+        self.state.held.put_in_run(dots, entry.clone());
+        self.delta.entries.put_run(dots, entry, self.state.held.live.seed());
+    }
+
+    #[cold]
+    fn undo(&mut self) {
+        let Some(taken) = self.taken.take() else { return };
+        for (replica, first, last) in self.delta.own.runs() {
+            self.state.held.take_back(DotRun::known(Dot::known(replica, first), last - first + 1));
+        }
+        match taken {
+            Entries::Few(taken) => taken.into_iter().for_each(|(dot, entry)| self.state.held.put_in(dot, entry)),
+            Entries::Many(taken) => self.state.held.copy_unseen(&taken, &DotSet::new()),
+        }
+        *self.delta = Delta::new();
+        self.writer.take_back(self.started_at);
+    }
+}
+
+impl<S: DotStore> Drop for Transaction<'_, S> {
+    fn drop(&mut self) {
+        if self.taken.is_some() {
+            self.undo();
+        } else if self.lacks_a_dot() {
+            // The closure panicked after removals only. They still take a dot, or states that saw the same would differ.
+            self.take_a_dot();
+        }
+        self.state.seen.union_with(&self.delta.own);
+        self.state.held.tidy();
+    }
+}
+
+impl<S: DotStore> Scope<S> for Transaction<'_, S> {
+    fn store(&self) -> Option<&S> {
+        Some(&self.state.held.store)
+    }
+
+    fn whole(&self) -> Option<&Indexed<S>> {
+        Some(&self.state.held)
+    }
+
+    fn replica(&self) -> ReplicaId {
+        self.writer.id()
+    }
+
+    fn put(&mut self, entry: S::Entry) {
+        if self.refused.is_some() {
+            return;
+        }
+        let Some(weight) = S::weigh(&entry, DEPTH_MAX) else { return self.refuse(EditError::TooLarge) };
+        self.heaviest = self.heaviest.max(weight);
+        if self.is_blue() && S::is_red(&entry) {
+            return self.refuse(EditError::Red);
+        }
+        let len = S::span(&entry);
+        if len > 1 {
+            return self.put_run(len, entry);
+        }
+        let Some(dot) = self.writer.issue(&self.state.seen) else { return self.refuse(EditError::Exhausted) };
+        self.delta.own.insert(dot);
+        if let Some(observer) = &mut self.observer {
+            observer.putting(self.state, dot.into(), &entry);
+        }
+        if !self.has_entries {
+            return self.state.held.put_in(dot, entry);
+        }
+        self.state.held.put_in(dot, entry.clone());
+        self.delta.entries.put(dot, entry, self.state.held.live.seed());
+    }
+
+    fn takes_stores(&self) -> bool {
+        true
+    }
+
+    fn attach(&mut self, way: S::Entry, built: &mut Built<'_>) -> bool {
+        let is_allowed = !(self.is_blue() && S::is_red(&way));
+        let Some((weight, depth)) = S::weigh(&way, DEPTH_MAX).zip(built.depth_on::<S>(&way)).filter(|_| is_allowed)
+        else {
+            return false;
+        };
+        // The delta has nothing at a place that is empty in the state. So the state takes the store if the delta does.
+        let seed = self.seed();
+        if self.has_entries && !built.graft_into(self.delta.entries.many(seed), (&way, depth), true) {
+            return false;
+        }
+        if let Some(observer) = &mut self.observer {
+            observer.putting(self.state, built.dots.first().into(), &way);
+        }
+        if !built.graft_into(&mut self.state.held, (&way, depth), false) {
+            debug_assert!(!self.has_entries);
+            return false;
+        }
+        self.heaviest = self.heaviest.max(weight + built.heaviest);
+        self.skip(built.dots.len());
+        if let Some(observer) = &mut self.observer {
+            observer.attached(self.state, built.dots);
+        }
+        true
+    }
+
+    fn retire(&mut self, dot: Dot) {
+        if self.refused.is_some() {
+            return;
+        }
+        if self.delta.own.is_empty() && self.writer.last() >= COUNTER_MAX {
+            return self.refuse(EditError::Exhausted);
+        }
+        if self.is_blue() && self.has_red(&[dot].into_iter().collect()) {
+            return self.refuse(EditError::Red);
+        }
+        if let Some(observer) = &mut self.observer {
+            observer.retiring(self.state, &[dot].into_iter().collect());
+        }
+        let held = &mut self.state.held;
+        let Some(place) = held.live.remove(dot) else { return };
+        if self.delta.own.contains(dot) {
+            // It leaves nothing but its dot.
+            if self.has_entries {
+                self.delta.entries.take_out(&[dot.into()]);
+            }
+            return held.store.take_back(dot.into(), &place);
+        }
+        self.delta.retired.insert(dot);
+        if let Some(taken) = &mut self.taken {
+            taken.copy(dot.into(), &held.store, &place, held.live.seed());
+        }
+        held.store.prune(dot, &place);
+    }
+
+    fn ledger(&mut self) -> &mut dyn Ledger {
+        self
+    }
+}
+
+impl<S: DotStore> Ledger for Transaction<'_, S> {
+    #[cfg(not(crdt_small))]
+    fn voters(&mut self) -> DotSet {
+        super::dots_of_voters(&self.state.held.store)
+    }
+
+    fn is_in_order(&mut self) -> bool {
+        self.writer.is_in_order()
+    }
+
+    fn next_dot(&mut self, len: u64) -> Option<Dot> {
+        if self.refused.is_some() {
+            return None;
+        }
+        if len == 1 && cfg!(not(crdt_small)) {
+            return self.writer.next_dot(&self.state.seen);
+        }
+        self.writer.next_run(&self.state.seen, len).map(|dots| dots.first())
+    }
+
+    fn has_seen(&mut self, dot: Dot) -> bool {
+        self.state.seen.contains(dot)
+    }
+
+    fn retire_run(&mut self, dots: DotRun) {
+        if self.refused.is_some() {
+            return;
+        }
+        if self.delta.own.is_empty() && self.writer.last() >= COUNTER_MAX {
+            return self.refuse(EditError::Exhausted);
+        }
+        let mut all = DotSet::new();
+        all.insert_dots(dots);
+        if self.is_blue() && self.has_red(&all) {
+            return Transaction::refuse(self, EditError::Red);
+        }
+        if let Some(observer) = &mut self.observer {
+            observer.retiring(self.state, &all);
+        }
+        let held = &mut self.state.held;
+        // What this edit has written leaves nothing but its dots.
+        if !self.delta.own.is_disjoint(&all) {
+            self.delta.entries.take_out(&self.delta.entries.among(&all));
+            for (replica, first, last) in self.delta.own.intersection(&all).runs() {
+                held.take_back(DotRun::known(Dot::known(replica, first), last - first + 1));
+            }
+        }
+        if let Some(taken) = &mut self.taken {
+            held.live.among(&all, |dots, place| taken.copy(dots, &held.store, place, held.live.seed()));
+        }
+        held.live.drain(dots, &mut |dots, place| {
+            self.delta.retired.insert_dots(dots);
+            held.store.prune_run(dots, place);
+        });
+    }
+
+    /// The observer knows the place already, and the new entry keeps all items around it where they are.
+    fn retire_overwritten(&mut self, dot: Dot) {
+        let observer = self.observer.take();
+        #[cfg(test)]
+        observer.is_some().then(|| crate::short_paths::ShortPath::KnownPlace.count());
+        self.retire(dot);
+        self.observer = observer;
+    }
+
+    fn refuse(&mut self, error: EditError) {
+        if self.refused.is_none() {
+            Transaction::refuse(self, error);
+        }
+    }
+
+    fn skip(&mut self, len: u64) {
+        if len > 0 && self.refused.is_none() {
+            match self.writer.issue_run(&self.state.seen, len) {
+                Some(dots) => _ = self.delta.own.insert_dots(dots),
+                None => Transaction::refuse(self, EditError::Exhausted),
+            }
+        }
+    }
+
+    fn seed(&self) -> u64 {
+        self.state.held.live.seed()
+    }
+}
