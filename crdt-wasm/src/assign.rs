@@ -88,16 +88,19 @@ fn is_new(step: &Step) -> bool {
     matches!(step, Step::Item { id, .. } if id.replica() == Patch::NEW)
 }
 
-/// Makes the next run of a plan at the place that it was made for. Answers whether it has removed a value of JSON, and the new ids.
+/// Makes the next runs of a plan at the place that it was made for. Answers whether the last has removed a value of JSON, and the new ids.
 #[wasm_bindgen]
-pub fn write_planned(doc: u32, handle: u32, plan: u32) -> Vec<u8> {
+pub fn write_planned(doc: u32, handle: u32, plan: u32, runs: u32) -> Vec<u8> {
     bytes(|out| {
         with_new_items(doc, |doc| {
             // Later plans were given up.
             doc.plans.truncate((plan as usize).saturating_add(1));
             let mut plan = doc.plans.pop().ok_or(Code::Disposed)?;
-            let known = plan.created.len();
-            out.u8(doc.write_run(handle, plan.runs.pop().unwrap_or_default(), &mut plan.created)?.into());
+            let (known, mut has_removed) = (plan.created.len(), false);
+            for _ in 0..runs {
+                has_removed = doc.write_run(handle, plan.runs.pop().ok_or(Code::Disposed)?, &mut plan.created)?;
+            }
+            out.u8(has_removed.into());
             plan.created[known..].iter().filter(|_| plan.has_rich_text).for_each(|id| out.dot(*id));
             doc.plans.extend((!plan.runs.is_empty()).then_some(plan));
             Ok(())

@@ -293,3 +293,28 @@ test("reading a map of a new item after each write costs no more as the map grow
   });
   assert.equal(long, short);
 });
+
+const points = t.map(t.struct({ x: t.lwwRegister(), y: t.lwwRegister() }));
+const pointsAt = (size, x) => Object.fromEntries(times(size, (nth) => [`key ${nth}`, { x, y: x }]));
+
+for (const [name, prepare, undone] of [
+  ["as the first edit of an author", (doc) => signIn(doc, "Ann")],
+  ["beside the history of another field", (doc) => doc.undo({ fields: [doc.root.other.get("k").x] }), {}],
+  ["around the field of a history", (doc) => doc.undo({ fields: [doc.root.field.get("key 1").y] }), { "key 1": { x: 2, y: 1 } }],
+]) {
+  test(`assign ${name} makes as many calls for thirty entries as for three`, () => {
+    const [few, many] = [3, 30].map((size) => {
+      const doc = createDoc({ schema: { field: points, other: points }, documentId: "d" });
+      const { field } = doc.root;
+      field.assign(pointsAt(size, 1));
+      const history = prepare(doc);
+      field.snapshot();
+      const { calls } = counted(() => field.assign(pointsAt(size, 2)));
+      assert.deepEqual(field.snapshot(), pointsAt(size, 2));
+      history?.undo();
+      assert.deepEqual(field.snapshot(), { ...pointsAt(size, 2), ...undone });
+      return calls;
+    });
+    assert.equal(many, few);
+  });
+}

@@ -22,16 +22,18 @@ export interface UndoOptions {
 /** A step ends after so many edits have made it larger. Else edits that never pause would fill the memory. */
 const EDITS_MAX = 1_000;
 
+/** @internal Whether a path is another one, or leads to it. */
+export const isAbove = (outer: Path, inner: Path): boolean => outer.every((name, at) => name === inner[at]);
+
 /** Takes back edits that were made here, and leaves those of others. Made by {@link Doc.undo}. */
 export class UndoHistory {
   readonly #core: Core;
-  readonly #paths: readonly Path[];
+  /** @internal The fields whose edits it records. */
+  readonly paths: readonly Path[];
   readonly #origins: readonly unknown[] | undefined;
   readonly #captureMs: number;
   readonly #steps: number;
   readonly #listeners = new Listeners<[]>();
-  /** @internal So many steps of a path decide whether it records an edit there. */
-  readonly depth: number;
   #handle = 0;
   /** What `history_can` said last. */
   #can = 0;
@@ -44,9 +46,8 @@ export class UndoHistory {
   constructor(core: Core, { fields, captureMs = 500, origins, steps = 100 }: UndoOptions) {
     if (!(captureMs >= 0)) throw new CrdtError("OUT_OF_RANGE", "captureMs must be 0 or more");
     if (steps < 1 || steps !== steps >>> 0) throw new CrdtError("OUT_OF_RANGE", "steps must be a whole number above 0");
-    this.#paths = fields?.map((field) => field?.path) ?? [[]];
-    if (!this.#paths.every(Array.isArray)) throw new CrdtError("BAD_VALUE", "fields must be fields of the document");
-    this.depth = Math.max(0, ...this.#paths.map((path) => path.length));
+    this.paths = fields?.map((field) => field?.path) ?? [[]];
+    if (!this.paths.every(Array.isArray)) throw new CrdtError("BAD_VALUE", "fields must be fields of the document");
     this.#core = core;
     this.#origins = origins;
     this.#captureMs = captureMs;
@@ -125,12 +126,12 @@ export class UndoHistory {
 
   /** @internal Whether this history wants such an edit. */
   covers(path: Path, origin: unknown): boolean {
-    return this.#origins?.includes(origin) !== false && this.#paths.some((field) => field.every((name, at) => name === path[at]));
+    return this.#origins?.includes(origin) !== false && this.paths.some((field) => isAbove(field, path));
   }
 
   /** @internal A place is about to be edited: whether this history records that. */
   takes(at: Base<unknown>, origin: unknown): boolean {
-    if (!this.covers(this.depth > 0 ? at.path : [], origin)) return false;
+    if (!this.covers(this.paths[0]?.length === 0 ? [] : at.path, origin)) return false;
     let joins = true;
     if (!this.#isInEdit) {
       const now = steady();

@@ -10,6 +10,7 @@ import type { AssignOptions } from "../schema.js";
 import { isPlainObject, Spot } from "../spot.js";
 import type { StructField } from "../struct.js";
 import type { Key } from "../tree.js";
+import { isAbove } from "../undo.js";
 import { pruned } from "./prune.js";
 import { assignable, named, type RawStep, readData, readIndex, readPath, readStep } from "./read.js";
 import { SaveReport } from "./report.js";
@@ -58,7 +59,9 @@ export function planItem(container: Base<unknown>, name: Key, data: unknown): Pl
 /** @throws if the data is refused. Nothing is written then. */
 export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWriter, next: DataWriter, report?: SaveReport): Plan {
   const { core } = asked;
-  const scope = report ? Math.max(0, ...core.histories.map(({ depth }) => depth - at.path.length)) : 0;
+  // Only a history of a field within this one can divide the edits.
+  const scopes = report ? core.histories.flatMap(({ paths }) => paths).filter((path) => isAbove(at.path, path)) : [];
+  const scope = Math.max(0, ...scopes.map(({ length }) => length - at.path.length));
   const mayWrite = report?.mayWrite === true && scope === 0 && base.rich.length + next.rich.length === 0 && core.admitsFreely(asked);
   const ask = (handle: number) => answerOf(seam.plan(core.doc, handle, wish, scope, Number(mayWrite), base.to.done(), next.to.done()));
   // The histories must know of an edit before it is made, and so before it is certain.
@@ -79,7 +82,8 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
     // The places in JSON and in maps of values have no objects.
     field.type.json || !(field.type.item ?? field.type.fields) ? field :
     tag === StepType.Field ? ((field as StructField).byKey(value as string) as Base<unknown>) : field.child(tag === StepType.Item ? idOf(value as string) : (value as Key));
-  const writes: (readonly [RawStep[], number | ((field: RichTextField) => void)])[] = [];
+  // Neighbouring runs that lie in the same scopes are written in one call.
+  const writes: [RawStep[], number | ((field: RichTextField) => void), runs?: number, inScopes?: string][] = [];
   while (!from.done) {
     const [path, bytes] = [readPath(from), from.block()];
     if (bytes[0] === PlanOp.Dropped) {
@@ -93,7 +97,9 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
       continue;
     }
     if (bytes[0] !== PlanOp.Foreign) {
-      writes.push([path, new Reader(bytes, 1).u32()]);
+      const [last, inScopes] = [writes.at(-1), scopes.map((outer) => isAbove(outer, path.reduce(below, asked).path)).join()];
+      if (last?.[3] === inScopes) last[2]!++;
+      else writes.push([path, new Reader(bytes, 1).u32(), 1, inScopes]);
       continue;
     }
     const numbers = new Reader(bytes, 1);
@@ -106,12 +112,12 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
   }
   return (root) => {
     let hasRemoved = false;
-    for (const [path, write] of writes) {
+    for (const [path, write, runs] of writes) {
       const field = path.reduce(below, root);
       if (typeof write === "function") write(field as RichTextField);
       else {
         const run = (doc: number, handle: number) => {
-          const made = answerOf(seam.write_planned(doc, handle, write));
+          const made = answerOf(seam.write_planned(doc, handle, write, runs!));
           hasRemoved = made.byte() === 1;
           while (!made.done) created.push(readId(made));
           return 0;
