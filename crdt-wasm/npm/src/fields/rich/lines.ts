@@ -100,8 +100,8 @@ export function extended(line: Line, before: Line, head: number, behind: Line, t
   if (head === 0 && tail === behind.text.length) return line;
   const all = <T>(kind: Kind<T>, of: (part: Line) => readonly T[]) => spliced(kind, of(before), head, of(line), of(behind), tail);
   const [parts, runs] = [[before, line, behind], all(RUNS_KIND, (part) => part.runs)];
-  // The three texts of a line with one run are one string, so that a key copies it only once.
-  const isOneRun = runs.length === 1;
+  // The three texts of an edited line with one run are one string, so that a key copies it only once.
+  const isOneRun = runs.length === 1 && runs !== before.runs;
   const content = !isOneRun && parts.every(({ tables }) => tables.every(isShown)) ? all(RUNS_KIND, ({ block }) => (block?.content ?? []) as Run[]) : undefined;
   const tables = [...new Set(parts.flatMap((part) => part.tables))].filter((run) => runs.includes(run));
   const text = isOneRun ? runs[0]!.text : before.text.slice(0, head) + line.text + behind.text.slice(tail);
