@@ -164,13 +164,11 @@ impl Batch {
     pub(crate) fn changes(mut self) -> Vec<Change> {
         let mut changes = Vec::with_capacity(self.places.len() + self.written.len() + self.steps.len());
         // `passing` has the items that came and went.
-        let (mut rich, mut passing) = (Vec::new(), DotSet::new());
+        let mut passing = DotSet::new();
         for Place { change, is_moved, is_presence, .. } in self.places {
             let is_empty_field = change.after == Observed::Absent && matches!(change.path.last(), Some(Step::Field(_)));
             let is_written = is_moved || !change.splices.is_empty();
-            if class_of_change(&change) == Some(change::REVISION) && change.before != change.after {
-                rich.push(change);
-            } else if change.before != change.after || change.before != Observed::Absent && is_written {
+            if change.before != change.after || change.before != Observed::Absent && is_written {
                 changes.push(change);
             } else if let Some(Step::Item { id, .. }) = change.path.last() {
                 passing.extend((change.after == Observed::Absent && is_presence).then_some(*id));
@@ -178,7 +176,6 @@ impl Batch {
                 self.written.push(change::at(change.path));
             }
         }
-        changes.append(&mut rich);
         changes.append(&mut self.written);
         if !passing.is_empty() {
             let has_passed = |step: &Step| matches!(step, Step::Item { id, .. } if passing.contains(*id));

@@ -128,3 +128,12 @@ test("each kind of step and event occurs often enough", () => {
   const missed = [...floors, ...assigns].filter(([what, floor]) => (counts.get(what) ?? 0) < floor);
   assert.deepEqual(missed.map(([what, floor]) => `${what}: ${counts.get(what) ?? 0} of ${floor}`), []);
 });
+
+test("an edit tells a rich text in the order of its writes, unless it has begun that text", () => {
+  const { createDoc, t } = api;
+  const doc = createDoc({ schema: { body: t.richText(), title: t.lwwRegister() }, documentId: "d" });
+  const heard = [];
+  doc.onChange(({ changes }) => heard.push(changes.map(({ path }) => path[0])));
+  for (const word of ["a", "b"]) doc.edit(() => (doc.root.body.insert(0, word), doc.root.title.set(word)));
+  assert.deepEqual(heard, [["title", "body"], ["body", "title"]]);
+});

@@ -176,7 +176,8 @@ export class Telling {
       const key = hasItems(at) ? (item as string) : hex(encodeValue(item));
       group.items.set(key, [item, group.items.get(key)?.[1] ?? before.tag === Observation.Present, after.tag === Observation.Present]);
     };
-    const richTexts = new Set<string>();
+    // An edit tells the rich texts that it has begun after its other fields, as released programs have heard them.
+    const [richTexts, begun] = [new Set<string>(), [] as Change[]];
     const maps = new Map<AnyMap, Set<string | number>>();
     const way: Base<unknown>[] = [];
     for (const raw of raws) {
@@ -193,7 +194,7 @@ export class Telling {
       }
       if (was === Observation.Revision || is === Observation.Revision) {
         // Each of its cells has a change of its own.
-        if (at.type.kind === "richText" && !richTexts.has(idOf(at))) changes.push({ path: at.path, kind: "richText" });
+        if (at.type.kind === "richText" && !richTexts.has(idOf(at))) (isStepwise && was === Observation.Absent ? begun : changes).push({ path: at.path, kind: "richText" });
         richTexts.add(idOf(at));
         continue;
       }
@@ -208,6 +209,7 @@ export class Telling {
       }
     }
     endMerge();
+    for (const change of begun) changes.push(change);
     for (const { change, items } of groups.values()) {
       for (const [item, was, is] of items.values()) (was ? (is ? change.moved : change.removed) : is ? change.added : undefined)?.push(item);
     }
