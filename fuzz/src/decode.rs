@@ -82,6 +82,7 @@ pub const TARGETS: &[Target] = &[
     Target { name: "versions", check: check_archive, seeds: archives },
     used::<crdt_core::WholeJson>("state-whole-json"),
     Target { name: "delta-small-edit", check: check_document_delta, seeds: small_edits },
+    Target { name: "state-long-text", check: check_long_text, seeds: long_texts },
 ];
 
 /// The first byte chooses the type; the rest is decoded as it.
@@ -202,6 +203,41 @@ fn small_edits() -> Vec<Vec<u8>> {
         delta.encode()
     };
     (0..16).map(edit).collect::<Vec<_>>().split_off(8)
+}
+
+/// In the input of a long text, this and the next byte stand for [`REPEATS`] of that byte.
+const REPEAT: [u8; 2] = [0xfe, 0xfd];
+const REPEATS: usize = 512;
+
+/// Runs of more than 8 KiB are loaded into large leaves, and the fuzzer's inputs are shorter. So they are expanded first.
+fn check_long_text(mut input: &[u8]) -> bool {
+    let mut bytes = Vec::new();
+    while let Some((first, rest)) = input.split_first().filter(|_| bytes.len() < 64 << 10) {
+        let repeated = input.strip_prefix(&REPEAT).and_then(<[u8]>::split_first);
+        let (byte, count, rest) = repeated.map_or((first, 1, rest), |(byte, rest)| (byte, REPEATS, rest));
+        bytes.resize(bytes.len() + count, *byte);
+        input = rest;
+    }
+    check_used::<Text>(&bytes)
+}
+
+/// Runs that stay in a large leaf, and runs that a line break or a wide character keeps out of one. Each also with an edit behind it.
+fn long_texts() -> Vec<Vec<u8>> {
+    let mut seeds = Vec::new();
+    for (letter, middle) in [("a", "b"), ("\n", "b"), ("a", "\n"), ("a", "é")] {
+        let (mut state, mut writer) = (Causal::<Text>::new(), Writer::new(ReplicaId::from_u128(1)));
+        let half = letter.repeat(9 * REPEATS);
+        for (at, text) in [(0, format!("{half}{middle}{half}")), (17 * REPEATS, "x".into())] {
+            let _ = state.edit(&mut writer, |root| root.insert(at, &text));
+            let shorten = |run: &[u8]| match run {
+                [byte, ..] if run.len() == REPEATS => [&REPEAT[..], &[*byte]].concat(),
+                _ => run.to_vec(),
+            };
+            let bytes = state.encode();
+            seeds.push(bytes.chunk_by(u8::eq).flat_map(|run| run.chunks(REPEATS)).flat_map(shorten).collect());
+        }
+    }
+    seeds
 }
 
 fn lawful_document() -> Causal<Document> {

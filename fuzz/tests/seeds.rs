@@ -16,6 +16,7 @@ fn every_decode_seed_is_accepted() {
     for file in files("seeds/decode") {
         let input = std::fs::read(&file).unwrap();
         assert!(decode::check(&input), "{} is refused", file.display());
+        assert!(input.len() <= 4096, "the fuzzer would cut {} short", file.display());
     }
 }
 
