@@ -3,6 +3,7 @@
 //! ```text
 //! record.rs     what a result has seen of the old fields
 //! results.rs    which result stays
+//! edits.rs      what users have done in a result, and what of that goes with it
 //! migrator.rs   runs a migration, and finds what its result has missed
 //! fields.rs     which entries are old, and which fields a version lacks
 //! ```
@@ -13,9 +14,13 @@
 //! result    0 (24 bits) · name (40) · length of its bytes (24) · hash of its bytes (40)
 //! record    1 (24 bits) · name (40) · count of edits seen (24) · end of the result's id (16) · hash of the record (24)
 //! draft     2 (24 bits) · name (40) · as a result. A restore copies from it, and it never shows
+//! dismissal 3 (24 bits) · name (40) · hash of its record (64)
+//! restore   4 (24 bits) · name (40) · end of the live result's id (24) · end of the copied one's (24) · hash of the state (16)
+//! sweep     5 (24 bits) · name (40) · hash of the entries that it removes (64)
 //! remover   hash of the removed writer and its last counter
 //! ```
 
+mod edits;
 mod fields;
 mod migrator;
 mod record;
@@ -34,8 +39,9 @@ use crate::{Causal, Dot, DotSet, DotStore, EditError, ReplicaId};
 /// An edit that counts once, however many replicas make it while they are apart. Use it to fill a new field from an old one.
 ///
 /// Replicas whose results are equal make the very same edit, so all that users write into it stays. Of different results one stays,
-/// and one that has seen more of the old data wins over one that has seen less. Edits in the items of another result become
-/// [conflicts](crate::Conflict). The old field stays, and a [`Migrator`] finds the edits in it that the result has missed.
+/// and one that has seen more of the old data wins over one that has seen less, unless that one is earlier and has more edits of
+/// users. Edits in the whole items of another result become [conflicts](crate::Conflict).
+/// The old field stays, and a [`Migrator`] finds the edits in it that the result has missed.
 ///
 /// ```
 /// use crdt_core::{Causal, EditError, LwwRegister, Merge, Migration, ReplicaId, Text, Timestamp, Writer};
@@ -65,6 +71,9 @@ enum Part {
     Result,
     Record,
     Draft,
+    Dismissal,
+    Restore,
+    Sweep,
 }
 
 const NAME_BITS: u32 = 40;
@@ -87,7 +96,8 @@ impl Migration {
         !self.writers(Part::Result, seen).is_empty()
     }
 
-    /// Returns what to merge into a state, as [`Migrator::run`] does. All data outside the new fields counts as old.
+    /// Returns what to merge into a state, as [`Migrator::run`] does. All data outside the new fields counts as old, and an
+    /// edited item of a replaced [`List`](crate::List) stays with its edited fields.
     ///
     /// # Errors
     /// That of `fill`.
@@ -106,7 +116,7 @@ impl Migration {
     #[must_use]
     pub fn settle<S: DotStore>(self, seen: &DotSet) -> Causal<S> {
         let mut removal = Causal::<S>::new();
-        for loser in Results::new(self, seen, &[], &DotSet::new).losers() {
+        for loser in Results::new(self, seen, &[], &DotSet::new, &|_| 0).losers() {
             insert_all_of(loser, seen, &mut removal.seen);
             removal.seen.insert(remover_of(loser, seen));
         }
@@ -136,7 +146,7 @@ impl Migration {
     #[doc(hidden)]
     #[must_use]
     pub fn changes_data(written: &DotSet) -> bool {
-        written.rows().any(|(writer, _)| matches!(Self::of(writer), Some((_, Part::Result))))
+        written.rows().any(|(writer, _)| matches!(Self::of(writer), Some((_, Part::Result | Part::Sweep))))
     }
 
     fn id(self, part: Part, rest: u64) -> ReplicaId {
@@ -146,8 +156,15 @@ impl Migration {
     /// The migration that a writer belongs to, if any.
     fn of(writer: ReplicaId) -> Option<(Self, Part)> {
         let upper = (u128::from_be_bytes(writer.to_bytes()) >> 64) as u64;
-        let part = *[Part::Result, Part::Record, Part::Draft].get(usize::try_from(upper >> NAME_BITS).ok()?)?;
+        let parts = [Part::Result, Part::Record, Part::Draft, Part::Dismissal, Part::Restore, Part::Sweep];
+        let part = *parts.get(usize::try_from(upper >> NAME_BITS).ok()?)?;
         (upper >> (NAME_BITS - 1) & 1 == 1).then_some((Self { name: upper & ((1 << NAME_BITS) - 1) }, part))
+    }
+
+    fn live_results(self, seen: &DotSet) -> Vec<ReplicaId> {
+        let mut results = self.writers(Part::Result, seen);
+        results.retain(|result| !is_removed(*result, seen));
+        results
     }
 
     fn writers(self, part: Part, seen: &DotSet) -> Vec<ReplicaId> {
@@ -163,6 +180,10 @@ fn insert_all_of(writer: ReplicaId, seen: &DotSet, dots: &mut DotSet) {
     if seen.last(writer) > 0 {
         dots.insert_run(writer, 1, seen.last(writer));
     }
+}
+
+fn is_removed(writer: ReplicaId, seen: &DotSet) -> bool {
+    seen.contains(remover_of(writer, seen))
 }
 
 /// A removal takes a dot. All replicas take the same one.

@@ -13,20 +13,21 @@ fn read_migration(from: &mut In<'_>) -> Result<Migration, Code> {
     Ok(Migration::named(str::from_utf8(from.bytes()?).map_err(|_| Code::BadValue)?))
 }
 
-/// Answers a query about a migration. `about` is its name, its old shape, and for a restore what the restoring replica has seen.
+/// Answers a query about a migration. `about` is its name, its old shape, that of the schema, and for a restore what the restoring replica has seen.
 #[wasm_bindgen]
 pub fn migration(doc: u32, query: u32, about: &[u8], data: &[u8], wall: f64) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
             let (mut from, state) = (In::new(about), doc.replica.state());
-            let migrator = Migrator::new(read_migration(&mut from)?).reading(from.shape(0)?).at(wall as u64);
+            let migrator = Migrator::new(read_migration(&mut from)?).reading(from.shape(0)?);
+            let migrator = migrator.keeping(&from.shape(0)?).at(wall as u64);
             let migrator = match (from.rest(), doc.replica.readable()) {
                 ([], None) => migrator,
                 ([], Some(at_server)) => migrator.read_only(at_server),
                 (seen, _) => migrator.for_restore(dots(seen)?),
             };
             match MigrationQuery::of(query).ok_or(Code::BadBytes)? {
-                MigrationQuery::Digest => out.raw(&migrator.digest(state).to_le_bytes()),
+                MigrationQuery::Digest => out.raw(&migrator.digest(state, &dots(data)?).to_le_bytes()),
                 MigrationQuery::Need => {
                     let need = migrator.need(state);
                     [Need::FirstResult, Need::NewResult, Need::Comparison]

@@ -1,11 +1,11 @@
 //! Tells old fields from new ones. A field is its names in the structs around it, and its kind.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::record::Record;
 use super::{Migration, Part, insert_all_of};
 use crate::collections::hash::xxh3_64;
-use crate::collections::nested::Nested as _;
 use crate::data::shape::Shape;
 use crate::state::indexed::{Indexed, first_entry, runs_among};
 use crate::visibility::Located;
@@ -53,8 +53,32 @@ fn filled<S: DotStore>(held: &Indexed<S>, is_meant: &dyn Fn(Migration) -> bool) 
     fields
 }
 
-/// Returns the live dots that a shape has a place for. Without one, those outside the new fields and the library's own.
-pub(super) fn old_dots<S: DotStore>(state: &Causal<S>, migration: Migration, shape: Option<&Shape>) -> DotSet {
+/// Returns the shape with only those of its fields that another one lacks, if there are any.
+pub(super) fn without_fields_of(mut shape: Shape, other: &Shape) -> Shape {
+    let is_dropped = |field: &(String, Shape)| !other.fields.iter().any(|it| is_same_field(it, field));
+    if shape.fields.iter().any(is_dropped) {
+        shape.fields.retain(is_dropped);
+    }
+    shape
+}
+
+fn is_same_field(one: &(String, Shape), other: &(String, Shape)) -> bool {
+    one.0 == other.0 && is_same_type(&one.1, &other.1)
+}
+
+fn is_same_type(one: &Shape, other: &Shape) -> bool {
+    (one.of, one.keys, one.fields.len()) == (other.of, other.keys, other.fields.len())
+        && one.item.as_ref().zip(other.item.as_ref()).is_none_or(|(one, other)| is_same_type(one, other))
+        && one.fields.iter().zip(&other.fields).all(|(one, other)| is_same_field(one, other))
+}
+
+/// Returns those of some live dots that a shape has a place for. Without one, those outside the new fields and the library's own.
+pub(super) fn old_dots<S: DotStore>(
+    state: &Causal<S>,
+    dots: &DotSet,
+    migration: Migration,
+    shape: Option<&Shape>,
+) -> DotSet {
     let mut old = DotSet::new();
     // A page always names its old fields.
     let new = if cfg!(not(crdt_small)) && shape.is_none() {
@@ -62,7 +86,7 @@ pub(super) fn old_dots<S: DotStore>(state: &Causal<S>, migration: Migration, sha
     } else {
         Vec::new()
     };
-    for run in runs_among(&state.held, &state.live()) {
+    for run in runs_among(&state.held, dots) {
         let entry = first_entry(&state.held, run);
         let (field, path) = field_of::<S>(&entry);
         let is_own = matches!(path.first(), Some(Step::Field(name)) if OWN_FIELDS.contains(&name.as_str()));
@@ -122,8 +146,12 @@ impl Migration {
         let lacked = LackedFields::new(version, &present.held, except);
         let runs = if lacked.0.is_empty() { Vec::new() } else { runs_among(&present.held, &present.live()) };
         let around = |run| lacked.around(&Located::<S>::new(run, first_entry(&present.held, run), shape));
-        let mut paths = runs.into_iter().filter_map(around).into_vec();
-        paths.dedup();
+        let mut paths = Vec::new();
+        for path in runs.into_iter().filter_map(around) {
+            if !paths.contains(&path) {
+                paths.push(path);
+            }
+        }
         paths
     }
 }

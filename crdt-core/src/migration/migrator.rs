@@ -2,10 +2,11 @@
 
 use alloc::vec::Vec;
 
-use super::fields::{add_dots, fields_of, old_dots};
+use super::edits::{Leftovers, count_edits, marker, tag};
+use super::fields::{add_dots, fields_of, old_dots, without_fields_of};
 use super::record::Record;
 use super::results::Results;
-use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_all_of, lower_half, remover_of};
+use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_all_of, is_removed, lower_half, remover_of};
 use crate::collections::nested::Nested as _;
 use crate::data::shape::{ANY, Shape};
 use crate::{Causal, Document, Dot, DotSet, DotStore, EditError, Merge as _, ReplicaId, Summary, Writer};
@@ -78,12 +79,22 @@ impl Migrator {
     }
 
     /// Names the old fields. Then edits elsewhere do not decide which result stays, and are not [missed](Self::missed).
+    ///
+    /// [`run`](Self::run) then also removes the edited items of a replaced [`List`](crate::List), and what was restored in a replaced
+    /// result. Get those from [`replaced`](Self::replaced) first.
     #[must_use]
     pub fn reading(self, old: Shape) -> Self {
         Self { old: Some(old), ..self }
     }
 
-    /// Sets the time, in milliseconds since 1970. If each of two results has seen old data that the other has not, the earlier stays.
+    /// Names the fields that the application still shows. No result can miss their edits, so they no longer count as old, unless
+    /// all old fields are among them. Call it after [`reading`](Self::reading).
+    #[must_use]
+    pub fn keeping(self, shown: &Shape) -> Self {
+        Self { old: self.old.map(|old| without_fields_of(old, shown)), ..self }
+    }
+
+    /// Sets the time, in milliseconds since 1970. A result that users have edited stays against a later one with fewer edits.
     #[must_use]
     pub fn at(self, time_ms: u64) -> Self {
         Self { time_ms, ..self }
@@ -107,7 +118,9 @@ impl Migrator {
     #[must_use]
     pub fn drafts<S: DotStore>(version: &Causal<S>) -> Causal<S> {
         let mut drafts = Causal::<S>::new();
-        for (writer, _) in version.seen.rows().filter(|row| matches!(Migration::of(row.0), Some((_, Part::Draft)))) {
+        for (writer, _) in
+            version.seen.rows().filter(|row| matches!(Migration::of(row.0), Some((_, Part::Draft | Part::Restore))))
+        {
             insert_all_of(writer, &version.seen, &mut drafts.seen);
         }
         drafts
@@ -137,47 +150,47 @@ impl Migrator {
         Ok(self.finish(state, Some((writer, by(writer)?))))
     }
 
-    /// Returns the edits of the old fields that the result has not seen, if there are any. It visits all entries. Of a result that
+    /// Returns the edits of the old fields that the result has not seen, if there are any. It visits all later entries. Of a result that
     /// has no record, as one of release `0dd9c20b`, it returns all old data.
     #[must_use]
     pub fn missed<S: DotStore>(&self, state: &Causal<S>) -> Option<Missed<S>> {
-        let (results, present, nothing) = (self.results(state), self.present(state), Summary::default());
-        let winner = results.winner()?;
-        let history = if winner.is_recorded { &winner.history } else { &nothing };
-        let (dots, removed) = (results.unseen(history, &present), results.unremoved(history, &present).len());
-        (!dots.is_empty() || removed > 0).then(|| {
-            let mut written = Causal::<S>::with_seed(state.hash_seed());
-            written.merge(state.restrict(&dots));
-            let shape = self.old.as_ref().unwrap_or(&ANY);
-            written.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
-                _ = root.bring_into_view(shape, &dots);
-            });
-            Missed { written, removed }
-        })
+        let (_, Summary { seen, live }) = self.missed_dots(state)?;
+        let mut written = Causal::<S>::with_seed(state.hash_seed());
+        written.merge(state.restrict(&live));
+        let shape = self.old.as_ref().unwrap_or(&ANY);
+        written.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
+            _ = root.bring_into_view(shape, &live);
+        });
+        Some(Missed { written, removed: seen.len() - live.len() })
     }
 
-    /// Returns what to merge into a state once the [missed](Self::missed) edits are dealt with. From then on they count as seen by
-    /// the result, on all replicas.
+    /// Returns what to merge into a state once the [missed](Self::missed) edits are dealt with. From then on no replica
+    /// reports them. This does not change which result stays.
     #[must_use]
     pub fn dismiss<S: DotStore>(&self, state: &Causal<S>) -> Causal<S> {
-        let results = self.results(state);
-        results.winner().map(|winner| self.record(state, &results, winner.writer, state)).unwrap_or_default()
+        let Some((result, history)) = self.missed_dots(state) else { return Causal::new() };
+        Record { result, time_ms: 0, fields: Vec::new(), history }.to_state(self.migration, Part::Dismissal)
     }
 
     /// Returns the state as it looks with each result that [`run`](Self::run) would remove, and no other one. That shows what users
-    /// have deleted and moved there, too.
+    /// have deleted and moved there, too. If it would remove late edits of a result that is gone already, it is the state without any
+    /// result.
     #[must_use]
     pub fn replaced<S: DotStore>(&self, state: &Causal<S>) -> Vec<Causal<S>> {
         let results = self.results(state);
         let only = |loser| {
             let (mut copy, mut others) = (state.clone(), Causal::<S>::new());
-            for other in results.live().into_iter().filter(|other| *other != loser) {
+            for other in results.live().into_iter().filter(|other| Some(*other) != loser) {
                 insert_all_of(other, &state.seen, &mut others.seen);
             }
             copy.merge(others);
             copy
         };
-        self.losers(&results).into_iter().map(only).into_vec()
+        let mut losers = self.losers(&results).into_iter().map(Some).into_vec();
+        if losers.is_empty() && !self.leftovers(state, &DotSet::new(), &[], true).dots.is_empty() {
+            losers.push(None);
+        }
+        losers.into_iter().map(only).into_vec()
     }
 
     /// The first step of [`run`](Self::run).
@@ -206,10 +219,11 @@ impl Migrator {
             rest = length.min(LENGTH_MAX) << HASH_BITS | hash & ((1 << HASH_BITS) - 1);
         }
         let writer = self.migration.id(Part::Result, rest);
-        match &self.role {
-            Role::Restorer(seen) if seen.last(writer) == 0 => self.migration.id(Part::Draft, rest),
-            _ => writer,
-        }
+        let Role::Restorer(present) = &self.role else { return writer };
+        let live = self.migration.live_results(present);
+        // A draft goes with the result that it was restored over, so each result has its own.
+        let draft = self.migration.id(Part::Draft, rest ^ live.first().map_or(0, |result| tag(*result)));
+        if live.contains(&writer) { writer } else { draft }
     }
 
     /// The last step. It takes what that writer has written, if anything was needed.
@@ -218,9 +232,10 @@ impl Migrator {
     pub fn finish<S: DotStore>(&self, state: &Causal<S>, result: Option<(ReplicaId, Causal<S>)>) -> Causal<S> {
         let (results, seen, mut all) = (self.results(state), &state.seen, Causal::<S>::with_seed(state.hash_seed()));
         let (is_needed, is_restore) = (self.needs_result(&results), matches!(self.role, Role::Restorer(_)));
-        let mut losers = self.losers(&results);
+        let (mut losers, mut stays) = (self.losers(&results), results.winner().map(|winner| winner.writer));
         match result {
             Some((writer, result)) if is_needed => {
+                stays = (!result.seen.is_empty()).then_some(writer);
                 // An empty result can outdate another one only if something was removed.
                 let is_telling = !result.seen.is_empty() || seen.len() > state.live_len() as u64;
                 if is_telling && !is_restore {
@@ -244,12 +259,26 @@ impl Migrator {
                 losers.extend((results.get(record.result).is_some() && !is_shared).then_some(writer));
             }
         }
+        let draft = Dot::known(self.migration.id(Part::Draft, 0), 1);
+        let Leftovers { dots, settled } = self.leftovers(state, &DotSet::new(), &losers, stays.is_some());
+        if !dots.is_empty() {
+            all.seen.union_with(&dots);
+            all.seen.insert(if is_restore {
+                draft
+            } else {
+                Dot::known(self.migration.id(Part::Sweep, dots.digest()), 1)
+            });
+        }
+        if !is_restore {
+            all.seen.union_with(&settled);
+        }
         for loser in losers {
             insert_all_of(loser, seen, &mut all.seen);
-            let draft = Dot::known(self.migration.id(Part::Draft, 0), 1);
             all.seen.insert(if is_restore { draft } else { remover_of(loser, seen) });
         }
         if let Role::Restorer(present) = &self.role {
+            let live = self.migration.live_results(present).first().copied();
+            all.seen.extend(stays.map(|source| marker(self.migration, live, source, present)));
             // Now the version is not older than the migration, even if its result is empty.
             for writer in self.migration.writers(Part::Result, present) {
                 if seen.last(writer) == 0 {
@@ -265,24 +294,53 @@ impl Migrator {
     #[must_use]
     pub fn removed_results(&self, seen: &DotSet) -> usize {
         let writers = self.migration.writers(Part::Result, seen);
-        writers.into_iter().filter(|writer| seen.contains(remover_of(*writer, seen))).count()
+        writers.into_iter().filter(|writer| is_removed(*writer, seen)).count()
     }
 
-    /// Changes whenever another answer of the migrator may. It visits only the old fields.
+    /// Changes whenever another answer of the migrator may. It visits only the old fields, and the entries outside `known`.
     #[doc(hidden)]
     #[must_use]
-    pub fn digest(&self, state: &Causal<Document>) -> u64 {
+    pub fn digest(&self, state: &Causal<Document>, known: &DotSet) -> u64 {
         let (own, mut dots) = (Migration::dots_among(&state.seen).digest(), DotSet::new());
         self.old.iter().for_each(|shape| add_dots(state, shape, &mut dots));
+        dots.union_with(&self.leftovers(state, known, &[], true).dots);
         dots.digest() ^ own.rotate_left(32) ^ u64::from(matches!(self.role, Role::Writer))
     }
 
     fn present<S: DotStore>(&self, state: &Causal<S>) -> Summary {
-        Summary { seen: state.seen.clone(), live: old_dots(state, self.migration, self.old.as_ref()) }
+        Summary { seen: state.seen.clone(), live: old_dots(state, &state.live(), self.migration, self.old.as_ref()) }
+    }
+
+    /// Returns the winner, with the entries that it has missed as live dots, and the removals as dots that are only seen.
+    fn missed_dots<S: DotStore>(&self, state: &Causal<S>) -> Option<(ReplicaId, Summary)> {
+        let results = self.results(state);
+        let (winner, mut live) = (results.winner()?, state.live());
+        let later = old_dots(state, &live.difference(&winner.known.seen), self.migration, self.old.as_ref());
+        live = live.intersection(&winner.known.live);
+        live.union_with(&later);
+        let present = Summary { seen: state.seen.clone(), live };
+        let (live, mut seen) = (results.unseen(&winner.known, &present), results.unremoved(&winner.known, &present));
+        seen.union_with(&live);
+        (!seen.is_empty()).then_some((winner.writer, Summary { seen, live }))
+    }
+
+    /// A reader removes nothing that others wrote. The callers of [`Migration::run`] name no old fields, and would get no report.
+    fn leftovers<S: DotStore>(
+        &self,
+        state: &Causal<S>,
+        known: &DotSet,
+        losers: &[ReplicaId],
+        has_result: bool,
+    ) -> Leftovers {
+        if self.old.is_none() || matches!(self.role, Role::Reader(_)) {
+            return Leftovers::default();
+        }
+        Leftovers::new(self.migration, state, known, losers, has_result)
     }
 
     fn results<S: DotStore>(&self, state: &Causal<S>) -> Results {
-        Results::new(self.migration, &state.seen, &Record::all(&state.held, &state.seen), &|| self.present(state).live)
+        let (records, old) = (Record::all(&state.held, &state.seen), || self.present(state).live);
+        Results::new(self.migration, &state.seen, &records, &old, &|it| count_edits(state, it.writer, &it.history.live))
     }
 
     fn needs_result(&self, results: &Results) -> bool {
@@ -316,6 +374,6 @@ impl Migrator {
         }
         insert_all_of(result, &holder.seen, &mut dots);
         let fields = fields_of(&holder.held, &dots);
-        Record { result, time_ms: self.time_ms, fields, history }.to_state(self.migration)
+        Record { result, time_ms: self.time_ms, fields, history }.to_state(self.migration, Part::Record)
     }
 }

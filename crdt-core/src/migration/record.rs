@@ -3,6 +3,7 @@
 //! ```text
 //! record := 1 (format) · id of the result · time · bytes (keys of the filled fields, 8 bytes each) · bytes (summary)
 //! ```
+//! The record of a dismissal has only the dots that were missed, and no time or fields.
 
 use alloc::vec::Vec;
 
@@ -27,7 +28,7 @@ impl Record {
     /// Reads the records of all migrations, with their writers. It skips those of an unknown format.
     pub(super) fn all<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<(ReplicaId, Self)> {
         let read = |writer| {
-            Migration::of(writer).filter(|(_, part)| *part == Part::Record)?;
+            Migration::of(writer).filter(|(_, part)| matches!(part, Part::Record | Part::Dismissal))?;
             let mut path = Path::new();
             S::default().observe(&held.entry(Dot::known(writer, 1))?, &mut path);
             let Some(Step::Element(Value::Bytes(bytes))) = path.last() else { return None };
@@ -37,11 +38,14 @@ impl Record {
     }
 
     /// Returns a state that holds this record. If the data type is no struct, or the record is too large, it has only the dot.
-    pub(super) fn to_state<S: DotStore>(&self, migration: Migration) -> Causal<S> {
+    pub(super) fn to_state<S: DotStore>(&self, migration: Migration, part: Part) -> Causal<S> {
         let bytes = self.encode();
         let edits = self.history.seen.difference(&Migration::dots_among(&self.history.seen)).len();
         let tag = u64::from(lower_half(self.result) as u16);
-        let writer = migration.id(Part::Record, edits.min(LENGTH_MAX) << HASH_BITS | tag << 24 | xxh3_64(&bytes) >> 40);
+        let hash = xxh3_64(&bytes);
+        let rest =
+            if part == Part::Record { edits.min(LENGTH_MAX) << HASH_BITS | tag << 24 | hash >> 40 } else { hash };
+        let writer = migration.id(part, rest);
         let mut document = Causal::<Document>::new();
         document.edit_root(&mut Writer::new(writer), &mut |root| {
             root.g_set(Migration::FIELD).insert(Value::Bytes(bytes.clone()));

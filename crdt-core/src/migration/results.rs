@@ -1,7 +1,8 @@
 //! Decides which result of a migration stays.
 //!
-//! A result is *outdated* if another one has seen all of its old data, and more. Among the others the earliest stays, as users have
-//! had most time to work on it. A count of edits could not replace the comparison: a removed entry does not say which field it was in.
+//! A result is *outdated* if another one has seen all of its old data, and more. A count of edits could not replace the
+//! comparison: a removed entry does not say which field it was in. A later result does not outdate one that users have edited more,
+//! as their edits are the newer work. Among the others an edited one stays, and then the earliest.
 //!
 //! Replicas that know different records, and releases that keep the longest result, can decide differently. So all results may be
 //! removed, or all but an outdated one. Then the migration runs again, on data that has all that any of them had seen.
@@ -9,7 +10,7 @@
 use alloc::vec::Vec;
 
 use super::record::Record;
-use super::{Migration, Part, insert_all_of, remover_of};
+use super::{Migration, Part, insert_all_of, is_removed};
 use crate::collections::nested::Nested as _;
 use crate::{DotSet, ReplicaId, Summary};
 
@@ -27,21 +28,26 @@ pub(super) struct Candidate {
     pub(super) is_recorded: bool,
     /// The join of its records. Without one, it is taken to have seen the present data, and to be the earliest.
     pub(super) history: Summary,
+    /// The join of its records and dismissals. It decides what is missed, and never which result stays.
+    pub(super) known: Summary,
+    /// How many edits users have made in it. It is 0 unless it is live and has rivals.
+    user_edits: u64,
     time_ms: u64,
     edits_seen: u64,
 }
 
 impl Results {
-    /// `old` returns the dots that are live in the old fields now.
+    /// `old` returns the dots that are live in the old fields now, and `count_edits` counts those of users in a result.
     pub(super) fn new(
         migration: Migration,
         seen: &DotSet,
         records: &[(ReplicaId, Record)],
         old: &dyn Fn() -> DotSet,
+        count_edits: &dyn Fn(&Candidate) -> u64,
     ) -> Self {
         let mut void = DotSet::new();
         for (writer, _) in seen.rows() {
-            if Migration::of(writer).is_some() && seen.contains(remover_of(writer, seen)) {
+            if Migration::of(writer).is_some() && is_removed(writer, seen) {
                 insert_all_of(writer, seen, &mut void);
             }
         }
@@ -53,23 +59,33 @@ impl Results {
             }
         }
         let recorders = migration.writers(Part::Record, seen);
+        let has_rivals = writers.len() > 1;
         let candidate = |writer| {
-            let (mut history, mut gone, mut time_ms) = (Summary::default(), DotSet::new(), None);
-            for (_, record) in records.iter().filter(|(_, record)| record.result == writer) {
-                history.seen.union_with(&record.history.seen);
-                history.live.union_with(&record.history.live);
-                gone.union_with(&record.history.seen.difference(&record.history.live));
-                time_ms = Some(record.time_ms.min(time_ms.unwrap_or(u64::MAX)));
+            let (mut history, mut time_ms) = (Summary::default(), None);
+            let mut dismissed = Summary::default();
+            for (recorder, record) in records.iter().filter(|(_, record)| record.result == writer) {
+                if recorders.contains(recorder) {
+                    join(&mut history, &record.history);
+                    time_ms = Some(record.time_ms.min(time_ms.unwrap_or(u64::MAX)));
+                } else {
+                    join(&mut dismissed, &record.history);
+                }
             }
-            history.live.subtract(&gone);
-            Candidate {
+            join(&mut dismissed, &history);
+            let mut result = Candidate {
                 writer,
                 is_live: seen.last(writer) > 0 && void.last(writer) == 0,
                 is_recorded: time_ms.is_some(),
                 history: if time_ms.is_some() { history } else { Summary { seen: seen.clone(), live: old() } },
+                known: dismissed,
+                user_edits: 0,
                 time_ms: time_ms.unwrap_or(0),
                 edits_seen: recorders.iter().filter_map(|it| Record::edits_seen(*it, writer)).max().unwrap_or(u64::MAX),
+            };
+            if has_rivals && result.is_live {
+                result.user_edits = count_edits(&result);
             }
+            result
         };
         Self { all: writers.into_iter().map(candidate).into_vec(), void }
     }
@@ -87,7 +103,7 @@ impl Results {
         let live = || self.all.iter().filter(|result| result.is_live);
         live().max_by_key(|result| {
             let is_outdated = live().any(|other| self.outdates(other, result));
-            (!is_outdated, u64::MAX - result.time_ms, result.edits_seen, result.writer)
+            (!is_outdated, result.user_edits > 0, u64::MAX - result.time_ms, result.edits_seen, result.writer)
         })
     }
 
@@ -97,10 +113,12 @@ impl Results {
         losers
     }
 
-    /// Whether no result is live, or a removed or empty one outdates the winner.
+    /// Whether no result is live, or a removed or empty one outdates the winner by edits that nobody has dismissed.
     pub(super) fn needs_result(&self) -> bool {
         self.winner().is_none_or(|winner| {
-            self.all.iter().any(|other| !other.is_live && other.is_recorded && self.outdates(other, winner))
+            let is_missed =
+                |other: &Candidate| self.outdates(other, winner) && !self.covers(&winner.known, &other.history);
+            self.all.iter().any(|other| !other.is_live && other.is_recorded && is_missed(other))
         })
     }
 
@@ -123,6 +141,19 @@ impl Results {
     /// A result that is known to have seen the present data outdates one that is only taken to, unless that data is erased.
     fn outdates(&self, one: &Candidate, other: &Candidate) -> bool {
         let is_surer = one.is_recorded && !other.is_recorded && !other.history.live.is_empty();
-        self.covers(&one.history, &other.history) && (is_surer || !self.covers(&other.history, &one.history))
+        let is_in_use = other.time_ms < one.time_ms && other.user_edits > one.user_edits;
+        !is_in_use
+            && self.covers(&one.history, &other.history)
+            && (is_surer || !self.covers(&other.history, &one.history))
     }
+}
+
+fn join(to: &mut Summary, other: &Summary) {
+    if to.seen.is_empty() {
+        return to.clone_from(other);
+    }
+    let gone = to.live.intersection(&other.seen).difference(&other.live);
+    to.live.subtract(&gone);
+    to.live.union_with(&other.live.difference(&to.seen));
+    to.seen.union_with(&other.seen);
 }

@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 
 use crate::state::edit::checkpoint::Renaming;
-use crate::{Dot, DotRun, DotSet, DotStore, Observed, Timestamp, Value};
+use crate::{Dot, DotRun, DotSet, DotStore, Observed, ReplicaId, Timestamp, Value};
 
 /// Carries a query about an entry through [`DotStore::undo`].
 #[derive(Debug)]
@@ -36,7 +36,7 @@ macro_rules! queries {
 queries! {
     Context, Restore, Label, Amount, Total, Removal, Copies, Identity,
     Sharers, Reveal, Overruled,
-    Visibility, Near,
+    Visibility, Near, Basis,
     Reissue,
     #[cfg(not(crdt_small))] Unfit,
 }
@@ -264,6 +264,21 @@ pub(crate) struct Near {
     pub(crate) dots: DotRun,
     pub(crate) is_gone: bool,
     pub(crate) found: DotSet,
+}
+
+/// Finds the writers of the outermost item, node or characters that an entry rests on.
+#[derive(Default, Debug)]
+pub(crate) struct Basis(pub(crate) Vec<(ReplicaId, Bond)>);
+
+/// How an entry rests on an item, a node or a character.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Bond {
+    /// It names that, and does not keep it in view.
+    Refers,
+    /// It shows that even when the original entries are gone: it is a copy, or data of a plain item.
+    Keeps,
+    /// It is data of a plain item that nothing but data keeps there.
+    KeepsPart,
 }
 
 /// Turns the entry of `dot` into that of its new name. `now` holds the running totals from before the renamed edits, and

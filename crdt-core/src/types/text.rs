@@ -437,6 +437,7 @@ impl DotStore for Text {
             (Query::Sharers(Sharers { dots, going, found }), Some(now), _) => {
                 now.add_sharers(*dots, &entry.branch, *going, found.get_or_insert_default());
             }
+            (Query::Basis(basis), ..) => entry.branch.add_basis(basis),
             _ => {}
         }
     }

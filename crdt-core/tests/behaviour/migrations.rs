@@ -10,6 +10,8 @@ use crdt_core::{
 use quickcheck::Gen;
 
 crdt_core::fields! { struct Old { tags: OrSet<u64> } }
+crdt_core::fields! { struct Before { tags: OrSet<u64>, zoom: LwwRegister<u64> } }
+crdt_core::fields! { struct Shown { line: Text, zoom: LwwRegister<u64> } }
 crdt_core::fields! { struct Note { tags: OrSet<u64>, line: Text, zoom: LwwRegister<u64> } }
 
 #[derive(Clone)]
@@ -71,6 +73,31 @@ fn a_result_that_has_seen_a_removal_wins_even_if_it_is_empty() {
         office.migrate(&migrator());
         assert_eq!(office.line(), line);
     }
+}
+
+#[test]
+fn an_edited_result_stays_against_a_later_one_that_has_seen_more() {
+    let (mut office, mut laptop) = (Device::with(&[7]), Device::with(&[7, 8]));
+    office.migrate(&migrator().at(1));
+    office.edit(2, |note| {
+        note.line().push("a week of notes");
+    });
+    laptop.migrate(&migrator().at(2));
+    laptop.0.merge(office.0);
+    for _ in 0..2 {
+        laptop.migrate(&migrator().at(3));
+        assert_eq!(laptop.line(), "7;a week of notes");
+    }
+    assert!(migrator().missed(&laptop.0).unwrap().written.tags().contains(&8));
+}
+
+#[test]
+fn edits_of_an_old_field_that_still_shows_are_not_missed() {
+    let all = Migrator::new(migration()).reading(Before::plain_shape());
+    let (dropped, mut device) = (all.clone().keeping(&Shown::plain_shape()), Device::with(&[7]));
+    device.migrate(&dropped);
+    device.edit(1, |note| note.zoom().write(Timestamp::new(1, 0), 2u64));
+    assert!(all.missed(&device.0).is_some() && dropped.missed(&device.0).is_none());
 }
 
 #[test]

@@ -246,7 +246,7 @@ impl<S: Data> Node<S> {
     }
 
     /// Like [`migrate`](Self::migrate), with a [`Migrator`] that names the old fields. The node tells it the time, and whether it
-    /// may only read at its server.
+    /// may only read at its server. To see what this removes, call [`Migrator::replaced`] first.
     ///
     /// # Errors
     /// That of `fill`.
@@ -255,10 +255,21 @@ impl<S: Data> Node<S> {
         migrator: Migrator,
         fill: impl Fn(&S, &mut S::Cursor<'_>) -> Result<(), E>,
     ) -> Result<bool, E> {
+        self.migrate_reporting(migrator, fill).map(|(has_changed, _)| has_changed)
+    }
+
+    /// Also returns the states with the results that it has replaced.
+    pub(crate) fn migrate_reporting<E: From<crdt_core::EditError>>(
+        &self,
+        migrator: Migrator,
+        fill: impl Fn(&S, &mut S::Cursor<'_>) -> Result<(), E>,
+    ) -> Result<(bool, Vec<Causal<S>>), E> {
         let migrator = self.core.situate(migrator);
-        let filled = self.read_causal(|state| migrator.run(state, |new| fill(state, new)))?;
+        let (filled, replaced) =
+            self.read_causal(|state| (migrator.run(state, |new| fill(state, new)), migrator.replaced(state)));
+        let filled = filled?;
         let changes_data = Migration::changes_data(filled.seen());
-        Ok(self.merge_migration(filled) && changes_data)
+        Ok((self.merge_migration(filled) && changes_data, replaced))
     }
 
     /// Says that the edits which a migration has [missed](Migrator::missed) are dealt with, on all replicas.

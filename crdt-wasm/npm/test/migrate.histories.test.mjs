@@ -65,16 +65,97 @@ test("equal results of different histories count once, with everybody's edits", 
 
 test("a replaced result is reported whole, with its deletions", async () => {
   const old = withTodos("milk", "Bob");
-  const office = open(1, old.encode());
-  office.list.at(0).note.update("oat");
-  office.list.remove(1);
+  const stale = old.encode();
   old.list.push({ title: "pay" });
   const laptop = open(1, old.encode());
+  const office = open(1, stale);
+  office.list.at(0).note.update("oat");
+  office.list.remove(1);
   laptop.merge(office.encode());
   await sleep(0);
   assert.deepEqual(titlesOf(laptop), ["milk", "Bob", "pay"]);
   assert.deepEqual(laptop.told.find(({ replaced }) => replaced).replaced.tasks, [{ title: "milk", note: "oat" }]);
   assert.ok(laptop.told.some(({ written }) => written === "oat"));
+});
+
+for (const release of [1, 2]) {
+  test(`a late device with one more old edit leaves the team's work alone, after ${release} migrations`, async () => {
+    for (const work of [(list) => list.at(0).note.update("a week of notes"), (list) => list.remove(1)]) {
+      const old = withTodos("milk", "Bob");
+      const office = open(release, old.encode());
+      work(office.list);
+      const expected = office.list.snapshot();
+      old.list.push({ title: "pay" });
+      await sleep(2);
+      const laptop = open(release, old.encode());
+      for (let round = 0; round < 2; round++) meet(laptop, office);
+      const again = open(release, laptop.encode());
+      await sleep(0);
+      for (const doc of [laptop, office, again]) assert.deepEqual(doc.list.snapshot(), expected);
+      assert.match(JSON.stringify(again.told.filter(({ missed }) => missed)), /pay/);
+    }
+  });
+}
+
+test("a dismissal does not make a stale result win", async () => {
+  const old = withTodos("milk");
+  const stale = old.encode();
+  old.list.push({ title: "Bob" });
+  const [office, laptop] = [old.encode(), stale].map((bytes) => open(1, bytes));
+  old.list.push({ title: "pay" });
+  laptop.merge(old.encode());
+  dismissMissed(laptop, "tasks");
+  meet(laptop, office);
+  assert.deepEqual([titlesOf(laptop), titlesOf(office)], [["milk", "Bob"], ["milk", "Bob"]]);
+});
+
+test("a dismissal takes space for what was missed, not for the old data", () => {
+  const from = { body: t.text() };
+  const old = createDoc({ schema: from, documentId: "d" });
+  old.root.body.insert(0, "ab".repeat(500));
+  old.edit(() => Array.from({ length: 500 }, (_, at) => old.root.body.delete(at, 1)));
+  const doc = createDoc({ schema: { copy: t.text() }, documentId: "d", initial: old.encode() });
+  migrate(doc, { name: "copy", from, to: ({ body }) => ({ copy: body }) });
+  old.root.body.insert(0, "x");
+  doc.merge(old.encode());
+  const before = doc.encode().length;
+  dismissMissed(doc, "copy");
+  assert.ok(doc.encode().length - before < 200);
+});
+
+test("a restore goes with the result that it was made in, whoever sees it first", async () => {
+  const [from, schema] = [{ name: t.lwwRegister() }, { text: t.text(), rows: t.list(t.text()), whole: t.wholeList(t.text()), tree: t.tree(t.text()) }];
+  const to = ({ name }) => ({ text: name, rows: [name], whole: [name], tree: { root: [{ data: name, children: [] }] } });
+  for (const isLate of [false, true]) {
+    const [old, store] = [createDoc({ schema: from, documentId: "d" }), memoryStore()];
+    const { id } = await (old.root.name.set("Draft"), await openVersions(old, { store })).save();
+    const [office, laptop] = ["Plan", "Late"].map((name) => (old.root.name.set(name), createDoc({ schema, documentId: "d", initial: old.encode() })));
+    for (const doc of [laptop, office]) migrate(doc, { name: "all", from, to });
+    const expected = bare(laptop);
+    if (isLate) laptop.merge(office.encode());
+    await (await openVersions(office, { store })).restore(id);
+    const told = [];
+    laptop.onNotice(({ replaced }) => told.push(replaced?.text));
+    laptop.merge(office.encode());
+    office.merge(laptop.encode());
+    await sleep(0);
+    assert.deepEqual([bare(laptop), bare(office), told.includes("Draft")], [expected, expected, true]);
+  }
+});
+
+test("an edit in a replaced result can be written again, and stays", async () => {
+  const old = withTodos("milk");
+  const stale = old.encode();
+  old.list.push({ title: "pay" });
+  const [office, laptop] = [old.encode(), stale].map((bytes) => open(1, bytes));
+  const conflicts = [];
+  laptop.onConflict((conflict) => conflicts.push(conflict));
+  laptop.list.at(0).note.update("oat");
+  meet(laptop, office);
+  await sleep(0);
+  laptop.writeAgain(conflicts[0]);
+  meet(laptop, office);
+  assert.ok(open(1, office.encode()).list.snapshot().some(({ note }) => note === "oat"));
 });
 
 test("late edits of the old fields are reported at each opening, until they are dismissed", async () => {
@@ -187,7 +268,7 @@ for (const newest of [1, 2]) {
       // `history` has the edits of the first schema that a device has seen.
       const devices = [0, 1, 2].map(() => ({ release: 0, doc: open(0, first.encode(), told), history: new Set() }));
       let current;
-      const spy = context.mock.method(toTasks, "to", ({ todos }) => (runs.push([new Set(current.history), String(todos.map(({ title }) => title))]), { tasks: todos }));
+      const spy = context.mock.method(toTasks, "to", ({ todos }) => (runs.push([new Set(current.history), String(todos.map(({ title }) => title)), now]), { tasks: todos }));
       const word = () => words[words.push(`<${words.length}>`) - 1];
       const restart = (release) => {
         const { doc } = current;
@@ -230,8 +311,10 @@ for (const newest of [1, 2]) {
         assert.ok(!(shown.includes(each) && removed.has(each)) || missed.length > 0, `${each} is back`);
       }
       if (newest === 1) {
-        const isOutdated = (seen) => runs.some(([more, other]) => other !== String(titles) && more.size > seen.size && [...seen].every((edit) => more.has(edit)));
-        assert.ok(runs.some(([seen, own]) => own === String(titles) && !isOutdated(seen)), "an outdated result stays");
+        // Only a result that is no later outdates an edited one.
+        const isOutdated = (seen, until) => runs.some(([more, other, time]) => time <= until && other !== String(titles) && more.size > seen.size && [...seen].every((edit) => more.has(edit)));
+        const isEdited = notes.some((note) => shown.includes(note));
+        assert.ok(runs.some(([seen, own, time]) => own === String(titles) && !isOutdated(seen, isEdited ? time : Infinity)), "an outdated result stays");
       }
       const isEqual = runs.every(([, own]) => own === runs[0][1]);
       if (isEqual && newest === 1) assert.ok(notes.every((note) => shown.includes(note)));
@@ -240,5 +323,55 @@ for (const newest of [1, 2]) {
       for (const doc of [first, last, ...devices.map((device) => device.doc)]) doc.dispose();
     });
     assert.ok(tally.contested >= 10 && tally.equal >= 1 && tally.reported >= 5, JSON.stringify(tally));
+  });
+}
+
+for (const kind of ["list", "wholeList"]) {
+  test(`in random histories with restores and dismissals, no row of a ${kind} is doubled or partial`, async (context) => {
+    const schema = { tasks: t[kind](t.struct({ title: t.text(), note: t.text() })) };
+    const tally = { restores: 0, replaced: 0, dismissals: 0 };
+    let now = 0;
+    context.mock.method(Date, "now", () => now);
+    await forSeeds(60, async (_, seed) => {
+      const [below, told, notes, store, first] = [chance(seed), [], [], memoryStore(), withTodos("<a>", "<b>")];
+      const { id } = await (await openVersions(first, { store })).save();
+      first.list.push({ title: "<c>" });
+      const upgraded = (initial) => {
+        const doc = createDoc({ schema, documentId: "d", initial });
+        doc.onNotice(({ replaced }) => replaced && (told.push(replaced), tally.replaced++));
+        doc.onConflict(({ written }) => told.push(written));
+        migrate(doc, { name: "tasks", from: a, to: toTasks.to });
+        return doc;
+      };
+      const docs = [0, 1, 2].map(() => open(0, first.encode()));
+      let hasRestored = false;
+      for (let step = 0; step < 20; step++) {
+        now = 1e12 + 1_000 * step + below(20_000);
+        const [at, act] = [below(3), below(8)];
+        const doc = docs[at];
+        if (act === 0) doc.merge(docs[below(3)].encode());
+        else if (doc.list && act < 4) doc.list.push({ title: `<${step}>` });
+        else if (doc.list || act === 1) docs[at] = upgraded(doc.encode());
+        else if (act === 2) (dismissMissed(doc, "tasks"), tally.dismissals++);
+        else if (act === 3) {
+          await (await openVersions(doc, { store })).restore(id);
+          [hasRestored, tally.restores] = [true, tally.restores + 1];
+        } else if (doc.root.tasks.length > 0) doc.root.tasks.at(below(doc.root.tasks.length)).note.insert(0, notes[notes.push(`(${step})`) - 1]);
+      }
+      const all = docs.map((doc) => (doc.list ? upgraded(doc.encode()) : doc));
+      for (let round = 0; round < 3; round++) for (const doc of all) for (const other of all) doc.merge(other.encode());
+      const last = upgraded(all[0].encode());
+      await sleep(0);
+      for (const doc of all) assert.deepEqual(doc.encode(), last.encode());
+      const titles = last.snapshot().tasks.map(({ title }) => title);
+      // An edit keeps a part of a plain item that a concurrent restore has removed, as it does after any removal.
+      const whole = hasRestored && kind === "list" ? titles.filter(Boolean) : titles;
+      assert.ok(whole.every(Boolean), `a partial row in ${JSON.stringify(last)}`);
+      assert.deepEqual([...new Set(whole)], whole);
+      assert.ok(whole.includes("<a>") && whole.includes("<b>"));
+      if (!hasRestored) for (const note of notes) assert.ok(JSON.stringify([last, told]).includes(note), `${note} is lost`);
+      for (const doc of new Set([first, last, ...docs, ...all])) doc.dispose();
+    });
+    assert.ok(Object.values(tally).every((count) => count >= 10), JSON.stringify(tally));
   });
 }

@@ -270,6 +270,7 @@ impl<M: Removable> DotStore for Items<M> {
             return;
         }
         match &mut undoing.query {
+            Query::Basis(basis) => return basis.0.push((item.id().replica(), Self::bond(now, item, what))),
             Query::Copies(copies) => {
                 if let Some((list, slot)) = now.and_then(|list| Some((list, list.find(item)?))) {
                     list.visit_keepers(slot, &mut |dots, (_, place)| match (&*what, place) {

@@ -3,12 +3,27 @@
 use super::entry::What;
 use super::items::Items;
 use super::rule::Rule;
-use crate::state::query::{Detail, Hidden, Visibility};
+use crate::state::query::{Bond, Detail, Hidden, Visibility};
 use crate::types::json::array::packed_index;
 use crate::types::sequence::Name;
 use crate::{Anchor, Fields, Removable, Value};
 
 impl<M: Removable> Items<M> {
+    /// Returns how an entry rests on its item.
+    pub(super) fn bond(list: Option<&Self>, item: &Name, what: &What<M::Entry>) -> Bond {
+        match what {
+            What::Kept => Bond::Keeps,
+            What::Data(_) if !Rule::of(&item.branch).is_whole() => {
+                let mut bond = Bond::KeepsPart;
+                if let Some((list, slot)) = list.and_then(|list| Some((list, list.find(item)?))) {
+                    list.visit_keepers(slot, &mut |_, _| bond = Bond::Keeps);
+                }
+                bond
+            }
+            _ => Bond::Refers,
+        }
+    }
+
     /// Returns whether the entry is hidden at this level.
     pub(super) fn judge(
         list: Option<&Self>,

@@ -8,7 +8,7 @@ use super::{Flow, FlowId, RichText, bytes};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::collections::hash;
 use crate::data::change::{Extent, Observed, Path, Step};
-use crate::state::query::{Detail, Near, Query, Removal};
+use crate::state::query::{Bond, Detail, Near, Query, Removal};
 use crate::types::sequence::{DEPTH_MAX, Name};
 use crate::types::text::TextEntry;
 use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Text, Undoing};
@@ -225,6 +225,9 @@ impl DotStore for RichText {
         if let (Part::Style(..), Query::Identity(identity)) = (&entry.part, &mut undoing.query) {
             // All styles of a flow have one path. The hash saves comparing each with all others.
             identity.key = Some([hash::of(0, entry) as i64, 0, 0]);
+        }
+        if let (Part::Style(_, names), Query::Basis(basis)) = (&entry.part, &mut undoing.query) {
+            names.iter().for_each(|name| basis.0.push((name.id().replica(), Bond::Refers)));
         }
         let Some((_, renaming)) = undoing.reissue() else { return };
         entry.flow = entry.flow.renamed(renaming);

@@ -15,6 +15,7 @@ use super::grouped::Grouped;
 use super::order::Point;
 use super::rope::Span;
 use crate::collections::small::{BTreeMap, Nested as _, Sort as _};
+use crate::state::query::{Basis, Bond};
 use crate::{Dot, DotRun, DotSet, ReplicaId};
 
 /// For each covered element: its place and dot, the branch in [`Span::restored`], and its character.
@@ -33,6 +34,17 @@ impl Name {
     pub(crate) fn restoring(&self, head: Dot) -> Branch {
         let (original, index) = self.branch.place(self.index);
         Branch::new(Some(original), Hook { index, side: Side::Same, rank: 0 }, head)
+    }
+}
+
+impl Branch {
+    /// Adds the writers of the characters that this branch restores, or hangs on.
+    pub(crate) fn add_basis(&self, basis: &mut Basis) {
+        let (mut branch, mut bond) = (self, if self.hook().side == Side::Same { Bond::Keeps } else { Bond::Refers });
+        while let Some(above) = branch.above() {
+            basis.0.push((above.head().replica(), bond));
+            (branch, bond) = (above, Bond::Refers);
+        }
     }
 }
 

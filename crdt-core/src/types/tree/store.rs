@@ -12,7 +12,7 @@ use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::collections::ordered::Ordered;
 use crate::collections::small::BTreeSet;
 use crate::data::change::{Extent, Observed, Path, Step};
-use crate::state::query::{Detail, Hidden};
+use crate::state::query::{Bond, Detail, Hidden};
 use crate::state::query::{Near, Overruled, Query, Reveal};
 use crate::{COUNTER_MAX, Dot, DotRun, DotStore, Edit, Removable, Undoing};
 
@@ -258,6 +258,13 @@ impl<M: Removable> DotStore for Forest<M> {
             };
         }
         match (&mut undoing.query, now.and_then(|tree| Some((&tree.graph, tree.graph.find(*node)?)))) {
+            (Query::Basis(basis), _) => {
+                let is_birth = matches!(what, What::Edge(edge) if edge.is_birth());
+                if let What::Edge(Edge { parent: Parent::Node(parent), .. }) = what {
+                    basis.0.push((parent.replica(), Bond::Refers));
+                }
+                return basis.0.push((node.replica(), if is_birth { Bond::Keeps } else { Bond::Refers }));
+            }
             (Query::Context(context), Some(_)) => context.items_there += 1,
             (Query::Context(context), None) => {
                 (context.lacks_item, context.is_hidden) = (true, true);

@@ -18,6 +18,8 @@ pub(super) struct Known<S: Schema> {
     migration: Migration,
     migrator: Migrator,
     fill: Arc<Fill<S>>,
+    /// The states with the results that were replaced, until they are taken.
+    replaced: Vec<Causal<S>>,
 }
 
 impl<S: Schema> Doc<S> {
@@ -36,11 +38,15 @@ impl<S: Schema> Doc<S> {
         fill: impl Fn(&S, &mut S::Cursor<'_>) -> Result<(), Error> + Send + Sync + 'static,
     ) -> Result<bool, Error> {
         let migration = Migration::named(name);
-        let known = Known { migration, migrator: Migrator::new(migration).reading(old), fill: Arc::new(fill) };
-        let has_changed = self.node().migrate_with(known.migrator.clone(), &*known.fill)?;
+        let migrator = Migrator::new(migration).reading(old);
+        let (has_changed, replaced) = self.node().migrate_reporting(migrator.clone(), &fill)?;
+        let mut known = Known { migration, migrator, fill: Arc::new(fill), replaced };
         let mut all = self.migrations();
         match all.iter_mut().find(|other| other.migration == migration) {
-            Some(earlier) => *earlier = known,
+            Some(earlier) => {
+                earlier.replaced.append(&mut known.replaced);
+                *earlier = Known { replaced: std::mem::take(&mut earlier.replaced), ..known };
+            }
             None => all.push(known),
         }
         Ok(has_changed)
@@ -52,6 +58,15 @@ impl<S: Schema> Doc<S> {
     pub fn missed(&self, name: &str) -> Option<Missed<S>> {
         let migrator = self.migrator(name)?;
         self.node().read_causal(|state| migrator.missed(state))
+    }
+
+    /// Returns the data as it looked with each result that [`migrate`](Self::migrate) has [replaced](Migrator::replaced) since the
+    /// last call. They are kept only until the document is closed.
+    #[must_use]
+    pub fn take_replaced(&self, name: &str) -> Vec<Causal<S>> {
+        let mut all = self.migrations();
+        let known = all.iter_mut().find(|known| known.migration == Migration::named(name));
+        known.map(|known| std::mem::take(&mut known.replaced)).unwrap_or_default()
     }
 
     /// Says that the [missed](Self::missed) edits are dealt with, on all replicas.

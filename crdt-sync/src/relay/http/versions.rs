@@ -11,7 +11,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use crdt_core::codec::DEPTH_MAX;
 use crdt_core::plain::{Shape, Type};
-use crdt_core::{Document, DotSet, DotStore as _, Path, Step};
+use crdt_core::{Document, DotSet, DotStore as _, Migration, Path, Step};
 use futures_util::FutureExt as _;
 use serde_json::{Value as Json, json};
 
@@ -141,14 +141,28 @@ fn view(saved: &Saved, id: u64) -> Result<State, Reply> {
 
 fn show(store: &VersionStore, id: u64, schema: Option<&str>) -> Outcome {
     let (schema, state) = (schema.map(schema::parse).transpose()?, view(&store.read()?, id)?);
-    Ok(Reply::ok(&Json::from_iter([("data", read::document(&state, schema.as_ref()))])))
+    let lacked = fields_lacked(&state, &store.present()?, schema.as_ref());
+    Ok(with_skipped(("data", read::document(&state, schema.as_ref())), &lacked))
+}
+
+/// The fields that a migration has filled between two states. The relay cannot run it, so it does not know their earlier content.
+fn fields_lacked(earlier: &State, later: &State, schema: Option<&Shape>) -> Vec<Path> {
+    Migration::fields_lacked(earlier, later, schema.unwrap_or(&Shape::new(Type::Any)), &[])
+}
+
+fn with_skipped(answer: (&str, Json), skipped: &[Path]) -> Reply {
+    let skipped = (!skipped.is_empty()).then(|| ("skipped", json::paths(skipped)));
+    Reply::ok(&skipped.into_iter().chain([answer]).collect())
 }
 
 fn diff(store: &VersionStore, from: u64, to: Option<u64>) -> Outcome {
     let saved = store.read()?;
     let (from, to) = (view(&saved, from)?, to.map_or_else(|| Ok(store.present()?), |to| view(&saved, to))?);
     check_difference(&from, &to)?;
-    Ok(Reply::ok(&Json::from_iter([("changes", json::changes(&from.changes_to(&to)))])))
+    let lacked = [fields_lacked(&from, &to, None), fields_lacked(&to, &from, None)].concat();
+    let mut changes = from.changes_to(&to);
+    changes.retain(|change| !lacked.iter().any(|field| change.path.starts_with(field)));
+    Ok(with_skipped(("changes", json::changes(&changes)), &lacked))
 }
 
 /// Saves the present first, as a relay has no undo.

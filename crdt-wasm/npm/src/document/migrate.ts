@@ -69,8 +69,9 @@ export function idsOf(items: readonly unknown[]): readonly string[] {
  * ```ts
  * migrate(doc, { name: "title as text", from: { title: t.lwwRegister<string>() }, to: ({ title }) => ({ title }) });
  * ```
- * Of different results, one that has seen more of the old data wins over one that has seen less. The notice `migrated` tells of a
- * result that was replaced, and of edits in the old fields that the remaining one has missed.
+ * Of different results, one that has seen more of the old data wins over one that has seen less, unless that one is earlier
+ * and has more edits of users. The notice `migrated` tells of a result
+ * that was replaced, and of edits in the old fields that the remaining one has missed.
  * @returns whether it wrote a result.
  * @throws what `assign` throws, and `SCHEMA` if `to` gives data for one of the old fields.
  */
@@ -116,7 +117,10 @@ export class Runner {
   #removedResults: number | undefined;
   #missed = "";
   #isUpdating = false;
-  #old: [from: Schema, shape: Bytes] | undefined;
+  #seen: Bytes | undefined;
+  /** Whether the last write has changed the document. */
+  #grew = false;
+  #shapes: [from: Schema, shapes: Bytes[]] | undefined;
 
   /** @param restorer has the dots of the replica that will restore the document, if that is a version. */
   constructor(
@@ -128,14 +132,16 @@ export class Runner {
   ask(query: MigrationQuery, data: Uint8Array = NOTHING): Bytes {
     const about = new Writer(BYTES_MAX);
     about.block(utf8(this.migration.name));
-    about.raw(this.#oldShape());
+    const { from } = this.migration;
+    if (this.#shapes?.[0] !== from) this.#shapes = [from, [from, this.doc.inside.definition.schema].map(shapeOfSchema)];
+    for (const shape of this.#shapes[1]) about.raw(shape);
     about.raw(this.restorer);
     return seam.migration(this.doc.inside.core.doc, query, about.done(), data, Date.now());
   }
 
   /** Only a call of `migrate` makes the first result: edits that arrive may be the first part of a sync. */
   update(isCalled: boolean): boolean {
-    if (this.#isUpdating || (!isCalled && this.#digest === hex(this.ask(MigrationQuery.Digest)))) return false;
+    if (this.#isUpdating || (!isCalled && this.#digest === this.#nextDigest())) return false;
     const [{ name, from, into }, { documentId, inside }] = [this.migration, this.doc];
     let wrote: boolean;
     const replaced: unknown[] = [];
@@ -149,9 +155,9 @@ export class Runner {
     }
     if (inside.core.closed) return wrote;
     const [known, told, answer] = [this.#removedResults, this.#missed, this.ask(MigrationQuery.Missed)];
-    [this.#digest, this.#removedResults, this.#missed] = [hex(this.ask(MigrationQuery.Digest)), this.#need().removedResults, hex(answer)];
-    const notices: object[] = replaced.map((data) => ({ replaced: data }));
-    if (replaced.length === 0 && this.#removedResults > known) notices.push({});
+    [this.#digest, this.#removedResults, this.#missed] = [this.#nextDigest(), this.#need().removedResults, hex(answer)];
+    const notices: object[] = this.#grew ? replaced.map((data) => ({ replaced: data })) : [];
+    if (notices.length === 0 && this.#removedResults > known) notices.push({});
     const missed = answerOf(answer);
     if (!missed.done && this.#missed !== told) notices.push({ missed: Object.freeze({ removed: missed.float(), written: snapshotOf(from, documentId, missed.block()) }) });
     for (const notice of notices) inside.notices.tell({ kind: "migrated", name, ...notice });
@@ -170,19 +176,15 @@ export class Runner {
       if (isNeeded) throw error;
     }
     const answer = bytesOf(this.ask(MigrationQuery.Finish, result));
-    return this.doc.merge(answer.subarray(1)).grew && isNeeded && answer[0] === 1;
+    this.#grew = this.doc.merge(answer.subarray(1)).grew;
+    return this.#grew && isNeeded && answer[0] === 1;
   }
 
-  /** The shape of those fields of `from` that the schema has left, if there are any. Edits of the others show, so no result can miss them. */
-  #oldShape(): Bytes {
-    const { from } = this.migration;
-    if (this.#old?.[0] !== from) {
-      const stored = ([name, type]: [string, AnyType]) => hex(shapeOfSchema({ [name]: type }));
-      const kept = Object.entries(this.doc.inside.definition.schema).map(stored);
-      const left = Object.entries(from).filter((field) => !kept.includes(stored(field)));
-      this.#old = [from, shapeOfSchema(left.length > 0 ? Object.fromEntries(left) : from)];
-    }
-    return this.#old[1];
+  /** Also looks at the entries that have come since its last call. */
+  #nextDigest(): string {
+    const known = this.#seen;
+    this.#seen = bytesOf(seam.version(this.doc.inside.core.doc));
+    return hex(this.ask(MigrationQuery.Digest, known ?? this.#seen));
   }
 
   #need() {

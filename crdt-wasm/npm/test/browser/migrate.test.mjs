@@ -9,6 +9,7 @@ import { memoryStore } from "crdt-wasm/store";
 import WebSocket from "ws";
 
 import { until } from "../wait.mjs";
+import { API, startApi } from "./http.mjs";
 import { startRelay } from "./relay.mjs";
 
 const [before, after] = [{ todos: t.wholeList(t.lwwRegister()) }, { tasks: t.wholeList(t.text()) }];
@@ -53,3 +54,19 @@ for (const newer of ["reader", "writer", "neither"]) {
     assert.deepEqual(await reader.logout(), { done: true, unsent: [] });
   });
 }
+
+test("over HTTP, a version from before a migration neither empties the new field nor shows it as deleted", async (context) => {
+  const relay = await startApi(context, `${API}[versions]\n`);
+  const ask = (method, path, body) => relay.call(method, `documents/plan/versions${path}`, { body: JSON.stringify(body) });
+  const { doc } = relay.client("plan", { ...before, ...after });
+  const has = (field) => until(async () => (await relay.get("plan")).data?.[field]);
+  doc.assign({ todos: ["milk"] });
+  await has("todos");
+  const { id } = await ask("POST", "", {});
+  migrate(doc, migration);
+  await has("tasks");
+  assert.deepEqual((await ask("POST", `/${id}/restore`, { except: [] })).skipped, [["tasks"]]);
+  assert.deepEqual((await relay.get("plan")).data.tasks, ["milk"]);
+  const [view, diff] = [await ask("GET", `/${id}`), await ask("GET", `/${id}/diff`)];
+  assert.deepEqual([view.data, view.skipped, diff.changes, diff.skipped], [{ todos: ["milk"] }, [["tasks"]], [], [["tasks"]]]);
+});
