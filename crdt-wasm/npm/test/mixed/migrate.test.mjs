@@ -78,14 +78,21 @@ test(`while ${RELEASE} migrates along, all end with the newer data, and edits in
   }
 });
 
-test(`a late device with one more old edit leaves the work in a result of ${RELEASE} alone`, options, async () => {
+test(`a late device with one more old edit keeps an edited result of ${RELEASE}, and reports its edits if that release removes it`, options, async () => {
   const [first, second] = history(["milk", "Bob"], ["milk", "Bob", "pay"]);
   const team = migrated(old, first);
   team.root.tasks.at(0).insert(0, "oat ");
   const laptop = migrated(today, second);
   laptop.merge(team.encode());
-  meet(team, laptop);
   await sleep(0);
-  for (const doc of [team, laptop]) assert.deepEqual(doc.snapshot().tasks, ["oat milk", "Bob"]);
+  assert.deepEqual(laptop.snapshot().tasks, ["oat milk", "Bob"]);
   assert.ok(laptop.notices.some(({ missed }) => missed?.written.todos.includes("pay")));
+
+  // The release keeps only the longest result that it has seen, even one that is removed.
+  const reports = [];
+  laptop.onConflict(({ written }) => reports.push(written));
+  for (let round = 0; round < 3; round++) meet(team, laptop);
+  await sleep(0);
+  for (const doc of [team, laptop]) assert.deepEqual(doc.snapshot().tasks, ["milk", "Bob", "pay"]);
+  assert.ok(reports.includes("oat "));
 });
