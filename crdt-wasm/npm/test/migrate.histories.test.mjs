@@ -352,8 +352,10 @@ for (const kind of ["list", "wholeList"]) {
         if (act === 0) doc.merge(docs[below(3)].encode());
         else if (doc.list && act < 4) doc.list.push({ title: `<${step}>` });
         else if (doc.list || act === 1) docs[at] = upgraded(doc.encode());
-        else if (act === 2) (dismissMissed(doc, "tasks"), tally.dismissals++);
-        else if (act === 3) {
+        else if (act === 2) {
+          dismissMissed(doc, "tasks");
+          tally.dismissals++;
+        } else if (act === 3) {
           await (await openVersions(doc, { store })).restore(id);
           [hasRestored, tally.restores] = [true, tally.restores + 1];
         } else if (doc.root.tasks.length > 0) doc.root.tasks.at(below(doc.root.tasks.length)).note.insert(0, notes[notes.push(`(${step})`) - 1]);
