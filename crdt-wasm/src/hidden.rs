@@ -42,6 +42,18 @@ pub fn complete_conflict(doc: u32, edit: &[u8]) -> Vec<u8> {
     bytes(|out| with(doc, |doc| Ok(doc.replica.complete_conflict(edit))).map(|edit| out.raw(&edit)))
 }
 
+/// An edit that brings back the removed items around the path of a form's conflict. It is empty if the watch knows of none.
+#[wasm_bindgen]
+pub fn removed_around(doc: u32, names: &[u8]) -> Vec<u8> {
+    bytes(|out| {
+        with(doc, |doc| {
+            let path = crate::plain::steps_of(doc.view(0)?, &In::new(names).data(0)?)?;
+            out.raw(&doc.replica.removed_around(&path).unwrap_or_default());
+            Ok(())
+        })
+    })
+}
+
 /// Writes the edit of a conflict again, or drops it. Answers the changes.
 #[wasm_bindgen]
 pub fn settle_conflict(doc: u32, edit: &[u8], again: u32) -> Vec<u8> {

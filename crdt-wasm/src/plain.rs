@@ -71,7 +71,8 @@ impl Doc {
         out: &mut Out,
     ) -> Result<(), Code> {
         let now = self.view(handle)?;
-        let base = if base.is_empty() { None } else { Some(In::new(base).data(0)?) };
+        let mut from = In::new(base);
+        let base = if base.is_empty() { None } else { Some(from.data(0)?) };
         let (mut planner, next) = (Planner::new(self.trial.is_some()), In::new(next).data(0)?);
         planner.knows_absent = true;
         let now =
@@ -80,6 +81,9 @@ impl Doc {
             (Wish::Assign | Wish::NewItem, _) => planner.assign(now, base.as_ref(), &next),
             (Wish::Save, Some(base)) => planner.save(now, base, &next),
             (Wish::SetIn, Some(Snapshot::List(names, _))) => set_in(&mut planner, now, names, &next),
+            (Wish::Again | Wish::MoveAgain, Some(shown)) => {
+                planner.write_again(now, &steps_of(now, &from.data(0)?)?, wish == Wish::MoveAgain, [&next, shown])
+            }
             _ => return Err(Code::BadBytes),
         };
         if let Err(error) = planned {
@@ -98,6 +102,27 @@ impl Doc {
         self.plans.extend(plan);
         Ok(())
     }
+}
+
+/// Returns the steps that the names, keys and ids of a report's path stand for. Its places may be gone.
+pub(crate) fn steps_of(root: View<'_>, names: &Snapshot) -> Result<Vec<Step>, Code> {
+    let Value::List(names) = names.to_value() else { return Err(Code::BadBytes) };
+    let (mut at, mut is_there, mut steps) = (root, true, Vec::new());
+    for name in names {
+        let step = match &name {
+            // Only an object that is still there tells a key from the id of an item.
+            Value::Text(text) if at.shape.is_json() => match plain::parse_id(text) {
+                Some(id) if !is_there || at.kind() != Some(Kind::OrMap) => Step::Item { id, index: None },
+                _ => Step::Key(name),
+            },
+            _ => at.step(&name).ok_or(Code::Schema)?,
+        };
+        let inner = at.below(&step);
+        is_there = inner.is_some();
+        at = inner.or_else(|| at.empty_below(&step)).ok_or(Code::Schema)?;
+        steps.push(step);
+    }
+    Ok(steps)
 }
 
 /// Sets or removes the value at some keys and indexes of JSON.

@@ -238,6 +238,9 @@ tables! {
         SetIn = 2,
         /// Assigns with the base of a form, and finds the losses.
         Save = 3,
+        /// Writes what a form's conflict reports. The base is what was shown, and the path follows it.
+        Again = 4,
+        MoveAgain = 5,
     }
 
     /// How the answer of `plan` begins, unless it is the code of a refusal.

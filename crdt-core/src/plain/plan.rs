@@ -2,6 +2,8 @@
 //!
 //! Each function takes what is there now, what the data was made from (`base`), and the data (`next`).
 
+mod again;
+mod creation;
 mod json;
 mod leaves;
 mod list;
@@ -37,7 +39,7 @@ pub struct Planner {
     /// The edits since the base that a [save](Self::save) takes away.
     pub losses: Vec<Loss>,
     /// Whether several values for an `MvRegister` stand for the last one. A report may hold such data.
-    pub(super) takes_last_value: bool,
+    takes_last_value: bool,
     is_save: bool,
     patch: Patch,
     created: u64,

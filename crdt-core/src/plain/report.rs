@@ -1,10 +1,10 @@
-//! The conflicts of a form's save, and how to write them again. They are plain data, as no hidden entry is stored for them.
+//! The conflicts of a form's save. They are plain data, as no hidden entry is stored for them.
 
 use alloc::vec::Vec;
 
-use super::{Loss, Op, Patch, PlainError, Planner, Shape, Snapshot, Stored, Sweep, TOPS, View, parse_id, spell_id};
+use super::{Loss, Op, Patch, Shape, Snapshot, Stored, Sweep, TOPS, View, spell_id};
 use crate::types::view;
-use crate::{Conflict, ConflictKind, Dot, DotStore, Edit, EditError, Kind, Parent, Path, Step, Timestamp, Value};
+use crate::{Conflict, ConflictKind, Dot, DotStore, Edit, EditError, Parent, Path, Step, Timestamp, Value};
 
 impl Patch {
     /// Like [`apply`](Self::apply). Returns the changes that it has dropped, and then the edits that it has taken away.
@@ -70,13 +70,8 @@ impl Loss {
     }
 }
 
-/// Where nothing is stored, a place is empty. A value of JSON or of an `LwwMap` is not there then.
 fn view_at<'a>(root: View<'a>, path: &[Step]) -> Option<View<'a>> {
-    path.iter().try_fold(root, |at, step| at.below(step).or_else(|| at.empty_below(step).filter(|_| !holds_values(at))))
-}
-
-fn holds_values(place: View<'_>) -> bool {
-    place.shape.is_json() || place.kind() == Some(Kind::LwwMap)
+    path.iter().try_fold(root, View::place)
 }
 
 /// Reads where an item or a node stands, as `{ index }` or `{ parent, index }`.
@@ -97,41 +92,9 @@ impl Conflict {
     /// The part of [`write_again`](Self::write_again) for the conflict of a form.
     pub(crate) fn assign_again<S: DotStore>(&self, root: &mut Edit<'_, S>, stamp: Timestamp) -> Result<(), EditError> {
         let shape = S::plain_shape();
-        let patch = shape.plan(root, &|planner, view| self.plan_again(planner, view));
+        let is_move = self.kind == ConflictKind::Moved;
+        let patch = shape
+            .plan(root, &|planner, view| planner.write_again(view, &self.path, is_move, [&self.written, &self.shown]));
         patch.map_err(|_| EditError::NoSuchNode)?.apply(root, &shape, stamp, Sweep::Witnessed)
-    }
-
-    fn plan_again(&self, planner: &mut Planner, root: View<'_>) -> Result<(), PlainError> {
-        planner.takes_last_value = true;
-        let place = view_at(root, &self.path).filter(|_| self.kind == ConflictKind::Overruled);
-        // With a base, a rich text keeps what was typed after the save.
-        if let Some(text) = place.filter(|place| place.kind() == Some(Kind::RichText)) {
-            planner.path.clone_from(&self.path);
-            return planner.assign(text, Some(&self.shown), &self.written);
-        }
-        let Some((last, way)) = self.path.split_last() else { return planner.assign(root, None, &self.written) };
-        let around = view_at(root, way).ok_or(EditError::NoSuchNode)?;
-        planner.path = way.to_vec();
-        match last {
-            Step::Item { id, .. } if self.kind == ConflictKind::Moved => {
-                let (parent, index) = self.target().ok_or(EditError::NoSuchNode)?;
-                let end = if around.kind() == Some(Kind::List) { around.count().saturating_sub(1) } else { index };
-                planner.push(around, Op::Move(*id, parent, index.min(end)))
-            }
-            _ if self.written.is_absent() && holds_values(around) => planner.remove(around, last.clone()),
-            _ => planner.set_or_add(around, last.clone(), &self.written),
-        }
-    }
-
-    /// The opposite of [`position`].
-    fn target(&self) -> Option<(Parent, usize)> {
-        let Snapshot::Scalar(Value::Int(index)) = self.written.get("index")? else { return None };
-        let parent = match self.written.get("parent") {
-            Some(Snapshot::Scalar(Value::Text(name))) => {
-                TOPS.iter().find(|top| top.0 == name).map(|top| top.1).or_else(|| parse_id(name).map(Parent::Node))?
-            }
-            _ => Parent::Root,
-        };
-        Some((parent, (*index).try_into().ok()?))
     }
 }

@@ -8,9 +8,10 @@ use alloc::vec::Vec;
 
 use spin::Once;
 
-use super::conflicts::dots_of;
+use super::conflicts::{Lost, dots_of};
 use super::rewrite::{decode, encode};
 use super::{Conflict, ConflictWatch, Located, add_part};
+use crate::types::view;
 use crate::{Causal, Dot, DotSet, DotStore, ReplicaId, Step};
 
 const BYTES_MAX: usize = 4 << 20;
@@ -39,6 +40,10 @@ pub(super) struct Removals {
     bytes: usize,
     /// Dots whose place a writer has emptied, too, before it heard of their removal here. It may still write there.
     pub(super) emptied: Vec<(ReplicaId, DotSet)>,
+}
+
+fn is_item_at(path: &[Step], at: usize) -> Option<bool> {
+    path.get(at).map(|step| matches!(step, Step::Item { .. }))
 }
 
 impl ConflictWatch {
@@ -79,21 +84,20 @@ impl ConflictWatch {
         let root_in = |state: &Causal<S>| {
             let lost = self.enclosed(state, (&own.held, &own.seen)).pop()?;
             let has_inner = lost.path.iter().skip(lost.root.len()).any(|step| !matches!(step, Step::Field(_)));
-            Some((lost.root, lost.origin, has_inner))
+            let is_array = is_item_at(&lost.path, lost.root.len());
+            Some((lost.root, lost.origin, has_inner, is_array))
         };
         // The state with the items that were found. Each one uncovers the next, which has gone before it.
         let (mut restored, mut root) = (None::<Causal<S>>, root_in(state));
         for removal in self.removals.all.iter().rev().filter(|removal| removal.has_several) {
-            let Some((path, origin, has_inner)) = &root else { break };
-            if matches!((path.last(), removal.items.get()), (Some(Step::Item { id, .. }), Some(items)) if !items.contains(*id))
-            {
-                continue;
-            }
-            let Ok(gone) = Causal::<S>::decode(&removal.entries) else { continue };
-            removal.items.call_once(|| self.items_of(&gone));
+            let Some((path, origin, has_inner, is_array)) = &root else { break };
+            let Some(gone) = self.entries_of::<S>(removal, path) else { continue };
             let now = restored.as_ref().unwrap_or(state);
             let mut inside = self.enclosed(now, (&gone.held, &gone.seen.difference(&self.told)));
-            inside.retain(|it| it.root == *path && it.origin == *origin);
+            // An object and an array of JSON may have had one place, and no ids.
+            let is_other_kind =
+                |it: &Lost| is_item_at(&it.path, path.len()).zip(*is_array).is_some_and(|(one, other)| one != other);
+            inside.retain(|it| it.root == *path && it.origin == *origin && !is_other_kind(it));
             let found = dots_of(&inside);
             if found.is_empty() {
                 continue;
@@ -111,6 +115,53 @@ impl ConflictWatch {
             root = if next == root { None } else { next };
         }
         encode([&own, &around])
+    }
+
+    /// Returns an edit for [`Edit::write_again`](crate::Edit::write_again) that brings back the removed items around the path of
+    /// [a form's conflict](crate::plain::Shape::assign_reporting), if this watch saw them go. Write it before that conflict.
+    #[must_use]
+    pub fn removed_around<S: DotStore>(&self, state: &Causal<S>, path: &[Step]) -> Option<Vec<u8>> {
+        let shown = view::with(&self.shape, Some(&state.held.store), |mut at| {
+            path.iter().take_while(|step| at.below(step).map(|inner| at = inner).is_some()).count()
+        })?;
+        let mut items = Causal::<S>::new();
+        // An inner item may have gone before an outer one, so each is looked up.
+        for len in (shown + 1..path.len()).filter(|len| !matches!(path[len - 1], Step::Field(_))) {
+            let find = |from: &Causal<S>| {
+                let (mut inside, mut has_item) = (DotSet::new(), false);
+                Located::each(&from.held, &from.seen.difference(&self.told), &self.shape, &mut |at| {
+                    if at.path.starts_with(&path[..len]) {
+                        has_item |= at.path.len() == len;
+                        inside.insert_dots(at.dots);
+                    }
+                });
+                has_item.then_some(inside)
+            };
+            if find(&items).is_some() {
+                continue;
+            }
+            for removal in self.removals.all.iter().rev().filter(|removal| removal.has_several) {
+                if let Some(gone) = self.entries_of::<S>(removal, &path[..len])
+                    && let Some(inside) = find(&gone)
+                {
+                    add_part(&mut items, &gone.held, &inside);
+                    break;
+                }
+            }
+        }
+        (!items.seen.is_empty()).then(|| encode([&items, &Causal::new()]))
+    }
+
+    /// Decodes a removal, unless it is known to have nothing of the item at this path.
+    fn entries_of<S: DotStore>(&self, removal: &Removal, path: &[Step]) -> Option<Causal<S>> {
+        if let (Some(Step::Item { id, .. }), Some(items)) = (path.last(), removal.items.get())
+            && !items.contains(*id)
+        {
+            return None;
+        }
+        let gone = Causal::decode(&removal.entries).ok()?;
+        removal.items.call_once(|| self.items_of(&gone));
+        Some(gone)
     }
 
     fn items_of<S: DotStore>(&self, gone: &Causal<S>) -> DotSet {

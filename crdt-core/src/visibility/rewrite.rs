@@ -5,10 +5,11 @@ use alloc::vec::Vec;
 use super::cleared::at_place_of;
 use super::{Conflict, Located, add_near};
 use crate::codec::DEPTH_MAX;
+use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
 use crate::state::indexed::runs_among;
 use crate::state::query::{Detail, Hidden, Visibility};
-use crate::{Causal, DotSet, DotStore, Edit, EditError, ReplicaId, Timestamp, Writer};
+use crate::{Causal, DotSet, DotStore, Edit, EditError, Kind, Path, ReplicaId, Step, Timestamp, Writer};
 
 /// Bounds a dismissal, as a peer's mark of the highest rank cannot be outranked.
 const LOST_PARTS_MAX: usize = 1_024;
@@ -29,7 +30,8 @@ pub(super) fn decode<S: DotStore>(bytes: &[u8]) -> Option<[Causal<S>; 2]> {
 }
 
 impl Conflict {
-    /// Writes it again as a new edit; see [`Edit::write_again`].
+    /// Writes it again as a new edit; see [`Edit::write_again`]. For a form's conflict, a removed item around the path comes back
+    /// with this edit alone, unless [`removed_around`](crate::ConflictWatch::removed_around) has brought it back whole.
     ///
     /// # Errors
     /// As that.
@@ -59,11 +61,19 @@ impl<S: DotStore> Edit<'_, S> {
     /// If this is not the cursor that the edit, or its history, passed to its closure.
     pub fn write_again(&mut self, shape: &Shape, edit: &[u8], stamp: Timestamp) -> Result<(), EditError> {
         let [own, around] = decode::<S>(edit).ok_or(EditError::NoSuchNode)?;
-        let (mut missing, mut cleared) = (DotSet::new(), Vec::new());
+        let (mut missing, mut cleared, mut values) = (DotSet::new(), Vec::new(), Vec::<Path>::new());
+        Located::each(&own.held, &own.seen, shape, &mut |at| {
+            values.extend((at.kind == Kind::LwwRegister).then_some(at.path))
+        });
+        values.order_by(|one, other| one.cmp(other));
+        // The edit has a whole value of JSON there, so what was removed below that place belongs to an earlier one.
+        let is_replaced = |path: &[Step]| {
+            (0..path.len()).any(|len| values.binary_search_by(|value| value[..].cmp(&path[..len])).is_ok())
+        };
         Located::each(&around.held, &around.seen, shape, &mut |at| {
             if own.seen.is_empty() {
                 at_place_of(self.held(), (&around.held, &at), shape, &mut |other| cleared.push(other.dots));
-            } else if at.hidden(&self.held().store, Detail::Around).is_some() {
+            } else if !is_replaced(&at.path) && at.hidden(&self.held().store, Detail::Around).is_some() {
                 missing.insert_dots(at.dots);
             }
         });
@@ -71,12 +81,16 @@ impl<S: DotStore> Edit<'_, S> {
         self.drop_hidden(shape, &own.seen);
         let covered = self.among(shape, &own.seen, &|visibility| !visibility.covers.is_empty());
         self.retire_runs(&runs_among(self.held(), &covered));
-        let mut near = self.put_copies(&around.held, &missing, None)?;
+        let restored = self.put_copies(&around.held, &missing, None)?;
         // All copies get one time, so those that had lost to another part of the edit could win now.
         let replaced = own.clone().in_view(shape, Hidden::Overruled).1;
         let wanted = own.seen.difference(&self.live_among(&own.seen)).difference(&replaced);
         let written = self.put_copies(&own.held, &wanted, Some(stamp))?;
-        near.union_with(&self.bring_into_view(shape, &written)?);
+        let mut near = self.bring_into_view(shape, &written)?;
+        // A copy in JSON that stays out of view would be reported as an edit of this writer.
+        let strays = self.among(shape, &restored, &|it| it.is_in_json && it.hidden == Some(Hidden::Removed));
+        self.retire_runs(&runs_among(self.held(), &strays));
+        near.union_with(&restored);
         // The writer has seen what showed before, so that is replaced and is no new conflict.
         let mut rivals = DotSet::new();
         add_near(&self.held().store, (self.held(), &near), false, &mut rivals);

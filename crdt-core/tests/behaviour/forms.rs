@@ -3,8 +3,8 @@
 use crdt_core::plain::{self, Snapshot};
 use crdt_core::types::rich_text::Expand;
 use crdt_core::{
-    Conflict, ConflictKind, DotStore, Fields, LwwMap, LwwRegister, ReplicaId, RichText, Text, Timestamp, Tree, Value,
-    WholeList, WholeMap,
+    Conflict, ConflictKind, ConflictWatch, DotStore, Fields, LwwMap, LwwRegister, ReplicaId, RichText, Text, Timestamp,
+    Tree, Value, WholeList, WholeMap,
 };
 
 use crate::replica::Replica;
@@ -124,6 +124,38 @@ fn a_base_without_ids_edits_no_other_row() {
         plain::assign(all, NOW, list([part("rope", "m"), part("washer", "kg")])).unwrap();
     });
     assert_eq!(replaced, (1, list([part("rope", "m"), part("washer", "kg")])));
+    let replaced_and_edited = saved(&|all| {
+        all.remove(1..);
+        plain::assign(all, NOW, list([part("rope", "m"), part("washer", "g")])).unwrap();
+        all.at(1).unit().write(NOW, "kg");
+    });
+    assert_eq!(replaced_and_edited, replaced);
     let renamed = saved(&|all| all.at(1).name().write(NOW, "screw"));
     assert_eq!(renamed, (0, list([part("rope", "m"), part("screw", "box")])));
+}
+
+#[test]
+fn a_report_brings_back_the_item_that_was_removed_after_the_save() {
+    let part = |name: &str| record([("name", name.into()), ("unit", "kg".into())]);
+    for is_watched in [true, false] {
+        let mut form = Form::<WholeList<Part>>::open(list([part("bolt")]), |all| all.at(0).name().write(NOW, "screw"));
+        let [conflict] = form.save(list([part("nail")])).try_into().unwrap();
+        let (shape, mut remover) = (WholeList::<Part>::plain_shape(), form.ann.fork(3));
+        let mut watch = ConflictWatch::new(shape.clone());
+        assert_eq!(
+            watch.merge(
+                &mut form.ann.state,
+                &remover.edit(|all| plain::assign(all, NOW, Value::List(Vec::new())).unwrap())
+            ),
+            []
+        );
+        let around = watch.removed_around(&form.ann.state, &conflict.path).filter(|_| is_watched);
+        let _ = form.ann.edit(|all| {
+            if let Some(items) = &around {
+                all.as_mut().write_again(&shape, items, NOW).unwrap();
+            }
+            conflict.write_again(all, NOW).unwrap();
+        });
+        assert_eq!(form.shown(), list([if is_watched { part("screw") } else { record([("name", "screw".into())]) }]));
+    }
 }

@@ -70,6 +70,8 @@ pub trait StateOps<M: Model>: Any {
     fn find_conflicts(&self, watch: &mut ConflictWatch, stored: &[Vec<u8>]) -> Vec<Conflict>;
     /// Calls [`ConflictWatch::complete`].
     fn complete_conflict(&self, watch: &ConflictWatch, edit: &[u8]) -> Vec<u8>;
+    /// Calls [`ConflictWatch::removed_around`].
+    fn removed_around(&self, watch: &ConflictWatch, path: &[crdt_core::Step]) -> Option<Vec<u8>>;
     /// Calls [`ConflictWatch::is_whole_value`].
     fn is_whole_value(&self, watch: &ConflictWatch, conflict: &Conflict) -> bool;
     /// Keeps what the merge of this delta will remove, for [`conflicts_after`](Self::conflicts_after).
@@ -207,6 +209,10 @@ impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
 
     fn complete_conflict(&self, watch: &ConflictWatch, edit: &[u8]) -> Vec<u8> {
         watch.complete(self, edit)
+    }
+
+    fn removed_around(&self, watch: &ConflictWatch, path: &[crdt_core::Step]) -> Option<Vec<u8>> {
+        watch.removed_around(self, path)
     }
 
     fn is_whole_value(&self, watch: &ConflictWatch, conflict: &Conflict) -> bool {

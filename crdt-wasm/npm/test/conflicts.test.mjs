@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { t } from "crdt-wasm";
+import { createDoc, t } from "crdt-wasm";
 
 import { withPeople } from "./conflicts/people.mjs";
 import { bare, forSeeds, mapValues, placesOf, tokensOf, typeOf } from "./plain/data.mjs";
@@ -245,6 +245,41 @@ test("a move, an untick, a removal or a part of a mark that loses is reported, a
       reached.add(name);
       reached.add(heard.includes(people[lost]) ? "told to its author" : `told only to others ${isLinked ? "over links" : "by states"}`);
     });
+  });
+  reached.check();
+});
+
+test("writing an edit of JSON again brings back nothing of an earlier value at its place, and causes no report", async (context) => {
+  const reached = tally(context, ["overruled", "removed"]);
+  await forSeeds(200, async (make) => {
+    const open = (initial) => createDoc({ schema: { x: type }, documentId: "d", initial });
+    const [type, value] = [make.of([t.json, t.json, t.wholeJson])(), () => make.of([make.token(), [make.token()], { [make.of("pq")]: make.token() }])];
+    const ann = open();
+    ann.assign({ x: { a: make.of([[make.token()], { old: make.token() }]) } });
+    const [bob, start] = [open(ann.encode()), ann.snapshot().x.a];
+    const [anns, bobs] = [ann, bob].map((doc) => {
+      const reports = [];
+      doc.onConflict((conflict) => reports.push(conflict));
+      return reports;
+    });
+    const replace = ({ root: { x } }, data) => (x.deleteIn(["a"]), x.setIn(["a"], data));
+    if (make.below(2)) replace(ann, value());
+    else ann.root.x.setIn(["a", Array.isArray(start) ? 1 : "new"], make.token());
+    const meant = ann.snapshot();
+    // Bob's last value is a string, so the two never share a container.
+    replace(bob, Array.isArray(start) ? { p: make.token() } : [make.token()]);
+    replace(bob, make.token());
+    const exchange = () => (ann.merge(bob.encode()), bob.merge(ann.encode()), sleep(0));
+    await exchange();
+    const [doc, [report]] = make.of([[ann, anns], [bob, bobs]]);
+    if (report?.replica === ann.replicaId && report.written !== undefined) {
+      for (const reports of [anns, bobs]) reports.length = 0;
+      doc.writeAgain(report);
+      await exchange();
+      assert.deepEqual([ann.snapshot(), anns, bobs, ann.conflicts()], [meant, [], [], []]);
+      reached.add(report.kind);
+    }
+    for (const it of [ann, bob]) it.dispose();
   });
   reached.check();
 });

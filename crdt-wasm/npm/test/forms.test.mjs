@@ -148,6 +148,47 @@ test("a base that went through JSON never edits a row that came later", () =>
     disposeAll();
   }));
 
+test("a base from JSON follows the true identity of each row, also if a similar one has taken its place", async () => {
+  const counts = { edited: 0, replaced: 0 };
+  await forSeeds(500, async (make) => {
+    const [names, kind] = [[..."abcd"], make.of(["wholeList", "list", "wholeJson", "json"])];
+    const fields = Object.fromEntries([...names, "note"].map((name) => [name, make.of([t.text(), t.lwwRegister()])]));
+    const type = /json/i.test(kind) ? t[kind]() : t.struct({ rows: t[kind](t.struct(fields)) });
+    const rows = make.some(() => ({ ...Object.fromEntries(names.map((name) => [name, make.token()])), note: "" }), 1);
+    const [at, isReplaced, typed] = [make.below(rows.length), make.below(2) === 0, make.token()];
+    // Bob changes one or two fields. In a row of his own, the first has its value from the start.
+    const [first, second] = [0, 1].map(() => names.splice(make.below(names.length), 1)[0]);
+    const edit = (x) => {
+      const put = (...row) => x.assign({ rows: x.snapshot().rows.toSpliced(at, 1, ...row) });
+      const change = (name) => put({ ...x.snapshot().rows[at], [name]: make.token() });
+      if (isReplaced) {
+        put();
+        x.assign({ rows: x.snapshot().rows.toSpliced(at, 0, { ...rows[at], [first]: make.token() }) });
+      } else change(first);
+      if (make.below(4)) change(second);
+    };
+    const fill = (base) => ({ rows: base.rows.with(at, { ...base.rows[at], note: typed }) });
+    const { x, before, told } = await story(type, { rows }, edit, fill, throughJson);
+    const expected = isReplaced ? before.rows : before.rows.with(at, { ...before.rows[at], note: typed });
+    assert.deepEqual([x.snapshot().rows, told.map(({ written }) => written.note)], [expected, isReplaced ? [typed] : []]);
+    counts[isReplaced ? "replaced" : "edited"]++;
+    disposeAll();
+  });
+  assert.ok(counts.edited > 0 && counts.replaced > 0);
+});
+
+test("a base from JSON finds a row that its creator has edited since", async () => {
+  const type = t.wholeList(t.struct({ a: t.lwwRegister(), b: t.text(), c: t.lwwRegister(), note: t.text() }));
+  for (const change of [{ a: "Rice" }, { b: "black tea" }, { c: "Bob" }]) {
+    const { root } = open({ rows: type });
+    const row = root.rows.push({ a: "Tea", b: "green tea", c: "Ann" });
+    const base = throughJson(root.rows);
+    row.assign(change);
+    root.rows.assign([{ ...base[0], note: "today" }], { base });
+    assert.deepEqual(root.rows.snapshot(), [{ ...base[0], ...change, note: "today" }]);
+  }
+});
+
 test("a base that went through JSON still finds the rows that others have edited", async () => {
   const type = t.wholeList(t.struct({ title: t.text(), owner: t.lwwRegister(), body: t.richText(), steps: t.wholeList(t.text()) }));
   const rows = ["Tea", "Milk"].map((title) => ({ title, owner: `${title} buyer`, body: `About ${title}`, steps: ["a", "b"] }));
@@ -270,3 +311,49 @@ test("after a reload, a form's report brings its removed card back with the repo
   reloaded.writeAgain(report);
   assert.deepEqual(reloaded.snapshot(), { cards: [{ title: "Bob's tea" }] });
 });
+
+const CARD = t.struct({ title: t.lwwRegister(), body: t.richText(), steps: t.wholeList(t.text()) });
+const holding = (container, data) => ({ wholeMap: { a: data }, tree: { root: [{ data }] } })[container] ?? [data];
+const firstOf = (container, field) => (container === "wholeMap" ? field.get("a") : container === "tree" ? field.get(idAt(field, 0)) : field.at(0));
+
+for (const container of ["wholeList", "list", "wholeMap", "tree"]) {
+  test(`a save in a removed card of a ${container} throws, and its report brings back the whole card and column`, async () => {
+    const schema = { columns: t.wholeList(t.struct({ name: t.text(), cards: t[container](CARD) })) };
+    const board = (title) => ({ columns: [{ name: "Week", cards: holding(container, { title, body: "green", steps: ["boil"] }) }] });
+    const removals = { card: (columns) => columns.at(0).cards.assign({ wholeMap: {}, tree: { root: [] } }[container] ?? []), column: (columns) => columns.remove(0) };
+    for (const gone of [["card"], ["column"], ["card", "column"]]) {
+      for (const isOnField of [false, true]) {
+        const [ann, expected, told] = [open(schema), open(schema), []];
+        ann.assign(board("Tea"));
+        expected.assign(board("Ann's tea"));
+        ann.onConflict((conflict) => told.push(conflict));
+        const [bob, card] = [open(schema, ann), firstOf(container, ann.root.columns.at(0).cards)];
+        const [field, form] = isOnField ? [card.title, "Ann's tea"] : [card, { title: "Ann's tea" }];
+        const base = field.snapshot();
+        for (const what of gone) (removals[what](bob.root.columns), meet(ann, bob));
+        for (const data of [base, form]) assert.throws(() => field.assign(data, { base }), { code: "OUT_OF_RANGE" });
+        await sleep(0);
+        assert.deepEqual(told.map(({ kind, local }) => [kind, local]), [["removed", true]]);
+        const [history, before] = [ann.undo(), bare(ann)];
+        ann.writeAgain(structuredClone(told[0]));
+        meet(ann, bob);
+        assert.deepEqual([bare(bob), bob.conflicts()], [bare(expected), []], `${gone} ${isOnField}`);
+        history.undo();
+        assert.deepEqual(bare(ann), before);
+      }
+    }
+  });
+}
+
+for (const kind of ["wholeJson", "json"]) {
+  test(`a form's report in ${kind} brings back the removed objects around it, whole if a listener saw them go`, async () => {
+    for (const listens of [true, false]) {
+      const data = (title) => ({ board: { name: "Week", cards: [{ title, note: "green" }] } });
+      const { ann, x, told } = await story(t[kind](), data("Tea"), (json) => json.assign(data("Bob's")), () => data("Ann's"));
+      if (listens) ann.onConflict(() => {});
+      x.assign({});
+      ann.writeAgain(told[0]);
+      assert.deepEqual(x.snapshot(), listens ? data("Bob's") : { board: { cards: [{ title: "Bob's" }] } });
+    }
+  });
+}

@@ -3,13 +3,14 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use super::creation::Creation;
 use super::list::indexes_of;
 use crate::collections::align::{Index, Token, rising};
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
 use crate::data::matching::{Matching, TUPLE_MAX, id_of, is_numeric, is_telling, mix, print, votes_of};
-use crate::plain::{Shape, Snapshot, Stored, View};
-use crate::{Dot, DotStore as _, Kind, Step, Value};
+use crate::plain::{Shape, Snapshot, View};
+use crate::{Dot, Kind, Step, Value};
 
 /// Returns the present index of each item of a base, unless that item is gone or cannot be recognised.
 pub(super) fn present(now: View<'_>, items: &[(Dot, View<'_>)], base: &Snapshot) -> Vec<Option<usize>> {
@@ -72,10 +73,12 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
                 kept += votes_of(*leaf);
             }
         }
-        match lost {
+        let creation = Creation::new(now, items[is], &old[was]);
+        let is_alike = match lost {
             0 => kept > 1 || mine.len() == leaves(&stored[is], is).len(),
-            _ => kept > 1 && kept >= lost && !is_as_created(now, items[is].0),
-        }
+            _ => kept > 1 && kept >= lost && !creation.is_unedited,
+        };
+        is_alike && !creation.contradicts_base()
     };
     for proposed in [by_content, by_position] {
         for (was, is) in proposed.into_iter().enumerate() {
@@ -89,18 +92,6 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
         present[was].take_if(|is| has_moved && !is_certain(was, *is));
     }
     present
-}
-
-/// Whether the dots of an item's data follow its own without a gap. Then none of its values has replaced an earlier one.
-fn is_as_created(now: View<'_>, id: Dot) -> bool {
-    let list = if let Stored::List(list) = now.stored { Some(list) } else { now.container().and_then(|it| it.list) };
-    let Some(data) = list.and_then(|list| list.data_of(id)) else { return false };
-    let (mut count, mut last) = (0, 0);
-    data.visit(&mut |dots, _| {
-        count += dots.len();
-        last = last.max(if dots.first().replica() == id.replica() { dots.last().counter() } else { u64::MAX });
-    });
-    last == id.counter() + count
 }
 
 /// Adds a hash of each string and number with the keys above it, wherever it stands in a list. That of a string is odd.

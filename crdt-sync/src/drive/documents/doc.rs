@@ -203,11 +203,21 @@ impl<S: Schema> Doc<S> {
         self.node().core.with_replica(|replica, _| self.0.running.watch_conflicts(replica, S::plain_shape()))
     }
 
-    /// Writes a hidden edit again.
+    /// Writes a hidden edit again. A removed item around it comes back whole if it went after [`watch_conflicts`](Self::watch_conflicts).
     pub fn write_again(&self, conflict: &Conflict) -> Promise<()> {
         let mut conflict = conflict.clone();
         conflict.edit = self.node().core.with_replica(|replica, _| Running::complete(replica, &conflict.edit));
-        self.try_edit(|root, now| Ok(conflict.write_again(root, now)?))
+        let is_of_form = conflict.edit.is_empty();
+        let around = self
+            .node()
+            .core
+            .with_replica(|replica, _| is_of_form.then(|| Running::removed_around(replica, &conflict.path)).flatten());
+        self.try_edit(|root, now| {
+            if let Some(items) = &around {
+                root.as_mut().write_again(&S::plain_shape(), items, now)?;
+            }
+            Ok(conflict.write_again(root, now)?)
+        })
     }
 
     /// Returns the values of other programs that do not fit their fields.

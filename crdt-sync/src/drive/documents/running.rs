@@ -97,6 +97,12 @@ impl Running {
         replica.complete_conflict(edit)
     }
 
+    /// Is not generic, for the same reason as [`complete`](Self::complete).
+    #[inline(never)]
+    pub(super) fn removed_around(replica: &AnyReplica, path: &[crdt_core::Step]) -> Option<Vec<u8>> {
+        replica.removed_around(path)
+    }
+
     /// Lets others find it, and connects it.
     pub(super) fn register(self: &Arc<Self>, doc: Option<Weak<AnyDoc>>) {
         self.registry.state.update(|state| {

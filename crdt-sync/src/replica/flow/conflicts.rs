@@ -3,7 +3,7 @@
 use core::any::Any;
 
 use crdt_core::plain::Shape;
-use crdt_core::{Conflict, ConflictWatch, DotSet, Sender};
+use crdt_core::{Conflict, ConflictWatch, DotSet, Sender, Step};
 
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::replica::Replica;
@@ -60,6 +60,12 @@ impl<S: Model> Replica<S> {
     #[must_use]
     pub fn complete_conflict(&self, edit: &[u8]) -> Vec<u8> {
         self.conflicts.as_ref().map_or_else(|| edit.to_vec(), |all| self.state.complete_conflict(all.watch(), edit))
+    }
+
+    /// Returns an edit that brings back the [removed items](ConflictWatch::removed_around) around the path of a form's conflict.
+    #[must_use]
+    pub fn removed_around(&self, path: &[Step]) -> Option<Vec<u8>> {
+        self.state.removed_around(self.conflicts.as_ref()?.watch(), path)
     }
 
     pub(super) fn before_watched_merge(&self, delta: &S::Delta, arrival: Arrival<'_, S>) -> Merging {

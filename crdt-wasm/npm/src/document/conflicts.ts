@@ -9,7 +9,7 @@ import { readValue } from "../base/values.js";
 import type { Base } from "../fields/base.js";
 import type { Core } from "../fields/core.js";
 import { named, readData, readPath } from "../fields/plain/read.js";
-import { assignAgain } from "../fields/plain/report.js";
+import { assignAgain } from "../fields/plain/assign.js";
 import { answerOf, bytesOf, seam } from "../ffi/wasm.js";
 import { Watch } from "../ffi/tables.js";
 
@@ -131,8 +131,9 @@ export class Conflicts {
     core.notInEdit(again ? "writeAgain" : "dismiss");
     const below = (at: Base<unknown>, name: string) => (at.type.item || Object.hasOwn(at.type.fields ?? {}, name) ? at.child(name) : at);
     core.step(() => {
-      if (conflict.edit.length === 0) return void (again && assignAgain(core.root, conflict));
+      if (conflict.edit.length === 0 && !again) return;
       core.admit((conflict.path as string[]).reduce(below, core.root));
+      if (conflict.edit.length === 0) return assignAgain(core.root, conflict as Conflict & { path: string[] }, origin);
       try {
         core.undone(answerOf(seam.settle_conflict(core.doc, again ? this.complete(conflict.edit) : conflict.edit, Number(again))), origin);
       } catch (error) {

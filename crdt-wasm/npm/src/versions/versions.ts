@@ -4,7 +4,6 @@ import { keepUnwrapped } from "../base/foreign.js";
 import type { Field, Path } from "../base/field.js";
 import { createDoc, type Doc, type MemoryDoc } from "../document/doc.js";
 import { copyOf, forks, withoutName } from "../document/seed.js";
-import { forgetEnclosing } from "../fields/plain/report.js";
 import type { Base } from "../fields/base.js";
 import type { Change } from "../fields/change.js";
 import { named, readPath } from "../fields/plain/read.js";
@@ -153,7 +152,6 @@ export class Versions<S extends Schema> {
     core.machine.wake();
     await inside.writes.stored();
     await keeper?.purge();
-    forgetEnclosing(core.root);
     await inside.conflicts.stored?.erase();
     return { kept } as Erased as R;
   }

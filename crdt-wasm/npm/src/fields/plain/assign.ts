@@ -1,19 +1,22 @@
 // crdt-core turns plain data into edits, and makes them. Only rich texts are written here, as editors need that code in the page.
 import { Reader } from "../../base/bytes.js";
+import { isMap } from "../../base/foreign.js";
 import { readValue, type Value } from "../../base/values.js";
-import { answerOf, refused, seam } from "../../ffi/wasm.js";
+import { answerOf, bytesOf, refused, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
 import { counterOf, readId } from "../ids.js";
-import { checkedBlocks, planRichText } from "../rich/assign.js";
+import { checkedBlocks, moments, planRichText } from "../rich/assign.js";
+import { equal } from "../rich/blocks.js";
 import type { RichTextField } from "../rich/field.js";
-import type { AssignOptions } from "../schema.js";
+import type { AnyType, AssignOptions } from "../schema.js";
+import { TreeMap } from "../snapshot.js";
 import { isPlainObject, Spot } from "../spot.js";
 import type { StructField } from "../struct.js";
 import type { Key } from "../tree.js";
 import { isAbove } from "../undo.js";
 import { pruned } from "./prune.js";
 import { assignable, named, type RawStep, readData, readIndex, readPath, readStep } from "./read.js";
-import { SaveReport } from "./report.js";
+import { type FormConflict, SaveReport } from "./report.js";
 import { DataWriter } from "./write.js";
 import { Planned, PlanOp, StepType, Wish } from "../../ffi/tables.js";
 
@@ -26,7 +29,10 @@ type Plan = (field: Base<unknown>) => boolean;
 export function assign(field: Base<unknown>, data: unknown, options: AssignOptions<unknown>): void {
   field.core.step(() => {
     const [at, why] = [Spot.of(field), field.whyGone()];
-    if (why) throw at.refusal(why, "OUT_OF_RANGE");
+    if (why) {
+      if (isPlainObject(options) && "base" in options) reportDropped(field, data, options.base);
+      throw at.refusal(why, "OUT_OF_RANGE");
+    }
     if (data === undefined && at.type.kind !== "lwwRegister") throw at.refusal("undefined is no data");
     // A base that is passed bare would be ignored, and the data would take back what others did.
     if (!isPlainObject(options) || Object.keys(options).some((name) => name !== "base")) throw at.refusal("the second argument must be { base }");
@@ -47,6 +53,45 @@ export function assign(field: Base<unknown>, data: unknown, options: AssignOptio
     write(root);
     report.tell();
   });
+}
+
+/** Reports a form's changes of a place that is gone, so that they are kept even if nobody catches the error. */
+function reportDropped(field: Base<unknown>, data: unknown, base: unknown): void {
+  const [report, written] = [new SaveReport(field), copyOf(field.type, data, base)];
+  if (data === base || (!isMap(written) && equal(written, base))) return;
+  report.dropped.push([field.path as Key[], written]);
+  report.tell();
+}
+
+/** Copies the data of a form, which may be reactive and go on changing. The fields that it leaves out are those of the base. */
+function copyOf(type: AnyType | undefined, data: unknown, base?: unknown): unknown {
+  if (Array.isArray(data)) return data.map((item) => copyOf(undefined, item));
+  if (!isPlainObject(data) && !isMap(data) && !(data instanceof TreeMap)) return data;
+  const seen = (type?.fields ? base : undefined) as Record<string, unknown> | undefined;
+  const entries = isPlainObject(data) ? Object.entries({ ...seen, ...data }) : [...(data as Map<string, unknown>)];
+  const copies = entries.map(([name, part]) => [name, copyOf(type?.fields?.[name], part, seen?.[name])] as const);
+  return isPlainObject(data) ? Object.fromEntries(copies) : new Map(copies);
+}
+
+/** Writes what a form's conflict reports. */
+export function assignAgain(root: Base<unknown>, { kind, path, written, shown }: Pick<FormConflict, "path" | "written" | "shown"> & { kind: string }, origin: unknown): void {
+  const [{ core }, top, base, next, report] = [root, Spot.of(root), new DataWriter(root.core.moves), new DataWriter(), new SaveReport(root)];
+  let [at, isValue] = [top, false];
+  const names = path.map((name) => {
+    const field = at.type.fields?.[name];
+    isValue = Boolean(at.type.json) || at.type.kind === "lwwMap";
+    at = at.below(name, field);
+    return field?.key ?? name;
+  });
+  if (kind === "moved" || (isValue && written !== undefined)) next.any(written);
+  else next.write(at, written);
+  const way = new DataWriter();
+  way.any(names);
+  const items = bytesOf(seam.removed_around(core.doc, way.to.done())).slice();
+  // A rich text takes only its own snapshots as a base.
+  base.write(at, items.length === 0 && moments.has(shown as object) ? shown : undefined).any(names);
+  if (items.length > 0) core.undone(answerOf(seam.settle_conflict(core.doc, items, 1)), origin);
+  plan(root, top, kind === "moved" ? Wish.MoveAgain : Wish.Again, base, next, report)(root.settled());
 }
 
 /** Plans the content of a new item of a list or map. The plan lasts until the edit ends. */
