@@ -330,7 +330,10 @@ for (const container of ["wholeList", "list", "wholeMap", "tree"]) {
         const [bob, card] = [open(schema, ann), firstOf(container, ann.root.columns.at(0).cards)];
         const [field, form] = isOnField ? [card.title, "Ann's tea"] : [card, { title: "Ann's tea" }];
         const base = field.snapshot();
-        for (const what of gone) (removals[what](bob.root.columns), meet(ann, bob));
+        for (const what of gone) {
+          removals[what](bob.root.columns);
+          meet(ann, bob);
+        }
         for (const data of [base, form]) assert.throws(() => field.assign(data, { base }), { code: "OUT_OF_RANGE" });
         await sleep(0);
         assert.deepEqual(told.map(({ kind, local }) => [kind, local]), [["removed", true]]);
