@@ -20,10 +20,9 @@ pub use self::redb::{RedbStorage, Rescued};
 pub use feed::{Feed, FeedCursor, FeedEntry, FeedError};
 pub use memory::MemoryStorage;
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
-use crdt_core::small::xxh3_64;
+use crdt_core::small::{BTreeMap, xxh3_64};
 use crdt_core::{Dot, DotSet, ReplicaId};
 
 use crate::storage::rows::dots_of;

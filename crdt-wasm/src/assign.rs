@@ -198,7 +198,8 @@ impl Doc {
             let stamp = if has_time { self.replica.stamp(self.now) } else { Timestamp::default() };
             if !fills_item {
                 bytes += more;
-                write.0.splice(..0, above.iter().cloned());
+                let mut below = core::mem::replace(&mut write.0, above.to_vec());
+                write.0.append(&mut below);
                 self.spell_keys(&mut write, above.len() + steps);
             }
             if is_json {

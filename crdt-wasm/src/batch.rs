@@ -205,7 +205,7 @@ fn forget_indexes(path: &mut Path) {
 
 /// Fields, keys and elements are read by their order, and items by their indexes.
 fn order_as_read(changes: &mut [Change], removes: Removes) {
-    let (mut ranks, top) = (Vec::new(), changes.iter().map(|change| change.path.len()).min());
+    let (mut ranks, top) = (Vec::new(), changes.iter().map(|change| change.path.len()).least());
     for (nth, Change { path, before, .. }) in changes.iter().enumerate() {
         match (path.last(), before) {
             (Some(Step::Item { id, .. }), Observed::Index(index)) => ranks.push((*id, *index)),

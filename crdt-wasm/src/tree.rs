@@ -1,5 +1,6 @@
 //! Trees, with their functions of the seam.
 
+use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{DocumentTree, Dot, Edit, Kind, Parent};
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -122,7 +123,7 @@ impl Doc {
         let TreeOp::Create(parent, index) = op else { return Ok(None) };
         Ok(self.tree(handle)?.and_then(|tree| match parent {
             // No index chooses its place.
-            Parent::Strays => tree.children(parent).filter(|node| node.replica() == self.writer()).max(),
+            Parent::Strays => tree.children(parent).filter(|node| node.replica() == self.writer()).greatest(),
             _ => tree.child(parent, index),
         }))
     }

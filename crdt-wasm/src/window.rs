@@ -52,7 +52,7 @@ impl Doc {
         let lacking = |known: &DotSet| own.difference(known).len();
         let others = self.replica.active_among(&own).filter(|(id, _)| *id != self.replica.id());
         let Some(voters) = &self.replica.config().voters else {
-            return others.map(|(_, known)| lacking(&known)).max().unwrap_or(0);
+            return others.map(|(_, known)| lacking(&known)).greatest().unwrap_or(0);
         };
         // What linked voters have said counts, too: the store remembers that over a restart.
         let mut each: Vec<u64> = others.filter(|(id, _)| voters.contains(*id)).map(|(_, has)| lacking(&has)).into_vec();

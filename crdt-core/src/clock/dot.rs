@@ -168,7 +168,7 @@ impl DotRun {
             let mut bytes = [0; 24];
             bytes[..16].copy_from_slice(&self.first.replica.to_bytes());
             bytes[16..].copy_from_slice(&counter.to_le_bytes());
-            xxhash_rust::xxh3::xxh3_64(&bytes)
+            crate::collections::hash::xxh3_64(&bytes)
         };
         let before = self.first.counter() - 1;
         hash(before + self.len).wrapping_sub(hash(before))

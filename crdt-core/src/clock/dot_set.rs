@@ -296,7 +296,7 @@ impl DotSet {
                 bytes[..16].copy_from_slice(&replica.to_bytes());
                 bytes[16..24].copy_from_slice(&run.first.to_le_bytes());
                 bytes[24..].copy_from_slice(&run.last.to_le_bytes());
-                xxhash_rust::xxh3::xxh3_64(&bytes)
+                crate::collections::hash::xxh3_64(&bytes)
             })
             .fold(0, u64::wrapping_add)
     }

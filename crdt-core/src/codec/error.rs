@@ -75,6 +75,7 @@ impl DecodeError {
     }
 }
 
+// All numbers are written as `u64`, so that a page loads one formatter.
 impl fmt::Display for DecodeErrorKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -82,15 +83,15 @@ impl fmt::Display for DecodeErrorKind {
             DecodeErrorKind::TooLong => "bytes are left over",
             DecodeErrorKind::NotOurs => "the bytes are not in this format",
             DecodeErrorKind::NewerVersion(version) => {
-                return write!(f, "written in format version {version}, which is newer than this reader");
+                return write!(f, "written in format version {}, which is newer than this reader", u64::from(*version));
             }
             DecodeErrorKind::NewerKind(kind) => {
-                return write!(f, "holds a data type of kind {kind}, which is newer than this reader");
+                return write!(f, "holds a data type of kind {}, which is newer than this reader", u64::from(*kind));
             }
             DecodeErrorKind::OtherForm => "the buffer holds something other than was asked for",
             DecodeErrorKind::OtherKind => "container is of another kind than the type expects",
             DecodeErrorKind::OtherType => "value is of another type than expected",
-            DecodeErrorKind::Unknown(code) => return write!(f, "code {code} has no meaning here"),
+            DecodeErrorKind::Unknown(code) => return write!(f, "code {} has no meaning here", u64::from(*code)),
             DecodeErrorKind::NotText => "text is not valid UTF-8",
             DecodeErrorKind::NotFinite => "number is not finite",
             DecodeErrorKind::UnknownId => "replica id is not in the table",
@@ -111,7 +112,7 @@ impl fmt::Display for DecodeErrorKind {
 
 impl fmt::Display for DecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} (at byte {})", self.kind, self.at)
+        write!(f, "{} (at byte {})", self.kind, self.at as u64)
     }
 }
 

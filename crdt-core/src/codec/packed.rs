@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use super::encode::varint_len;
 use super::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::Timestamp;
+use crate::collections::nested::Nested as _;
 
 /// The lowest of some integers, and how many bits the highest distance from it takes.
 pub(super) struct Frame {
@@ -99,8 +100,8 @@ impl Decoder<'_> {
             let counter = u16::try_from(counter).ok()?;
             (ms >> 48 == 0).then(|| Timestamp::new(ms, counter))
         };
-        let stamps: Option<Vec<_>> = ms.into_iter().zip(counters).map(stamp).collect();
-        stamps.ok_or_else(|| self.error(DecodeErrorKind::TooLarge))
+        let stamps = ms.into_iter().zip(counters).map(|pair| stamp(pair).ok_or(DecodeErrorKind::TooLarge));
+        stamps.try_into_vec().map_err(|kind| self.error(kind))
     }
 }
 

@@ -3,6 +3,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 
@@ -53,7 +54,7 @@ impl Index {
 /// With few differences, this is a longest common subsequence (Myers 1986). With more, the tokens that each side has once hold
 /// the sides together, as in patience diff.
 pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
-    let [olds, news] = [old, new].map(|side| Index::new(side.to_vec()));
+    let [olds, news] = [old, new].map_each(|side| Index::new(side.to_vec()));
     let shared =
         |side: &[Token], other: &Index| side.iter().copied().filter(|it| !other.get(it.0).is_empty()).into_vec();
     let (old, new, mut pairs) = (shared(old, &news), shared(new, &olds), Vec::new());

@@ -67,12 +67,19 @@ impl Hasher for Words {
     }
 }
 
-/// XXH3 with 64 bits. The library inlines its code for all lengths, so a page calls it only here.
+/// XXH3 with 64 bits. It equals that with seed 0, so a page loads only that.
+#[inline]
+#[must_use]
+pub fn xxh3_64(bytes: &[u8]) -> u64 {
+    if cfg!(crdt_small) { xxh3_64_with_seed(bytes, 0) } else { xxhash_rust::xxh3::xxh3_64(bytes) }
+}
+
+/// XXH3 with 64 bits and a seed. The library inlines its code for all lengths, so a page calls it only here.
 #[cfg_attr(crdt_small, inline(never))]
 #[cfg_attr(not(crdt_small), inline)]
 #[must_use]
-pub fn xxh3_64(bytes: &[u8]) -> u64 {
-    xxhash_rust::xxh3::xxh3_64(bytes)
+pub fn xxh3_64_with_seed(bytes: &[u8], seed: u64) -> u64 {
+    xxhash_rust::xxh3::xxh3_64_with_seed(bytes, seed)
 }
 
 /// XXH3 with 128 bits.

@@ -46,6 +46,73 @@ pub trait Nested: Iterator + Sized {
         }
         all
     }
+
+    /// As [`collect`](Iterator::collect) into a `Result`.
+    #[inline]
+    fn try_into_vec<T, E>(self) -> Result<Vec<T>, E>
+    where
+        Self: Iterator<Item = Result<T, E>>,
+    {
+        let mut all = Vec::new();
+        for item in self {
+            all.push(item?);
+        }
+        Ok(all)
+    }
+
+    /// As [`min`](Iterator::min), which takes the first item by one loop and the others by another.
+    #[inline]
+    fn least(self) -> Option<Self::Item>
+    where
+        Self::Item: Ord + Copy,
+    {
+        let mut least = None;
+        for item in self {
+            least = Some(least.map_or(item, |least| item.min(least)));
+        }
+        least
+    }
+
+    /// As [`max`](Iterator::max).
+    #[inline]
+    fn greatest(self) -> Option<Self::Item>
+    where
+        Self::Item: Ord + Copy,
+    {
+        let mut greatest = None;
+        for item in self {
+            greatest = greatest.max(Some(item));
+        }
+        greatest
+    }
+
+    /// As [`min_by_key`](Iterator::min_by_key): the first of equal ones.
+    #[inline]
+    fn least_by_key<K: Ord>(self, key: impl FnMut(&Self::Item) -> K) -> Option<Self::Item> {
+        best(self, key, |new, old| new < old)
+    }
+
+    /// As [`max_by_key`](Iterator::max_by_key): the last of equal ones.
+    #[inline]
+    fn greatest_by_key<K: Ord>(self, key: impl FnMut(&Self::Item) -> K) -> Option<Self::Item> {
+        best(self, key, |new, old| new >= old)
+    }
+}
+
+#[inline]
+fn best<T, K>(
+    items: impl Iterator<Item = T>,
+    mut key: impl FnMut(&T) -> K,
+    beats: impl Fn(&K, &K) -> bool,
+) -> Option<T> {
+    let mut best = None;
+    for item in items {
+        let new = key(&item);
+        if best.as_ref().is_none_or(|(old, _)| beats(&new, old)) {
+            best = Some((new, item));
+        }
+    }
+    best.map(|(_, item)| item)
 }
 
 impl<O: Iterator> Nested for O {}

@@ -8,6 +8,8 @@
 pub mod map;
 #[cfg(any(crdt_small, test))]
 pub mod set;
+#[cfg(any(crdt_small, test))]
+mod table;
 #[cfg(test)]
 mod tests;
 pub mod vec;
@@ -20,7 +22,13 @@ pub use {
 #[cfg(crdt_small)]
 pub use {map::Map as BTreeMap, set::Set as BTreeSet, vec::OneOrMore as SmallVec};
 
-pub use crate::collections::hash::{of as hash_of, xxh3_64, xxh3_128};
+#[cfg(not(crdt_small))]
+pub(crate) use hashbrown::{HashTable, hash_table::Entry as TableEntry};
+#[cfg(crdt_small)]
+pub(crate) use table::{Entry as TableEntry, Table as HashTable};
+
+pub use crate::collections::array::MapEach;
+pub use crate::collections::hash::{of as hash_of, xxh3_64, xxh3_64_with_seed, xxh3_128};
 pub use crate::collections::nested::Nested;
 pub use crate::collections::sort::Sort;
 

@@ -8,6 +8,7 @@ use super::resemblance::resembling;
 use super::snapshot::Snapshot;
 use crate::Value;
 use crate::collections::align::{Index, Token, align, rising};
+use crate::collections::array::MapEach as _;
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
 use crate::value::convert::integer;
@@ -80,7 +81,7 @@ impl<'a> Matching<'a> {
 
     /// The old and new items that may still be paired.
     pub(crate) fn unpaired(&self) -> [Vec<usize>; 2] {
-        [0, 1].map(|side| (0..self.is_done[side].len()).filter(|at| !self.is_done[side][*at]).into_vec())
+        [0, 1].map_each(|side| (0..self.is_done[side].len()).filter(|at| !self.is_done[side][*at]).into_vec())
     }
 
     /// Also pairs items that have only their place in common.
@@ -112,7 +113,7 @@ impl<'a> Matching<'a> {
 
     /// The marks of the old and new items that are not done.
     fn open(&self, mark: &dyn Fn(&Snapshot) -> Option<u64>) -> [Vec<Token>; 2] {
-        [0, 1].map(|side| {
+        [0, 1].map_each(|side| {
             let items = [self.before, self.after][side].iter().enumerate();
             items.filter(|(at, _)| !self.is_done[side][*at]).filter_map(|(at, item)| Some((mark(item)?, at))).into_vec()
         })
@@ -121,7 +122,7 @@ impl<'a> Matching<'a> {
     /// Of many equal items, those that keep their index or their order come first.
     fn pair_equal(&mut self, marks: &[Vec<Token>; 2]) {
         let left = |this: &Self| {
-            [0, 1].map(|side| marks[side].iter().copied().filter(|it| !this.is_done[side][it.1]).into_vec())
+            [0, 1].map_each(|side| marks[side].iter().copied().filter(|it| !this.is_done[side][it.1]).into_vec())
         };
         let ends = marks[0].iter().zip(&marks[1]).take_while(|(old, new)| old.0 == new.0);
         ends.for_each(|(old, new)| self.pair(old.1, new.1));
@@ -193,7 +194,9 @@ impl<'a> Matching<'a> {
             let Some(was) = sources[is].filter(|_| stays) else { continue };
             if was > start[0] && is > start[1] {
                 gaps.push(
-                    [0, 1].map(|side| (start[side]..[was, is][side]).filter(|at| !self.is_done[side][*at]).into_vec()),
+                    [0, 1].map_each(|side| {
+                        (start[side]..[was, is][side]).filter(|at| !self.is_done[side][*at]).into_vec()
+                    }),
                 );
             }
             start = [was + 1, is + 1];
@@ -271,7 +274,7 @@ pub(crate) fn print(data: &Snapshot) -> u64 {
 }
 
 pub(crate) fn mix(one: u64, other: u64) -> u64 {
-    xxhash_rust::xxh3::xxh3_64(&(u128::from(one) << 64 | u128::from(other)).to_le_bytes())
+    hash::xxh3_64(&(u128::from(one) << 64 | u128::from(other)).to_le_bytes())
 }
 
 /// Adds a hash of each telling value with its path, for one item. That of a string is odd.

@@ -1,5 +1,7 @@
 //! Plain data, with the ids of its items.
 
+use core::fmt::Write as _;
+
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -58,7 +60,7 @@ impl Snapshot {
             Self::Absent | Self::Same(_) => Value::Null,
             Self::Scalar(value) => value.clone(),
             Self::Foreign(_, blocks) => blocks.to_value(),
-            Self::List(items, _) => Value::List(items.iter().map(Self::to_value).collect()),
+            Self::List(items, _) => Value::List(items.iter().map(Self::to_value).into_vec()),
             Self::Map(entries) => {
                 let there = entries.iter().filter(|(_, data)| !data.is_absent());
                 let mut names = there.clone().filter_map(|(key, data)| Some((name_of(key)?, data))).into_vec();
@@ -148,7 +150,9 @@ pub(crate) fn name_of(key: &Value) -> Option<String> {
     match key {
         Value::Text(name) => Some(name.clone()),
         Value::Int(int) => {
-            Some(alloc::format!("{}{}", if *int < 0 { "-" } else { "" }, u64::try_from(int.unsigned_abs()).ok()?))
+            let mut name = String::from(if *int < 0 { "-" } else { "" });
+            write!(name, "{}", u64::try_from(int.unsigned_abs()).ok()?).ok()?;
+            Some(name)
         }
         _ => None,
     }
@@ -159,7 +163,8 @@ pub(crate) fn name_of(key: &Value) -> Option<String> {
 pub fn spell_id(id: Dot) -> String {
     let (mut text, writer) = (String::new(), u128::from_be_bytes(id.replica().to_bytes()));
     (0..32).rev().for_each(|digit| text.extend(char::from_digit((writer >> (4 * digit)) as u32 & 15, 16)));
-    alloc::format!("{text}:{}", id.counter())
+    _ = write!(text, ":{}", id.counter());
+    text
 }
 
 /// The opposite of [`spell_id`].

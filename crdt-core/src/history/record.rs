@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use super::{News, Step, Undone, forget};
 use crate::Built;
+use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
 use crate::state::edit::{Edit, Ledger, Reach, Scope};
 use crate::state::entries::Entries;
@@ -118,7 +119,7 @@ impl<'a, S: DotStore> Recorder<'a, S> {
     }
 
     pub(super) fn news(self, undone: Option<Undone>) -> News<S> {
-        let [removed, written] = [self.removed, self.written].map(|entries| entries.into_store(self.seed));
+        let [removed, written] = [self.removed, self.written].map_each(|entries| entries.into_store(self.seed));
         News { step: self.step, removed, written, undone, seed: self.seed }
     }
 

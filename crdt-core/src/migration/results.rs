@@ -80,7 +80,11 @@ impl Results {
                 known: dismissed,
                 user_edits: 0,
                 time_ms: time_ms.unwrap_or(0),
-                edits_seen: recorders.iter().filter_map(|it| Record::edits_seen(*it, writer)).max().unwrap_or(u64::MAX),
+                edits_seen: recorders
+                    .iter()
+                    .filter_map(|it| Record::edits_seen(*it, writer))
+                    .greatest()
+                    .unwrap_or(u64::MAX),
             };
             if has_rivals && result.is_live {
                 result.user_edits = count_edits(&result);
@@ -101,7 +105,7 @@ impl Results {
     /// Returns the best of the live results.
     pub(super) fn winner(&self) -> Option<&Candidate> {
         let live = || self.all.iter().filter(|result| result.is_live);
-        live().max_by_key(|result| {
+        live().greatest_by_key(|result| {
             let is_outdated = live().any(|other| self.outdates(other, result));
             (!is_outdated, result.user_edits > 0, u64::MAX - result.time_ms, result.edits_seen, result.writer)
         })

@@ -21,6 +21,12 @@ const SPARSE_PEAK_MIN: usize = 1_024;
 
 type Bits = [u64; WORDS];
 
+/// As `array::from_fn`, which takes more code in a page.
+#[inline]
+fn bits_of(word: impl Fn(usize) -> u64) -> Bits {
+    [word(0), word(1), word(2), word(3)]
+}
+
 type Visit<'v, P> = &'v mut dyn FnMut(DotRun, &P);
 
 /// dot → place, as pages of bits that vanish when empty: what is kept follows what is live, never what once was.
@@ -153,7 +159,7 @@ fn mask_of(run: Run, number: u64) -> Bits {
         let count = end.saturating_sub(number * PAGE + word as u64 * 64);
         if count < 64 { (1 << count) - 1 } else { u64::MAX }
     };
-    core::array::from_fn(|word| below(run.last + 1, word) & !below(run.first, word))
+    bits_of(|word| below(run.last + 1, word) & !below(run.first, word))
 }
 
 impl<P: Place> Places<P> {
@@ -400,7 +406,7 @@ impl<P: Place> Pages<P> {
             let (Ok(position) | Err(position)) = self.position(number);
             let Some(page) = self.0.get_mut(position).filter(|page| page.number <= run.last / PAGE) else { break };
             let wanted = mask_of(run, page.number);
-            let gone: Bits = core::array::from_fn(|word| page.bits[word] & wanted[word]);
+            let gone: Bits = bits_of(|word| page.bits[word] & wanted[word]);
             visit_bits(replica, page, gone, visit);
             for (first, count) in bit_runs(gone) {
                 let dots = DotRun::known(Dot::known(replica, page.number * PAGE + first as u64), count as u64);
@@ -441,7 +447,7 @@ fn visit_bits<P: Place>(
     wanted: Bits,
     visit: &mut (impl FnMut(DotRun, &P) + ?Sized),
 ) {
-    let chosen = core::array::from_fn(|word| page.bits[word] & wanted[word]);
+    let chosen = bits_of(|word| page.bits[word] & wanted[word]);
     if chosen == [0; WORDS] {
         return;
     }
@@ -652,7 +658,7 @@ impl<P: Place> Live<P> {
                 // Equal stretches are skipped before anything is computed for them.
                 if live != page.bits {
                     let seen = mask(seen, page.number);
-                    let gone = core::array::from_fn(|word| page.bits[word] & seen[word] & !live[word]);
+                    let gone = bits_of(|word| page.bits[word] & seen[word] & !live[word]);
                     let dot = |at: usize| Dot::known(replica, page.number * PAGE + at as u64);
                     retired.extend(bit_runs(gone).map(|(first, len)| DotRun::known(dot(first), len as u64)));
                 }

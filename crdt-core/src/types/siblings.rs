@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use crate::collections::nested::Nested as _;
 use crate::collections::slab::Slab;
 use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
@@ -52,7 +53,7 @@ impl<T> Siblings<T> {
 
     /// By dot.
     pub(crate) fn sorted(&self) -> Vec<&(Dot, T)> {
-        let mut entries: Vec<_> = self.iter().collect();
+        let mut entries: Vec<_> = self.iter().into_vec();
         entries.order_by_key(|(dot, _)| *dot);
         entries
     }

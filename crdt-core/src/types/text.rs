@@ -128,7 +128,7 @@ impl Text {
 
     /// Iterates over the text in pieces of a few hundred characters, without copying it.
     pub fn chunks(&self) -> impl Iterator<Item = &str> + Clone {
-        self.sequence.iter().flat_map(|sequence| sequence.texts())
+        self.sequence.iter().through(|sequence| sequence.texts())
     }
 
     /// Iterates over the characters.

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::{Dot, DotSet, DotStore as _, Edit, Element, GSet, Text};
@@ -60,7 +61,7 @@ impl<T: Element> Authors<T> {
     #[must_use]
     pub fn among(&self, dots: &DotSet) -> Vec<&T> {
         let of_run = |(replica, first, last)| {
-            let [first, last] = [first, last].map(|counter| Dot::known(replica, counter));
+            let [first, last] = [first, last].map_each(|counter| Dot::known(replica, counter));
             self.claims[self.up_to(first)..self.up_to(last)].iter().map(|(_, user)| user).chain(self.of(first))
         };
         let mut users = dots.runs().through(of_run).into_vec();

@@ -282,7 +282,7 @@ impl ConflictWatch {
     ) -> Option<Conflict> {
         let Lost { dots, path, winner, .. } = group.first()?;
         let shared = |other: &&Lost| path.iter().zip(&other.path).take_while(|(one, other)| one == other).count();
-        let mut path = path[..group.iter().map(shared).min()?].to_vec();
+        let mut path = path[..group.iter().map(shared).least()?].to_vec();
         path.pop_if(|step| matches!(step, Step::Element(_)));
         let at = Located::<S>::new(*dots, first_entry(&state.held, *dots), &self.shape);
         let visibility = at.watch(&state.held.store, Detail::All).0;

@@ -201,7 +201,7 @@ impl Calls {
         let due = self.due.into_iter().chain(self.confirmation_due());
         #[cfg(feature = "drive")]
         let due = due.chain(self.lag.due());
-        due.min()
+        due.least()
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -336,7 +336,7 @@ impl Calls {
         }
         let waiting = self.waiting.values().through(|waiting| [Some(waiting.by), waiting.again]).flatten();
         let asked = self.asked.values().map(|asked| asked.by);
-        self.due = waiting.chain(asked).chain(self.fresh_due).min();
+        self.due = waiting.chain(asked).chain(self.fresh_due).least();
     }
 
     /// Own edits have other dots. No peer was asked for the old ones (`ask.rs`), so no late answer can pass for one about the new.

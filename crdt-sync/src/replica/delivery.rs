@@ -11,6 +11,7 @@ mod withheld;
 use std::sync::Arc;
 
 use crdt_core::DotSet;
+use crdt_core::small::Nested as _;
 
 use self::fetches::Fetches;
 use self::gaps::Gaps;
@@ -59,7 +60,7 @@ impl<S: Model> Delivery<S> {
 
     pub(super) fn due(&self, view: &View<'_>, stats: &crate::wire::Stats) -> Option<Steady> {
         let rounds = view.peers.values().any(Peer::is_open).then(|| self.rounds.due(view, stats));
-        [rounds, self.gaps.due(), self.withheld.due(), self.repairs.deadline()].into_iter().flatten().min()
+        [rounds, self.gaps.due(), self.withheld.due(), self.repairs.deadline()].into_iter().flatten().least()
     }
 }
 

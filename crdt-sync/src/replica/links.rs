@@ -7,6 +7,8 @@ mod queue;
 
 use std::collections::VecDeque;
 
+use crdt_core::small::Nested as _;
+
 use self::peer::{GREET_EVERY, Peer, Rank};
 use self::queue::Held;
 use crate::model::Model;
@@ -80,7 +82,7 @@ impl<S: Model> Links<S> {
     }
 
     pub(super) fn due(&self) -> Option<Steady> {
-        self.peers.values().filter_map(Peer::greet_again).chain(self.announce_due).min()
+        self.peers.values().filter_map(Peer::greet_again).chain(self.announce_due).least()
     }
 
     /// Changes a peer. Returns the default if its link is down.

@@ -48,7 +48,7 @@ struct Wanted<S: Model> {
     entry: S::Delta,
     callers: Vec<Caller>,
     /// Rights of which a caller was told and that are not spent yet, each until when they stay here.
-    kept: VecDeque<(Steady, u64)>,
+    kept: Vec<(Steady, u64)>,
     /// How many were here when it was last looked.
     here: u64,
     /// Who was asked and has not answered, with what it had granted until then.
@@ -95,7 +95,7 @@ impl<S: Model> Wanted<S> {
         Self {
             entry,
             callers: Vec::new(),
-            kept: VecDeque::new(),
+            kept: Vec::new(),
             here: 0,
             asked: Few::new(),
             last: None,
@@ -117,7 +117,7 @@ impl<S: Model> Wanted<S> {
     }
 
     fn is_kept(&self, now: Steady) -> bool {
-        self.kept.back().is_some_and(|(until, _)| *until > now)
+        self.kept.last().is_some_and(|(until, _)| *until > now)
     }
 }
 
@@ -201,7 +201,7 @@ impl<S: Model> Rights<S> {
             !wanted.callers.is_empty() || wanted.is_kept(now.steady)
         });
         let due = counters.iter().filter(|wanted| !wanted.callers.is_empty()).through(|wanted| {
-            let freed = wanted.kept.front().map(|(until, _)| *until);
+            let freed = wanted.kept.first().map(|(until, _)| *until);
             wanted.callers.iter().map(|caller| caller.by).chain(wanted.again).chain(freed)
         });
         (self.due, self.counters) = (due.min(), counters);
@@ -219,7 +219,7 @@ impl<S: Model> Rights<S> {
             let is_here = caller.amount <= left;
             if is_here {
                 left -= caller.amount;
-                wanted.kept.push_back((now.steady + KEPT_FOR, caller.amount));
+                wanted.kept.push((now.steady + KEPT_FOR, caller.amount));
             } else if caller.amount <= all && caller.by > now.steady {
                 missing = missing.saturating_add(caller.amount);
                 return true;
@@ -291,7 +291,7 @@ impl<S: Model> Rights<S> {
             .holders()
             .filter(|(id, _)| !self.owns_rights_of(cx.view, *id) && !cx.view.roster.retired().contains_key(id));
         let holders: Vec<(ReplicaId, u64)> = holders.into_vec();
-        let (of, _) = holders.iter().copied().min_by_key(rank)?;
+        let (of, _) = holders.iter().copied().least_by_key(rank)?;
         let granted = counter.granted_by(of, to);
         let link = Self::way_to(cx, of, None)?;
         let ask = AskRights { of, to, hops: 0, granted, amount, entry: wanted.entry.clone() };

@@ -1,7 +1,7 @@
 //! The hashes of a sketch.
 
+use crdt_core::small::xxh3_64_with_seed;
 use crdt_core::{Dot, DotSet, ReplicaId};
-use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::terms::Config;
 

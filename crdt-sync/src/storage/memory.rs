@@ -16,7 +16,7 @@ pub struct MemoryStorage {
     received: DotSet,
     frontier: DotSet,
     log: BTreeMap<Own, LogRecord>,
-    feed: BTreeMap<u64, Vec<u8>>,
+    feed: crdt_core::small::BTreeMap<u64, Vec<u8>>,
     staged: BTreeMap<Dot, Vec<u8>>,
     retired: BTreeMap<ReplicaId, u64>,
     slot: Option<Vec<u8>>,
@@ -49,7 +49,7 @@ impl MemoryStorage {
         for own in &batch.log_drop {
             self.log.remove(own);
         }
-        for (number, row) in &batch.feed {
+        for (number, row) in batch.feed.iter() {
             match row {
                 Some(row) => self.feed.insert(*number, row.clone()),
                 None => self.feed.remove(number),

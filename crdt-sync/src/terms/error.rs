@@ -70,22 +70,27 @@ impl FrameError {
     }
 }
 
+// Only `u64` is formatted, so that a page loads one formatter.
 impl fmt::Display for FrameError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Damaged => write!(f, "the frame was damaged on its way: its check does not fit"),
             Self::Malformed(error) if error.is_newer() => write!(f, "the frame is of a newer version: {error}"),
             Self::Malformed(error) => write!(f, "malformed frame: {error}"),
-            Self::TooLarge { limit, allowed } => write!(f, "the frame exceeds the limit {limit} of {allowed}"),
-            Self::Version(version) => {
-                write!(f, "the frame uses protocol version {version}, which this build does not support")
+            Self::TooLarge { limit, allowed } => {
+                f.write_str("the frame exceeds the limit ")?;
+                f.write_str(limit)?;
+                write!(f, " of {allowed}")
             }
-            Self::Unsupported(kind) => write!(f, "messages of kind {kind} are not supported"),
+            Self::Version(version) => {
+                write!(f, "the frame uses protocol version {}, which this build does not support", u64::from(*version))
+            }
+            Self::Unsupported(kind) => write!(f, "messages of kind {} are not supported", u64::from(*kind)),
             Self::Extension { tag } => {
                 write!(f, "the frame requires extension {tag}, which this build does not support")
             }
             Self::OtherScope => write!(f, "the frame is about another scope"),
-            Self::OutOfTurn(kind) => write!(f, "a message of kind {kind} is not allowed at this point"),
+            Self::OutOfTurn(kind) => write!(f, "a message of kind {} is not allowed at this point", u64::from(*kind)),
             Self::CounterJump => write!(f, "a counter is implausibly far above the highest known one of its replica"),
             Self::Closed => write!(f, "the link was closed by this replica"),
             Self::Outdated => f.write_str(OUTDATED),

@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use xxhash_rust::xxh3::xxh3_64_with_seed;
+use crdt_core::small::xxh3_64_with_seed;
 
 /// Identifies a scope: the set of replicas that share one piece of data. Only replicas of the same scope synchronise.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

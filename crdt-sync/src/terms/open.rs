@@ -108,7 +108,9 @@ pub enum RefuseReason {
 impl fmt::Display for RefuseReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Version => return write!(f, "this replica supports protocol versions {0} to {0}", Open::VERSION),
+            Self::Version => {
+                return write!(f, "this replica supports protocol versions {0} to {0}", u64::from(Open::VERSION));
+            }
             Self::Schema => "the data here is of another type",
             Self::Mode => "this replica uses another delivery mode",
             Self::IdInUse => "another running replica uses this id",

@@ -44,7 +44,7 @@ impl Voters {
     /// # Errors
     /// If there are none, or more than [`COUNT_MAX`](Self::COUNT_MAX).
     pub fn new(ids: impl IntoIterator<Item = ReplicaId>) -> Result<Self, VotersError> {
-        let mut ids: Vec<ReplicaId> = ids.into_iter().collect();
+        let mut ids: Vec<ReplicaId> = ids.into_iter().into_vec();
         ids.order();
         ids.dedup();
         let count = ids.len();

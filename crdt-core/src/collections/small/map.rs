@@ -17,6 +17,20 @@ pub struct Map<K, V> {
     order: Ordered<usize>,
 }
 
+impl<K: Ord, V: PartialEq> PartialEq for Map<K, V> {
+    fn eq(&self, other: &Self) -> bool {
+        self.iter().eq(other.iter())
+    }
+}
+
+impl<K: Ord, V: Eq> Eq for Map<K, V> {}
+
+impl<K: Ord + core::fmt::Debug, V: core::fmt::Debug> core::fmt::Debug for Map<K, V> {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_map().entries(self.iter()).finish()
+    }
+}
+
 impl<K, V> Default for Map<K, V> {
     fn default() -> Self {
         Self { pairs: Vec::new(), order: Ordered::default() }

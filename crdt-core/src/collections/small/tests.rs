@@ -4,7 +4,9 @@ use core::ops::Bound::{Excluded, Included};
 
 use super::map::Map;
 use super::set::Set;
+use super::table::{Entry, Table};
 use super::vec::OneOrMore;
+use crate::collections::nested::Nested as _;
 
 fn dice() -> impl FnMut(usize) -> usize {
     let mut state = 1u64;
@@ -75,5 +77,50 @@ fn one_or_more_items_answer_as_a_vector_does() {
         assert_eq!(row.clone().spilled(), plain.len() > 1);
         row.shrink_to_fit();
         assert_eq!(row.spilled(), plain.len() > 1);
+    }
+}
+
+/// Slots share hashes, and those lie at the end of the buckets, so that probes collide and go round.
+#[test]
+fn a_hash_table_answers_as_a_set_does() {
+    let mut roll = dice();
+    for hashes in [1, 7, 1_000] {
+        let hash = |slot: &u32| u64::MAX - u64::from(slot * 31 % hashes);
+        let (mut table, mut set) = (Table::<u32>::with_capacity(roll(3)), BTreeSet::new());
+        for step in 0..3_000 {
+            let slot = roll(100) as u32;
+            let is_it = |other: &u32| *other == slot;
+            // It fills up and empties by turns.
+            match roll(if step / 500 % 2 == 0 { 4 } else { 40 }) {
+                0 if set.insert(slot) => table.insert_unique(hash(&slot), slot, hash),
+                1 => match table.entry(hash(&slot), is_it, hash) {
+                    Entry::Occupied(found) => assert_eq!(set.get(&slot), Some(found.get())),
+                    Entry::Vacant(room) => {
+                        room.insert(slot);
+                        assert!(set.insert(slot));
+                    }
+                },
+                2 => {
+                    table.shrink_to(roll(3), hash);
+                    table.reserve(roll(20), hash);
+                }
+                _ => assert_eq!(table.find_entry(hash(&slot), is_it).map(|it| it.remove()).is_ok(), set.remove(&slot)),
+            }
+            assert_eq!((table.len(), table.is_empty()), (set.len(), set.is_empty()));
+            assert!(table.len() <= table.capacity() && table.capacity() * 8 <= table.allocation_size());
+            assert!(set.iter().all(|slot| table.find(hash(slot), |other| other == slot) == Some(slot)), "step {step}");
+            assert_eq!(table.find_mut(hash(&slot), is_it).is_some(), set.contains(&slot));
+        }
+    }
+}
+
+#[test]
+fn searches_break_ties_as_the_standard_ones_do() {
+    let mut roll = dice();
+    for len in 0..20 {
+        let items = (0..len).map(|at| (roll(3), at)).into_vec();
+        assert_eq!((items.iter().least(), items.iter().greatest()), (items.iter().min(), items.iter().max()));
+        assert_eq!(items.iter().least_by_key(|item| item.0), items.iter().min_by_key(|item| item.0));
+        assert_eq!(items.iter().greatest_by_key(|item| item.0), items.iter().max_by_key(|item| item.0));
     }
 }

@@ -5,6 +5,7 @@
 
 use alloc::vec::Vec;
 
+use crate::collections::nested::Nested as _;
 use crate::data::matching::print;
 use crate::plain::{Snapshot, Stored, View};
 use crate::types::record::Slot;
@@ -46,7 +47,7 @@ impl<'a> Creation<'a> {
             |dot: Dot| dot.replica() == self.id.replica() && (self.id.counter()..=end).contains(&dot.counter());
         self.changed.iter().any(|(there, base, dots)| match (there.stored, base) {
             (Stored::Leaf(Node::Text(text)), Snapshot::Scalar(Value::Text(base))) => {
-                let (mut letters, mut rest) = (text.chunks().flat_map(str::chars), base.chars());
+                let (mut letters, mut rest) = (text.chunks().through(str::chars), base.chars());
                 text.origins().any(|run| {
                     run.iter().zip(&mut letters).any(|(dot, letter)| is_initial(dot) && !rest.any(|old| old == letter))
                 })

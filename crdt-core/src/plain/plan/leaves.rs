@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use super::{Planned, Planner, items_of};
 use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
+use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::data::diff::{merged, splices_between};
@@ -30,8 +31,8 @@ impl Planner {
 
     pub(super) fn leaf(&mut self, now: View<'_>, kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned {
         let empty = View { stored: Stored::Empty, ..now }.read();
-        let [base, next] = [base, next].map(|data| if data.is_absent() { &empty } else { data });
-        let spelled = [base, next].map(|data| now.shape.values.spelled_in(kind, data));
+        let [base, next] = [base, next].map_each(|data| if data.is_absent() { &empty } else { data });
+        let spelled = [base, next].map_each(|data| now.shape.values.spelled_in(kind, data));
         let (base, next) = (&*spelled[0], &*spelled[1]);
         let op = match (kind, base, next) {
             _ if base == next => return Ok(()),
@@ -45,8 +46,8 @@ impl Planner {
             #[cfg(feature = "markdown")]
             (Kind::RichText, ..) if now.shape.format.is_some() => return self.markdown(now, base, next),
             (Kind::RichText, ..) if self.knows_absent => {
-                let [base, next] =
-                    [base, next].map(|it| if let Snapshot::Foreign(number, _) = it { Some(*number) } else { None });
+                let [base, next] = [base, next]
+                    .map_each(|it| if let Snapshot::Foreign(number, _) = it { Some(*number) } else { None });
                 Op::Foreign(base, next)
             }
             _ if now.read() == *next => return Ok(()),
@@ -91,7 +92,7 @@ impl Planner {
     fn elements(&mut self, now: View<'_>, kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned {
         let stored = now.read();
         let (base, stored, next) = (items_of(base)?, items_of(&stored)?, items_of(next)?);
-        let [were, are, wanted] = [base, stored, next].map(Members::new);
+        let [were, are, wanted] = [base, stored, next].map_each(Members::new);
         for gone in stored.iter().filter(|element| were.has(element) && !wanted.has(element)) {
             if kind == Kind::GSet {
                 return Err(BadValue.because("nothing can be removed from a gSet"));
@@ -137,7 +138,8 @@ pub(super) fn weight_of(step: &Step) -> usize {
 }
 
 fn count(kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned<Op> {
-    let [base, next] = [base, next].map(|data| if let Snapshot::Scalar(value) = data { integer(value) } else { None });
+    let [base, next] =
+        [base, next].map_each(|data| if let Snapshot::Scalar(value) = data { integer(value) } else { None });
     let (base, next) = base.zip(next).ok_or(BadValue.because("expected an integer"))?;
     match (kind, next.saturating_sub(base).try_into()) {
         (Kind::BoundedCounter, _) => Err(Schema.because("a boundedCounter does not change by assignment")),

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use super::creation::Creation;
 use super::list::indexes_of;
 use crate::collections::align::{Index, Token, rising};
+use crate::collections::array::MapEach as _;
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
 use crate::data::matching::{Matching, TUPLE_MAX, id_of, is_numeric, is_telling, mix, print, votes_of};
@@ -62,7 +63,7 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
             return true;
         }
         let [were, are] = owners.get_or_insert_with(|| {
-            [old, &stored].map(|rows| Index::new((0..rows.len()).through(|at| leaves(&rows[at], at)).into_vec()))
+            [old, &stored].map_each(|rows| Index::new((0..rows.len()).through(|at| leaves(&rows[at], at)).into_vec()))
         });
         let (mine, mut kept, mut lost) = (leaves(&old[was], was), 0, 0);
         for (leaf, _) in &mine {

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use super::list::{Row, indexes_of};
 use super::present::displaced;
 use super::{Planned, Planner, entries_of, items_of};
+use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
 use crate::collections::small::BTreeMap;
 use crate::data::snapshot::ABSENT;
@@ -42,7 +43,7 @@ fn listed(data: &Snapshot) -> Planned<Vec<Listed<'_>>> {
     for (top, (name, _)) in TOPS.into_iter().enumerate() {
         let mut way = vec![top];
         for (row, node) in items_of(data.get(name).unwrap_or(&ABSENT))?.iter().enumerate() {
-            let parts @ [id, depth, data] = ["id", "depth", "data"].map(|part| node.get(part));
+            let parts @ [id, depth, data] = ["id", "depth", "data"].map_each(|part| node.get(part));
             let id = id.and_then(id_of);
             let depth = match depth {
                 None => 0,

@@ -7,11 +7,10 @@ use core::mem;
 
 use alloc::vec::Vec;
 
-use hashbrown::HashTable;
-
 use super::Causal;
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
+use crate::collections::small::HashTable;
 use crate::collections::sort::Sort as _;
 use crate::data::change;
 use crate::data::change::{Change, Observed, Outline, Path, Piece, Splice, Step};
@@ -104,7 +103,7 @@ pub(crate) struct Reporter<S: DotStore> {
     /// What is observed in an empty store is nothing, at the price of the way there.
     nothing: S,
     places: Vec<Touched>,
-    table: HashTable<usize>,
+    table: HashTable<u32>,
     seed: u64,
     entries: Vec<S::Entry>,
     /// What the steps of an edit have done to lists, and the index at which each item was first seen.
@@ -144,15 +143,15 @@ impl<S: DotStore> Reporter<S> {
 
     fn find(&mut self, path: &[Step], kinds: &[Kind]) -> Option<usize> {
         let Self { places, table, seed, .. } = self;
-        let is_it = |at: &usize| places[*at].kinds == kinds && places[*at].path == path;
+        let is_it = |at: &u32| places[*at as usize].kinds == kinds && places[*at as usize].path == path;
         if places.len() <= SCANNED_MAX {
-            return (0..places.len()).find(is_it);
+            return (0..places.len() as u32).find(is_it).map(|at| at as usize);
         }
-        let hash = |at: &usize| hash::of(*seed, &places[*at].path[..]);
-        for at in table.len()..places.len() {
+        let hash = |at: &u32| hash::of(*seed, &places[*at as usize].path[..]);
+        for at in table.len() as u32..places.len() as u32 {
             table.insert_unique(hash(&at), at, hash);
         }
-        table.find(hash::of(*seed, path), is_it).copied()
+        table.find(hash::of(*seed, path), is_it).map(|at| *at as usize)
     }
 
     fn add(&mut self, path: Path, kinds: Vec<Kind>, entry: usize, before: Observed) -> usize {

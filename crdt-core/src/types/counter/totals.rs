@@ -173,7 +173,7 @@ impl<T: Total> Totals<T> {
     pub(super) fn greatest(&self, replica: ReplicaId, part: Part) -> (u64, u64) {
         match self.parts.as_ref().filter(|parts| parts.has(replica)) {
             Some(parts) => parts.greatest(replica, part),
-            None => self.rows_of(replica).map(|row| (row.total.amount(part), row.counter)).max(),
+            None => self.rows_of(replica).map(|row| (row.total.amount(part), row.counter)).greatest(),
         }
         .unwrap_or_default()
     }

@@ -88,7 +88,7 @@ impl<M: Removable> Items<M> {
         let (full, kept, moved) = (count_of(FULL), count_of(KEPT), count_of(MOVED));
         // An item takes far more memory than a byte. What is in it counts by itself.
         from.charge((count_of(INSERTED) + moved) as u64)?;
-        let moves = (0..moved).map(|_| from.zigzag()).collect::<Result<Vec<_>, _>>()?;
+        let moves = (0..moved).map(|_| from.zigzag()).try_into_vec()?;
         let mut kept = if kept > 0 { EwFlag::decode_many(kept, from)? } else { Vec::new() }.into_iter();
         let data = if full > 0 { from.deeper(|from| M::decode_many(full, from))? } else { Vec::new() };
         let (mut moves, mut data) = (moves.into_iter(), data.into_iter());

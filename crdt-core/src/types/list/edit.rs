@@ -185,7 +185,7 @@ impl<M: Removable> Items<M> {
     }
 
     pub(super) fn moves_of(&self, item: &Name) -> Vec<Dot> {
-        self.find(item).map(|slot| self.moves.of(slot).map(|(dot, _)| dot).collect()).unwrap_or_default()
+        self.find(item).map(|slot| self.moves.of(slot).map(|(dot, _)| dot).into_vec()).unwrap_or_default()
     }
 
     /// The moves of items that are not there, and those inside them, each with the id of its item.

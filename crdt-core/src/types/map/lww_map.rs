@@ -73,7 +73,7 @@ struct Write<T> {
 }
 
 fn winner<T: Ord>(writes: &Ordered<Write<T>>) -> Option<&Write<T>> {
-    writes.iter().max_by_key(|write| (write.stamp, write.dot, &write.value))
+    writes.iter().greatest_by_key(|write| (write.stamp, write.dot, &write.value))
 }
 
 fn value<T: Ord>(writes: &Ordered<Write<T>>) -> Option<&T> {

@@ -6,13 +6,12 @@ use core::hash::Hash;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use hashbrown::HashTable;
-
 use super::node::Node;
 use crate::Kind;
 use crate::collections::hash;
 use crate::collections::keyed::Found;
 use crate::collections::nested::Nested as _;
+use crate::collections::small::HashTable;
 use crate::collections::sort::Sort as _;
 
 /// Up to so many names are compared one by one.

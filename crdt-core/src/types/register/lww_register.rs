@@ -93,7 +93,7 @@ impl<T: Element> LwwRegister<T> {
 
     pub(crate) fn winner(&self) -> Option<(Dot, (Timestamp, &T))> {
         let writes = self.siblings.iter().map(|(_, write)| write);
-        writes.max_by_key(|Write { dot, stamp, value }| (stamp, dot, value)).map(Write::parts)
+        writes.greatest_by_key(|Write { dot, stamp, value }| (stamp, dot, value)).map(Write::parts)
     }
 
     /// Returns the writes by dot.

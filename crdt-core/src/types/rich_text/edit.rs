@@ -12,6 +12,7 @@ use super::store::{Part, RichTextEntry};
 use super::style::{Held, Shape, Style};
 use super::window::{WHOLE, Window};
 use super::{EMBED, Expand, Flow, FlowId, Rewrite, RichText};
+use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::types::text::bounds;
@@ -230,7 +231,7 @@ impl FlowEdit<'_, '_> {
             return;
         }
         // Those of an earlier epoch belong to another block.
-        let epoch = rivals.iter().map(|held| held.style.epoch()).max().unwrap_or(0);
+        let epoch = rivals.iter().map(|held| held.style.epoch()).greatest().unwrap_or(0);
         let mut old = rivals.iter().filter(|held| held.style.epoch() == epoch).map(|held| held.dot).into_vec();
         let is_stored = value != Value::Null || how.is_some() || old.len() < rivals.len();
         originals.iter().filter(|held| flow.copies_of(&held.style) < 2).for_each(|held| old.push(held.dot));
@@ -300,7 +301,7 @@ impl FlowEdit<'_, '_> {
 }
 
 fn rank_above(rivals: &[&Held]) -> u64 {
-    rivals.iter().map(|held| held.style.rank.saturating_add(1)).max().unwrap_or(0)
+    rivals.iter().map(|held| held.style.rank.saturating_add(1)).greatest().unwrap_or(0)
 }
 
 /// The strokes that some blocks should have once a range in them is replaced.
@@ -311,7 +312,7 @@ fn wanted(window: &Window<'_>, old: &Range<usize>, text: &str) -> Vec<Stroke> {
     let (before, after) = (at.checked_sub(1).filter(is_letter), Some(at).filter(is_letter));
     let mut wanted = Vec::new();
     for strokes in strokes.chunk_by(|one, other| one.1.key == other.1.key) {
-        let [left, right] = [before, after].map(|at| style_at(strokes, &strokes[0].1.key, at?));
+        let [left, right] = [before, after].map_each(|at| style_at(strokes, &strokes[0].1.key, at?));
         let expands = |style: &&Arc<Style>| style.shape.expand() == Expand::After;
         let typed = match (before, after) {
             (_, Some(_)) if !old.is_empty() => right,

@@ -65,7 +65,7 @@ fn is_copy(rank: u64) -> bool {
 }
 
 fn top_rank(styles: &[&Held], name: &str) -> Option<u64> {
-    styles.iter().filter(|held| held.style.name() == name).map(|held| held.style.rank).max()
+    styles.iter().filter(|held| held.style.name() == name).map(|held| held.style.rank).greatest()
 }
 
 impl FlowEdit<'_, '_> {

@@ -12,11 +12,22 @@ use crate::types::sequence::{Anchor, Name};
 
 const NOTES_MAX: usize = 128;
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 pub(super) struct Journal {
     /// A hash of all that came and went. A count would not tell this store from one that is built in its place.
     revision: u64,
     notes: VecDeque<Note>,
+}
+
+/// The derived one would take a page 1 kB of code.
+impl Clone for Journal {
+    fn clone(&self) -> Self {
+        let mut notes = VecDeque::new();
+        for note in &self.notes {
+            notes.push_back(note.clone());
+        }
+        Self { revision: self.revision, notes }
+    }
 }
 
 #[derive(Clone)]

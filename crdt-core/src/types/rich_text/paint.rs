@@ -9,6 +9,7 @@ use super::parts::joined;
 use super::style::{Held, Style};
 use super::window::Window;
 use super::{EMBED, Mark, Passage};
+use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
 use crate::collections::small::BTreeSet;
 use crate::collections::sort::Sort as _;
@@ -51,7 +52,7 @@ impl<'a> Window<'a> {
         for (index, mark) in
             self.marks.iter().enumerate().filter(|(index, mark)| is_chosen(*index) && !mark.range.is_empty())
         {
-            ends.extend([mark.range.start, mark.range.end].map(|at| (mark.held.style.key.as_str(), at, index)));
+            ends.extend([mark.range.start, mark.range.end].map_each(|at| (mark.held.style.key.as_str(), at, index)));
         }
         ends.order();
         // Inverted, so that the winner comes first.
@@ -85,7 +86,7 @@ impl<'a> Window<'a> {
         let shown = self.strokes();
         let mut cuts = Vec::new();
         for (range, style) in shown.iter().chain(wanted) {
-            cuts.extend([range.start, range.end].map(|at| (style.key.as_str(), at)));
+            cuts.extend([range.start, range.end].map_each(|at| (style.key.as_str(), at)));
         }
         cuts.order();
         let mut corrections = Vec::<(Stroke, bool)>::new();

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use super::id::{new_table, track_between};
 use super::style::TABLE;
 use super::{Flow, FlowEdit, FlowId, RichText};
+use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::state::edit::dots_of;
@@ -187,7 +188,7 @@ impl Edit<'_, RichText> {
     /// Inserts so many empty rows or columns before the one at an index. Beyond the limits of a [`Table`], that is too large.
     pub fn insert_tracks(&mut self, table: &str, axis: Axis, index: usize, count: usize) {
         let now = self.table(table);
-        let (tracks, mut size) = (now.tracks(axis), now.tracks.each_ref().map(Vec::len));
+        let (tracks, mut size) = (now.tracks(axis), now.tracks.each_ref().map_each(Vec::len));
         size[axis as usize] = tracks.len().saturating_add(count);
         if index > tracks.len() {
             return self.refuse(EditError::OutOfBounds { at: index, len: tracks.len() });

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use super::style::{Held, IDS, Shape, Style};
 use super::window::{WHOLE, Window};
 use super::{Axis, Flow, FlowId, RichText};
+use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
 use crate::state::query::{Hidden, Visibility};
 use crate::types::sequence::Name;
@@ -69,7 +70,7 @@ impl Flow {
             }
         }
         let Some((rival, lost)) = chosen else { return };
-        visibility.values = Some([&style.value, &rival.value].map(|value| Fields::of(&[(&style.key, value)])));
+        visibility.values = Some([&style.value, &rival.value].map_each(|value| Fields::of(&[(&style.key, value)])));
         *style = self.on_top(if visibility.confirms { rival } else { style }, names);
         if visibility.confirms {
             let name = |at: &usize| Some(self.order().name(self.order().point_at(*at)?));
@@ -112,7 +113,8 @@ impl RichText {
                 window.marks.iter().filter(covers).map(|mark| mark.held).into_vec()
             }
         };
-        let winner = rivals.into_iter().filter(|held| held.style.key == style.name()).max_by_key(|held| &held.style);
+        let winner =
+            rivals.into_iter().filter(|held| held.style.key == style.name()).greatest_by_key(|held| &held.style);
         let shown = winner.map_or(&Value::Null, |held| &held.style.value);
         if *shown == style.value || style.is_part_of(shown) {
             // A null mark with nothing below it.
@@ -128,7 +130,7 @@ impl RichText {
             None => Hidden::Removed,
         });
         visibility.origin = names.first().map(Name::id);
-        visibility.values = Some([&style.value, shown].map(|value| Fields::of(&[(&style.key, value)])));
+        visibility.values = Some([&style.value, shown].map_each(|value| Fields::of(&[(&style.key, value)])));
         if is_replaced && style.shape > Shape::Element {
             flow.judge_parts(&window, (style, names), visibility);
         } else if let Some(winner) = winner.filter(|_| !is_removal) {

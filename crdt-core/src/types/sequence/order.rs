@@ -1,18 +1,15 @@
 //! The order of all elements of a sequence, known from their names alone.
 
 use core::cmp::Ordering;
-use core::hash::BuildHasher;
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
-
-use foldhash::fast::FixedState;
-use hashbrown::HashTable;
 
 use super::DEPTH_MAX;
 use super::branch::{Branch, Hook};
 use super::rope::Span;
 use crate::clock::by_id;
-use crate::collections::small::SmallVec;
+use crate::collections::small::{HashTable, SmallVec};
 use crate::{Dot, ReplicaId};
 
 /// The slot of the root: a branch with one element, number 0, which nobody sees. Everything hangs on it.
@@ -43,8 +40,36 @@ pub(crate) struct Order {
     recent: u32,
     /// Some deep branches that were looked up: the caller's copy, the copy here, and its slot. A lookup walks up only to the
     /// nearest of them. Otherwise each new branch, which takes a peer four bytes, could cost a thousand steps.
-    landmarks: HashTable<(Branch, Branch, u32)>,
+    landmarks: Option<Box<Landmarks>>,
     seed: u64,
+}
+
+#[derive(Clone, Default)]
+struct Landmarks {
+    all: Vec<(Branch, Branch, u32)>,
+    /// Finds them by the address of the caller's copy.
+    table: HashTable<u32>,
+}
+
+impl Landmarks {
+    fn position(&self, theirs: &Branch) -> Option<usize> {
+        self.table.find(theirs.address_hash(), |at| self.all[*at as usize].0.is(theirs)).map(|at| *at as usize)
+    }
+
+    fn insert(&mut self, landmark: (Branch, Branch, u32)) {
+        if let Some(at) = self.position(&landmark.0) {
+            self.all[at] = landmark;
+            return;
+        }
+        let at = self.all.len() as u32;
+        self.all.push(landmark);
+        let hash_of = |at: &u32| self.all[*at as usize].0.address_hash();
+        self.table.insert_unique(hash_of(&at), at, hash_of);
+    }
+
+    fn heap_bytes(&self) -> usize {
+        size_of::<Self>() + self.all.capacity() * size_of::<(Branch, Branch, u32)>() + self.table.allocation_size()
+    }
 }
 
 #[derive(Clone)]
@@ -64,7 +89,10 @@ struct Node {
 fn hash(seed: u64, above: u32, branch: &Branch) -> u64 {
     let (hook, head) = (branch.hook(), branch.head());
     let writer = by_id::hash(head.replica(), seed);
-    FixedState::with_seed(seed).hash_one((above, hook.index, hook.side as u8, hook.rank, writer, head.counter()))
+    crate::collections::hash::of(
+        writer,
+        &(u64::from(above) << 8 | hook.side as u64, hook.index, hook.rank, head.counter()),
+    )
 }
 
 /// The branches below a depth on the way to this one. The topmost comes last.
@@ -78,7 +106,7 @@ impl Order {
     pub(crate) fn with_seed(seed: u64) -> Self {
         let root = Node { branch: None, above: ROOT, jump: ROOT, depth: 0, uses: 0 };
         let (free, table) = (Vec::new(), HashTable::new());
-        Self { nodes: Vec::from([root]), free, table, recent: ROOT, landmarks: HashTable::new(), seed }
+        Self { nodes: Vec::from([root]), free, table, recent: ROOT, landmarks: None, seed }
     }
 
     #[cfg_attr(crdt_small, inline(always))]
@@ -155,7 +183,8 @@ impl Order {
     /// The slot of the nearest landmark on the way up from a branch, or the root.
     fn landmark_above(&self, branch: &Branch) -> u32 {
         let slot_of = |step: &Branch| {
-            let (_, ours, slot) = self.landmarks.find(step.address_hash(), |(theirs, ..)| theirs.is(step))?;
+            let landmarks = self.landmarks.as_ref()?;
+            let (_, ours, slot) = &landmarks.all[landmarks.position(step)?];
             // The slot may have been freed since.
             self.branch(*slot)?.is(ours).then_some(*slot)
         };
@@ -164,14 +193,12 @@ impl Order {
 
     fn note_landmark(&mut self, theirs: &Branch, slot: u32) {
         // A landmark keeps the caller's branches in memory, so their number has a limit.
-        if self.landmarks.len() > 4 * self.len() / LANDMARKS_APART as usize {
-            self.landmarks.clear();
+        if self.landmarks.as_ref().is_some_and(|it| it.all.len() > 4 * self.len() / LANDMARKS_APART as usize) {
+            self.landmarks = None;
         }
         let ours = self.known(slot).clone();
-        let hash_of = |(theirs, ..): &(Branch, Branch, u32)| theirs.address_hash();
         for copy in [theirs, &ours] {
-            let landmark = (copy.clone(), ours.clone(), slot);
-            self.landmarks.entry(copy.address_hash(), |(other, ..)| other.is(copy), hash_of).insert(landmark);
+            self.landmarks.get_or_insert_default().insert((copy.clone(), ours.clone(), slot));
         }
     }
 
@@ -384,7 +411,7 @@ impl Order {
         self.nodes.capacity() * size_of::<Node>()
             + self.free.capacity() * size_of::<u32>()
             + self.table.allocation_size()
-            + self.landmarks.allocation_size()
+            + self.landmarks.as_deref().map_or(0, Landmarks::heap_bytes)
             + self.len() * BRANCH_BYTES
     }
 }

@@ -318,7 +318,7 @@ impl Rope {
 
     /// All texts, in order.
     pub(crate) fn texts(&self) -> impl Iterator<Item = &str> + Clone {
-        self.blocks.iter().flat_map(|block| block.leaves.iter().map(|leaf| &*leaf.text))
+        self.blocks.iter().through(|block| block.leaves.iter().map(|leaf| &*leaf.text))
     }
 
     /// Notes that a change is about to be made at a gap. Returns how many elements a reader sees before it in its leaf.

@@ -101,7 +101,9 @@ impl<M: Removable> Edit<'_, Forest<M>> {
     pub fn remove(&mut self, node: Dot) -> bool {
         let Ok((tree, _)) = self.find(node) else { return false };
         let mut nodes = Vec::from([node]);
-        nodes.extend(tree.descendants(Parent::Node(node)).map(|(node, _)| node));
+        for (node, _) in tree.descendants(Parent::Node(node)) {
+            nodes.push(node);
+        }
         self.remove_nodes(nodes);
         true
     }

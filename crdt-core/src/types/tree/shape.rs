@@ -266,7 +266,7 @@ impl Shape {
                 is_worn |= *cycles > CYCLES_MAX;
             }
             let weight = |at: &usize| self.edge_of(way[*at]).map(|edge| graph.weight(edge));
-            let loser = cycle.max_by_key(weight).expect("a cycle has a node");
+            let loser = cycle.greatest_by_key(weight).expect("a cycle has a node");
             node = way[loser];
             way.drain(loser..).for_each(|passed| self.seats[row(passed)].walk = start);
             self.set_listed(graph, node, false);

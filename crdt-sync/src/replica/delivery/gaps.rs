@@ -90,10 +90,10 @@ impl Gaps {
         parked: &DotSet,
         needs: &DotSet,
     ) -> Vec<(PeerId, DotSet)> {
-        let mut holders = view.partners(|_, _| true);
+        let holders = view.partners(|_, _| true);
         let turn = self.looks % holders.len().max(1);
-        holders.rotate_left(turn);
-        let holders = holders.iter().filter_map(|link| Some((*link, view.peers.get(link)?)));
+        let in_turn = (turn..turn + holders.len()).map(|at| holders[at % holders.len()]);
+        let holders = in_turn.filter_map(|link| Some((link, view.peers.get(&link)?)));
         let mut unclaimed = holders.clone().fold(wanted.clone(), |left, (_, peer)| left.difference(&peer.acked));
         // Who has what a call waits for may not have said so yet: whoever's turn it is may know.
         let mut needed = needs.intersection(&unclaimed);

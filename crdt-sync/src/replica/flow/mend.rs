@@ -47,7 +47,9 @@ impl<S: Model> Replica<S> {
         });
         let complete = before.filter(|_| completes).map(|transfer| Transfer { done: transfer.total, ..transfer });
         let progress = self.delivery.repairs.transfer(from).or(complete).filter(|after| before != Some(*after));
-        self.events.extend(progress.map(Event::Progress));
+        if let Some(progress) = progress {
+            self.events.push_back(Event::Progress(progress));
+        }
         self.carry_out(actions, now);
         self.tell_repair(from);
     }

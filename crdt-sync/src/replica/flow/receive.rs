@@ -307,7 +307,9 @@ impl<S: Model> Replica<S> {
             #[cfg(feature = "drive")]
             {
                 let unfit = delta.mismatches().into_iter().filter(|value| moves.added.contains(value.dot)).into_vec();
-                self.events.extend((!unfit.is_empty()).then_some(Event::Mismatches(unfit)));
+                if !unfit.is_empty() {
+                    self.events.push_back(Event::Mismatches(unfit));
+                }
             }
             self.merge_changes(delta)
         } else {

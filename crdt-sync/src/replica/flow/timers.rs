@@ -34,7 +34,7 @@ impl<S: Model> Replica<S> {
         ]
         .into_iter()
         .flatten()
-        .min()
+        .least()
     }
 
     /// Runs all timers that are due. Calling it too early does no harm.
@@ -179,11 +179,11 @@ impl<S: Model> Replica<S> {
             .filter(|dots| dots.replica_count() <= MANY_WRITERS)
             .cloned()
             .map(Known::of);
-        let mut rows = self.roster.active().chain(own.iter().map(|own| (self.id(), own))).into_vec();
+        let rows = self.roster.active().chain(own.iter().map(|own| (self.id(), own))).into_vec();
         let start = self.draw.below(rows.len());
         let full = self.view().frame_bytes_max(chosen) / 2;
         // As much as fits a frame; from another place on each time, so that each row has its turn.
-        rows.rotate_left(start);
+        let rows = (start..start + rows.len()).map(|at| rows[at % rows.len()]).into_vec();
         let rows = self.links.take_untold(chosen, &rows, &self.roster, full);
         if !rows.is_empty() {
             self.send(chosen, Message::Known(rows));

@@ -236,7 +236,8 @@ impl<S: Model> Log<S> {
             self.memory_bytes -= item.len;
             // The oldest leave first, so it is near the front.
             if let Some(at) = self.in_memory.iter().position(|other| *other == own) {
-                self.in_memory.remove(at);
+                (0..at).rev().for_each(|before| self.in_memory.swap(before, before + 1));
+                self.in_memory.pop_front();
             }
         }
         dropped.push(own);

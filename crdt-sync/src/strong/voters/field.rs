@@ -6,6 +6,7 @@
 //! Every record keeps fields that it does not know, so an application declares nothing. `remove` and `retire_all` leave
 //! the elements, and only those count that a commit wrote.
 
+use crdt_core::small::Nested as _;
 use crdt_core::{Causal, Delta, Document, Dot, DotStore, ReplicaId, Value, Writer};
 
 use super::Electorate;
@@ -60,7 +61,7 @@ impl Electorate {
 
     /// The voters, and then the next ones. Some may be both.
     pub(crate) fn everybody(&self) -> impl Iterator<Item = ReplicaId> {
-        self.voters.ids().iter().chain(self.next.iter().flat_map(Voters::ids)).copied()
+        self.voters.ids().iter().chain(self.next.iter().through(Voters::ids)).copied()
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
@@ -68,8 +69,7 @@ impl Electorate {
         let (count, rest) = rest.split_first()?;
         let (ids, []) = rest.as_chunks() else { return None };
         let (voters, next) = ids.split_at_checked(usize::from(*count))?;
-        let set =
-            |ids: &[[u8; 16]]| Voters::new(ids.iter().copied().map(ReplicaId::from_bytes).collect::<Vec<_>>()).ok();
+        let set = |ids: &[[u8; 16]]| Voters::new(ids.iter().copied().map(ReplicaId::from_bytes).into_vec()).ok();
         let next = if next.is_empty() { None } else { Some(set(next)?) };
         Some(Self { revision: u32::from_le_bytes(*revision), voters: set(voters)?, next })
     }

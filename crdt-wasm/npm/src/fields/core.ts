@@ -271,11 +271,6 @@ export class Core {
     }
   }
 
-  /** Whether the function of a commit runs. */
-  get isDrafting(): boolean {
-    return this.#group !== undefined;
-  }
-
   /** The id under which edits are made now. */
   get writer(): string {
     return this.#group ?? this.machine.replica;
