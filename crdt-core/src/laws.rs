@@ -15,7 +15,7 @@
 //! # Testing a type
 //!
 //! For a type that has only a [`Merge`](crate::Merge), implement [`EnrolledState`] and test [`StateBased`]. [`fuzz_subject`] runs
-//! the same checks in a fuzz target. `docs/own-types.md` shows both.
+//! the same checks in a fuzz target. `docs/guides/rust/own-types.md` shows both.
 //!
 //! For any other type, the tests need to know how to edit it and read its value ([`Enrolled`], or [`EnrolledPlain`] for a
 //! plain lattice), and what the value should be ([`Specification`](spec::Specification)). For the types of this crate all of

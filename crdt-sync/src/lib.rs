@@ -27,7 +27,7 @@
 //!
 //! | you build | take | feature |
 //! |---|---|---|
-//! | an application whose users have documents | `Documents` of the `prelude`; `docs/rust.md` is its guide | `documents` |
+//! | an application whose users have documents | `Documents` of the `prelude`; `docs/guides/rust/documents.md` is its guide | `documents` |
 //! | servers or devices that sync with each other | `drive::Node`; see the `README.md` in this crate's folder | `drive`, `redb` |
 //! | the server for both, and for browsers | the program `crdt-relay` | `relay` |
 //!
@@ -43,7 +43,7 @@
 //! | that an edit survives the loss of its server | [`Ack::Majority`] |
 //! | a transaction, or one order | a [commit](Replica::propose), and [`Level::linearizable`] |
 //!
-//! `docs/choosing.md` in the repository goes by the kind of data.
+//! `docs/concepts/choosing.md` in the repository goes by the kind of data.
 //!
 //! # Terms
 //!
@@ -62,7 +62,7 @@
 //!   and drops one only where its data type says so. A replica that returns after any time does not bring removed data back.
 //! * A replica refuses to open a damaged store, and never treats missing data as removed. `RedbStorage::rescue` starts an
 //!   empty store that peers fill.
-//! * A restored store takes a new id. `docs/restores.md` names the restores that it cannot detect: those can lose edits.
+//! * A restored store takes a new id. `docs/internals/restores.md` names the restores that it cannot detect: those can lose edits.
 //! * Input from peers never causes a panic, and uses bounded memory apart from the data itself, which a
 //!   [quota](Replica::set_quota) can bound. Members of a scope are trusted not to forge each
 //!   other's dots.

@@ -5,7 +5,7 @@
 //! ```text
 //!   roster · identity · journal · links · voting ──► View ──► delivery · rescue · order · calls · rights · quota · conflicts
 //! ```
-//! `flow/` takes each input through the parts, and applies their actions. `docs/architecture.md` has the whole picture.
+//! `flow/` takes each input through the parts, and applies their actions. `docs/internals/architecture.md` has the whole picture.
 
 mod calls;
 mod conflicts;

@@ -1,5 +1,5 @@
 # Runs examples/service on Kubernetes: three voters with volumes, and any number of workers without.
-# No cluster has run this manifest. docs/service.md has the steps.
+# No cluster has run this manifest. docs/guides/rust/service.md has the steps.
 
 # The seed. Its name resolves to all pods, also to those that are not ready, as a pod needs its peers to become ready.
 apiVersion: v1

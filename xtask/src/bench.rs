@@ -6,9 +6,9 @@
 //!
 //! `cargo xtask bench rich`: random commands, hard pairs of edits, and keystrokes, in ProseMirror with each library's binding.
 //!
-//! `cargo xtask bench levels`: what reads at each level, acknowledgements and commits cost, for `docs/performance.md`.
+//! `cargo xtask bench levels`: what reads at each level, acknowledgements and commits cost, for `docs/reference/performance.md`.
 //!
-//! `cargo xtask bench scale`: many replicas, documents and nodes, for `docs/scale.md`.
+//! `cargo xtask bench scale`: many replicas, documents and nodes, for `docs/reference/scale.md`.
 //!
 //! `cargo xtask bench web [TRACE]`: the public workloads B1 to B4 with the package, as it was built last by `cargo xtask wasm`,
 //! beside its peers in Node. The peers are pinned in `benches/web`, so that the package itself stays free of them.

@@ -29,8 +29,14 @@ const MISUSE: &str = "xtask/new_user/misuse";
 
 /// Pages that share dependencies. The first `toml` block that names one of our crates gives them.
 const PAGES: [&[&str]; 2] = [
-    &["README.md", "docs/rust.md", "crdt-core/README.md"],
-    &["crdt-sync/README.md", "docs/consistency.md", "docs/sessions.md", "docs/restores.md", "docs/types.md"],
+    &["README.md", "docs/guides/rust/documents.md", "crdt-core/README.md"],
+    &[
+        "crdt-sync/README.md",
+        "docs/concepts/consistency.md",
+        "docs/concepts/sessions.md",
+        "docs/internals/restores.md",
+        "docs/types/README.md",
+    ],
 ];
 
 const PRODUCT_SURFACE_DEPENDENCIES: &str = r#"crdt-core = { version = "*", features = ["derive", "serde"] }

@@ -1,4 +1,4 @@
-//! All documents of a user: in one store, and over one socket to a relay (feature `documents`). `docs/rust.md` is the guide.
+//! All documents of a user: in one store, and over one socket to a relay (feature `documents`). `docs/guides/rust/documents.md` is the guide.
 //!
 //! ```text
 //! status.rs     how a document stands           doc.rs        an open document

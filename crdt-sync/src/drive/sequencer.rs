@@ -8,7 +8,7 @@
 //! Open each node of the scope with [`Node::open_with_sequencer`]. Commits, linearizable reads, leases and
 //! [transactions](super::across) then need no voters and no majority: one node and the sequencer are enough.
 //!
-//! The features `sequencer-etcd` and `sequencer-postgres` bring two sequencers. `docs/sequencers.md` says when to choose which.
+//! The features `sequencer-etcd` and `sequencer-postgres` bring two sequencers. `docs/operation/sequencers.md` says when to choose which.
 //!
 //! **Source.** Balakrishnan et al., *Tango: Distributed Data Structures over a Shared Log* (SOSP 2013), also keeps the data at
 //! the clients and only the order in a log.

@@ -1,6 +1,6 @@
 //! Rescue: notices that own edits have taken dots which a peer already has, and saves these edits.
 //!
-//! That happens if a store was put back unnoticed, or somebody else has used the id. `docs/restores.md` has the cases.
+//! That happens if a store was put back unnoticed, or somebody else has used the id. `docs/internals/restores.md` has the cases.
 
 mod checkpoints;
 pub(super) mod guard;

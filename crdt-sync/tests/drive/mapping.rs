@@ -1,4 +1,4 @@
-//! The table of values in `docs/rust.md`. The package's `mapping.test.mjs` is the other half: each reads what the other wrote.
+//! The table of values in `docs/guides/rust/documents.md`. The package's `mapping.test.mjs` is the other half: each reads what the other wrote.
 
 use std::collections::BTreeMap;
 

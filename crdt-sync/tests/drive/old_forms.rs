@@ -1,4 +1,4 @@
-//! Lines of programs that were written for release `b7c24c6`: as they were, or as `docs/upgrading.md` changes them.
+//! Lines of programs that were written for release `b7c24c6`: as they were, or as `docs/reference/upgrading.md` changes them.
 
 use std::time::Duration;
 

@@ -502,7 +502,7 @@ async fn the_default_log_and_the_metrics_say_why_nobody_gets_through() {
         drop(peer.accept().await.unwrap());
     }
     let metrics = program.get("/metrics").await;
-    let mut alerts = include_str!("../../../docs/choosing.md").split('`');
+    let mut alerts = include_str!("../../../docs/concepts/choosing.md").split('`');
     let alert = alerts.find(|name| name.starts_with("crdt_sync_violations")).unwrap();
     assert!(metrics.contains(&format!("\n{alert}{{")) && metrics.contains("\"origin\"} 1"), "{metrics}");
     drop(client);

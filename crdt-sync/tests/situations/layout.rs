@@ -1,4 +1,4 @@
-//! Who may import whom. `docs/architecture.md` has the picture.
+//! Who may import whom. `docs/internals/architecture.md` has the picture.
 
 mod core;
 mod page;

@@ -1,4 +1,4 @@
-//! What a reader, a writer and a server can cause at a voter: the table of `docs/security.md`, cell by cell.
+//! What a reader, a writer and a server can cause at a voter: the table of `docs/operation/security.md`, cell by cell.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-// The table of values in `docs/rust.md`. `crdt-sync/tests/drive/mapping.rs` is the other half: each reads what the other wrote.
+// The table of values in `docs/guides/rust/documents.md`. `crdt-sync/tests/drive/mapping.rs` is the other half: each reads what the other wrote.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-//! A service whose processes share a rate limiter, sessions that expire, and feature flags. `docs/service.md` explains it.
+//! A service whose processes share a rate limiter, sessions that expire, and feature flags. `docs/guides/rust/service.md` explains it.
 //!
 //! Its settings are the variables `HTTP`, `GOSSIP`, `SEEDS`, `STORE` and `VOTERS`. `service id` prints the id of the store.
 

@@ -102,7 +102,7 @@ fn replace(launcher: &Launcher, serving: &RwLock<Vec<Process>>, number: usize) {
 fn the_guide_quotes_the_program() {
     let words = |text: &str| Vec::from_iter(text.split_whitespace()).join(" ");
     let program = words(include_str!("../src/main.rs"));
-    let blocks = Vec::from_iter(include_str!("../../../docs/service.md").split("```rust\n").skip(1));
+    let blocks = Vec::from_iter(include_str!("../../../docs/guides/rust/service.md").split("```rust\n").skip(1));
     assert!(blocks.len() > 5);
     for block in blocks.iter().map(|block| block.split_once("```").unwrap().0) {
         assert!(program.contains(&words(block)), "the program has no\n{block}");

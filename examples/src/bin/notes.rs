@@ -1,4 +1,4 @@
-//! The pages of `cargo xtask demo` in a terminal, also offline. `docs/rust.md` explains the calls.
+//! The pages of `cargo xtask demo` in a terminal, also offline. `docs/guides/rust/documents.md` explains the calls.
 
 use std::fs;
 use std::io::{self, Write as _};

@@ -1,4 +1,4 @@
-//! Follows `docs/own-types.md`, whose blocks are the files of one crate. The first line of each is a comment with its path.
+//! Follows `docs/guides/rust/own-types.md`, whose blocks are the files of one crate. The first line of each is a comment with its path.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use crate::run::{self, Failure, Outcome};
 use crate::steps::{Checked, Verdict};
 use crate::tools::CARGO_FUZZ;
 
-const PAGE: &str = "docs/own-types.md";
+const PAGE: &str = "docs/guides/rust/own-types.md";
 const CRATE: &str = "offsets";
 const LIBRARY: &str = "src/lib.rs";
 const TARGET: &str = "fuzz/fuzz_targets/laws.rs";

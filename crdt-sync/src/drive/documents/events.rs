@@ -33,7 +33,7 @@ pub enum DocEvent {
     Conflicts(Vec<Conflict>),
     /// Values have arrived that do not fit their fields.
     Mismatches(Vec<Mismatch>),
-    /// The store was put back from a copy, or replicas disagree. `docs/restores.md` explains these events.
+    /// The store was put back from a copy, or replicas disagree. `docs/internals/restores.md` explains these events.
     Notice(Event),
     /// Over 1,024 events waited, and were dropped. Read the document again.
     Missed,

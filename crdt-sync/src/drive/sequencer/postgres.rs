@@ -193,7 +193,7 @@ fn bigint(number: u64) -> i64 {
 fn explain(error: &Error) -> String {
     let mut why = postgres::explain(error);
     if error.code() == Some(&SqlState::INSUFFICIENT_PRIVILEGE) {
-        why += "; create the tables crdt_heads and crdt_entries, and grant their use, as docs/sequencers.md shows";
+        why += "; create the tables crdt_heads and crdt_entries, and grant their use, as docs/operation/sequencers.md shows";
     }
     why
 }

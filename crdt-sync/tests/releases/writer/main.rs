@@ -46,7 +46,10 @@ async fn main() {
 
 /// The examples of the relay's manual, which has each setting.
 fn settings(checkout: &Path) {
-    let pages = ["crdt-sync/RELAY.md", "docs/postgres.md"].map(|page| fs::read_to_string(checkout.join(page)).unwrap());
+    let docs = checkout.join("docs");
+    let folder = if docs.join("operation").exists() { docs.join("operation") } else { docs };
+    let pages =
+        [checkout.join("crdt-sync/RELAY.md"), folder.join("postgres.md")].map(|page| fs::read_to_string(page).unwrap());
     let blocks =
         pages.iter().flat_map(|page| page.split("```toml\n").skip(1)).filter_map(|rest| rest.split("```").next());
     save_list("settings", blocks.filter(|block| RelayConfig::parse(block).is_ok()).map(Vec::from));

@@ -29,8 +29,8 @@ fn an_ordinary_role_works_with_the_grants_of_the_manual_and_over_tls() {
 fn the_grants_of_the_manual_are_enough(server: &Database) {
     sql(server, "drop table crdt_heads, crdt_entries; revoke create on schema public from public; create user shop");
     let address = server.address.replace("postgres@", "shop@") + "/postgres";
-    assert!(outcome(&address).contains("docs/sequencers.md"));
-    let mut blocks = include_str!("../../../../docs/sequencers.md").split("```");
+    assert!(outcome(&address).contains("docs/operation/sequencers.md"));
+    let mut blocks = include_str!("../../../../docs/operation/sequencers.md").split("```");
     sql(server, blocks.find_map(|block| block.strip_prefix("sql")).unwrap());
     let mut client = Postgres::new(&address).unwrap();
     (0..2).for_each(|at| assert_eq!(client.append(SCOPE, at, at + 1, b"ada", PATIENCE), Ok(true)));

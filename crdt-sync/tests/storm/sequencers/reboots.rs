@@ -1,4 +1,4 @@
-//! The promises of `docs/promises.md` on each source of order, while computers restart. A restart loses the memos, so it changes
+//! The promises of `docs/concepts/guarantees.md` on each source of order, while computers restart. A restart loses the memos, so it changes
 //! the id under which a replica writes.
 
 mod site;

@@ -129,7 +129,7 @@ test("each metric of the manual, and each reason for a refusal, is there from th
   let metrics;
   await until(() => fetch(`http://127.0.0.1:${port}/metrics`).then(async (answer) => (metrics = await answer.text()), () => false), "the metrics");
   const found = (path, pattern) => [...readFileSync(source(path), "utf8").matchAll(pattern)].map((match) => match[1]);
-  const pages = ["crdt-sync/RELAY.md", ...readdirSync(source("docs")).filter((name) => name.endsWith(".md") && name !== "clusters.md").map((name) => `docs/${name}`)];
+  const pages = ["crdt-sync/RELAY.md", ...readdirSync(source("docs"), { recursive: true }).filter((name) => name.endsWith(".md") && !name.endsWith("clusters.md")).map((name) => `docs/${name}`)];
   const names = [...pages.flatMap((page) => found(page, /`(crdt_relay_\w+)`/g)), "crdt_relay_store_seconds_count", "crdt_relay_leases_lost_total"];
   const reasons = found("crdt-sync/src/relay/base/close_reason.rs", /Self::new\(\s*\w+,\s*"(\w+)"/g).map((why) => `crdt_relay_refused_total{reason="${why}"}`);
   assert.ok(names.length > 2 && reasons.length > 20);

@@ -12,7 +12,7 @@ import { startRelay } from "./relay.mjs";
 import { startBrowser, startSite } from "./site.mjs";
 
 const blocksOf = (name) => Array.from(guide(name).matchAll(/```(\w+)\n([^]*?)```/g), ([, language, code]) => ({ name, language, code }));
-const firsts = readdirSync(new URL("../../../../docs/web/", import.meta.url)).flatMap((name) => blocksOf(name).slice(0, 1));
+const firsts = readdirSync(new URL("../../../../docs/guides/web/", import.meta.url)).flatMap((name) => blocksOf(name).slice(0, 1));
 
 const DOC = (body) => `import { createDoc, t } from "crdt-wasm";
   export const doc = createDoc({ schema: { body: t.${body}(), stock: t.pnCounter(), tags: t.orSet() } });`;

@@ -20,7 +20,7 @@ const one = (file, language, word) => {
   return found[0];
 };
 const README = join(here, "README.md");
-const GUIDES = join(here, "../../docs/web");
+const GUIDES = join(here, "../../docs/guides/web");
 const ROOT = join(here, "../../README.md");
 
 let project;

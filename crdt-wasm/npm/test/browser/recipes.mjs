@@ -9,7 +9,7 @@ import { until } from "../wait.mjs";
 
 export const POLICY = "default-src 'self' data:; script-src 'self' 'unsafe-inline' 'wasm-unsafe-eval'; style-src 'unsafe-inline'; connect-src *";
 
-const MANUAL = readFileSync(new URL("../../../../docs/web/rich-text.md", import.meta.url), "utf8");
+const MANUAL = readFileSync(new URL("../../../../docs/guides/web/rich-text.md", import.meta.url), "utf8");
 /** There, the recipe's option leaves the history on. */
 const TIPTAP_2 = { "@tiptap/starter-kit": "tiptap2-starter-kit", "@tiptap/core": "./node_modules/tiptap2-starter-kit/node_modules/@tiptap/core" };
 

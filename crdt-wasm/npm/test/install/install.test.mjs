@@ -78,7 +78,7 @@ test("from dist, where the npm package needs no Rust", async (t) => {
 });
 
 test("without Rust, an installation from git says what is missing", () => {
-  const { status, stderr } = spawnSync("npm", printed("docs/installing.md", "npm install").slice(1), { cwd: project("bare", ""), env: withoutRust, encoding: "utf8" });
+  const { status, stderr } = spawnSync("npm", printed("docs/guides/installing.md", "npm install").slice(1), { cwd: project("bare", ""), env: withoutRust, encoding: "utf8" });
   assert.notEqual(status, 0);
   assert.match(stderr, /^(npm \S+ )+crdt-wasm needs Rust to install from git/m);
 });
@@ -88,7 +88,7 @@ test("with pnpm, from dist and from a git URL", () => {
   const bin = join(scratch, "bin");
   mkdirSync(bin);
   writeFileSync(join(bin, "cargo"), `#!/bin/sh\ncp -R "${checkout}/crdt-wasm/npm/dist" .\n`, { mode: 0o755 });
-  for (const [page, PATH] of [["README.md", withoutRust.PATH], ["docs/installing.md", bin + delimiter + withoutRust.PATH]]) {
+  for (const [page, PATH] of [["README.md", withoutRust.PATH], ["docs/guides/installing.md", bin + delimiter + withoutRust.PATH]]) {
     const folder = project(`pnpm-${parse(page).name}`, "");
     run(folder, printed(page, "pnpm add"), { ...process.env, PATH });
     run(folder, IMPORT);
@@ -98,11 +98,11 @@ test("with pnpm, from dist and from a git URL", () => {
 test("from a git URL", async (t) => {
   const folder = project("git", "");
   run(folder, ["npm", "install", "ws"]);
-  run(folder, printed("docs/installing.md", "npm install"));
+  run(folder, printed("docs/guides/installing.md", "npm install"));
   // The optimiser has had its turn in `dist`.
   const env = { ...process.env, CARGO_INSTALL_ROOT: folder, CARGO_PROFILE_RELEASE_OPT_LEVEL: "0", CARGO_PROFILE_RELEASE_DEBUG: "0" };
   for (const command of ["cargo add", "cargo install"]) {
-    assert.deepEqual(printed("docs/installing.md", command), printed("README.md", command));
+    assert.deepEqual(printed("docs/guides/installing.md", command), printed("README.md", command));
     run(folder, printed("README.md", command), env);
   }
   run(folder, ["cargo", "add", "crdt-sync", "--features", "websocket"]);

@@ -63,7 +63,7 @@ test(`a folder of ${RELEASE} moves to PostgreSQL through kills, and keeps its pr
   context.diagnostic(await storm(cluster, history, old));
 });
 
-const shares = { skip: !existsSync(join(RELEASE_CHECKOUT, "docs/postgres.md")) && "its relay has no PostgreSQL" };
+const shares = { skip: !["docs", "docs/operation"].some((folder) => existsSync(join(RELEASE_CHECKOUT, folder, "postgres.md"))) && "its relay has no PostgreSQL" };
 test(`relays of ${RELEASE} and of today share a database during a rolling upgrade, and keep their promises`, shares, async (context) => {
   const cluster = await makeCluster(context, postgres);
   await Promise.all(cluster.relays.map((relay) => relay.start(old.relay)));

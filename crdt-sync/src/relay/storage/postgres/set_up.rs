@@ -58,7 +58,7 @@ impl Database {
         }
         pool.query(CREATE, Vec::new())?;
         if let Err(error) = pool.query(UPDATE, Vec::new()) {
-            warn!(%error, "the tables could not be updated: have their owner run schema.sql again, as docs/postgres.md shows. Until then, a publication of them stops new documents");
+            warn!(%error, "the tables could not be updated: have their owner run schema.sql again, as docs/operation/postgres.md shows. Until then, a publication of them stops new documents");
         }
         Ok(())
     }
