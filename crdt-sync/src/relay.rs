@@ -22,7 +22,8 @@
 //! [`Voters`](crate::Voters) of their documents. Many relays can share documents through NATS instead ([`RelayEngine`]).
 //!
 //! **Presence.** The relay forwards presence messages (`Gossip` frames, such as a user's name and cursor) to all
-//! clients that are connected to the same document at that moment. It never stores them. A message has at most 4 KiB.
+//! clients of the same document. It keeps the last one of each client in memory for newcomers, at most 64 KiB for
+//! each link, and reports a client whose link has ended. A message has at most 4 KiB.
 //! Each link may send 16 KiB a second after a burst of 64 KiB. Messages above these limits are dropped, and so are
 //! messages to slow clients.
 //!

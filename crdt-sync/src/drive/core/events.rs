@@ -61,6 +61,7 @@ impl Driver {
                     .observers
                     .iter_mut()
                     .for_each(|observer| observer.link_opened(*peer, *replica, self.now().steady));
+                machine.send_addressed();
                 self.refusal.update(Option::take);
                 machine.ends.insert(*peer, *replica);
                 self.confirmations.update(|count| *count += 1);

@@ -36,6 +36,7 @@ impl Driver {
             let is_linked = |replica| machine.ends.values().any(|end| *end == replica);
             let is_lost = |replica| machine.ends.is_empty() || end == Some(replica) && !is_linked(replica);
             machine.observers.iter_mut().for_each(|observer| observer.link_down(peer, &is_lost));
+            machine.send_addressed();
         });
     }
 

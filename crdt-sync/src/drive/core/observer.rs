@@ -11,6 +11,15 @@ use crate::terms::{NodeError, PeerId, Steady};
 /// Above this many waiting bytes a link gets no gossip: edits go first.
 const WAITING_BYTES_MAX: usize = 64 << 10;
 
+/// Gossip for one link.
+#[cfg_attr(not(feature = "relay"), allow(dead_code, reason = "only a relay addresses single links"))]
+pub(crate) struct Addressed {
+    pub(crate) to: PeerId,
+    pub(crate) bytes: Vec<u8>,
+    /// Nobody repeats it, so it is sent even on a congested link.
+    pub(crate) is_essential: bool,
+}
+
 /// Hears what happens in a node. It is called under the node's lock, so it must not call the node.
 pub(crate) trait Observer: Any + Send {
     fn event(&mut self, _: &crate::terms::Event) {}
@@ -26,8 +35,16 @@ pub(crate) trait Observer: Any + Send {
         None
     }
 
-    /// A timer is due, perhaps that of somebody else. Returns gossip for all links.
-    fn speak(&mut self, _me: ReplicaId, _now: Steady) -> Option<Vec<u8>> {
+    /// Follows [`hear`](Self::hear) if no second observer listens to gossip.
+    fn heard_alone(&mut self) {}
+
+    /// Takes the gossip for single links that has come of a message, or of a link that opened or ended.
+    fn take_addressed(&mut self) -> Vec<Addressed> {
+        Vec::new()
+    }
+
+    /// A timer is due, perhaps that of somebody else. Returns gossip for all links, and a link to leave out.
+    fn speak(&mut self, _me: ReplicaId, _now: Steady) -> Option<(Vec<u8>, Option<PeerId>)> {
         None
     }
 
@@ -75,13 +92,26 @@ impl Machine {
     pub(super) fn speak(&mut self, now: Steady) {
         let me = self.replica.id();
         let said: Vec<_> = self.observers.iter_mut().filter_map(|observer| observer.speak(me, now)).collect();
-        said.iter().for_each(|bytes| self.tell_links(bytes, None));
+        said.iter().for_each(|(bytes, except)| self.tell_links(bytes, *except));
     }
 
     pub(super) fn hear_gossip(&mut self, from: PeerId, bytes: &[u8], now: Steady) {
-        let opinions = self.observers.iter_mut().map(|observer| observer.hear(from, bytes, now));
-        if opinions.fold(None, Option::or) == Some(true) {
+        let mut opinions = self.observers.iter_mut().filter_map(|observer| observer.hear(from, bytes, now));
+        let (first, further) = (opinions.next(), opinions.count());
+        if first == Some(true) {
             self.tell_links(bytes, Some(from));
+        }
+        if further == 0 {
+            self.observers.iter_mut().for_each(|observer| observer.heard_alone());
+        }
+        self.send_addressed();
+    }
+
+    pub(super) fn send_addressed(&mut self) {
+        for gossip in self.observers.iter_mut().flat_map(|observer| observer.take_addressed()) {
+            if self.links.get(&gossip.to).is_some_and(|link| gossip.is_essential || link.bytes() <= WAITING_BYTES_MAX) {
+                self.replica.gossip(gossip.to, gossip.bytes);
+            }
         }
     }
 

@@ -1,6 +1,6 @@
 //! Who else is here, and what they show.
 
-mod note;
+pub(crate) mod note;
 mod room;
 
 use std::fmt;
@@ -31,14 +31,16 @@ const STATE_BYTES_MAX: usize = 4_096;
 /// its node runs.
 ///
 /// **Promise.** This is weak consistency: nothing is stored, and a state may be skipped. Everybody repeats their state, so
-/// the newest one arrives. Somebody is gone when they leave, when their link to this node ends, or after a silence.
-/// Relays pass states on, and so do nodes whose presence is open. Nobody checks who a sender claims to be.
+/// the newest one arrives. Somebody is gone when they leave, when their link to this node or to a relay ends, or after
+/// a silence. Relays pass states on, and so do nodes whose presence is open. A relay also gives a newcomer the current
+/// states. Nobody checks who a sender claims to be.
 ///
 /// The bytes are those of `openPresence(doc)` in the npm package. The node forwards states that do not decode as `P`,
 /// but does not list them.
 ///
-/// **Cost.** Each change and each repetition sends the state and some 55 bytes on every link. A node keeps at most 1,024 others, and
-/// ignores further ones. Somebody who has left takes one of these places until the timeout.
+/// **Cost.** Each change and each repetition sends the state and some 60 bytes on every link. A relay gets no
+/// repetitions while it has no other link for the document. A node keeps at most 1,024 others, and ignores further ones.
+/// Somebody who has left takes one of these places until the timeout.
 ///
 /// ```
 /// use std::{net::TcpListener, time::Duration};
@@ -214,12 +216,12 @@ impl Observer for Arc<SharedRoom> {
         self.change(|room| room.lose(is_lost));
     }
 
-    fn hear(&mut self, _: PeerId, bytes: &[u8], now: Steady) -> Option<bool> {
-        Some(self.change(|room| room.hear(bytes, now)))
+    fn hear(&mut self, from: PeerId, bytes: &[u8], now: Steady) -> Option<bool> {
+        Some(self.change(|room| !room.hear_pause(from, bytes) && room.hear(bytes, now)))
     }
 
-    fn speak(&mut self, me: ReplicaId, now: Steady) -> Option<Vec<u8>> {
-        self.change(|room| room.beat(me, now))
+    fn speak(&mut self, me: ReplicaId, now: Steady) -> Option<(Vec<u8>, Option<PeerId>)> {
+        self.change(|room| Some((room.beat(me, now)?, room.paused)))
     }
 
     fn settled(&mut self, _: &AnyReplica) -> Option<Steady> {

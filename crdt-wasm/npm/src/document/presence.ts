@@ -11,8 +11,8 @@ import { decodeValue, encodeValue, type Value } from "../base/values.js";
 export interface PresenceOptions {
   /**
    * After how many milliseconds of silence somebody counts as gone; 30,000 by default. Pages in the background get 150,000,
-   * because browsers let them speak only once a minute. Somebody who leaves properly, or whose link to this replica ends, is gone
-   * at once.
+   * because browsers let them speak only once a minute. Somebody who leaves properly, or whose link to this replica or to a
+   * relay ends, is gone at once.
    */
   timeoutMs?: number;
 }
@@ -62,7 +62,10 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
   const others = new Map<string, Other<P>>();
   const listeners = new Listeners<[]>();
   let state: P | undefined;
-  let sequence = 0;
+  // Own numbers are odd. A relay uses the even ones to report that this run has left.
+  let sequence = -1;
+  /** The relay at which nobody listens, and which therefore gets no beats. */
+  let paused: string | undefined;
   let all: readonly Present<P>[] = Object.freeze([]);
   let cancel = () => {};
   let closed = false;
@@ -82,12 +85,12 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
     doc.inside.deferred.add(() => listeners.emit());
   };
 
-  // Each time with a new number: it is what says that somebody is still there.
   const hidden = () => page.document?.visibilityState === "hidden";
-  const say = () => {
-    const silent = hidden() ? [BACKGROUND_MS] : [];
-    const shown = state === undefined ? [] : [state, ...silent];
-    links.machine.quietly(() => links.say(encodeValue([run, ++sequence, doc.replicaId, ...shown])));
+  // Each time with a new number: it is what says that somebody is still there. Any message but a beat ends a pause.
+  const say = (isAnswer = false, except?: string) => {
+    const shown = state === undefined ? [] : [state, hidden() ? BACKGROUND_MS : 0, isAnswer];
+    paused = except;
+    links.machine.quietly(() => links.say(encodeValue([run, (sequence += 2), doc.replicaId, ...shown]), except));
   };
 
   const hear = (from: string, bytes: Uint8Array) => {
@@ -97,10 +100,16 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
     } catch {
       return; // somebody's own use of these frames
     }
+    if (message === run) paused = from;
     if (!Array.isArray(message) || bytes.length > 2 * BYTES_MAX) return;
     const [who, number, replica, shown, silent] = message as Value[];
-    if (typeof who !== "string" || typeof number !== "number" || typeof replica !== "string" || who === run) return;
+    if (typeof who !== "string" || typeof number !== "number" || typeof replica !== "string") return;
     if (!Number.isInteger(number) || number < 0 || !/^[0-9a-f]{32}$/.test(replica)) return;
+    if (who === run) {
+      // A relay has reported that this run has left, or ends the pause.
+      if (number % 2 === 0) say();
+      return;
+    }
     const known = others.get(who);
     if (known && known.sequence >= number) return;
     links.say(bytes, from);
@@ -109,14 +118,14 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
     const present = shown === undefined ? undefined : same ? known?.present : Object.freeze({ replica, state: shown as P });
     const silentMs = Math.max(timeoutMs, typeof silent === "number" ? Math.min(silent, BACKGROUND_MS) : 0);
     others.set(who, { sequence: number, present, until: steady() + silentMs });
-    // A newcomer has heard nothing yet.
-    if (!known && state !== undefined) say();
+    // A newcomer may have heard nothing yet. A relay passes the answer only to those who need it.
+    if (!known && state !== undefined) say(true);
     update();
   };
 
   const beat = () => {
     for (const [who, { until }] of others) if (steady() > until) others.delete(who);
-    if (state !== undefined) say();
+    if (state !== undefined) say(false, paused);
     update();
     cancel = later(beat, timeoutMs / 3);
   };

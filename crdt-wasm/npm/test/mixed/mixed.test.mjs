@@ -7,6 +7,8 @@ import { join } from "node:path";
 import { after, afterEach, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
+import { portPair } from "crdt-wasm/testing";
+
 import { startRelay, startVoters } from "../browser/relay.mjs";
 import { meet } from "../help.mjs";
 import { forSeeds } from "../plain/data.mjs";
@@ -99,6 +101,19 @@ for (const [name, server] of [["today's relay", today], [`the relay of ${RELEASE
     const presences = [old.openPresence(a), today.openPresence(b)];
     for (const presence of presences) presence.set("here");
     await until(() => presences.every((presence) => presence.snapshot().length === 1));
+    // Newcomers of both versions see all without waiting for a beat: at the relay, and behind a client of each version.
+    for (const [version, host] of [old, today].flatMap((version) => [undefined, a, b].map((host) => [version, host]))) {
+      const doc = await open(version);
+      const [near, far] = portPair();
+      if (host) (host === a ? old : today).connect(host, far);
+      const link = host ? version.connect(doc, near) : version.link(doc, relay);
+      await until(() => link.status.snapshot().state === "synced");
+      presences.push(version.openPresence(doc));
+      presences.at(-1).set("new");
+      await until(() => presences.every((presence) => presence.snapshot().length === presences.length - 1), "all see each other", 8_000);
+    }
+    presences.splice(2).forEach((presence) => presence.close());
+    await until(() => presences.every((presence) => presence.snapshot().length === 1), "the newcomers have left", 8_000);
   });
 }
 

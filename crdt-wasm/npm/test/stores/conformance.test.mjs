@@ -78,6 +78,19 @@ for (const [store, start, startOther] of STORES) {
       await until(() => presences.every((presence) => presence.snapshot().length === 1));
     });
 
+    test("presence reaches the clients of all relays, and ends with a link", async (context) => {
+      const relays = await start(context);
+      const docs = [0, 1, 2].map((at) => enter(context, relays[at % relays.length], "room"));
+      const leaver = crdt.createDoc({ schema, documentId: "room" });
+      context.after(() => leaver.dispose());
+      const link = crdt.link(leaver, relays.at(-1));
+      const all = [leaver, ...docs].map((doc) => doc.presence({ timeoutMs: 3_600_000 }));
+      for (const presence of all) presence.set("here");
+      await until(() => all.every((presence) => presence.snapshot().length === 3));
+      link.close();
+      await until(() => all.slice(1).every((presence) => presence.snapshot().length === 2));
+    });
+
     test("commands read an open document, and delete only a closed one", async (context) => {
       const [relay] = await start(context, "document_idle_seconds = 0\n");
       await visit(relay, "a", async (doc) => {

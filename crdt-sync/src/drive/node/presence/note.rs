@@ -9,23 +9,32 @@ use super::STATE_BYTES_MAX;
 /// The longest silence that a sender may ask for. Pages in the background do.
 const SILENT_MS_MAX: u64 = 150_000;
 
-pub(super) struct Note {
+pub(crate) struct Note {
     /// Drawn when the sender opened its presence.
-    pub(super) run: String,
-    pub(super) number: u64,
-    pub(super) replica: ReplicaId,
-    pub(super) state: Option<Value>,
-    pub(super) silent: Duration,
+    pub(crate) run: String,
+    pub(crate) number: u64,
+    pub(crate) replica: ReplicaId,
+    pub(crate) state: Option<Value>,
+    pub(crate) silent: Duration,
+    /// Whether it only answers a newcomer. A sender that sets this either way leaves the even numbers to relays.
+    #[cfg_attr(not(feature = "relay"), allow(dead_code, reason = "only a relay routes by it"))]
+    pub(crate) is_answer: Option<bool>,
 }
 
 impl Note {
-    pub(super) fn encode(run: &str, number: u64, replica: ReplicaId, state: Option<Value>) -> Vec<u8> {
+    pub(crate) fn encode(run: &str, number: u64, replica: ReplicaId, state: Option<Value>, is_answer: bool) -> Vec<u8> {
         let replica = format!("{:032x}", u128::from_be_bytes(replica.to_bytes()));
-        Value::List([run.into(), number.into(), replica.into()].into_iter().chain(state).collect()).encode()
+        let shown = state.into_iter().flat_map(|state| [state, Value::Int(0), Value::Bool(is_answer)]);
+        Value::List([run.into(), number.into(), replica.into()].into_iter().chain(shown).collect()).encode()
+    }
+
+    /// Encodes the message by which a relay lets a run pause its beats.
+    pub(crate) fn pause(run: &str) -> Vec<u8> {
+        Value::from(run).encode()
     }
 
     /// Returns `None` for other gossip, such as that of the membership.
-    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         if bytes.len() > 2 * STATE_BYTES_MAX {
             return None;
         }
@@ -37,6 +46,7 @@ impl Note {
             replica: String::from_value(items.next()?)?.parse().ok()?,
             state: items.next(),
             silent: Duration::from_millis(items.next().and_then(u64::from_value).unwrap_or(0).min(SILENT_MS_MAX)),
+            is_answer: items.next().and_then(bool::from_value),
         })
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use crdt_core::{Canonical as _, ReplicaId, Value};
 
 use super::note::Note;
-use crate::terms::Steady;
+use crate::terms::{PeerId, Steady};
 
 const OTHERS_MAX: usize = 1_024;
 /// The shortest time between two repetitions. Newcomers within it get one answer together.
@@ -17,14 +17,19 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 pub(super) struct Room {
     run: String,
+    /// The number of the next message. It is odd: a relay uses the even ones to report that this run has left.
     number: u64,
     state: Option<Value>,
     /// The next beat speaks even without a state: to leave, or to make others answer.
     has_news: bool,
     timeout: Duration,
     others: BTreeMap<String, Other>,
+    /// When the state is repeated next. Answers do not move this, because a relay passes them only to newcomers.
+    repeat_at: Steady,
     /// When the next beat is.
     pub(super) due: Steady,
+    /// The link to a relay at which nobody listens, and which therefore gets no repetitions.
+    pub(super) paused: Option<PeerId>,
     /// How often the list of others has changed.
     pub(super) changes: u64,
 }
@@ -35,12 +40,25 @@ struct Other {
     /// The state is kept encoded, which bounds its memory.
     shown: Option<(ReplicaId, Vec<u8>)>,
     until: Steady,
+    /// Hidden because a link has ended.
+    is_lost: bool,
 }
 
 impl Room {
     pub(super) fn new(run: u64, timeout: Duration) -> Self {
         let (run, others) = (format!("{run:016x}"), BTreeMap::new());
-        Self { run, number: 0, state: None, has_news: true, timeout, others, due: Steady(0), changes: 0 }
+        Self {
+            run,
+            number: 1,
+            state: None,
+            has_news: true,
+            timeout,
+            others,
+            repeat_at: Steady(0),
+            due: Steady(0),
+            paused: None,
+            changes: 0,
+        }
     }
 
     pub(super) fn others(&self) -> Vec<(ReplicaId, Value)> {
@@ -60,40 +78,74 @@ impl Room {
         if now < self.due {
             return None;
         }
-        self.due = now + PAUSE.max(self.timeout / 3);
+        let has_news = std::mem::take(&mut self.has_news);
+        let is_answer = !has_news && now < self.repeat_at;
+        if !is_answer {
+            self.repeat_at = now + PAUSE.max(self.timeout / 3);
+        }
+        self.due = self.repeat_at;
+        if has_news {
+            self.paused = None;
+        }
         let before = self.others.len();
         self.others.retain(|_, other| now <= other.until);
         self.changes += u64::from(self.others.len() < before);
-        (std::mem::take(&mut self.has_news) || self.state.is_some()).then(|| {
-            self.number += 1;
-            Note::encode(&self.run, self.number, me, self.state.clone())
+        (has_news || self.state.is_some()).then(|| {
+            self.number += 2;
+            Note::encode(&self.run, self.number - 2, me, self.state.clone(), is_answer)
         })
+    }
+
+    /// Pauses the repetitions on a link if the message says so, and returns whether it does.
+    pub(super) fn hear_pause(&mut self, from: PeerId, bytes: &[u8]) -> bool {
+        let is_pause = bytes == Note::pause(&self.run);
+        if is_pause {
+            self.paused = Some(from);
+        }
+        is_pause
     }
 
     /// Takes in a message. Returns whether it is new, so that the other links should get it.
     pub(super) fn hear(&mut self, bytes: &[u8], now: Steady) -> bool {
-        let Some(note) = Note::decode(bytes).filter(|note| note.run != self.run) else { return false };
+        let Some(note) = Note::decode(bytes) else { return false };
+        if note.run == self.run {
+            // A relay has reported that this run has left, or ends the pause.
+            if note.number.is_multiple_of(2) {
+                self.announce(now);
+            }
+            return false;
+        }
         let known = self.others.get(&note.run);
         match known {
             Some(known) if known.number >= note.number => return false,
             None if self.others.len() >= OTHERS_MAX => return false,
-            None => self.due = self.due.min(now + PAUSE),
+            None => (self.due, self.paused) = (self.due.min(now + PAUSE), None),
             Some(_) => {}
         }
         let shown = note.state.map(|state| (note.replica, state.encode()));
         self.changes += u64::from(known.and_then(|known| known.shown.as_ref()) != shown.as_ref());
-        self.others.insert(note.run, Other { number: note.number, shown, until: now + self.timeout.max(note.silent) });
+        let until = now + self.timeout.max(note.silent);
+        self.others.insert(note.run, Other { number: note.number, shown, until, is_lost: false });
         true
     }
 
+    /// Forgets the lost replicas, so that the states which a relay has kept count again.
     pub(super) fn link_up(&mut self, now: Steady) {
+        self.others.retain(|_, other| !other.is_lost);
+        self.announce(now);
+    }
+
+    fn announce(&mut self, now: Steady) {
         (self.has_news, self.due) = (true, self.due.min(now + PAUSE));
     }
 
     /// Hides the replicas that were lost. One that is still linked in another way comes back with its next message.
     pub(super) fn lose(&mut self, is_lost: impl Fn(ReplicaId) -> bool) {
         for other in self.others.values_mut() {
-            self.changes += u64::from(other.shown.take_if(|(replica, _)| is_lost(*replica)).is_some());
+            if other.shown.take_if(|(replica, _)| is_lost(*replica)).is_some() {
+                other.is_lost = true;
+                self.changes += 1;
+            }
         }
     }
 }

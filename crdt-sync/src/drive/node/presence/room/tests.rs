@@ -4,7 +4,8 @@ const ADA: ReplicaId = ReplicaId::from_u128(0xad);
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// What the npm package encodes for a page.
-const SHOWN: &[u8] = b"\x08\x04\x06\x100000000000000007\x03\x01\x06\x20000000000000000000000000000000ad\x06\x02hi";
+const SHOWN: &[u8] =
+    b"\x08\x06\x06\x100000000000000007\x03\x01\x06\x20000000000000000000000000000000ad\x06\x02hi\x03\x00\x01";
 
 #[test]
 fn a_node_speaks_as_a_page_does() {
@@ -40,7 +41,7 @@ fn the_newest_message_counts_in_every_order() {
     for order in 0..4usize.pow(5) {
         let (mut room, mut newest) = (Room::new(1, TIMEOUT), None);
         for at in (0..5).map(|step| order >> (2 * step) & 3) {
-            let is_new = room.hear(&Note::encode("run", at as u64, ADA, states[at].clone()), Steady(0));
+            let is_new = room.hear(&Note::encode("run", at as u64, ADA, states[at].clone(), false), Steady(0));
             assert_eq!(is_new, Some(at) > newest);
             newest = newest.max(Some(at));
             assert_eq!(room.others().pop().map(|(_, state)| state), states[newest.unwrap()]);
@@ -49,11 +50,49 @@ fn the_newest_message_counts_in_every_order() {
 }
 
 #[test]
+fn answers_are_marked_and_do_not_delay_the_next_repetition() {
+    let mut room = Room::new(1, TIMEOUT);
+    room.show(Some("hi".into()));
+    let mut said = vec![room.beat(ADA, Steady(0))];
+    room.hear(SHOWN, Steady(9_000));
+    said.extend([9_020, 10_000].map(|ms| room.beat(ADA, Steady(ms))));
+    let notes = said.into_iter().map(|bytes| Note::decode(&bytes.unwrap()).unwrap());
+    let notes: Vec<_> = notes.map(|note| (note.number, note.is_answer)).collect();
+    assert_eq!(notes, [(1, Some(false)), (3, Some(true)), (5, Some(false))]);
+}
+
+#[test]
+fn a_pause_lasts_until_a_relay_reports_that_the_run_has_left() {
+    let (mut room, relay) = (Room::new(7, TIMEOUT), PeerId(1));
+    room.show(Some("hi".into()));
+    room.beat(ADA, Steady(0));
+    assert!(!room.hear_pause(relay, &Note::pause("another run")));
+    assert!(room.hear_pause(relay, &Note::pause("0000000000000007")));
+    room.hear(SHOWN, Steady(0));
+    assert!(room.beat(ADA, Steady(10_000)).is_some(), "other links get the repetition");
+    assert_eq!(room.paused, Some(relay));
+    room.hear(&Note::encode("0000000000000007", 2, ADA, None, false), Steady(11_000));
+    assert_eq!(Note::decode(&room.beat(ADA, Steady(11_020)).unwrap()).unwrap().is_answer, Some(false));
+    assert_eq!(room.paused, None);
+}
+
+#[test]
+fn a_lost_state_counts_again_only_after_a_new_link() {
+    let mut room = Room::new(1, TIMEOUT);
+    room.hear(SHOWN, Steady(0));
+    room.lose(|_| true);
+    assert!(!room.hear(SHOWN, Steady(0)) && room.others().is_empty());
+    room.link_up(Steady(0));
+    assert!(room.hear(SHOWN, Steady(0)) && room.others().len() == 1);
+}
+
+#[test]
 fn broken_messages_and_crowds_are_left_out() {
     let mut room = Room::new(1, TIMEOUT);
     assert!((0..SHOWN.len()).all(|len| !room.hear(&SHOWN[..len], Steady(0))));
-    assert!(!room.hear(&Note::encode("run", 1, ADA, Some("x".repeat(9_000).into())), Steady(0)));
-    let heard = (0..2 * OTHERS_MAX).filter(|run| room.hear(&Note::encode(&run.to_string(), 1, ADA, None), Steady(0)));
+    assert!(!room.hear(&Note::encode("run", 1, ADA, Some("x".repeat(9_000).into()), false), Steady(0)));
+    let heard =
+        (0..2 * OTHERS_MAX).filter(|run| room.hear(&Note::encode(&run.to_string(), 1, ADA, None, false), Steady(0)));
     assert_eq!(heard.count(), OTHERS_MAX);
     room.beat(ADA, Steady(40_000));
     assert!(room.hear(SHOWN, Steady(40_000)), "there is room again");

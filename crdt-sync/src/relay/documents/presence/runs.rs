@@ -1,0 +1,152 @@
+//! The last message of each run of presence, within a bound for each link.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crdt_core::ReplicaId;
+
+use crate::drive::node::presence::note::Note;
+use crate::terms::{PeerId, Steady};
+
+/// The most that the runs of one link may weigh. The link of a peer carries those of all its clients.
+pub(super) const LINK_BYTES_MAX: usize = 64 << 10;
+/// The weight of a run beside its message: its name, and its place in the table.
+const RUN_BYTES: usize = 192;
+/// The most runs that are kept without a link, so that a late message cannot bring them back.
+pub(super) const DEPARTED_MAX: usize = 256;
+/// The default timeout of clients. Others may have given up a run that was silent for longer.
+const TIMEOUT: Duration = Duration::from_secs(30);
+/// The longest silence that a run may ask for.
+pub(super) const RETENTION: Duration = Duration::from_secs(150);
+
+/// One opening of a client's presence.
+#[derive(Clone)]
+pub(super) struct Run {
+    pub(super) number: u64,
+    pub(super) replica: ReplicaId,
+    /// The last message, if it shows a state.
+    pub(super) message: Option<Box<[u8]>>,
+    /// A hash of the parts of the message that a repetition leaves as they are.
+    pub(super) content: u64,
+    /// Whether the relay may send a message of this run with the next number.
+    pub(super) skips_even_numbers: bool,
+    /// The link that is charged for it, until that ends.
+    pub(super) link: Option<PeerId>,
+    /// Whether the client is the other end of that link.
+    pub(super) is_direct: bool,
+    pub(super) is_paused: bool,
+    pub(super) heard: Steady,
+    pub(super) silent: Duration,
+    /// The epoch of its last message, which all links got that were waiting for answers then.
+    pub(super) told: u64,
+}
+
+impl Run {
+    pub(super) fn is_fresh(&self, now: Steady) -> bool {
+        now - self.heard <= TIMEOUT.max(self.silent)
+    }
+
+    /// A direct state has no expiry: it goes with its link.
+    fn expiry(&self) -> Option<Steady> {
+        (!self.is_direct || self.message.is_none()).then(|| self.heard + RETENTION)
+    }
+
+    fn weight(&self) -> usize {
+        RUN_BYTES + self.message.as_ref().map_or(0, |message| message.len())
+    }
+
+    /// Encodes a message by which the run leaves. A client that hears this about itself sends its state again.
+    fn farewell(&self, name: &str) -> Vec<u8> {
+        Note::encode(name, self.number.saturating_add(1), self.replica, None, false)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Runs {
+    by_name: BTreeMap<String, Run>,
+    weights: BTreeMap<PeerId, usize>,
+}
+
+impl Runs {
+    pub(super) fn get(&self, name: &str) -> Option<&Run> {
+        self.by_name.get(name)
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = &Run> {
+        self.by_name.values()
+    }
+
+    /// Replaces a run. Returns false if its link has no room for it, and then the former entry is gone, too.
+    pub(super) fn insert(&mut self, name: &str, run: Run) -> bool {
+        if let Some(former) = self.by_name.remove(name) {
+            release(&mut self.weights, &former);
+        }
+        let Some(link) = run.link else { return false };
+        let weight = self.weights.entry(link).or_default();
+        let fits = *weight + run.weight() <= LINK_BYTES_MAX;
+        if fits {
+            *weight += run.weight();
+            self.by_name.insert(name.to_owned(), run);
+        }
+        fits
+    }
+
+    pub(super) fn pause(&mut self, name: &str) {
+        if let Some(run) = self.by_name.get_mut(name) {
+            run.is_paused = true;
+        }
+    }
+
+    /// Returns the messages that make the paused runs beat again, each with its link.
+    pub(super) fn end_pauses(&mut self, now: Steady) -> Vec<(PeerId, Vec<u8>)> {
+        let mut messages = Vec::new();
+        for (name, run) in self.by_name.iter_mut().filter(|(_, run)| run.is_paused) {
+            (run.is_paused, run.heard) = (false, now);
+            messages.extend(run.link.map(|link| (link, run.farewell(name))));
+        }
+        messages
+    }
+
+    /// Drops the states of a link that has ended, and returns the messages that tell the others.
+    pub(super) fn end_link(&mut self, link: PeerId) -> Vec<Vec<u8>> {
+        let mut farewells = Vec::new();
+        if self.weights.remove(&link).is_none() {
+            return farewells;
+        }
+        let mut departed = self.all().filter(|run| run.link.is_none()).count();
+        self.by_name.retain(|name, run| {
+            if run.link != Some(link) {
+                return true;
+            }
+            // Any other client would use the same number when it returns, and be ignored. It times out instead.
+            if run.message.take().is_some() && run.is_direct && run.skips_even_numbers {
+                farewells.push(run.farewell(name));
+                run.number = run.number.saturating_add(1);
+            }
+            (run.link, run.is_direct, run.is_paused) = (None, false, false);
+            departed += 1;
+            departed <= DEPARTED_MAX
+        });
+        farewells
+    }
+
+    pub(super) fn next_expiry(&self) -> Option<Steady> {
+        self.all().filter_map(Run::expiry).min()
+    }
+
+    pub(super) fn expire(&mut self, now: Steady) {
+        self.by_name.retain(|_, run| {
+            let stays = run.expiry().is_none_or(|at| now < at);
+            if !stays {
+                release(&mut self.weights, run);
+            }
+            stays
+        });
+    }
+}
+
+fn release(weights: &mut BTreeMap<PeerId, usize>, run: &Run) {
+    if let Some(weight) = run.link.and_then(|link| weights.get_mut(&link)) {
+        *weight -= run.weight();
+    }
+}
