@@ -46,6 +46,7 @@
 //! | `crdt_relay_refused` | counter | `reason` |
 //! | `crdt_relay_requests` | counter | `status` |
 //! | `crdt_relay_webhooks` | counter | `outcome`: delivered, failed |
+//! | `crdt_relay_webhooks_backlog`, `crdt_relay_webhooks_failing`, `crdt_relay_webhooks_paused` | gauge | |
 //! | `crdt_relay_stores_failed`, `crdt_relay_flushes`, `crdt_relay_forwarded`, `crdt_relay_versions_failed` | counter | |
 
 macro_rules! debug { ($($all:tt)*) => { tracing::debug!(target: $crate::relay::base::LOG, $($all)*) }; }
@@ -252,8 +253,10 @@ impl Relay {
             let _tidying = Service::spawn(aside::task(async move { tidied.tidy().await }));
             let _migrating = Service::spawn(Arc::clone(&relay).migrate());
             let repository = Arc::clone(&relay.documents.repository);
+            let (warnings, receiver) = (Arc::clone(&relay.cluster.raised), relay.webhook.subscribe());
             let _reporting =
-                Service::spawn(webhook::deliver(repository, relay.webhook.subscribe(), relay.closing.subscribe()));
+                Service::spawn(webhook::deliver(repository, warnings, receiver, relay.closing.subscribe()));
+            let _monitoring = Service::spawn(Arc::clone(&relay.cluster).monitor_reachability());
             let _sampling = Service::spawn(Arc::clone(&relay.listener.api).take_samples());
             Arc::clone(&relay.listener).accept(listener).await;
         })
@@ -326,6 +329,13 @@ impl Relay {
     /// The reason why it can't.
     pub async fn ready(&self) -> Result<(), String> {
         self.cluster.ready().await
+    }
+
+    /// What has stopped until an operator acts, although the relay may be [ready](Self::ready): commits, webhooks, or the way
+    /// from other relays to this one.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        self.cluster.raised.all()
     }
 
     /// Whether this relay is complete, and has a quorum. `None` unless it [serves](Self::serve) with peers.

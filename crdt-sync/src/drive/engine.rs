@@ -135,6 +135,12 @@ impl Riding {
         tokio::time::timeout(within, self.report.caught_up(&received)).await.is_ok()
     }
 
+    /// Waits until the node is at the end of the log, or `is_enough` holds.
+    #[cfg(all(feature = "relay", feature = "engine-nats"))]
+    pub(crate) async fn at_end_or(&self, is_enough: impl Fn(&Status) -> bool) {
+        self.report.at_end_or(is_enough).await;
+    }
+
     /// Whether the node has edits that it has not found in the log.
     #[must_use]
     pub fn has_unsent(&self) -> bool {

@@ -8,6 +8,7 @@ pub(crate) mod lag;
 pub(crate) mod metrics;
 pub(crate) mod origin;
 pub(crate) mod token_bucket;
+pub(crate) mod warnings;
 pub(crate) mod webhook_payload;
 
 /// Operators filter their logs by this target.

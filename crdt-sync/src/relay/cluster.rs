@@ -10,6 +10,7 @@
 //! document at another voter. So once it has the catalogs of all of them, it votes at once on documents that none has listed. On
 //! the listed ones it recovers its vote in the background. The store remembers that until it may have gone back in time.
 
+mod abstention;
 pub(crate) mod catalog;
 mod copy;
 pub(crate) mod engine;
@@ -20,6 +21,7 @@ pub(crate) mod others;
 pub(crate) mod owner;
 pub(crate) mod peers;
 mod progress;
+mod reachability;
 mod replication;
 mod seats;
 mod voters;
@@ -32,22 +34,28 @@ use tokio::sync::watch;
 use self::engine::Engine;
 pub use self::health::{ClusterHealth, Quorum};
 use self::peers::Peers;
+use self::reachability::Reachability;
 use self::replication::Replicator;
 pub(crate) use self::seats::{SEATS, Seats};
 use self::voters::Electorate;
 use crate::relay::auth::settings::CurrentSettings;
 use crate::relay::base::close_reason::CloseReason;
+use crate::relay::base::warnings::Warnings;
 use crate::relay::config::{RelayConfig, RelayConfigError};
 use crate::relay::documents::Documents;
 use crate::relay::storage::repository::Repository;
+use crate::replica::Mandate;
 use crate::terms::ScopeId;
 
 /// This relay among others. A lone one has no peers, and owns all of its documents.
 pub(crate) struct Cluster {
     pub(crate) documents: Arc<Documents>,
     pub(crate) peers: Arc<Peers>,
+    pub(crate) engine: Arc<Engine>,
+    pub(crate) raised: Arc<Warnings>,
     electorate: Arc<Electorate>,
     to_owners: owner::Sockets,
+    reachability: Reachability,
     settings: CurrentSettings,
     closing: watch::Receiver<bool>,
 }
@@ -63,16 +71,19 @@ impl Cluster {
         let now = settings.borrow().clone();
         let (config, rooms) = (&now.config, Arc::default());
         let peers = Peers::new(config.peers.clone(), Arc::clone(&rooms));
-        let electorate = Arc::new(Electorate::new(config, shared)?);
+        let raised = Arc::<Warnings>::default();
+        let electorate = Arc::new(Electorate::new(config, shared, Arc::clone(&raised))?);
+        let engine = Arc::new(Engine::new(config.engine.as_ref())?);
         let replicator = Replicator {
             repository: Arc::clone(&repository),
             peers: Arc::clone(&peers),
             electorate: Arc::clone(&electorate),
-            engine: Engine::new(config.engine.as_ref())?,
+            engine: Arc::clone(&engine),
         };
         let documents = Documents::new(config, repository, rooms, Arc::new(replicator))
             .map_err(|error| RelayConfigError::File(config.data.clone(), error))?;
-        Ok(Arc::new(Self { documents, peers, electorate, to_owners: Default::default(), settings, closing }))
+        let (to_owners, reachability) = Default::default();
+        Ok(Arc::new(Self { documents, peers, engine, raised, electorate, to_owners, reachability, settings, closing }))
     }
 
     pub(crate) fn follow_config(&self, config: &RelayConfig) {
@@ -106,13 +117,19 @@ impl Cluster {
         CloseReason::FULL
     }
 
+    /// Why a document has no voters, and whether it had some: other ones than this relay's store.
+    pub(crate) fn why_no_voters(&self) -> (&'static str, bool) {
+        let mandate = self.electorate.alone().map(|alone| alone.mandate);
+        (abstention::reason(mandate), mandate == Some(Mandate::Free))
+    }
+
     /// What does not stop this relay, but needs its operator.
     pub(crate) async fn warnings(&self) -> Vec<String> {
         let is_full = self.documents.repository.run(Repository::is_full).await.unwrap_or(false);
         let full = is_full.then(|| CloseReason::STORE_FULL.to_string());
         let unreachable =
             self.peers.failed_lately().into_iter().map(|address| format!("the relay at {address} was out of reach"));
-        full.into_iter().chain(unreachable).collect()
+        full.into_iter().chain(unreachable).chain(self.engine.warning()).chain(self.raised.all()).collect()
     }
 
     /// Why this relay can't serve clients.
@@ -120,6 +137,7 @@ impl Cluster {
         if *self.closing.borrow() {
             return Err("the relay is shutting down".to_owned());
         }
+        self.reachability.problem().map_or(Ok(()), Err)?;
         if self.peers.progress.awaits_seat() {
             return Err("the relay has not taken over the voter's id: it reaches no peer, or one has that id or an earlier release".to_owned());
         }

@@ -169,6 +169,9 @@ impl Connections {
                     return Err(CloseReason::REPLACED);
                 }
                 let (place, guest) = self.enter(&connection, &now).await?;
+                if connection.who == Who::Client {
+                    Box::pin(self.cluster.engine.before_client(connection.document)).await;
+                }
                 Ok(tokio::select! {
                     biased;
                     () = self.cluster.peers.progress.replaced(seats) => Some(CloseReason::REPLACED),

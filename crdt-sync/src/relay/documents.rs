@@ -2,6 +2,7 @@
 
 mod deletion;
 mod dirty;
+pub(crate) mod existence;
 pub(crate) mod open;
 mod presence;
 pub(crate) mod rooms;

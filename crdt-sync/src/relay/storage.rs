@@ -22,7 +22,7 @@ use metrics::counter;
 
 pub use self::admin::KeptDocument;
 pub use self::backup::{BackedUp, Rebuilt, Restored};
-pub(crate) use self::postgres::{Member, Owner, Tenure};
+pub(crate) use self::postgres::{Member, Owner, Reports, Tenure};
 pub(crate) use crate::drive::store::*;
 use crate::relay::base::close_reason::CloseReason;
 use crate::terms::{NodeError, ScopeId, StorageError, StorageFault};

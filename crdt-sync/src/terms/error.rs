@@ -154,7 +154,10 @@ impl fmt::Display for EditError {
             Self::Busy => write!(f, "the disk can't keep up: too much data is waiting to be written"),
             Self::Frozen => write!(f, "the replica has lost its identity and needs a fresh id"),
             Self::Failed => write!(f, "the store failed and has to be opened again"),
-            Self::NoOrder => write!(f, "commits need voters, and edits that are applied in causal order"),
+            Self::NoOrder => write!(
+                f,
+                "commits need voters, and edits that are applied in causal order; for a relay, see `vote_alone`"
+            ),
             Self::Contradicted => write!(f, "two commits have taken one place in the order, so commits are stopped"),
             Self::Mismatch => crdt_core::EditError::Mismatch.fmt(f),
             Self::Forbidden => write!(f, "the commit is forbidden, as this replica may only read at its server"),

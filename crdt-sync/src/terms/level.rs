@@ -297,7 +297,9 @@ pub enum LevelError {
 impl fmt::Display for LevelError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::NoVoters => "the level needs voters, and none are configured or announced",
+            Self::NoVoters => {
+                "the level needs voters, and none are configured or announced; for a relay, see `vote_alone`"
+            }
             Self::NeedsCausal => "the level needs edits to be applied in causal order",
         })
     }

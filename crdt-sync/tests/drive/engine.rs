@@ -1,6 +1,7 @@
 //! Nodes and relays that ride on a real `nats-server`. `cargo xtask engine nats` runs these tests.
 
 mod hosted;
+mod requests;
 mod server;
 
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 //! | path | answer |
 //! |---|---|
 //! | `/healthz` | 200 while the program runs |
-//! | `/readyz` | 200 if clients can be served; else 503, and why not. With peers, further lines say whether the relay has a quorum and is complete |
+//! | `/readyz` | 200 if clients can be served; else 503, and why not. Each warning adds a line. With peers, further lines say whether the relay has a quorum and is complete |
 //! | `/readyz?quorum`, `/readyz?complete` | the same, but also 503 unless that is so |
 //! | `/metrics` | all numbers, as Prometheus reads them |
 
@@ -59,7 +59,10 @@ pub(crate) async fn serve(listener: TcpListener, relay: Arc<Relay>, numbers: Pro
         let relay = Arc::clone(&relay);
         async move {
             match relay.ready().await {
-                Ok(()) => readiness(relay.cluster(), uri.query().unwrap_or_default()),
+                Ok(()) => {
+                    let (code, text) = readiness(relay.cluster(), uri.query().unwrap_or_default());
+                    (code, relay.warnings().iter().fold(text, |text, warning| text + "warning: " + warning + "\n"))
+                }
                 Err(why) => (StatusCode::SERVICE_UNAVAILABLE, why + "\n"),
             }
         }

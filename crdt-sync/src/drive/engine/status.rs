@@ -15,6 +15,8 @@ use crate::terms::ScopeId;
 pub struct Status {
     /// Whether the node follows the log at the moment.
     pub is_connected: bool,
+    /// Whether the node has read the log to its end at least once.
+    pub has_read_log: bool,
     /// For how long at least the log has lacked an edit that the node has.
     pub behind: Duration,
     /// Bytes that the node has appended.
@@ -86,10 +88,17 @@ impl Report {
         self.state.when(|state| (state.is_at_end && dots.is_subset(&state.logged)).then_some(())).await;
     }
 
+    /// Waits until the node is at the end of the log, or `is_enough` holds.
+    #[cfg(all(feature = "relay", feature = "engine-nats"))]
+    pub(super) async fn at_end_or(&self, is_enough: impl Fn(&Status) -> bool) {
+        self.state.when(move |state| (state.is_at_end || is_enough(&state.status)).then_some(())).await;
+    }
+
     /// The node has read a page.
     pub(super) fn read(&self, logged: &DotSet, is_at_end: bool) {
         self.state.update(|state| {
             state.logged.clone_from(logged);
+            state.status.has_read_log |= is_at_end;
             state.has_recovered |= !state.status.is_connected;
             (state.status.is_connected, state.is_at_end) = (true, is_at_end);
         });

@@ -33,8 +33,8 @@ pub(crate) struct IdempotencyKey {
 pub(crate) struct IdempotencyKeys {
     patches: HashMap<Hash, Hash>,
     rows: BTreeMap<u64, IdempotencyKey>,
-    /// Each waits for the batch with this dot.
-    unwritten: Vec<(Dot, IdempotencyKey)>,
+    /// Each waits for the batch with this dot, or else for the next one.
+    unwritten: Vec<(Option<Dot>, IdempotencyKey)>,
     /// The keys of the commits that are under way.
     pub(crate) committing: HashSet<Hash>,
 }
@@ -45,7 +45,7 @@ impl IdempotencyKeys {
     }
 
     /// Call this under the same lock of the node as the edit.
-    pub(crate) fn add(&mut self, edit: Dot, key: IdempotencyKey) {
+    pub(crate) fn add(&mut self, edit: Option<Dot>, key: IdempotencyKey) {
         self.patches.insert(key.key, key.patch);
         self.unwritten.push((edit, key));
     }
@@ -57,7 +57,7 @@ impl IdempotencyKeys {
     }
 
     pub(crate) fn write(&mut self, batch: &mut Batch) {
-        for (_, new) in self.unwritten.extract_if(.., |(dot, _)| batch.received.contains(*dot)) {
+        for (_, new) in self.unwritten.extract_if(.., |(dot, _)| dot.is_none_or(|dot| batch.received.contains(dot))) {
             let number = self.rows.last_key_value().map_or(0, |(last, _)| last + 1);
             self.rows.insert(number, new);
             batch.feed.insert(number, Some(new.encode()));
@@ -98,7 +98,7 @@ mod tests {
         let (mut keys, dot) = (IdempotencyKeys::default(), Dot::new(ReplicaId::from_u128(1), 1).unwrap());
         let mut dropped_by = |number: usize, seconds| {
             let mut batch = Batch::default();
-            keys.add(dot, IdempotencyKey { key: (number as u128).to_le_bytes(), patch: [0; 16], seconds });
+            keys.add(Some(dot), IdempotencyKey { key: (number as u128).to_le_bytes(), patch: [0; 16], seconds });
             keys.write(&mut batch);
             assert!(batch.feed.is_empty());
             batch.received.insert(dot);

@@ -32,6 +32,9 @@ pub(crate) fn register() {
     {
         gauge!(format!("crdt_relay_{name}")).increment(0);
     }
+    for name in ["backlog", "failing", "paused"] {
+        gauge!(format!("crdt_relay_webhooks_{name}")).increment(0);
+    }
     let _ = (histogram!("crdt_relay_store_seconds"), histogram!("crdt_relay_request_seconds"));
 }
 
@@ -53,6 +56,13 @@ fn describe() {
     describe_counter!("crdt_relay_requests", Unit::Count, "Answered HTTP requests.");
     describe_counter!("crdt_relay_versions_failed", Unit::Count, "Automatic versions that could not be saved.");
     describe_counter!("crdt_relay_webhooks", Unit::Count, "Attempts to deliver a webhook.");
+    describe_gauge!("crdt_relay_webhooks_backlog", Unit::Count, "Webhooks that are not delivered yet.");
+    describe_gauge!("crdt_relay_webhooks_failing", Unit::Count, "Webhooks that wait for a retry.");
+    describe_gauge!(
+        "crdt_relay_webhooks_paused",
+        Unit::Count,
+        "1 while the receiver has paused or stopped all webhooks."
+    );
     describe_counter!(
         "crdt_relay_forwarded",
         Unit::Count,

@@ -1,15 +1,48 @@
 //! With `[engine]`, each open document rides on NATS.
 
 #[cfg(feature = "engine-nats")]
-use crate::drive::engine::{Nats, Ride, Riding, ride};
+use std::collections::HashMap;
+#[cfg(feature = "engine-nats")]
+use std::sync::Arc;
+use std::time::Duration;
+
+#[cfg(feature = "engine-nats")]
+use crate::drive::core::watch::Watch;
+#[cfg(feature = "engine-nats")]
+use crate::drive::engine::{Nats, Ride, Riding, Status, ride};
 use crate::relay::config::{RelayConfigError, RelayEngine};
 use crate::relay::documents::{Outbox, RelayNode};
+use crate::terms::ScopeId;
+
+/// The least that a request must know of a document's log, if the end of the log is out of reach.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LogNeed {
+    /// During an outage, the relay's own store will do.
+    Nothing,
+    /// The log was read to its end at some time since the document was opened.
+    ReadOnce,
+    /// Nothing less than its present end will do.
+    End,
+}
 
 /// The engine of a relay, if it has one.
 #[derive(Default)]
 pub(crate) struct Engine {
     #[cfg(feature = "engine-nats")]
     nats: Option<(Nats, Ride)>,
+    #[cfg(feature = "engine-nats")]
+    rides: Rides,
+}
+
+#[cfg(feature = "engine-nats")]
+type Rides = Arc<Watch<HashMap<ScopeId, Arc<Riding>>>>;
+
+/// The ride of an open document. Requests find it in `rides` until this is dropped.
+#[cfg(feature = "engine-nats")]
+struct OpenRide {
+    document: ScopeId,
+    riding: Arc<Riding>,
+    rides: Rides,
 }
 
 #[cfg(feature = "engine-nats")]
@@ -19,20 +52,64 @@ impl Engine {
         let mut ride = Ride::default();
         let quarter = config.max_bytes.map_or(u64::MAX, |bytes| bytes / 4);
         ride.snapshot_after_bytes = config.snapshot_after_bytes.unwrap_or(ride.snapshot_after_bytes.min(quarter));
-        Ok(Self { nats: Some((config.nats()?, ride)) })
+        Ok(Self { nats: Some((config.nats()?, ride)), rides: Rides::default() })
     }
 
     /// A node that was just opened has no links, so this fails only if its store has. The relay closes such a document.
     pub(crate) fn ride(&self, node: &RelayNode) -> Option<Box<dyn Outbox>> {
         let (nats, settings) = self.nats.clone()?;
-        Some(Box::new(ride(node, nats, settings).ok()?))
+        let (document, riding) = (node.core.read(|replica| replica.config().scope), ride(node, nats, settings).ok()?);
+        let open = OpenRide { document, riding: Arc::new(riding), rides: Arc::clone(&self.rides) };
+        self.rides.update(|all| all.insert(document, Arc::clone(&open.riding)));
+        Some(Box::new(open))
+    }
+
+    /// Waits until an open document has read its log to the end. After `within`, or during an outage, `need` decides.
+    pub(crate) async fn read_log(&self, document: ScopeId, need: LogNeed, within: Duration) -> bool {
+        let Some(riding) = self.rides.read(|all| all.get(&document).cloned()) else { return true };
+        let is_met = |status: &Status| match need {
+            LogNeed::Nothing => status.has_read_log || is_down(status),
+            LogNeed::ReadOnce => status.has_read_log,
+            LogNeed::End => false,
+        };
+        let waiting = riding.at_end_or(|status| is_down(status) && is_met(status));
+        tokio::time::timeout(within, waiting).await.is_ok() || is_met(&riding.status())
+    }
+
+    /// Names an outage that an open document has met.
+    pub(crate) fn warning(&self) -> Option<String> {
+        let down = self.rides.read(|all| all.values().map(|riding| riding.status()).find(is_down))?;
+        Some(format!("edits can't be exchanged through NATS: {}", down.last_error?))
     }
 }
 
 #[cfg(feature = "engine-nats")]
-impl Outbox for Riding {
+fn is_down(status: &Status) -> bool {
+    !status.is_connected && status.errors > 0
+}
+
+#[cfg(feature = "engine-nats")]
+impl Outbox for OpenRide {
     fn has_unsent(&self) -> bool {
-        Self::has_unsent(self)
+        self.riding.has_unsent()
+    }
+}
+
+#[cfg(feature = "engine-nats")]
+impl Drop for OpenRide {
+    fn drop(&mut self) {
+        self.rides.update(|all| {
+            if all.get(&self.document).is_some_and(|riding| Arc::ptr_eq(riding, &self.riding)) {
+                all.remove(&self.document);
+            }
+        });
+    }
+}
+
+impl Engine {
+    /// Lets a client's first sync have the log, so that a document which is elsewhere does not look new. It never refuses one.
+    pub(crate) async fn before_client(&self, document: ScopeId) {
+        self.read_log(document, LogNeed::Nothing, Duration::from_secs(2)).await;
     }
 }
 
@@ -44,6 +121,14 @@ impl Engine {
     }
 
     pub(crate) fn ride(&self, _: &RelayNode) -> Option<Box<dyn Outbox>> {
+        None
+    }
+
+    pub(crate) fn read_log(&self, _: ScopeId, _: LogNeed, _: Duration) -> std::future::Ready<bool> {
+        std::future::ready(true)
+    }
+
+    pub(crate) fn warning(&self) -> Option<String> {
         None
     }
 }

@@ -62,10 +62,12 @@ pub(crate) struct ToOwner {
 }
 
 impl Cluster {
-    /// If the owner is out of reach, this waits until its lease has ended.
+    /// If the owner is out of reach, this waits until its lease has ended, or it has given the document up. Once the time for both
+    /// has passed, later calls do not wait for that owner.
     pub(crate) async fn way_to(&self, document: ScopeId, purpose: &str) -> Result<Way, CloseReason> {
         let Some(lease) = self.documents.repository.lease() else { return Ok(Way::Here { _tenure: None }) };
-        let (end, mut closing) = (Instant::now() + lease + GREETING_WITHIN, self.closing.clone());
+        let patience = lease + GREETING_WITHIN;
+        let (end, mut closing) = (Instant::now() + patience, self.closing.clone());
         let mut late = CloseReason::MOVED;
         let search = async {
             loop {
@@ -88,6 +90,9 @@ impl Cluster {
                         Err(error) => {
                             member.note_unreachable();
                             self.peers.warn(&member.address, &error);
+                            if self.reachability.failing_for(&member).is_some_and(|time| time > patience) {
+                                return Err(CloseReason::OWNER_UNREACHABLE);
+                            }
                             let _ = timeout(REDIAL_AFTER, member.gone()).await;
                         }
                     }
@@ -108,7 +113,9 @@ impl Cluster {
         let mut headers = HeaderMap::new();
         headers.insert(FOR_OWNER, member.secret.parse().map_err(std::io::Error::other)?);
         let label = Label { name: String::new(), purpose: purpose.to_owned() };
+        self.reachability.note_dial(member);
         let channel = socket.open(&route, headers, label, &Limits::default()).await?;
+        self.reachability.note_reached(member);
         Ok(ToOwner { member: member.clone(), channel, _socket: socket })
     }
 }

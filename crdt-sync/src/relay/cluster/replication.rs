@@ -17,7 +17,7 @@ pub(super) struct Replicator {
     pub(super) repository: Arc<Repository>,
     pub(super) peers: Arc<Peers>,
     pub(super) electorate: Arc<Electorate>,
-    pub(super) engine: Engine,
+    pub(super) engine: Arc<Engine>,
 }
 
 impl Replication for Replicator {

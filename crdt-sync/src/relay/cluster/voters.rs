@@ -8,10 +8,12 @@ use std::sync::{Arc, Once};
 use crdt_core::ReplicaId;
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::abstention::AbstentionWarner;
 use super::progress::WayToVote;
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::Observer;
 use crate::drive::core::random::fresh_id;
+use crate::relay::base::warnings::Warnings;
 use crate::relay::config::{ONE_VOTER, RelayConfig, RelayConfigError};
 use crate::relay::documents::RelayNode;
 use crate::relay::storage::identity::{ID, former_stores, write_file};
@@ -31,6 +33,7 @@ pub(crate) struct Electorate {
     /// This relay shares its documents with other stores, or has done so since it started.
     has_peers: AtomicBool,
     is_fenced: bool,
+    warnings: Arc<Warnings>,
 }
 
 /// The id of a folder that has none. It is written with the first edit or vote: a backup has it, and whoever only looks leaves
@@ -59,7 +62,11 @@ impl Observer for NewId {
 
 impl Electorate {
     /// `shared` is the id of a store that several relays take turns at. Their answers are fenced then.
-    pub(crate) fn new(config: &RelayConfig, shared: Option<ReplicaId>) -> Result<Self, RelayConfigError> {
+    pub(crate) fn new(
+        config: &RelayConfig,
+        shared: Option<ReplicaId>,
+        warnings: Arc<Warnings>,
+    ) -> Result<Self, RelayConfigError> {
         let voters = config.voters_by_document();
         let is_new = voters.is_empty() && shared.is_none() && !config.data.join(ID).exists();
         let new_id = is_new.then(|| NewId {
@@ -80,7 +87,7 @@ impl Electorate {
         let (has_peers, is_fenced) = (AtomicBool::new(!config.is_lone()), shared.is_some());
         let folder = config.data.clone();
         if voters.is_empty() {
-            return Ok(Self { me: None, voters, later: None, alone, new_id, folder, has_peers, is_fenced });
+            return Ok(Self { me: None, voters, later: None, alone, new_id, folder, has_peers, is_fenced, warnings });
         }
         let id = config.id()?;
         if voters.values().any(|voters| voters.ids() == [id]) {
@@ -100,6 +107,7 @@ impl Electorate {
             folder,
             has_peers,
             is_fenced,
+            warnings,
         })
     }
 
@@ -108,11 +116,15 @@ impl Electorate {
         !config.is_lone() && !self.has_peers.swap(true, Ordering::SeqCst)
     }
 
+    /// How the store votes on documents without voters, at this moment.
+    pub(super) fn alone(&self) -> Option<Alone> {
+        let has_peers = self.has_peers.load(Ordering::SeqCst);
+        self.alone.map(|alone| if has_peers { Alone { mandate: Mandate::Claimed, ..alone } } else { alone })
+    }
+
     /// Has a document tell clients who votes.
     pub(crate) fn announce(&self, node: &RelayNode) -> Result<(), NodeError> {
-        let has_peers = self.has_peers.load(Ordering::SeqCst);
-        let alone =
-            self.alone.map(|alone| if has_peers { Alone { mandate: Mandate::Claimed, ..alone } } else { alone });
+        let alone = self.alone();
         // Read each time, as a backup may be restored while the relay runs.
         let is_free = alone.is_some_and(|alone| alone.mandate == Mandate::Free) && !self.is_fenced;
         let former = if is_free { former_stores(&self.folder) } else { Vec::new() };
@@ -160,6 +172,7 @@ impl Electorate {
     /// Has the replica of a document with voters take the id of the relay. It may have a vote, or get one by a change.
     pub(crate) fn join(&self, node: &RelayNode, way: WayToVote) -> Result<(), NodeError> {
         self.announce(node)?;
+        node.core.observe(AbstentionWarner(Some(Arc::clone(&self.warnings))))?;
         if let Some(new) = &self.new_id {
             node.core.observe(new.clone())?;
         }

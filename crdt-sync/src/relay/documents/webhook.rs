@@ -1,6 +1,9 @@
 //! Delivers the webhooks that the store has as due, by the Standard Webhooks specification.
 //!
 //! One stays in the store until the receiver has taken it, or a newer one about its document replaces it.
+//!
+//! Each document has a backoff of its own. A report that has failed before says nothing about the receiver, so it pauses no other
+//! one. Such retries are sent after all first attempts, and leave half of the threads to them.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -9,17 +12,19 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use crdt_core::DotSet;
+use metrics::gauge;
 use ring::digest::{SHA256, digest};
 use ring::hmac;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout_at};
 use ureq::Agent;
 use ureq::http::StatusCode;
 
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::relay::auth::hook;
+use crate::relay::base::warnings::{Topic, Warnings};
 use crate::relay::base::webhook_payload::WebhookPayload;
 use crate::relay::config::{RelayConfigError, RelayWebhook};
 use crate::relay::storage::repository::Repository;
@@ -32,14 +37,71 @@ const POSTS_MAX: usize = 16;
 const PAUSE_MAX: Duration = Duration::from_secs(600);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(24 * 3_600);
 const PAGE: usize = 256;
+/// A round keeps so many retries in memory: those that have been due longest.
+const RETRIES_MAX: usize = 4 * PAGE;
+/// While nothing may be sent, counting the backlog is followed by a rest that is so many times as long.
+const RECOUNT_FACTOR: u32 = 50;
 
 pub(crate) struct Webhook {
     agent: Agent,
     url: String,
     keys: Vec<hmac::Key>,
     interval: Duration,
-    /// When the receiver last asked for a pause, and how long that is.
-    rest: Watch<Option<(Instant, Duration)>>,
+    throttle: Watch<Throttle>,
+}
+
+/// The pauses that hold for the reports of all documents.
+#[derive(Clone, Copy, Default)]
+struct Throttle {
+    is_stopped: bool,
+    all_until: Option<Instant>,
+    retries_until: Option<Instant>,
+    /// The length of the last pause of retries. Each success resets it.
+    backoff: Duration,
+}
+
+struct Answer {
+    status: StatusCode,
+    retry_after: Option<Duration>,
+}
+
+impl Throttle {
+    fn pauses_all(&self) -> bool {
+        self.is_stopped || self.all_until > Some(Instant::now())
+    }
+
+    fn pauses_retries(&self) -> bool {
+        self.pauses_all() || self.retries_until > Some(Instant::now())
+    }
+
+    /// Judges the receiver by the failure of a first attempt. A 502 or 504 may be about that one document, so it holds back only retries.
+    fn heed(&mut self, answer: &Answer, interval: Duration) {
+        let (now, status) = (Instant::now(), answer.status.as_u16());
+        // Reports that were under way do not double a pause.
+        if matches!(status, 429 | 502 | 504) && self.retries_until <= Some(now) {
+            self.backoff = (2 * self.backoff).max(interval).min(PAUSE_MAX);
+            self.retries_until = Some(now + self.backoff);
+        }
+        let asked = answer.retry_after.or((status == 429).then_some(interval));
+        self.all_until = self.all_until.max(asked.map(|pause| now + pause));
+    }
+}
+
+/// A report from the store.
+struct Report {
+    document: ScopeId,
+    body: Vec<u8>,
+    /// The last pause of its document. It is zero for a first attempt.
+    pause: Duration,
+}
+
+/// Why a report was not delivered, and the pause that the receiver has asked for.
+struct Failure(String, Option<Duration>);
+
+impl From<StorageError> for Failure {
+    fn from(error: StorageError) -> Self {
+        Self(error.to_string(), None)
+    }
 }
 
 impl Webhook {
@@ -49,40 +111,15 @@ impl Webhook {
             url: config.url.clone(),
             keys: config.keys().map_err(|why| RelayConfigError::Contradiction(why.to_owned()))?,
             interval: Duration::from_millis(config.interval_ms.unwrap_or(1_000).into()),
-            rest: Watch::default(),
+            throttle: Watch::default(),
         }))
     }
 
-    fn is_resting(&self) -> bool {
-        self.rest.read(|rest| rest.is_some_and(|(since, pause)| since.elapsed() < pause))
+    fn throttle(&self) -> Throttle {
+        self.throttle.read(|throttle| *throttle)
     }
 
-    /// Some answers are about the receiver, and not about one report. They pause all reports.
-    fn heed(&self, status: StatusCode, retry_after: Option<&str>) {
-        let asked = retry_after.and_then(|text| match text.trim().parse() {
-            Ok(seconds) => Some(Duration::from_secs(seconds)),
-            Err(_) => httpdate::parse_http_date(text).ok()?.duration_since(SystemTime::now()).ok(),
-        });
-        self.rest.update(|rest| {
-            // Reports that were under way neither end a pause nor double it.
-            let left = rest.map_or(Duration::ZERO, |(since, pause)| pause.saturating_sub(since.elapsed()));
-            let pause = match (status.as_u16(), asked) {
-                (200..300, _) if left.is_zero() => return *rest = None,
-                (410, _) => {
-                    error!("the receiver of webhooks has answered 410; it gets no more of them until a reload");
-                    Duration::MAX
-                }
-                (300.., Some(asked)) => asked.min(RETRY_AFTER_MAX),
-                (429 | 502 | 504, _) if left.is_zero() => {
-                    rest.map_or(self.interval, |(_, last)| 2 * last).min(PAUSE_MAX)
-                }
-                _ => return,
-            };
-            *rest = Some((Instant::now(), pause.max(left)));
-        });
-    }
-
-    fn post(&self, body: &[u8]) -> Result<(), String> {
+    fn post(&self, body: &[u8]) -> Result<Answer, Failure> {
         let id = format!("msg_{}", URL_SAFE_NO_PAD.encode(&digest(&SHA256, body).as_ref()[..18]));
         let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
         let signed = [format!("{id}.{now}.").as_bytes(), body].concat();
@@ -90,24 +127,43 @@ impl Webhook {
         let request = self.agent.post(&self.url).content_type("application/json");
         let request = request.header("webhook-id", id).header("webhook-timestamp", now);
         let request = request.header("webhook-signature", Vec::from_iter(signatures).join(" "));
-        let mut response = request.send(body).map_err(|error| error.to_string())?;
-        self.heed(response.status(), response.headers().get("retry-after").and_then(|text| text.to_str().ok()));
+        let mut response = request.send(body).map_err(|error| Failure(error.to_string(), None))?;
         // Only a connection that was read to its end is used again.
         let _ = response.body_mut().with_config().limit(4 << 10).read_to_vec();
-        if response.status().is_success() { Ok(()) } else { Err(format!("status {}", response.status())) }
+        let retry_after = response.headers().get("retry-after").and_then(|text| retry_after(text.to_str().ok()?));
+        Ok(Answer { status: response.status(), retry_after })
     }
 
-    fn deliver(&self, repository: &Repository, document: ScopeId, due: Vec<u8>) -> Result<(), String> {
-        if !due.is_empty() {
-            self.post(&due)?;
-        } else if repository.has_tombstone(document).map_err(|error| error.to_string())? {
-            self.post(&WebhookPayload::deleted(document, None).encode())?;
+    fn deliver(&self, repository: &Repository, Report { document, body, pause }: Report) -> Result<(), Failure> {
+        let answer = if !body.is_empty() {
+            self.post(&body)?
+        } else if repository.has_tombstone(document)? {
+            self.post(&WebhookPayload::deleted(document, None).encode())?
         } else {
             // Its row is damaged, so only the id is known.
-            self.post(&WebhookPayload::changed(document, None, &DotSet::new()).encode())?;
+            self.post(&WebhookPayload::changed(document, None, &DotSet::new()).encode())?
+        };
+        if answer.status.is_success() {
+            self.throttle.update(|throttle| (throttle.retries_until, throttle.backoff) = (None, Duration::ZERO));
+            return Ok(repository.ask(|backend| wait(|done| backend.delivered(document, body, done)))?);
         }
-        repository.ask(|backend| wait(|done| backend.delivered(document, due, done))).map_err(|error| error.to_string())
+        // A handler that reads a deleted document may pass on the relay's own 410.
+        if answer.status == StatusCode::GONE && !repository.has_tombstone(document)? {
+            error!("the receiver of webhooks has answered 410; it gets no more of them until a reload");
+            self.throttle.update(|throttle| throttle.is_stopped = true);
+        } else if pause.is_zero() {
+            self.throttle.update(|throttle| throttle.heed(&answer, self.interval));
+        }
+        Err(Failure(format!("status {}", answer.status), answer.retry_after))
     }
+}
+
+fn retry_after(text: &str) -> Option<Duration> {
+    let pause = match text.trim().parse() {
+        Ok(seconds) => Duration::from_secs(seconds),
+        Err(_) => httpdate::parse_http_date(text).ok()?.duration_since(SystemTime::now()).ok()?,
+    };
+    Some(pause.min(RETRY_AFTER_MAX))
 }
 
 #[derive(Default)]
@@ -117,6 +173,9 @@ struct Deliveries {
     posting: HashSet<ScopeId>,
     /// When each pause began, and how long it is.
     pauses: HashMap<ScopeId, (Instant, Duration)>,
+    /// How many reports the last round has found in the store.
+    backlog: usize,
+    recount_at: Option<Instant>,
 }
 
 impl Deliveries {
@@ -124,33 +183,71 @@ impl Deliveries {
         while let Some(ended) = self.posts.try_join_next() {
             self.end(ended.ok());
         }
-        let (start, mut after, mut seen) = (Instant::now(), None, HashSet::new());
+        let (start, only_counts) = (Instant::now(), webhook.throttle().pauses_all());
+        if only_counts && self.recount_at > Some(start) {
+            return Ok(());
+        }
+        let retries = self.send_first_attempts(repository, webhook).await?;
+        self.recount_at = only_counts.then(|| start + RECOUNT_FACTOR * start.elapsed());
+        // The next first attempts wait for no retry that hangs.
+        let end = Instant::now() + webhook.interval;
+        for (_, report) in retries {
+            while self.posts.len() >= POSTS_MAX / 2 {
+                let Ok(ended) = timeout_at(end.into(), self.posts.join_next()).await else { return Ok(()) };
+                self.end(ended.and_then(Result::ok));
+            }
+            if webhook.throttle().pauses_retries() || Instant::now() > end {
+                break;
+            }
+            self.begin(repository, webhook, report);
+        }
+        Ok(())
+    }
+
+    /// Goes through the whole backlog. Returns the retries that are due, each with the time since which it is.
+    async fn send_first_attempts(
+        &mut self,
+        repository: &Arc<Repository>,
+        webhook: &Arc<Webhook>,
+    ) -> Result<Vec<(Instant, Report)>, StorageError> {
+        let (start, mut after, mut seen, mut retries) = (Instant::now(), None, HashSet::new(), Vec::new());
         loop {
             let page = repository.run(move |repository| repository.ask(|backend| backend.due(after, PAGE))).await?;
             after = page.get(PAGE - 1).map(|(document, _)| *document);
-            for (document, due) in page {
+            for (document, body) in page {
                 seen.insert(document);
                 // By the start of the round: what was delivered since may still be on this page.
                 let (since, pause) = self.pauses.get(&document).copied().unwrap_or((start, Duration::ZERO));
                 if since + pause > start || self.posting.contains(&document) {
                     continue;
                 }
+                let report = Report { document, body, pause };
+                if !pause.is_zero() {
+                    retries.push((since + pause, report));
+                    continue;
+                }
                 if self.posts.len() >= POSTS_MAX {
                     let ended = self.posts.join_next().await;
                     self.end(ended.and_then(Result::ok));
                 }
-                if webhook.is_resting() {
-                    return Ok(());
+                if !webhook.throttle().pauses_all() {
+                    self.begin(repository, webhook, report);
                 }
-                self.posting.insert(document);
-                let (webhook, repository) = (Arc::clone(webhook), Arc::clone(repository));
-                self.posts.spawn_blocking(move || (document, attempt(&webhook, &repository, document, due, pause)));
             }
+            retries.sort_by_key(|(due, _)| *due);
+            retries.truncate(RETRIES_MAX);
             if after.is_none() {
                 self.pauses.retain(|document, _| seen.contains(document));
-                return Ok(());
+                self.backlog = seen.len();
+                return Ok(retries);
             }
         }
+    }
+
+    fn begin(&mut self, repository: &Arc<Repository>, webhook: &Arc<Webhook>, report: Report) {
+        self.posting.insert(report.document);
+        let (webhook, repository) = (Arc::clone(webhook), Arc::clone(repository));
+        self.posts.spawn_blocking(move || (report.document, attempt(&webhook, &repository, report)));
     }
 
     fn end(&mut self, ended: Option<(ScopeId, Duration)>) {
@@ -159,22 +256,42 @@ impl Deliveries {
         self.posting.remove(&document);
         self.pauses.insert(document, (Instant::now(), pause));
     }
+
+    /// Sets the gauges and the warning.
+    fn tell(&self, webhook: Option<&Webhook>, warnings: &Warnings) {
+        let (throttle, backlog) = webhook.map(|webhook| (webhook.throttle(), self.backlog)).unwrap_or_default();
+        let failing = self.pauses.values().filter(|(_, pause)| !pause.is_zero()).count().min(backlog);
+        gauge!("crdt_relay_webhooks_backlog").set(backlog as f64);
+        gauge!("crdt_relay_webhooks_failing").set(failing as f64);
+        gauge!("crdt_relay_webhooks_paused").set(u8::from(throttle.pauses_all()));
+        let why = if throttle.is_stopped {
+            Some("their receiver has answered 410, so none is sent until a reload".to_owned())
+        } else if throttle.pauses_all() {
+            Some("their receiver has asked for a pause, which a reload would end".to_owned())
+        } else {
+            (failing > 0).then(|| format!("{failing} of them have failed, and are sent again later"))
+        };
+        warnings.set(Topic::Webhooks, why.map(|why| format!("{backlog} webhooks wait: {why}")));
+    }
 }
 
-/// Returns the next pause: none, or about twice the last one.
-fn attempt(webhook: &Webhook, repository: &Repository, document: ScopeId, due: Vec<u8>, pause: Duration) -> Duration {
-    let outcome = webhook.deliver(repository, document, due);
+/// Returns the next pause: none, or about twice the last one, or as long as the receiver has asked.
+fn attempt(webhook: &Webhook, repository: &Repository, report: Report) -> Duration {
+    let (document, pause) = (report.document, report.pause);
+    let outcome = webhook.deliver(repository, report);
     metrics::counter!("crdt_relay_webhooks", "outcome" => if outcome.is_ok() { "delivered" } else { "failed" })
         .increment(1);
-    let Err(why) = outcome else { return Duration::ZERO };
+    let Err(Failure(why, asked)) = outcome else { return Duration::ZERO };
     warn!(%document, why, "a webhook failed, and is sent again later");
     let jitter = f64::from(u8::from_le_bytes(random())) / 256.0;
-    pause.max(webhook.interval).mul_f64(1.5 + jitter).min(PAUSE_MAX)
+    let backoff = pause.max(webhook.interval).mul_f64(1.5 + jitter).min(PAUSE_MAX);
+    backoff.max(asked.unwrap_or_default())
 }
 
 /// Delivers to the present receiver, until the relay closes.
 pub(crate) async fn deliver(
     repository: Arc<Repository>,
+    warnings: Arc<Warnings>,
     mut receiver: watch::Receiver<Option<Arc<Webhook>>>,
     closing: watch::Receiver<bool>,
 ) {
@@ -186,6 +303,7 @@ pub(crate) async fn deliver(
         {
             warn!(%error, "the webhooks that are due can't be read");
         }
+        deliveries.tell(webhook.as_deref(), &warnings);
         tokio::select! {
             () = sleep(webhook.map_or(Duration::MAX, |webhook| webhook.interval)) => {}
             // The new settings may have mended what failed.

@@ -4,6 +4,7 @@
 //! commit, and as done or unused after it. A repetition that finds it begun is refused: it must not commit twice.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crdt_core::{Document, Edit};
 
@@ -12,12 +13,18 @@ use super::document::{Outcome, Write, Written, key_reused, not_yet};
 use super::patch::Patch;
 use super::reply::Reply;
 use super::results::Results;
+use crate::drive::core::any::AnyReplica;
 use crate::drive::core::random::fresh_id;
 use crate::drive::core::watch::Watch;
 use crate::drive::node::commit::CommitError;
 use crate::drive::node::session::Session;
 use crate::relay::base::idempotency::{Hash, IdempotencyKey, IdempotencyKeys, UNUSED};
+use crate::relay::documents::existence::exists;
 use crate::terms::{Level, NodeError};
+
+/// The least time that a store which votes alone has to create a document. It waits only for its own disk, as for a plain patch.
+/// Giving up after its claim would leave a document without edits in the list, and a webhook about that.
+const LONE_CREATE_WITHIN: Duration = Duration::from_secs(10);
 
 /// Repetitions wait for this, so they find a key begun only if its request has ended in doubt.
 struct KeyLock(Arc<Watch<IdempotencyKeys>>, Hash);
@@ -60,8 +67,10 @@ impl Write {
             })?;
             Ok(trial.map(|_| (stamp, current.exists())))
         })??;
-        self.store_key(&mut session, begun).await?;
-        let committed = session.commit(self.within, |root: &mut Edit<'_, Document>| {
+        self.store_key(&session, begun).await?;
+        let is_lone_create = !has_existed && core.read(AnyReplica::votes_alone);
+        let within = if is_lone_create { self.within.max(LONE_CREATE_WITHIN) } else { self.within };
+        let committed = session.commit(within, |root: &mut Edit<'_, Document>| {
             if !self.condition.is_empty() {
                 self.condition.check_write(&Current::of_data(root.view(), has_existed))?;
             }
@@ -71,7 +80,10 @@ impl Write {
         let committed = committed.await;
         let refusal = match committed {
             Ok((results, current)) => {
-                self.store_key(&mut session, |key| key.patch).await?;
+                if !has_existed && !self.condition.is_empty() {
+                    create(&mut session)?;
+                }
+                self.store_key(&session, |key| key.patch).await?;
                 return Ok(Written::new(&session.token().await?, current).reply(results));
             }
             Err(CommitError::Refused(refusal)) => refusal,
@@ -90,20 +102,31 @@ impl Write {
                 not_yet("other commits came first, so nothing was committed")
             }
         };
-        self.store_key(&mut session, |_| UNUSED).await?;
+        self.store_key(&session, |_| UNUSED).await?;
         Err(refusal)
     }
 
-    /// An empty edit takes the key to the disk.
-    async fn store_key(&self, session: &mut Session<Document>, state: fn(IdempotencyKey) -> Hash) -> Result<(), Reply> {
-        let Some(key) = self.key else { return Ok(()) };
-        session.node.core.change(|replica, now| {
-            let dot = replica.edit_as_guest(fresh_id(), now, |_| Ok::<_, Reply>(()))?;
-            Ok(dot.map(|dot| self.keys.update(|all| all.add(dot, IdempotencyKey { patch: state(key), ..key }))))
-        })??;
-        session.token().await?;
-        Ok(())
+    /// Takes the key to the disk without an edit, as that would make the document exist.
+    async fn store_key(&self, session: &Session<Document>, state: fn(IdempotencyKey) -> Hash) -> Result<(), Reply> {
+        let (Some(key), core) = (self.key, &session.node.core) else { return Ok(()) };
+        let ticket = core.ask(|replica, _, now| {
+            self.keys.update(|all| all.add(None, IdempotencyKey { patch: state(key), ..key }));
+            replica.store_without_edit(now)
+        })?;
+        Ok(core.reach(ticket).await?)
     }
+}
+
+/// Makes an empty edit if the commit of a create has written nothing, as a plain patch does.
+fn create(session: &mut Session<Document>) -> Result<(), Reply> {
+    Arc::clone(&session.node.core).change(|replica, now| {
+        if exists(replica.data::<Document>()) {
+            return Ok(Ok(()));
+        }
+        let edited = replica.edit_as_guest(fresh_id(), now, |_| Ok::<_, Reply>(()))?;
+        session.inner.note_all_written(replica);
+        Ok(edited.map(drop))
+    })?
 }
 
 fn in_doubt() -> Reply {

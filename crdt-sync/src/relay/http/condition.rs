@@ -5,12 +5,15 @@ use hyper::HeaderMap;
 use serde::{Deserialize, Serialize};
 
 use super::reply::Reply;
+use crate::relay::documents::existence::{dots_of_voters, exists};
 use crate::relay::documents::versions::State;
 
 /// The relay has no exact time of a change, no ranges and no locks.
 const UNSUPPORTED: [&str; 4] = ["if-unmodified-since", "if-modified-since", "if-range", "if"];
+/// Apache and Caddy append these to the tag of an answer that they compress.
+const CODINGS: [&str; 4] = ["-gzip", "-br", "-zstd", "-deflate"];
 
-/// What conditions ask about a document. The relay writes the field of the voters by itself, so that does not count.
+/// What conditions ask about a document. The field of the voters does not count.
 #[derive(Clone, Default)]
 pub(super) struct Current {
     /// A hash of the live dots. So all replicas with the same entries have the same one.
@@ -20,8 +23,7 @@ pub(super) struct Current {
 
 impl Current {
     pub(super) fn of(state: &State) -> Self {
-        let voters = dots_of_voters(state);
-        Self { tag: tag(&state.live(), &voters), exists: state.seen().len() > voters.len() }
+        Self { tag: tag(&state.live(), &dots_of_voters(state)), exists: exists(state) }
     }
 
     /// For a caller that sees only the data, which does not tell an emptied document from a new one.
@@ -37,24 +39,21 @@ impl Current {
         self.exists
     }
 
+    /// Whether this data, which shows no entry, is still that of a document that exists: one that was emptied.
+    pub(super) fn is_emptied(&self, now: &State) -> bool {
+        exists(now) && Self::of(now).tag == self.tag
+    }
+
     pub(super) fn into_tag(self) -> String {
         self.tag
     }
-}
-
-fn dots_of_voters(data: &Document) -> DotSet {
-    let mut all = DotSet::new();
-    if let Some(voters) = data.g_set(Document::VOTERS) {
-        voters.visit(&mut |dots, _| _ = all.insert_dots(dots));
-    }
-    all
 }
 
 fn tag(live: &DotSet, voters: &DotSet) -> String {
     format!("\"{:016x}\"", live.difference(voters).digest())
 }
 
-/// Each list has tags as they were sent, or `*`.
+/// Each list has tags as the relay gave them out, or `*`.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Condition {
     if_match: Option<Vec<String>>,
@@ -86,7 +85,6 @@ impl Condition {
         }
     }
 
-    /// The strong comparison: no weak tag matches.
     fn matches(&self, tag: Option<&str>) -> bool {
         self.if_match.as_ref().is_none_or(|all| all.iter().any(|given| given == "*" || Some(given.as_str()) == tag))
     }
@@ -119,6 +117,9 @@ fn tags(headers: &HeaderMap, name: &str) -> Result<Option<Vec<String>>, Reply> {
 }
 
 /// A tag may have commas in it.
+///
+/// A proxy that compresses an answer makes its tag weak, or appends to it. This undoes both, also for `If-Match`, which RFC 9110
+/// compares strongly: the relay's tags name the data and not its bytes, so such a tag is as exact as before.
 fn split(mut text: &str) -> Option<Vec<String>> {
     if text.trim() == "*" {
         return Some(vec!["*".to_owned()]);
@@ -129,8 +130,8 @@ fn split(mut text: &str) -> Option<Vec<String>> {
         if text.is_empty() {
             return Some(all).filter(|all| !all.is_empty());
         }
-        let (_, rest) = text.strip_prefix("W/").unwrap_or(text).strip_prefix('"')?.split_once('"')?;
-        all.push(text[..text.len() - rest.len()].to_owned());
+        let (tag, rest) = text.strip_prefix("W/").unwrap_or(text).strip_prefix('"')?.split_once('"')?;
+        all.push(format!("\"{}\"", CODINGS.iter().find_map(|coding| tag.strip_suffix(coding)).unwrap_or(tag)));
         text = rest;
     }
 }

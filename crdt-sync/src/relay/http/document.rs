@@ -24,7 +24,9 @@ use crate::drive::node::session::{Session, WriteError};
 use crate::relay::base::budget::{Reservation, Shortage};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::base::idempotency::{Hash, IdempotencyKey, IdempotencyKeys};
+use crate::relay::cluster::engine::LogNeed;
 use crate::relay::cluster::owner::{self, Way};
+use crate::relay::documents::existence::exists;
 use crate::relay::documents::open::{Guest, Who};
 use crate::relay::documents::versions::State;
 use crate::terms::{Ack, Level, NodeError, ScopeId, Token};
@@ -33,6 +35,9 @@ use crate::terms::{Ack, Level, NodeError, ScopeId, Token};
 const BYTES_PER_BODY_BYTE: usize = 32;
 /// A document as JSON takes so many times its own memory while it is written.
 const BYTES_PER_READ_BYTE: usize = 6;
+
+/// How long a deletion or a fork waits for the log of an engine. They have no `within_ms`.
+pub(super) const LOG_WITHIN: Duration = Duration::from_secs(5);
 
 pub(super) type Outcome = Result<Reply, Reply>;
 
@@ -53,8 +58,15 @@ impl Api {
             if !self.documents.open.has(id) {
                 self.documents.rooms.forget(id);
             }
-            problem
+            if problem.is_no_voters() { self.no_voters() } else { problem }
         })
+    }
+
+    /// Commits that have stopped are the relay's fault. Asking a relay that was set up without voters is the caller's.
+    fn no_voters(&self) -> Reply {
+        let (why, have_stopped) = self.cluster.why_no_voters();
+        let detail = format!("this needs voters, and the document has none: {why}");
+        if have_stopped { Reply::problem(503, "no_voters", detail) } else { Reply::bad(detail) }
     }
 
     async fn carry_out(&self, request: DocumentRequest) -> Outcome {
@@ -83,7 +95,7 @@ impl Api {
             Action::Read { schema } => {
                 let _place = place?;
                 let schema = schema.as_deref().map(schema::parse).transpose()?;
-                let guest = self.guest_of_existing(id, &token).await?;
+                let guest = self.guest_of_existing(id, &token, LogNeed::Nothing, within).await?;
                 let (budget, bytes) =
                     (self.documents.budget.clone(), guest.memory_bytes().saturating_mul(BYTES_PER_READ_BYTE));
                 // It waits for room now, but takes none before it has its level: that may take a minute.
@@ -93,8 +105,10 @@ impl Api {
             }
             Action::Patch { body, key, majority } => {
                 let (_place, (patch, memory)) = (place?, self.parse(&body).await?);
-                let guest = self.guest(id).await?;
-                let is_commit = level.asks_quorum() && (!condition.is_empty() || patch.has_test());
+                let is_conditional = !condition.is_empty() || patch.has_test();
+                let need = if is_conditional { LogNeed::End } else { LogNeed::ReadOnce };
+                let guest = self.guest(id, need, within).await?;
+                let is_commit = level.asks_quorum() && is_conditional;
                 let write = Write { condition, ..self.write(id, key, &body, majority, within)? };
                 let work = in_session(guest, token, move |session| {
                     let work = async move {
@@ -140,7 +154,7 @@ impl Api {
         let check = move |state: &State| condition.check_write(&Current::of(state));
         if self.shares_documents() || self.documents.open.has(id) || !self.documents.is_new(id).await {
             let check = check.clone();
-            in_session(self.guest(id).await?, Token::new(id), move |session| {
+            in_session(self.guest(id, LogNeed::End, LOG_WITHIN).await?, Token::new(id), move |session| {
                 async move { session.node.core.read(|replica| check(replica.data::<Document>())).map(|()| Reply::DONE) }
                     .boxed()
             })
@@ -171,13 +185,19 @@ impl Api {
     }
 
     /// Does not open a document that is not stored, unless it may still come.
-    pub(super) async fn guest_of_existing(&self, id: ScopeId, token: &Token) -> Result<Guest, Reply> {
+    pub(super) async fn guest_of_existing(
+        &self,
+        id: ScopeId,
+        token: &Token,
+        need: LogNeed,
+        within: Duration,
+    ) -> Result<Guest, Reply> {
         let repository = Arc::clone(&self.documents.repository);
         let may_come = self.documents.open.has(id) || self.shares_documents() || *token != Token::new(id);
         if !may_come && !self.documents.reading.run(move || repository.has(id)).await.map_err(Reply::unavailable)?? {
             return Err(not_found());
         }
-        self.guest(id).await
+        self.guest(id, need, within).await
     }
 
     /// Whether other relays may have a document that this one's store lacks.
@@ -185,10 +205,19 @@ impl Api {
         !self.settings.borrow().config.is_lone()
     }
 
-    pub(super) async fn guest(&self, id: ScopeId) -> Result<Guest, Reply> {
-        match self.documents.open.enter(id, Who::Client).await? {
-            Some(guest) => Ok(guest),
-            None => Err(self.cluster.why_not_open(id).await.into()),
+    /// Enters a document, and waits until it has read the log of the engine, if there is one.
+    pub(super) async fn guest(&self, id: ScopeId, mut need: LogNeed, within: Duration) -> Result<Guest, Reply> {
+        let Some(guest) = self.documents.open.enter(id, Who::Client).await? else {
+            return Err(self.cluster.why_not_open(id).await.into());
+        };
+        // Only the log can tell that a document does not exist.
+        if need == LogNeed::Nothing && self.shares_documents() && self.documents.is_new(id).await {
+            need = LogNeed::ReadOnce;
+        }
+        if self.cluster.engine.read_log(id, need, within).await {
+            Ok(guest)
+        } else {
+            Err(not_yet("this relay has not read the document's log from NATS to its end; nothing has changed"))
         }
     }
 }
@@ -217,20 +246,23 @@ async fn read(
     schema: Option<crdt_core::plain::Shape>,
     reserve: impl Fn() -> Option<Reservation> + Send + Sync,
 ) -> Outcome {
+    let core = Arc::clone(&session.node.core);
+    let has_existed = core.read(|replica| exists(replica.data::<Document>()));
     let show = |data: &Document| {
         let mut memory = reserve()?;
         let json = super::read::document(data, schema.as_ref()).to_string();
         memory.resize(json.len());
-        Some((json, Current::of_data(Some(data), true), memory))
+        Some((json, Current::of_data(Some(data), has_existed), memory))
     };
     let (data, current, _memory) =
         session.read(level, within, show).await.map_err(unread)?.value.ok_or(Shortage::Busy)?;
     let token = session.token().await?;
-    if token.reads().is_empty() {
+    if !current.exists() && !core.read(|replica| current.is_emptied(replica.data::<Document>())) {
         return Err(not_found());
     }
-    let body = format!(r#"{{"data":{data},"session":{}}}"#, json!(token.to_string()));
-    Ok(Reply::json(body).with_tag(Some(current.into_tag())))
+    let tag = current.into_tag();
+    let body = format!(r#"{{"data":{data},"etag":{},"session":{}}}"#, json!(tag), json!(token.to_string()));
+    Ok(Reply::json(body).with_tag(Some(tag)))
 }
 
 pub(super) struct Write {
@@ -260,6 +292,9 @@ impl Written {
 
     pub(super) fn reply(mut self, results: Results) -> Reply {
         results.write(&mut self.body);
+        if let Some(tag) = &self.tag {
+            self.body["etag"] = json!(tag);
+        }
         Reply::ok(&self.body).with_tag(self.tag)
     }
 }
@@ -306,7 +341,7 @@ impl Write {
                 replica.set_quota(self.quota);
                 let stamp = replica.stamp(now);
                 match replica.edit_as_guest(fresh_id(), now, |root| edit(root, stamp))? {
-                    Ok(dot) => self.key.into_iter().for_each(|new| self.keys.update(|all| all.add(dot, new))),
+                    Ok(dot) => self.key.into_iter().for_each(|new| self.keys.update(|all| all.add(Some(dot), new))),
                     Err(refusal) => return Ok(Err(refusal)),
                 }
             }

@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 
 use crate::relay::base::budget::{Budget, Reservation, Shortage, guarded};
 use crate::relay::base::close_reason::CloseReason;
-use crate::terms::{EditError, NodeError, OverQuota, StorageError};
+use crate::terms::{EditError, LevelError, NodeError, OverQuota, StorageError};
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Reply {
@@ -83,6 +83,15 @@ impl Reply {
         Self::problem(400, "bad_request", detail)
     }
 
+    /// Only the cluster knows the reason, so [`is_no_voters`](Self::is_no_voters) finds this again.
+    pub(super) fn no_voters() -> Self {
+        Self::bad(LevelError::NoVoters)
+    }
+
+    pub(super) fn is_no_voters(&self) -> bool {
+        self.body == Self::no_voters().body
+    }
+
     pub(super) fn too_large(detail: impl Display) -> Self {
         Self::problem(413, "too_large", detail)
     }
@@ -132,6 +141,7 @@ impl From<NodeError> for Reply {
     fn from(error: NodeError) -> Self {
         match error {
             NodeError::Refused(EditError::TooLarge) => Self::too_large("a value is too large, or nested too deeply"),
+            NodeError::Refused(EditError::NoOrder) => Self::no_voters(),
             NodeError::Refused(_) | NodeError::StoreStalled | NodeError::Closed => Self::unavailable(error),
             // It names files, which are no concern of clients.
             _ => {

@@ -16,10 +16,12 @@ use futures_util::FutureExt as _;
 use serde_json::{Value as Json, json};
 
 use self::request::Wish;
-use super::document::{Outcome, Write, in_session, not_found, unread};
+use super::document::{LOG_WITHIN, Outcome, Write, in_session, not_found, unread};
 use super::reply::Reply;
 use super::{Api, read, schema};
 use crate::relay::base::budget::Shortage;
+use crate::relay::cluster::engine::LogNeed;
+use crate::relay::documents::existence::exists;
 use crate::relay::documents::open::Guest;
 use crate::relay::documents::versions::history::{BYTES_PER_STORED_BYTE, VersionStore};
 use crate::relay::documents::versions::{Saved, State, Trouble, own_limits};
@@ -41,7 +43,9 @@ impl Api {
         level: Level,
         within: Duration,
     ) -> Outcome {
-        let guest = self.guest_of_existing(document, &token).await?;
+        let writes = matches!(wish, Wish::Save { .. } | Wish::Erase { .. } | Wish::Restore { .. });
+        let need = if writes { LogNeed::ReadOnce } else { LogNeed::Nothing };
+        let guest = self.guest_of_existing(document, &token, need, within).await?;
         in_session(guest.clone(), token.clone(), move |mut session| {
             async move { session.read(level, within, |_| Reply::DONE).await.map(|answer| answer.value).map_err(unread) }
                 .boxed()
@@ -110,11 +114,11 @@ impl Api {
         let state =
             state.ok_or_else(|| Reply::unavailable("the relay that runs the new document can't read the version"))?;
         let quota = self.settings.borrow().config.document_bytes_max;
-        in_session(self.guest(document).await?, Token::new(document), move |mut session| {
+        in_session(self.guest(document, LogNeed::End, LOG_WITHIN).await?, Token::new(document), move |mut session| {
             let adopt = async move {
                 Arc::clone(&session.node.core).change(|replica, now| {
                     replica.set_quota(quota);
-                    let adopted = replica.begin_as(state, now, |why| Reply::problem(409, "conflict", why));
+                    let adopted = replica.begin_as(state, now, exists, |why| Reply::problem(409, "conflict", why));
                     session.inner.note_all_written(replica);
                     adopted
                 })??;
@@ -191,6 +195,10 @@ async fn sweep(
 ) -> Outcome {
     in_session(guest, token, move |session| {
         let sweep = async move {
+            // Even an empty edit would create it.
+            if !session.node.core.read(|replica| exists(replica.data::<Document>())) {
+                return Ok(Reply::DONE);
+            }
             session.node.core.read(|replica| check_weight(replica.data::<Document>(), &DotSet::new()))?;
             let is_meant = |path: &[Step]| path.iter().map(json::step).take(below.len()).eq(below.iter().cloned());
             let written = write.run(session, Level::eventual(), |root, _| {

@@ -8,6 +8,7 @@ mod commands;
 mod database;
 mod lease;
 mod pool;
+mod reports;
 mod set_up;
 mod tables;
 mod versions;
@@ -21,6 +22,7 @@ use std::time::{Duration, Instant};
 
 pub(crate) use self::database::Database;
 pub(crate) use self::lease::Member;
+pub(crate) use self::reports::Reports;
 pub(crate) use self::tables::{Remains, Tables};
 
 use self::lease::Lease;

@@ -108,7 +108,7 @@ impl Repository {
         &self.folder
     }
 
-    fn named<T>(&self, outcome: Stored<T>) -> Result<T, StorageError> {
+    pub(super) fn named<T>(&self, outcome: Stored<T>) -> Result<T, StorageError> {
         outcome.map_err(|fault| StorageError::from(fault).at(&*self.path))
     }
 
@@ -348,7 +348,8 @@ impl Drop for Promise {
 fn is_worth_keeping(batch: &Batch) -> bool {
     let rows = !batch.put.is_empty() || !batch.remove.is_empty() || !batch.log_put.is_empty();
     let dots = !batch.seen.is_empty() || !batch.received.is_empty();
-    // What a voter has promised may be about a document without edits.
+    // What a voter has promised may be about a document without edits, and so may the key of a commit.
+    let rows = rows || !batch.feed.is_empty();
     rows || dots || matches!(batch.stage, Some(Stage::Put(_))) || !batch.retired.is_empty() || batch.slot.is_some()
 }
 

@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use crdt_core::ReplicaId;
 
-use super::postgres::{Database, Leased, Member};
+use super::postgres::{Database, Leased, Member, Postgres, Reports};
 use super::repository::{DATABASE, Repository};
 use super::sqlite::file;
-use super::{files, reason};
+use super::{Stored, files, reason};
 use crate::drive::net::trust;
 use crate::relay::config::{RelayConfig, RelayConfigError};
+use crate::terms::{StorageError, StorageFault};
 
 impl Repository {
     /// Connects to the database, or creates the data folder. With a database, it also returns the id under which that votes.
@@ -67,6 +68,38 @@ impl Repository {
     /// Tells the other relays whether this one lacks the memory for more documents.
     pub(crate) fn set_full(&self, is_full: bool) {
         self.database().iter().for_each(|database| database.offer.update(|offer| offer.is_full = is_full));
+    }
+
+    /// While this is set, other relays get the documents that have no owner.
+    pub(crate) fn set_withdrawn(&self, is_withdrawn: bool) {
+        self.database().iter().for_each(|database| database.offer.update(|offer| offer.is_withdrawn = is_withdrawn));
+    }
+
+    /// Tells all relays which of them this one can't reach, by their secrets.
+    pub(crate) fn report_unreachable(&self, secrets: &[String]) -> Result<(), StorageError> {
+        self.under_lease(|backend| backend.report_unreachable(secrets))
+    }
+
+    pub(crate) fn reports(&self) -> Result<Reports, StorageError> {
+        self.under_lease(Postgres::reports)
+    }
+
+    /// How many documents this relay owns.
+    pub(crate) fn owned_len(&self) -> Result<usize, StorageError> {
+        self.under_lease(|backend| Ok(backend.owned_len()))
+    }
+
+    /// Closes and frees all documents of this relay, which goes on under a new lease.
+    pub(crate) fn give_up_lease(&self) -> Result<(), StorageError> {
+        self.under_lease(|backend| {
+            backend.give_up_lease();
+            Ok(())
+        })?;
+        self.under_lease(|_| Ok(()))
+    }
+
+    fn under_lease<T>(&self, f: impl FnOnce(&Postgres) -> Stored<T>) -> Result<T, StorageError> {
+        self.named(self.leased().ok_or(StorageFault::Unsupported)?.backend().and_then(|backend| f(&backend)))
     }
 }
 

@@ -9,7 +9,7 @@ use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::view::{Told, View};
 #[cfg(feature = "relay")]
-use crate::replica::voting::Alone;
+use crate::replica::voting::{Alone, Mandate};
 use crate::terms::{Now, PeerId, is_group};
 use crate::wire::{Announcement, Message};
 
@@ -41,6 +41,13 @@ impl<S: Model> Replica<S> {
     pub(crate) fn announce_voters(&mut self, alone: Option<Alone>, former: &[ReplicaId], now: Now) {
         self.voting.serve(alone, former);
         self.look_at_voters(now);
+    }
+
+    /// The mandate of a store that votes alone, if a call has needed voters and that mandate does not cover this scope.
+    #[cfg(feature = "relay")]
+    pub(crate) fn abstention(&self) -> Option<Mandate> {
+        let has_none = self.voting.seeks() && self.config.voters.is_none() && !self.voting.is_sequenced();
+        self.voting.alone().filter(|_| has_none).map(|alone| alone.mandate)
     }
 
     /// From now on, this voter's word on what is newest counts only once a batch is durable that began after the question. That

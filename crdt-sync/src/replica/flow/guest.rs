@@ -12,22 +12,25 @@ use super::edit::own_of;
 use super::receive::News;
 use crate::model::{Effect, Erased, ErasedDelta, Holds, with_editor};
 use crate::replica::Replica;
-use crate::terms::{EditError, Now, OverQuota, Own};
+use crate::terms::{EditError, Now, OverQuota, Own, Ticket};
 use crate::wire::{Payload, Record};
 
 type GuestDraft = (Own, ErasedDelta);
 
 impl Replica<Erased> {
     /// Makes an empty replica a fork of another document's state, within the quota. A repetition changes nothing.
+    /// `exists` says whether a state has more than bookkeeping.
     pub(crate) fn begin_as<E: From<OverQuota>>(
         &mut self,
         state: Causal<Document>,
         now: Now,
+        exists: fn(&Causal<Document>) -> bool,
         refuse: fn(&str) -> E,
     ) -> Result<Result<(), E>, EditError> {
         self.check_editable()?;
-        if !self.state.seen().is_empty() {
-            return Ok(if <Erased as Holds<Document>>::as_state(&*self.state).summary() == state.summary() {
+        let present = <Erased as Holds<Document>>::as_state(&*self.state);
+        if exists(present) {
+            return Ok(if present.summary() == state.summary() {
                 Ok(())
             } else {
                 Err(refuse("a document of that name exists"))
@@ -72,6 +75,13 @@ impl Replica<Erased> {
         self.journal.save_meta();
         self.commit(now);
         Ok(Ok(own.last_dot()))
+    }
+
+    /// Has a batch written although nothing was edited, so that the store can add rows of its own to it.
+    pub(crate) fn store_without_edit(&mut self, now: Now) -> Ticket {
+        self.journal.save_meta();
+        self.commit(now);
+        self.shown_with()
     }
 
     /// What that edit would write. The state stays as it is.

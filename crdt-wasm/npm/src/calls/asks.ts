@@ -191,7 +191,7 @@ export class Asks {
     if (this.core.closed) throw new CrdtError("DISPOSED", "the document was disposed");
     const mayHave = ok(seam.seek_voters(this.core.doc, this.#links?.serverCount ?? 0, steady(), Date.now()));
     this.core.machine.wake();
-    if (!mayHave) throw new CrdtError("UNAVAILABLE", `"${String(asked)}" needs the option voters of the document, or one relay that votes on it`);
+    if (!mayHave) throw new CrdtError("UNAVAILABLE", `"${String(asked)}" needs the option voters, or one relay that votes: see vote_alone`);
   }
 
   /** Reads for the client of this token. */

@@ -77,6 +77,31 @@ test("a backup commits in a new folder, and a client that returns late brings th
   assert.equal(other.root.tickets.get("lost"), "found");
 });
 
+test("after a lost data folder, the status and each error name the setting with which commits go on", async () => {
+  const [token, admins] = ["a word that only operators know", 'api.admins = "a word that only operators know"\n'];
+  const relay = await started(admins);
+  const ask = (path, options) => fetch(`${relay.url.replace("ws", "http")}/v1/${path}`, { headers: { authorization: `Bearer ${token}`, "content-type": "application/json" }, ...options }).then((answer) => answer.json());
+  const page = client(relay);
+  await draw(page);
+  assert.deepEqual((await ask("status")).warnings, []);
+  await relay.loseDisk();
+  await relay.start();
+  page.reconnect();
+  await until(async () => (await ask("documents/queue")).data?.tickets, "the page brings its document back");
+  await assert.rejects(draw(client(relay)), { code: "UNAVAILABLE", message: /vote_alone/ });
+  assert.match((await ask("status")).warnings.join(), /commits fail .* `vote_alone = true`/);
+  const patch = { method: "PATCH", body: JSON.stringify({ schema: { n: "counter" }, ops: [{ op: "increment", path: ["n"], value: 1 }] }) };
+  for (const [query, options] of [["level=linearizable"], ["level=quorum", patch], ["ack=majority", patch]]) {
+    const { status, code, detail } = await ask(`documents/queue?${query}`, options);
+    assert.deepEqual([status, code, /`vote_alone = true`/.test(detail)], [503, "no_voters", true], query);
+  }
+
+  await relay.kill();
+  relay.set(`vote_alone = true\n${admins}`);
+  await relay.start();
+  assert.deepEqual([await draw(client(relay)), (await ask("status")).warnings], [2, []]);
+});
+
 test("of two unrelated relays only one votes, until the other is told to take over", async () => {
   const [a, b] = await Promise.all([started(), started()]);
   const both = client([a, b]);

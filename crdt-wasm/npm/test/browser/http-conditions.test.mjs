@@ -20,7 +20,7 @@ test("a read and a patch follow If-Match and If-None-Match, at each level", asyn
     const tag = tagOf(await relay.get(name));
     for (const [read, written, headers] of [
       [412, 412, { "if-match": '"other"' }],
-      [412, 412, { "if-match": `W/${tag}` }],
+      [412, 412, { "if-match": 'W/"other"' }],
       [304, 412, { "if-none-match": `"a,b", W/${tag}` }],
       [304, 412, { "if-match": tag, "if-none-match": "*" }],
       [412, 412, { "if-match": '"other"', "if-none-match": tag }],
@@ -40,6 +40,61 @@ test("a read and a patch follow If-Match and If-None-Match, at each level", asyn
   const tag = tagOf(await relay.get("plain"));
   await relay.restart();
   assert.equal((await relay.count("plain", { headers: { "if-match": tag }, query: STRONG })).status, 200, "neither a restart nor a first commit changes a tag");
+});
+
+test("a tag holds as each proxy that compresses has changed it, and is in the body, too", async (context) => {
+  const relay = await startApi(context);
+  let written = await relay.count("a");
+  for (const change of [(tag) => `W/${tag}`, (tag) => tag.replace(/"$/, '-gzip"'), (tag) => `W/${tag.replace(/"$/, '-zstd"')}`]) {
+    assert.deepEqual([written.etag, (await relay.get("a")).etag], [tagOf(written), tagOf(written)]);
+    const headers = { "if-match": change(written.etag) };
+    assert.equal((await relay.get("a", { headers: { "if-none-match": headers["if-match"] } })).status, 304);
+    written = await relay.count("a", { headers });
+    assert.deepEqual([written.status, (await relay.count("a", { headers })).status], [200, 412]);
+  }
+});
+
+test("a create in a hurry is made or leaves nothing, not even in the list", async (context) => {
+  const relay = await startApi(context);
+  const made = [];
+  for (const name of ["a", "b", "c", "d"]) {
+    const create = (query) => relay.count(name, { query, headers: { "if-none-match": "*", "idempotency-key": "key" } });
+    if ((await create({ ...STRONG, within_ms: 0 })).status !== 200) assert.deepEqual([(await relay.get(name)).status, await relay.names()], [404, made]);
+    assert.deepEqual([(await create(STRONG)).status, (await relay.get(name)).data], [200, { n: 1 }]);
+    made.push(name);
+  }
+});
+
+test("no bookkeeping makes a document exist, and an emptied one does", async (context) => {
+  const relay = await startApi(context, `${API}[versions]\n`);
+  const post = (path, body) => relay.call("POST", `documents/${path}`, { body: JSON.stringify(body) });
+  const create = { query: STRONG, headers: { "if-none-match": "*" } };
+  for (const name of ["patched", "forked"]) {
+    // The first run of the function leads to the claim, and the second gives up.
+    const { doc } = relay.client(name, { seats: t.red(t.lwwMap()) });
+    let runs = 0;
+    await doc.readAt("linearizable", LONG, () => {});
+    await doc.commit(() => runs++ === 0 && doc.root.seats.set("A1", "me"), LONG);
+    assert.ok((await relay.names()).includes(name), "the claim is stored");
+    assert.deepEqual([(await post(`${name}/versions`, {})).status, (await post(`${name}/versions/erase`, { path: [] })).status], [404, 200]);
+    assert.deepEqual([(await relay.get(name)).status, (await relay.count(name, { headers: { "if-match": "*" } })).status], [404, 412]);
+  }
+  assert.equal((await relay.count("patched", create)).status, 200);
+  const { id } = await post("patched/versions", {});
+  assert.equal((await post(`patched/versions/${id}/fork`, { name: "forked" })).status, 200);
+  assert.deepEqual((await relay.get("forked")).data, { n: 1 });
+
+  await relay.patch("patched", { n: "counter" }, [{ op: "remove", path: ["n"] }]);
+  await relay.patch("blank", { s: "text" }, [{ op: "set", path: ["s"], value: "" }], create);
+  for (const name of ["patched", "blank"]) assert.deepEqual([(await relay.get(name)).data, (await relay.count(name, create)).status], [{}, 412]);
+});
+
+test("the key of a commit is no edit, and is stored all the same", async (context) => {
+  const relay = await startApi(context);
+  const check = () => relay.patch("a", { seats: "lwwMap" }, [{ op: "test", path: ["seats", "A1"], value: null }], keyed("key", { query: STRONG }));
+  assert.deepEqual([(await check()).replayed, (await relay.get("a")).status], [false, 404]);
+  await relay.restart();
+  assert.deepEqual([(await check()).replayed, (await relay.count("a", { headers: { "if-none-match": "*" } })).status], [true, 200]);
 });
 
 test("a deletion follows its condition, and other writes refuse one", async (context) => {

@@ -9,7 +9,7 @@ import { startPostgres, tableOf } from "./postgres.mjs";
 const postgres = await startPostgres();
 after(postgres.stop);
 
-test("an admin reaches all relays, and an owner that can't be reached has a reason of its own", async (context) => {
+test("an admin reaches all relays, and is told of one that can't be reached", async (context) => {
   const table = API + tableOf(postgres.create().url, 3);
   const [one, two, hidden] = await Promise.all(["", "", 'advertise = "ws://127.0.0.1:1"\n'].map((line) => makeApi(context, table + line)));
   await Promise.all([one.start(), two.start()]);
@@ -18,7 +18,7 @@ test("an admin reaches all relays, and an owner that can't be reached has a reas
 
   await hidden.start();
   assert.equal((await hidden.count("a")).status, 200);
-  assert.equal((await one.get("a")).code, "owner_unreachable");
+  assert.deepEqual((await one.get("a")).data, { n: 1 }, "its owner gives it up");
   const { warnings, relays } = await one.call("GET", "status");
   assert.deepEqual([warnings, relays.filter(({ status }) => !status).length], [["the relay at ws://127.0.0.1:1 was out of reach"], 1]);
 });

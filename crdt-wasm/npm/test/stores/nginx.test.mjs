@@ -27,7 +27,7 @@ async function startNginx(context, relay) {
     proxy_set_header Connection $http_connection;
     proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
   }`;
-  writeFileSync(relay.file("nginx.conf"), `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${folders} server { listen 127.0.0.1:${port}; ${location} } }`);
+  writeFileSync(relay.file("nginx.conf"), `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; gzip on; gzip_types application/json; ${folders} server { listen 127.0.0.1:${port}; ${location} } }`);
   const env = { ...process.env, PATH: `${process.env.PATH}:/usr/sbin` };
   const nginx = spawn("nginx", ["-e", "stderr", "-p", relay.file(""), "-c", "nginx.conf"], { env, stdio: ["ignore", "ignore", "inherit"] });
   context.after(() => nginx.kill("SIGKILL"));
@@ -57,4 +57,18 @@ test("behind nginx under a path, every name syncs, and has its versions and its 
   }
   for (const path of ["plans?name=other", "-?name="]) assert.equal((await ask(base, "GET", `/v1/documents/${path}`)).status, 400);
   assert.equal((await ask(base, "GET", "/v1/documents/team%2Fplans")).status, 400, "nginx decodes the slash");
+});
+
+test("behind nginx with gzip, the tag of the header and that of the body each let one write pass", async (context) => {
+  const relay = await startApi(context);
+  const base = await startNginx(context, relay);
+  const body = JSON.stringify({ schema: { n: "counter" }, ops: [{ op: "increment", path: ["n"], value: 1 }] });
+  const count = async (tag) => (await fetch(`${base}/v1/documents/a`, { method: "PATCH", body, headers: { "content-type": "application/json", "if-match": tag } })).status;
+  await relay.count("a");
+  for (const source of ["header", "body"]) {
+    const read = await ask(base, "GET", "/v1/documents/a");
+    const tags = { header: read.headers.get("etag"), body: (await read.json()).etag };
+    assert.equal(tags.header, `W/${tags.body}`);
+    assert.deepEqual([await count(tags[source]), await count(tags[source])], [200, 412]);
+  }
 });

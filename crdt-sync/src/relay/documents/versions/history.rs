@@ -13,6 +13,7 @@ use crate::drive::core::watch::Watch;
 use crate::relay::base::blocking::Blocking;
 use crate::relay::base::budget::Reservation;
 use crate::relay::documents::RelayNode;
+use crate::relay::documents::existence::exists;
 use crate::relay::documents::statistics::state_bytes;
 use crate::relay::storage::Tenure;
 use crate::relay::storage::repository::Repository;
@@ -250,7 +251,7 @@ impl VersionStore {
 
     /// Returns all versions, of which the last has this state. A repetition adds none.
     pub(crate) fn save(&mut self, state: &State, name: Option<&str>) -> Result<Saved, Trouble> {
-        if state.seen().is_empty() {
+        if !exists(state) {
             return Err(Trouble::Empty);
         }
         let newest = |saved: &Saved| saved.versions().last().map(|version| version.id);

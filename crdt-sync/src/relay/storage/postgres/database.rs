@@ -41,6 +41,8 @@ pub(crate) struct Offer {
     pub(crate) address: Option<String>,
     /// It wants no further document, as it lacks the memory.
     pub(crate) is_full: bool,
+    /// It wants no document, as the others can't reach it.
+    pub(crate) is_withdrawn: bool,
     /// How many documents it can have open.
     pub(crate) capacity: usize,
 }
@@ -48,7 +50,7 @@ pub(crate) struct Offer {
 impl Offer {
     /// For how many more documents it has room.
     pub(super) fn room(&self, owned: usize) -> usize {
-        if self.is_full { 0 } else { self.capacity.saturating_sub(owned) }
+        if self.is_full || self.is_withdrawn { 0 } else { self.capacity.saturating_sub(owned) }
     }
 }
 

@@ -51,7 +51,7 @@ pub(super) enum Unwritten {
 pub(crate) struct Member {
     pub(crate) address: String,
     pub(crate) secret: String,
-    room: u64,
+    pub(crate) room: u64,
     /// When it was last out of reach.
     missed: Arc<Watch<Option<Instant>>>,
     /// Its sender is dropped when that relay's lease ends, or this one's.

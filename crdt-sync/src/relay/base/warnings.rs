@@ -1,0 +1,37 @@
+//! Conditions that last until an operator acts. The log, the status page and `/readyz` show each of them.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use crate::drive::core::watch::Watch;
+
+const LOG_EVERY: Duration = Duration::from_secs(60);
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Topic {
+    Commits,
+    Reachability,
+    Webhooks,
+}
+
+/// The newest text of each topic, and when the topic was last logged.
+#[derive(Default)]
+pub(crate) struct Warnings(Watch<BTreeMap<Topic, (String, Instant)>>);
+
+impl Warnings {
+    /// Raises a warning, or clears it. One that is raised again and again is logged once a minute.
+    pub(crate) fn set(&self, topic: Topic, text: Option<String>) {
+        let to_log = self.0.update(|all| {
+            let logged = all.remove(&topic).map(|(_, at)| at).filter(|at| at.elapsed() < LOG_EVERY);
+            all.insert(topic, (text.clone()?, logged.unwrap_or_else(Instant::now)));
+            text.filter(|_| logged.is_none())
+        });
+        if let Some(text) = to_log {
+            warn!("{text}");
+        }
+    }
+
+    pub(crate) fn all(&self) -> Vec<String> {
+        self.0.read(|all| all.values().map(|(text, _)| text.clone()).collect())
+    }
+}

@@ -1,0 +1,18 @@
+//! Whether a document exists. A relay writes the field of the voters by itself, so that field does not count.
+
+use crdt_core::{Document, DotSet, DotStore as _};
+
+use super::versions::State;
+
+/// Whether anybody has edited the document. One that was emptied again exists.
+pub(crate) fn exists(state: &State) -> bool {
+    state.seen().len() > dots_of_voters(state).len()
+}
+
+pub(crate) fn dots_of_voters(data: &Document) -> DotSet {
+    let mut all = DotSet::new();
+    if let Some(voters) = data.g_set(Document::VOTERS) {
+        voters.visit(&mut |dots, _| _ = all.insert_dots(dots));
+    }
+    all
+}
