@@ -35,6 +35,9 @@ const SKEWED_EVERY: Duration = Duration::from_secs(60);
 /// Of so many clocks it hears in that time.
 const SKEWED_MAX: usize = 64;
 
+/// So few runs of dots cost less to store again than to compare with those that are stored.
+const UNFILTERED_RUNS_MAX: usize = 8;
+
 pub(super) struct Journal<S: Model> {
     durability: Durability,
     clock: HybridClock,
@@ -237,6 +240,19 @@ impl<S: Model> Journal<S> {
         self.pending.batch.seen.union_with(dots);
     }
 
+    /// Notes the dots of a delta that is about to be merged into a state which has `seen`.
+    pub(super) fn note_merged(&mut self, dots: &DotSet, seen: &DotSet) {
+        if self.stores_only_news() && dots.run_count() > UNFILTERED_RUNS_MAX {
+            return self.note_seen(&dots.difference(seen));
+        }
+        self.note_seen(dots);
+    }
+
+    /// A store with rows adds the dots of a batch to its sets. Any other store makes its own form from them, and gets them all.
+    fn stores_only_news(&self) -> bool {
+        cfg!(not(crdt_small)) && self.disk.has_rows
+    }
+
     /// A record of another replica has taken effect.
     pub(super) fn note_delivered(&mut self, events: &mut VecDeque<Event>, record: &Record<S>, now: Now) {
         let own = record.own;
@@ -264,10 +280,12 @@ impl<S: Model> Journal<S> {
 
     /// All that another replica has received is here now, without records.
     pub(super) fn note_told(&mut self, received: &DotSet, frontier: &DotSet) {
-        self.note_seen(received);
+        let news = self.stores_only_news().then(|| received.difference(&self.received));
+        let news = news.as_ref().unwrap_or(received);
+        self.note_seen(news);
         self.move_frontier();
         self.change_frontier(|mine, here| join_into((mine, here), (frontier, received)));
-        self.note_all_received(received);
+        self.note_all_received(news);
     }
 
     pub(super) fn note_all_received(&mut self, dots: &DotSet) {

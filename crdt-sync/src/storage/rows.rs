@@ -3,7 +3,7 @@
 //! Nearly every entry has a row of its own, so that an edit writes its own size. But a row names all that is on the way to
 //! its entry, and that may be long: 65 536 increments under a key of 250 kB take 254 kB as one record, and would take 16 GB
 //! as rows. Entries that take far more alone than together share rows. When one of them changes, the rest of its row is
-//! written again.
+//! written again. Text is stored by runs: letters that come together share rows of about 2 kB.
 //!
 //! ```text
 //! row := delta with one entry                                 under the dot of the entry
@@ -15,12 +15,15 @@
 //! has it, rows have no bytes.
 #![cfg_attr(crdt_small, allow(dead_code, reason = "what makes the bytes"))]
 
+#[cfg(any(feature = "documents", feature = "relay"))]
+pub(crate) mod repack;
+
 use std::sync::Arc;
 
 use crdt_core::codec::DecodeLimits;
 use crdt_core::small::BTreeMap;
 use crdt_core::small::Nested as _;
-use crdt_core::{Canonical as _, Dot, DotSet, ReplicaId};
+use crdt_core::{Canonical as _, Dot, DotSet, Kind, ReplicaId};
 
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _};
 use crate::storage::Batch;
@@ -52,6 +55,30 @@ const LOOK_BYTES_MIN: usize = 256 << 10;
 /// The first byte of a row with several entries. A delta begins with another one.
 const SEVERAL: u8 = 0;
 
+/// The size of a packed row. Deleting one of its letters writes the rest again.
+const PACKED_BYTES: usize = 2_048;
+
+/// The size of the rows that such a rest is cut into, as more deletions tend to follow nearby.
+const EDITED_BYTES: usize = 512;
+
+/// Entries that take more than this on average are no runs of letters.
+const LETTER_BYTES_MAX: u64 = 16;
+
+/// So many entries are sampled to recognise text.
+const TEXT_PROBES: u64 = 5;
+
+/// Which entries share rows without a trial of one row for each, and the size of those rows.
+#[derive(Clone, Copy)]
+struct Packing {
+    only_text: bool,
+    row_bytes: usize,
+}
+
+impl Packing {
+    const NEW_TEXT: Self = Self { only_text: true, row_bytes: PACKED_BYTES };
+    const EDITED_TEXT: Self = Self { only_text: true, row_bytes: EDITED_BYTES };
+}
+
 /// Rows to put into a store.
 #[derive(Default)]
 pub(crate) struct Rows {
@@ -69,7 +96,7 @@ impl Rows {
         if dots.len() <= FEW {
             rows.put = dots.iter().map(|dot| (dot, Vec::new())).into_vec();
         } else {
-            rows.put_shared(Part { dots: dots.clone(), bytes: Vec::new() });
+            rows.put_shared(Part { dots: dots.clone(), bytes: Vec::new(), is_text: false });
         }
         rows
     }
@@ -77,13 +104,17 @@ impl Rows {
     /// The rows of the entries under these dots. `copy` copies entries out, and leaves out dots that have none.
     #[cfg(not(crdt_small))]
     pub(crate) fn of<S: Model>(copy: &dyn Fn(&DotSet) -> S::Delta, dots: &DotSet) -> Self {
+        Self::with_packing::<S>(copy, dots, Packing::NEW_TEXT)
+    }
+
+    fn with_packing<S: Model>(copy: &dyn Fn(&DotSet) -> S::Delta, dots: &DotSet, packing: Packing) -> Self {
         let mut rows = Self::default();
         if dots.len() < 2 {
             rows.put_alone::<S>(copy, dots, usize::MAX);
         } else if dots.len() > FEW || !rows.put_alone::<S>(copy, dots, FEW_BYTES) {
             let all = Part::of::<S>(copy, dots);
             let bytes_max = with_repeats(all.bytes.len());
-            rows.put_within::<S>(copy, all, bytes_max);
+            rows.put_within::<S>(copy, all, bytes_max, packing);
         }
         rows
     }
@@ -93,8 +124,22 @@ impl Rows {
     }
 
     /// Puts in these entries. If they share rows, these take at most `bytes_max`.
-    fn put_within<S: Model>(&mut self, copy: &dyn Fn(&DotSet) -> S::Delta, all: Part, bytes_max: usize) {
+    fn put_within<S: Model>(
+        &mut self,
+        copy: &dyn Fn(&DotSet) -> S::Delta,
+        all: Part,
+        bytes_max: usize,
+        packing: Packing,
+    ) {
         let (dots, len) = (&all.dots, all.bytes.len());
+        if all.is_text || !packing.only_text && dots.len() > 1 {
+            if len <= with_repeats(packing.row_bytes) {
+                return self.put_shared(all);
+            }
+            if let Some(parts) = cut::<S>(copy, dots, len.div_ceil(packing.row_bytes), bytes_max) {
+                return self.put_parts::<S>(copy, parts, bytes_max, packing);
+            }
+        }
         let alone_max = with_repeats(len) + HEAD_BYTES * dots.len() as usize;
         if self.put_alone::<S>(copy, dots, alone_max.min(ALONE_TIMES * len)) {
             return;
@@ -109,10 +154,21 @@ impl Rows {
         let Some(parts) = many.into_iter().chain([2]).find_map(|count| cut::<S>(copy, dots, count, bytes_max)) else {
             return self.put_shared(all);
         };
+        self.put_parts::<S>(copy, parts, bytes_max, packing);
+    }
+
+    /// Gives each part its share of `bytes_max`.
+    fn put_parts<S: Model>(
+        &mut self,
+        copy: &dyn Fn(&DotSet) -> S::Delta,
+        parts: Vec<Part>,
+        bytes_max: usize,
+        packing: Packing,
+    ) {
         let together: usize = parts.iter().map(|part| part.bytes.len()).sum();
         for part in parts {
             let share = bytes_max as u128 * part.bytes.len() as u128 / together as u128;
-            self.put_within::<S>(copy, part, share as usize);
+            self.put_within::<S>(copy, part, share as usize, packing);
         }
     }
 
@@ -151,13 +207,26 @@ impl Rows {
 struct Part {
     dots: DotSet,
     bytes: Vec<u8>,
+    /// Whether they are many, and mostly letters.
+    is_text: bool,
 }
 
 impl Part {
     fn of<S: Model>(copy: &dyn Fn(&DotSet) -> S::Delta, dots: &DotSet) -> Self {
         let entries = copy(dots);
-        Self { dots: entries.own().clone(), bytes: entries.encode() }
+        let (dots, bytes) = (entries.own().clone(), entries.encode());
+        let is_dense = dots.len() > FEW && bytes.len() as u64 <= LETTER_BYTES_MAX * dots.len();
+        Self { is_text: is_dense && is_mostly_text::<S>(&entries), dots, bytes }
     }
+}
+
+fn is_mostly_text<S: Model>(entries: &S::Delta) -> bool {
+    let spread = pieces(entries.own(), entries.own().len().div_ceil(TEXT_PROBES));
+    let (sample, mut letters) = (entries.restrict(&spread.iter().filter_map(first_of).collect()), 0);
+    sample.visit_kinds(&mut |kinds| {
+        letters += usize::from(kinds.iter().any(|kind| matches!(kind, Kind::Text | Kind::RichText)));
+    });
+    2 * letters > sample.entry_count()
 }
 
 /// What rows may take whose entries take `len` bytes together. A row is then cut in two only if it has as much of its own as
@@ -233,7 +302,7 @@ pub(crate) fn read_staged<S: Model>(data: DataType<S>, row: &[u8], seed: u64) ->
 #[derive(Default)]
 pub(crate) struct Stored {
     /// Each run of dots in a row with several entries, by its first dot: its last counter, and all dots of its row if these are
-    /// more than this run. A text has a row for about each line, so this must be small.
+    /// more than this run. An edited text has many runs, so this must be small.
     runs: BTreeMap<Dot, (u64, Option<Arc<DotSet>>)>,
     /// Entries with long rows of their own. Some may be gone.
     long: DotSet,
@@ -259,6 +328,7 @@ impl Stored {
 
     /// Has a batch write these entries, and remove those.
     pub(crate) fn write<S: Model>(&mut self, state: &S::State, mut put: DotSet, mut remove: DotSet, batch: &mut Batch) {
+        let mut is_edited = false;
         if cfg!(not(crdt_small)) {
             // Never in a batch that brings nothing: it would look as if entries had been replaced.
             if !batch.received.is_empty() {
@@ -266,9 +336,16 @@ impl Stored {
                 put.union_with(&again);
                 remove.union_with(&again);
             }
+            let before = self.runs.len();
             self.take_apart::<S>(&mut put, &mut remove, state);
+            is_edited = self.runs.len() < before;
         }
-        let rows = Rows::of::<S>(&|dots| state.restrict(dots), &put);
+        let copy = |dots: &DotSet| state.restrict(dots);
+        let rows = if cfg!(not(crdt_small)) && is_edited {
+            Rows::with_packing::<S>(&copy, &put, Packing::EDITED_TEXT)
+        } else {
+            Rows::of::<S>(&copy, &put)
+        };
         if cfg!(not(crdt_small)) {
             self.note(&rows);
         }
@@ -364,7 +441,7 @@ mod tests {
     use crate::replica::Replica;
     use crate::storage::{Loaded, MemoryStorage, Storage};
     use crate::terms::{Config, Now, ScopeId};
-    use crdt_core::{Causal, Counter, DotStore, OrMap, OrSet, Value};
+    use crdt_core::{Causal, Counter, DotStore, OrMap, OrSet, Text, Value};
 
     const NOW: Now = Now { steady: crate::terms::Steady(0), wall: crate::terms::Wall(1_780_000_000_000) };
 
@@ -464,6 +541,88 @@ mod tests {
             assert!(copied.get() <= 2 * 64_000 + 100, "{} entries were copied", copied.get());
             assert!(rows.put.len() >= 16, "{} rows", rows.put.len());
         }
+    }
+
+    /// Each level of the cutting tried a row for each letter.
+    #[test]
+    fn pasted_text_is_copied_by_runs() {
+        for letter in ["a", "語"] {
+            let mut state = Causal::<Text>::new();
+            let mut writer = crdt_core::Writer::new(ReplicaId::from_u128(1));
+            let (delta, ()) = state.edit(&mut writer, |text| text.push(&letter.repeat(20_000)));
+            let copies = core::cell::Cell::new(0);
+            let copy = |dots: &DotSet| {
+                copies.set(copies.get() + 1);
+                state.restrict(dots)
+            };
+            let rows = Rows::of::<Text>(&copy, delta.own());
+            assert_eq!(dots_of(&rows.put), *delta.own());
+            assert_eq!(copies.get(), 1 + rows.put.len());
+            assert!(rows.put.iter().all(|(_, row)| (1_500..2_300).contains(&row.len())));
+        }
+    }
+
+    #[test]
+    fn the_first_deletion_in_a_text_writes_one_row_and_the_next_ones_less() {
+        let mut kept = Kept::<Text>::new();
+        kept.edit(|text| text.push(&"0123456789".repeat(2_000)));
+        kept.replica = open(kept.loaded());
+        for (at, bytes_max) in [(9_000, 2_600), (8_999, 700), (8_998, 700)] {
+            kept.written = (0, 0);
+            kept.edit(|text| text.remove(at..=at));
+            assert!(kept.written.0 <= bytes_max, "{:?}", kept.written);
+            kept.rows();
+        }
+    }
+
+    /// It stored the peer's whole version.
+    #[test]
+    fn a_merged_state_stores_only_its_new_dots() {
+        let (mut kept, mut state) = (Kept::<OrSet<u64>>::new(), Causal::<OrSet<u64>>::new());
+        let mut stored_runs = |sessions: core::ops::Range<u64>| {
+            for n in sessions {
+                let mut writer = crdt_core::Writer::new(ReplicaId::from_u128(n.into()));
+                let _ = state.edit(&mut writer, |set| set.insert(n));
+            }
+            assert!(kept.replica.merge_outside(&state.to_delta(), &DotSet::new(), NOW).unwrap());
+            let mut runs = 0;
+            while let Some(persist) = kept.replica.poll_persist() {
+                runs += persist.batch.seen.run_count() + persist.batch.received.run_count();
+                kept.store.commit(&[persist.batch]).unwrap();
+                kept.replica.durable(persist.ticket, NOW);
+            }
+            kept.rows();
+            assert_eq!(kept.loaded().received, *state.seen());
+            runs
+        };
+        assert_eq!([stored_runs(2..302), stored_runs(302..303)], [600, 2]);
+    }
+
+    #[cfg(any(feature = "documents", feature = "relay"))]
+    #[test]
+    fn repacked_rows_say_the_same_in_about_the_bytes_of_the_state() {
+        fn repack_and_go_on<S: DotStore>(edit: impl Fn(&mut S::Cursor<'_>, u64)) {
+            let mut kept = Kept::<S>::new();
+            for round in 0..2 {
+                (0..1_500).for_each(|n| kept.edit(|at| edit(at, 1_500 * round + n)));
+                let (old, (_, before)) = (kept.loaded().rows, kept.rows());
+                let put = repack::repack::<S>(crate::model::data_type::<S, S>(), &old, 0).unwrap();
+                let remove = old.iter().map(|(dot, _)| *dot).collect();
+                kept.store.commit(&[Batch { put, remove, ..Batch::default() }]).unwrap();
+                let (state, (_, after)) = (kept.replica.state().encode().len(), kept.rows());
+                assert!(after <= state * 3 / 2 && after < before, "{before} B became {after} B, for {state} B");
+                kept.replica = open(kept.loaded());
+            }
+        }
+        repack_and_go_on::<Text>(|text, n| match n % 50 {
+            49 => text.remove(n as usize / 3..=n as usize / 3),
+            0 => text.insert(n as usize / 2, "ä"),
+            _ => text.push("a"),
+        });
+        repack_and_go_on::<Tags<String>>(|tags, n| {
+            let mut tags = tags.entry(format!("page {}", n % 7));
+            assert!(if n % 10 == 9 { tags.remove(&(n - 7)) == 1 } else { tags.insert(n) });
+        });
     }
 
     #[test]

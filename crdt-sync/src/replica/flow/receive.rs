@@ -300,8 +300,8 @@ impl<S: Model> Replica<S> {
         self.rescue.watch_mut().merged(&moves.removed, &equivocated, &mut self.events);
         equivocated.into_iter().for_each(|dot| self.tell_equivocation(dot));
         if self.journal.has_disk() {
-            self.journal.note_seen(delta.own());
-            self.journal.note_seen(delta.retired());
+            self.journal.note_merged(delta.own(), self.state.seen());
+            self.journal.note_merged(delta.retired(), self.state.seen());
         }
         let changes = if self.config.report_changes {
             #[cfg(feature = "drive")]

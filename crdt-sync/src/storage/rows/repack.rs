@@ -1,0 +1,57 @@
+//! Joins the short rows of a store that no replica writes to.
+//!
+//! It decodes a bounded window of them at a time, so it needs no second copy of the state.
+
+use crdt_core::{Dot, DotSet};
+
+use super::{PACKED_BYTES, Packing, Part, Rows, dots_of, read, with_repeats};
+use crate::model::{DataType, DeltaOps as _, Model, StateOps as _};
+
+/// A row of this size repeats little, and stays as it is.
+const FULL_BYTES: usize = PACKED_BYTES / 2;
+
+/// So many bytes of short rows are decoded together.
+const WINDOW_BYTES: usize = 256 << 10;
+
+type Row = (Dot, Vec<u8>);
+
+/// Rows with the same entries, ordered by their keys. Returns `None` if a short row can't be read.
+pub(crate) fn repack<S: Model>(data: DataType<S>, rows: &[Row], seed: u64) -> Option<Vec<Row>> {
+    let (mut packed, mut window, mut bytes) = (Vec::new(), Vec::new(), 0);
+    for row in rows {
+        if row.1.len() >= FULL_BYTES {
+            packed.push(row.clone());
+            continue;
+        }
+        window.push(row);
+        bytes += row.1.len();
+        if bytes >= WINDOW_BYTES {
+            packed.extend(join::<S>(data, &core::mem::take(&mut window), seed)?);
+            bytes = 0;
+        }
+    }
+    packed.extend(join::<S>(data, &window, seed)?);
+    packed.sort_unstable_by_key(|(dot, _)| *dot);
+    Some(packed)
+}
+
+fn join<S: Model>(data: DataType<S>, rows: &[&Row], seed: u64) -> Option<Vec<Row>> {
+    let mut state = data.state_with_seed(seed);
+    for (dot, row) in rows {
+        state.merge_owned(read(data, *dot, row, seed).ok()?);
+    }
+    let (dots, mut joined) = (dots_of(rows.iter().copied()), Rows::default());
+    if rows.len() > 1 {
+        let copy = |dots: &DotSet| state.restrict(dots);
+        let all = Part::of::<S>(&copy, &dots);
+        let bytes_max = with_repeats(all.bytes.len());
+        joined.put_within::<S>(&copy, all, bytes_max, Packing { only_text: false, row_bytes: PACKED_BYTES });
+    }
+    // The old rows may be the only copy of these entries, so the new ones are read back first.
+    let reads_back = |(dot, row): &Row| {
+        read(data, *dot, row, seed).is_ok_and(|entries| entries.equals(&state.restrict(entries.own())))
+    };
+    let is_shorter = joined.bytes() < rows.iter().map(|(_, row)| row.len()).sum::<usize>();
+    let is_better = is_shorter && dots_of(&joined.put) == dots && joined.put.iter().all(reads_back);
+    Some(if is_better { joined.put } else { rows.iter().copied().cloned().collect() })
+}
