@@ -6,8 +6,9 @@
 //! ```
 //!
 //! A stored document is a run of numbered entries, each of which holds a batch. To load it is to apply them in order. When they
-//! have doubled in size, they are *compacted*: replaced by entries of bounded size that have the same effect. A [`Backend`] keeps
-//! entries as plain bytes, and knows nothing of replicas. The relay has another one, on PostgreSQL.
+//! have doubled in size, they are *compacted*: replaced by entries of bounded size that have the same effect. A relay goes
+//! further with a document that sleeps or closes: it keeps a snapshot in packed rows, and a short tail of the records (`tail.rs`).
+//! A [`Backend`] keeps entries as plain bytes, and knows nothing of replicas. The relay has another one, on PostgreSQL.
 #![cfg_attr(not(feature = "relay"), allow(dead_code, reason = "a device needs no administration"))]
 
 pub(crate) mod content;
@@ -15,6 +16,7 @@ pub(crate) mod document;
 pub(crate) mod entry;
 pub(crate) mod pace;
 pub(crate) mod sqlite;
+mod tail;
 
 use std::ops::Range;
 use std::time::SystemTime;

@@ -22,6 +22,10 @@ pub(crate) trait Store: Send {
 
     /// Waits until all commits have ended.
     fn settled(&mut self) -> &mut dyn Storage;
+
+    /// Lets the store of a sleeping replica replace its rows and shorten its log. The replica has to load both again.
+    #[cfg(feature = "relay")]
+    fn compact_idle(&mut self) {}
 }
 
 /// A store whose commits block their thread.

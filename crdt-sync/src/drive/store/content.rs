@@ -1,11 +1,14 @@
 //! What the entries of a document add up to, and the fewest entries that say the same.
 
-use crdt_core::DotSet;
+use crdt_core::{Document, DotSet};
 
-use super::Stored;
 use super::entry::Entry;
+use super::{Stored, tail};
+use crate::drive::core::random::random;
+use crate::model::data_type;
+use crate::storage::rows::repack::repack;
 use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Stage, Storage};
-use crate::terms::StorageError;
+use crate::terms::{ScopeId, StorageError};
 
 /// A compacted entry ends after so many bytes of rows or records. Damage to one costs no more than that.
 pub(crate) const PIECE_BYTES: usize = 64 << 10;
@@ -61,6 +64,16 @@ impl Content {
     /// Without the log, and without the entries of a repair that was cut short. Either may have deleted data.
     pub(crate) fn without_past(self) -> Self {
         Self { loaded: Loaded { staged: Vec::new(), ..self.loaded }, log: Vec::new(), ..self }
+    }
+
+    /// Packs the rows, and keeps only a tail of the log. If a row can't be read, all stays as it is.
+    pub(crate) fn into_snapshot(mut self, document: ScopeId) -> Self {
+        let (data, seed) = (data_type::<Document, Document>(), u64::from_le_bytes(random()));
+        if let Some(rows) = repack::<Document>(data, &self.loaded.rows, seed) {
+            self.log = tail::of(self.log, document, rows.iter().map(|(_, row)| row.len()).sum());
+            self.loaded.rows = rows;
+        }
+        self
     }
 
     /// The rows come first and the sets last, as a seen dot without its row means a deletion.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crdt_core::DotSet;
 
@@ -17,6 +17,13 @@ use crate::terms::{Own, ScopeId, StorageError, StorageFault};
 
 /// An open document is not compacted for fewer new bytes than this.
 const UNCOMPACTED_BYTES_MIN: usize = 256 << 10;
+
+/// An idle document is compacted if that saves one part in so many, and at least so many bytes.
+const SAVED_PARTS: usize = 8;
+const SAVED_BYTES_MIN: usize = 1 << 10;
+
+/// About what a row takes beside its entries.
+const ROW_HEAD_BYTES: usize = 48;
 
 /// A document that this relay has locked, until this is dropped.
 pub(crate) struct DocumentStorage {
@@ -35,6 +42,9 @@ struct Outline {
     spans: Vec<Span>,
     compacted_bytes: usize,
     uncompacted_bytes: usize,
+    /// A generous estimate of what a snapshot would save. It spares most documents from being read to find out.
+    reclaimable_bytes: usize,
+    largest_row_bytes: usize,
     cursor: Option<Vec<u8>>,
 }
 
@@ -187,27 +197,48 @@ impl DocumentStorage {
         if self.outline.uncompacted_bytes <= self.outline.compacted_bytes.max(bytes_min) || self.settle().is_err() {
             return;
         }
-        // A compaction holds the document two or three times, so large ones take turns.
-        static LARGE: Mutex<()> = Mutex::new(());
-        let _turn = (self.outline.uncompacted_bytes > 4 * UNCOMPACTED_BYTES_MIN).then(|| LARGE.lock());
-        match self.content() {
-            Ok(content) => self.compact(content, Box::new(drop)),
-            Err(error) => {
-                tracing::error!(target: crate::drive::store::LOG, document = %self.id, %error, "a document can't be read back");
-                self.flight.update(|flight| *flight = Flight::Failed);
-            }
+        let _turn = take_turn(self.outline.uncompacted_bytes);
+        if let Some(content) = self.content_or_fail() {
+            self.compact(content.compacted(), Box::new(drop));
         }
+    }
+
+    /// Replaces the entries by a snapshot and a short tail of the log, if that saves enough. The rows must be those of a `Document`.
+    ///
+    /// This changes the keys of rows, so a replica has to [`load`](Self::load) before it writes data again.
+    pub(crate) fn compact_idle(&mut self) {
+        let stored = self.outline.compacted_bytes + self.outline.uncompacted_bytes;
+        let saved_min = SAVED_BYTES_MIN.max(stored / SAVED_PARTS);
+        if self.outline.reclaimable_bytes < saved_min || self.settle().is_err() {
+            return;
+        }
+        let _turn = take_turn(stored);
+        let Some(content) = self.content_or_fail() else { return };
+        let entries: Vec<Entry> = content.into_snapshot(self.id).compacted().collect();
+        if entries.iter().map(|entry| entry.encode().len()).sum::<usize>() + saved_min <= stored {
+            self.compact(entries, Box::new(drop));
+        }
+        self.outline.reclaimable_bytes = 0;
+    }
+
+    /// After an error, all further calls fail.
+    fn content_or_fail(&self) -> Option<Content> {
+        let fail = |error: &StorageFault| {
+            tracing::error!(target: crate::drive::store::LOG, document = %self.id, %error, "a document can't be read back");
+            self.flight.update(|flight| *flight = Flight::Failed);
+        };
+        self.content().inspect_err(fail).ok()
     }
 
     /// Leaves only what the document holds now. No replica may run on it.
     pub(crate) fn forget_past(&mut self) -> Stored<()> {
         let content = self.content()?.without_past();
-        wait(|done| self.compact(content, done))
+        wait(|done| self.compact(content.compacted(), done))
     }
 
-    fn compact(&mut self, content: Content, done: Done<()>) {
+    fn compact(&mut self, entries: impl IntoIterator<Item = Entry>, done: Done<()>) {
         (self.outline, self.numbers.start) = (Outline::default(), self.numbers.end);
-        self.write(content.compacted(), Write::Compact, WriteMetadata::default(), done);
+        self.write(entries, Write::Compact, WriteMetadata::default(), done);
     }
 
     fn write(
@@ -242,6 +273,12 @@ impl DocumentStorage {
     }
 }
 
+/// A compaction holds the document two or three times, so large ones take turns.
+fn take_turn(bytes: usize) -> Option<MutexGuard<'static, ()>> {
+    static LARGE: Mutex<()> = Mutex::new(());
+    (bytes > 4 * UNCOMPACTED_BYTES_MIN).then(|| LARGE.lock().unwrap_or_else(PoisonError::into_inner))
+}
+
 impl Drop for DocumentStorage {
     fn drop(&mut self) {
         let _ = self.settle();
@@ -253,6 +290,14 @@ impl Drop for DocumentStorage {
 impl Outline {
     fn note(&mut self, number: u64, entry: &Entry, bytes: usize) {
         *(if entry.is_compacted { &mut self.compacted_bytes } else { &mut self.uncompacted_bytes }) += bytes;
+        let Batch { put, remove, log_put, .. } = &entry.batch;
+        let reclaimable = if entry.is_compacted {
+            ROW_HEAD_BYTES * put.len() + log_put.iter().map(|record| record.bytes.len()).sum::<usize>()
+        } else {
+            bytes.saturating_add(remove.len().saturating_mul(self.largest_row_bytes))
+        };
+        self.reclaimable_bytes = self.reclaimable_bytes.saturating_add(reclaimable);
+        self.largest_row_bytes = put.iter().map(|(_, row)| row.len()).fold(self.largest_row_bytes, usize::max);
         if entry.cursor.is_some() {
             self.cursor.clone_from(&entry.cursor);
         }

@@ -10,6 +10,7 @@ mod origin;
 pub(crate) mod room;
 pub(crate) mod rows;
 pub(crate) mod tables;
+mod vacuum;
 mod versions;
 mod writer;
 

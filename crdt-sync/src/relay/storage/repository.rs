@@ -405,6 +405,16 @@ impl disk::Store for Store {
         let _ = self.storage.as_ref().map(DocumentStorage::settle);
         self
     }
+
+    fn compact_idle(&mut self) {
+        self.storage.iter_mut().for_each(DocumentStorage::compact_idle);
+    }
+}
+
+impl Drop for Store {
+    fn drop(&mut self) {
+        disk::Store::compact_idle(self);
+    }
 }
 
 impl Storage for Store {

@@ -1,5 +1,7 @@
 //! The store against a model, and after crashes, damage and restores.
 
+mod snapshots;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -51,6 +51,34 @@ for (const [store, start, startOther] of STORES) {
       for (const name of models.keys()) assert.ok(text.includes(`  ${name}\n`), text);
     });
 
+    test("a closed page takes little more than its text, and kills while it is compacted lose nothing", async (context) => {
+      const [[relay], below] = [await start(context, `document_idle_seconds = 0\n${API}`), chance(11)];
+      const write = async (edit) => {
+        const doc = crdt.createDoc({ schema: { body: crdt.t.text() }, documentId: "page" });
+        crdt.link(doc, relay);
+        try {
+          await doc.readAt("linearizable", LONG, () => {});
+          assert.ok(doc.root.body.toString() === model, "the text is as it was acknowledged");
+          await doc.edit(() => edit(doc.root.body)).acked("majority", LONG);
+          model = doc.root.body.toString();
+        } finally {
+          await doc.dispose();
+        }
+      };
+      let model = "";
+      for (let round = 0; round < (process.env.SHORT ? 4 : 40); round++) {
+        await write((body) => (body.delete(0, body.length >> 1), body.insert(below(body.length + 1), `${round} `.repeat(10_000))));
+        // A shutdown compacts the page, and the kill comes in the middle of that.
+        if (round % 2) relay.signal("SIGTERM");
+        await sleep(below(round % 2 ? 40 : 1_200));
+        await relay.kill().then(() => relay.start());
+      }
+      await write((body) => body.insert(0, "x".repeat(20_000)));
+      const list = () => fetch(`${relay.url.replace("ws", "http")}/v1/documents`, { headers: { authorization: `Bearer ${ADMIN}` } }).then((reply) => reply.json());
+      await until(async () => (await list()).documents[0].bytes < 1.3 * model.length, "the page is compacted");
+      await write((body) => body.delete(5, 1));
+    });
+
     test("one commit wins, and each level shows it, without any id in a client", async (context) => {
       const relays = await start(context);
       const docs = [0, 1, 2, 3].map((at) => enter(context, relays[at % relays.length], "names"));

@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use super::rows::Head;
 use super::tables::{Tables, Tails};
-use super::{Host, file};
+use super::{Host, file, vacuum};
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::drive::store::pace::Pace;
@@ -108,22 +108,26 @@ impl Writer {
     }
 
     pub(super) fn run(mut self) {
-        let mut pace = Pace::new();
+        let (mut pace, mut may_shrink) = (Pace::new(), true);
         loop {
             let take = |queue: &mut Queue| {
                 (queue.is_closed || !queue.jobs.is_empty()).then(|| std::mem::take(&mut queue.jobs))
             };
             let Some(jobs) = self.queue.wait(None, take).filter(|jobs| !jobs.is_empty()) else { break };
             let next = pace.next_flush(jobs.iter().map(|job| job.document));
+            may_shrink |= jobs.iter().any(|job| matches!(job.change, Change::Compact(..)));
             match catch_unwind(AssertUnwindSafe(|| self.flush(&jobs))).unwrap_or(Err(StorageFault::Poisoned)) {
                 Ok(answers) => jobs.into_iter().zip(answers).for_each(|(job, answer)| (job.done)(answer)),
                 Err(fault) => return self.fail(jobs, &fault),
             }
+            let is_wanted = || self.queue.read(|queue| queue.is_closed || !queue.jobs.is_empty());
+            may_shrink = may_shrink && vacuum::until(&self.connection, is_wanted);
             std::thread::sleep(next.saturating_duration_since(Instant::now()));
         }
         // It only saves the next opening some work.
         let _ = Tables::write(&self.connection)
             .and_then(|mut tables| self.sweep(&mut tables).and_then(|()| tables.commit()));
+        vacuum::at_close(&self.connection);
         file::end_log(&self.connection);
     }
 
