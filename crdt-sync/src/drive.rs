@@ -76,8 +76,6 @@ pub(crate) mod node;
 #[cfg(feature = "policy")]
 pub mod policy;
 pub mod sequencer;
-#[cfg(any(feature = "documents", feature = "relay"))]
-pub(crate) mod store;
 
 pub use self::core::Data;
 pub use self::core::later::Later;

@@ -144,6 +144,8 @@ macro_rules! faulty {
 pub mod drive;
 #[allow(unreachable_pub, reason = "Rust 1.90 overlooks that the bounds of public types reach these items")]
 mod model;
+#[cfg(feature = "drive")]
+mod platform;
 #[cfg(feature = "relay")]
 pub mod relay;
 #[doc(hidden)]
@@ -154,6 +156,8 @@ pub mod sim;
 #[doc(hidden)]
 pub mod sketch;
 mod storage;
+#[cfg(feature = "redb")]
+mod stores;
 mod strong;
 mod terms;
 mod wire;
@@ -178,7 +182,7 @@ pub use storage::{
 #[cfg(feature = "feed")]
 pub use storage::{Feed, FeedCursor, FeedEntry, FeedError};
 #[cfg(feature = "redb")]
-pub use storage::{RedbStorage, Rescued};
+pub use stores::redb::{RedbStorage, Rescued};
 pub use strong::Electorate;
 pub use terms::{
     Achieved, Ack, Applicant, Authorise, Call, Config, Durability, EditError, Event, FrameError, Guarantees, Level,

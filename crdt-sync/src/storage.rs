@@ -8,14 +8,8 @@ pub(crate) mod feed;
 mod forms;
 mod memory;
 mod meta;
-#[cfg(feature = "redb")]
-mod redb;
 pub(crate) mod rows;
 
-#[cfg(any(feature = "documents", feature = "relay"))]
-pub(crate) use self::redb::parts;
-#[cfg(feature = "redb")]
-pub use self::redb::{RedbStorage, Rescued};
 #[cfg(feature = "feed")]
 pub use feed::{Feed, FeedCursor, FeedEntry, FeedError};
 pub use memory::MemoryStorage;

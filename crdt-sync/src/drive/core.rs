@@ -21,7 +21,6 @@ mod mailbox;
 mod meter;
 pub(crate) mod observer;
 mod pool;
-pub(crate) mod random;
 pub(crate) mod refusal;
 pub(crate) mod store;
 #[cfg(feature = "tracing")]
@@ -29,7 +28,6 @@ mod tell;
 #[cfg(test)]
 mod tests;
 pub(crate) mod wall;
-pub(crate) mod watch;
 pub(crate) mod workers;
 
 use std::collections::BTreeMap;
@@ -53,6 +51,7 @@ use self::pool::Jobs;
 pub(crate) use self::store::Durable;
 use self::watch::Watch;
 use self::workers::Workers;
+pub(crate) use crate::platform::{random, watch};
 use crate::terms::NodeError;
 use crate::terms::{Durability, Event, Limits, Now, PeerId, Steady, Ticket};
 

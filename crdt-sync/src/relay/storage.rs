@@ -1,4 +1,4 @@
-//! What a relay adds to [the store](crate::drive::store): PostgreSQL, the files of older relays, and administration. No other
+//! What a relay adds to [the store](crate::stores::log): PostgreSQL, the files of older relays, and administration. No other
 //! folder of the relay knows which backend is in use.
 
 mod admin;
@@ -23,8 +23,9 @@ use metrics::counter;
 pub use self::admin::KeptDocument;
 pub use self::backup::{BackedUp, Rebuilt, Restored};
 pub(crate) use self::postgres::{Member, Owner, Tenure};
-pub(crate) use crate::drive::store::*;
 use crate::relay::base::close_reason::CloseReason;
+pub(crate) use crate::stores::log::*;
+use crate::stores::sqlite;
 use crate::terms::{NodeError, ScopeId, StorageError, StorageFault};
 
 pub(crate) fn store_failed(document: ScopeId, error: &NodeError) {

@@ -24,17 +24,3 @@ impl StorageError {
         Self::of(StorageFault::Damaged(what))
     }
 }
-
-#[cfg(feature = "redb")]
-macro_rules! from_redb {
-    ($($error:ident),+) => { $(
-        impl From<::redb::$error> for StorageError {
-            fn from(error: ::redb::$error) -> Self {
-                Self::of(error.into())
-            }
-        }
-    )+ };
-}
-
-#[cfg(feature = "redb")]
-from_redb!(CommitError, DatabaseError, StorageError, TableError, TransactionError);

@@ -7,7 +7,22 @@ use std::path::Path;
 
 /// The children of a module, in layers. A child may import those of earlier layers, so there is no circle.
 const LAYERS: &[(&str, &[&str])] = &[
-    ("", &["terms", "model", "wire", "storage", "sketch strong", "repair", "replica", "drive sim", "relay"]),
+    (
+        "",
+        &[
+            "terms platform",
+            "model",
+            "wire",
+            "storage",
+            "sketch strong",
+            "repair",
+            "replica",
+            "stores",
+            "drive sim",
+            "relay",
+        ],
+    ),
+    ("stores", &["files", "restore_marker", "redb", "log", "sqlite"]),
     (
         "replica",
         &[
@@ -21,7 +36,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "health session",
         ],
     ),
-    ("drive", &["core", "node", "net store", "across documents engine policy sequencer"]),
+    ("drive", &["core", "node", "net", "across documents engine policy sequencer"]),
     ("relay", &["base", "config", "auth", "storage", "documents", "cluster", "connection", "http", "listener"]),
 ];
 
@@ -125,6 +140,20 @@ fn the_parts_of_the_relay_keep_to_themselves() {
         for level in ["debug", "info", "warn", "error"] {
             assert!(!code.contains(&format!("tracing::{level}")), "{module:?} logs past the filters of operators");
         }
+    }
+}
+
+#[test]
+fn only_the_stores_keep_files_and_sqlite_needs_no_redb() {
+    for (module, code) in library() {
+        let forbidden: &[&str] = match &module[..] {
+            [first, ..] if first == "storage" => &["fs", "redb"],
+            [first, second, ..] if first == "stores" && second == "sqlite" => &["redb", "RedbStorage"],
+            _ => &[],
+        };
+        // The name of the feature is a string, so it keeps its quotes.
+        let mut words = code.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '"');
+        assert_eq!(words.find(|word| forbidden.contains(word)), None, "{module:?}");
     }
 }
 

@@ -12,10 +12,10 @@ use crate::drive::core::any::AnyReplica;
 use crate::drive::core::disk::{self, Committed};
 use crate::drive::core::watch::Watch;
 use crate::drive::node::error::Error;
-use crate::drive::store::document::DocumentStorage;
-use crate::drive::store::sqlite::{Host, Sqlite, file};
-use crate::drive::store::{Backend as _, Done, Stored, WriteMetadata, wait};
 use crate::storage::{Batch, Loaded, LogRecord, Snapshot, Storage};
+use crate::stores::log::document::DocumentStorage;
+use crate::stores::log::{Backend as _, Done, Stored, WriteMetadata, wait};
+use crate::stores::sqlite::{Host, Sqlite, file};
 use crate::terms::{PeerId, ScopeId, StorageError};
 
 /// It has no content, as a damaged one reads.

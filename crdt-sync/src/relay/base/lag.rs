@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::drive::core::watch::Watch;
-use crate::drive::store::Done;
+use crate::stores::log::Done;
 
 #[derive(Clone, Default)]
 pub(crate) struct Lag(Arc<Watch<Times>>);

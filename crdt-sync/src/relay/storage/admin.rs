@@ -19,8 +19,8 @@ use crate::drive::core::any::AnyReplica;
 use crate::drive::core::random::{fresh_id, fresh_seed};
 use crate::model::data_type;
 use crate::relay::config::{RelayConfig, RelayPostgres};
-use crate::storage::parts::{free_name, intact_state, salvaged, state_of};
-use crate::storage::{RedbStorage, Rescued};
+use crate::stores::redb::{RedbStorage, Rescued};
+use crate::stores::redb::{free_name, intact_state, salvaged, state_of};
 use crate::terms::{Config, NodeError, Now, ScopeId, StorageError, StorageFault};
 
 /// A document in a relay's data folder. You can use it while the relay runs, but changes to a document that the

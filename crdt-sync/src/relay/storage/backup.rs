@@ -15,8 +15,10 @@ use super::identity::{add_former_stores, all_stores};
 use super::sqlite::file;
 use super::sqlite::tables::Tables;
 use crate::relay::config::RelayConfig;
-use crate::storage::parts::{Unnamed, free_name};
-use crate::storage::{Loaded, RedbStorage};
+use crate::storage::Loaded;
+use crate::stores::files::Unnamed;
+use crate::stores::redb::RedbStorage;
+use crate::stores::redb::free_name;
 use crate::terms::{ScopeId, StorageError, StorageFault};
 
 /// The result of [`RelayConfig::backup_intact`].

@@ -9,8 +9,9 @@ use std::{fs, io};
 
 use super::content::{Content, Replay};
 use super::{Backend, Trust, WriteMetadata, wait};
-use crate::storage::RedbStorage;
-use crate::storage::parts::{Unnamed, forget_memo, remove_if_there, sync_folder_of};
+use crate::stores::files::{Unnamed, remove_if_there, sync_folder_of};
+use crate::stores::redb::RedbStorage;
+use crate::stores::restore_marker::forget_memo;
 use crate::terms::{ScopeId, StorageError};
 
 const MIGRATED: &str = "migrated";

@@ -10,7 +10,7 @@ use super::files::Files;
 use super::sqlite::tables::{Tables, Tails};
 use super::sqlite::{file, room};
 use super::{Listed, Stored, Trust};
-use crate::storage::RedbStorage;
+use crate::stores::redb::RedbStorage;
 use crate::terms::{ScopeId, StorageError};
 
 /// A command can't be repeated once the document is gone, so it waits for a backup to end.

@@ -22,8 +22,9 @@ use crate::drive::core::disk::{self, Committed};
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::relay::config::RelayConfig;
-use crate::storage::parts::remove_if_there;
-use crate::storage::{Batch, Loaded, LogRecord, Meta, RedbStorage, Snapshot, Stage, Storage};
+use crate::storage::{Batch, Loaded, LogRecord, Meta, Snapshot, Stage, Storage};
+use crate::stores::files::remove_if_there;
+use crate::stores::redb::RedbStorage;
 use crate::terms::{ScopeId, StorageError, StorageFault};
 
 /// What errors name in the place of a file.

@@ -18,8 +18,10 @@ use super::sqlite::tables::Tables;
 use super::{Trust, wait};
 use crate::drive::core::disk::Store as _;
 use crate::relay::config::RelayConfig;
-use crate::storage::parts::{AnyBatch, forget_memo, meta};
-use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, RedbStorage, Storage};
+use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Storage};
+use crate::stores::redb::RedbStorage;
+use crate::stores::redb::{AnyBatch, meta};
+use crate::stores::restore_marker::forget_memo;
 use crate::terms::{Own, ScopeId, StorageError, StorageFault};
 
 struct Folder(tempfile::TempDir);

@@ -1,0 +1,131 @@
+//! What the entries of a document add up to, and the fewest entries that say the same.
+
+use crdt_core::{Document, DotSet};
+
+use super::entry::Entry;
+use super::{Stored, tail};
+use crate::model::data_type;
+use crate::platform::random::random;
+use crate::storage::rows::repack::repack;
+use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Stage, Storage};
+use crate::terms::{ScopeId, StorageError};
+
+/// A compacted entry ends after so many bytes of rows or records. Damage to one costs no more than that.
+pub(crate) const PIECE_BYTES: usize = 64 << 10;
+
+const IN_MEMORY: &str = "a store in memory does not fail";
+
+/// Entries that are being applied.
+#[derive(Default)]
+pub(crate) struct Replay(MemoryStorage);
+
+impl Replay {
+    pub(crate) fn take(&mut self, bytes: &[u8]) -> Stored<()> {
+        Entry::decode(bytes).map(|entry| self.apply(entry))
+    }
+
+    pub(crate) fn apply(&mut self, Entry { batch, cursor, .. }: Entry) {
+        self.0.commit(&[batch]).expect(IN_MEMORY);
+        cursor.iter().for_each(|cursor| self.0.set_engine_cursor(cursor).expect(IN_MEMORY));
+    }
+
+    pub(crate) fn loaded(mut self) -> Loaded {
+        self.0.load().expect(IN_MEMORY)
+    }
+
+    pub(crate) fn content(mut self) -> Content {
+        Content::of(&mut self.0).expect(IN_MEMORY)
+    }
+}
+
+/// All that a store holds of a document.
+#[derive(Default)]
+pub(crate) struct Content {
+    pub(crate) loaded: Loaded,
+    log: Vec<LogRecord>,
+    cursor: Option<Vec<u8>>,
+}
+
+impl Content {
+    pub(crate) fn of(store: &mut dyn Storage) -> Result<Self, StorageError> {
+        let (loaded, mut logged) = (store.load()?, DotSet::new());
+        loaded.log.iter().for_each(|entry| _ = logged.insert_run(entry.own.replica, entry.own.first, entry.own.last));
+        let mut log = store.records(&logged, usize::MAX)?;
+        // Peers mostly ask for the newest ones, which then lie together.
+        log.sort_by_key(|record| (record.logged_ms, record.own));
+        Ok(Self { loaded, log, cursor: store.engine_cursor()? })
+    }
+
+    /// Without a log, peers get what they lack by a repair.
+    pub(crate) fn without_log(loaded: Loaded) -> Self {
+        Self { loaded, ..Self::default() }
+    }
+
+    /// Without the log, and without the entries of a repair that was cut short. Either may have deleted data.
+    pub(crate) fn without_past(self) -> Self {
+        Self { loaded: Loaded { staged: Vec::new(), ..self.loaded }, log: Vec::new(), ..self }
+    }
+
+    /// Packs the rows, and keeps only a tail of the log. If a row can't be read, all stays as it is.
+    pub(crate) fn into_snapshot(mut self, document: ScopeId) -> Self {
+        let (data, seed) = (data_type::<Document, Document>(), u64::from_le_bytes(random()));
+        if let Some(rows) = repack::<Document>(data, &self.loaded.rows, seed) {
+            self.log = tail::of(self.log, document, rows.iter().map(|(_, row)| row.len()).sum());
+            self.loaded.rows = rows;
+        }
+        self
+    }
+
+    /// The rows come first and the sets last, as a seen dot without its row means a deletion.
+    pub(crate) fn compacted(self) -> impl Iterator<Item = Entry> {
+        let Loaded {
+            rows,
+            seen,
+            received,
+            frontier,
+            feed,
+            staged,
+            retired,
+            slot,
+            checkpoints,
+            meta,
+            log: _,
+            marker: _,
+            is_newest: _,
+            commits_missing: _,
+        } = self.loaded;
+        let none = Batch::default;
+        let rows = pieces(rows, |(_, row)| row.len()).map(move |put| Batch { put, ..none() });
+        let staged =
+            pieces(staged, |(_, row)| row.len()).map(move |rows| Batch { stage: Some(Stage::Put(rows)), ..none() });
+        let log = pieces(self.log, |record| record.bytes.len()).map(move |log_put| Batch { log_put, ..none() });
+        let feed = feed.into_iter().map(|(number, row)| (number, Some(row))).collect();
+        let (frontier, checkpoints) = (Some(frontier), Some(checkpoints));
+        let rest = Batch { seen, received, frontier, feed, retired, slot, checkpoints, meta, ..none() };
+        let batches = rows.chain(staged).chain(log).map(|batch| (batch, None)).chain([(rest, self.cursor)]);
+        batches.map(|(batch, cursor)| Entry { is_compacted: true, cursor, batch })
+    }
+
+    pub(crate) fn encode(self) -> Vec<Vec<u8>> {
+        self.compacted().map(|entry| entry.encode()).collect()
+    }
+}
+
+fn pieces<T>(items: Vec<T>, len: fn(&T) -> usize) -> impl Iterator<Item = Vec<T>> {
+    pieces_of(PIECE_BYTES, items, len)
+}
+
+/// Each piece ends with the item that fills it.
+pub(crate) fn pieces_of<T>(bytes_max: usize, items: Vec<T>, len: fn(&T) -> usize) -> impl Iterator<Item = Vec<T>> {
+    let mut items = items.into_iter();
+    std::iter::from_fn(move || {
+        let (mut piece, mut bytes) = (Vec::new(), 0);
+        while bytes < bytes_max
+            && let Some(item) = items.next()
+        {
+            bytes += len(&item);
+            piece.push(item);
+        }
+        (!piece.is_empty()).then_some(piece)
+    })
+}

@@ -1,0 +1,321 @@
+//! One document in an backend, as the store of its replica.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crdt_core::DotSet;
+
+use super::content::{Content, PIECE_BYTES, Replay};
+use super::entry::Entry;
+use super::{Backend, Done, Locked, Stored, Trust, Write, WriteMetadata, wait};
+use crate::platform::watch::Watch;
+use crate::storage::{Batch, Loaded, LogRecord, Snapshot};
+use crate::stores::redb::write_backup;
+use crate::terms::{Own, ScopeId, StorageError, StorageFault};
+
+/// An open document is not compacted for fewer new bytes than this.
+const UNCOMPACTED_BYTES_MIN: usize = 256 << 10;
+
+/// An idle document is compacted if that saves one part in so many, and at least so many bytes.
+const SAVED_PARTS: usize = 8;
+const SAVED_BYTES_MIN: usize = 1 << 10;
+
+/// About what a row takes beside its entries.
+const ROW_HEAD_BYTES: usize = 48;
+
+/// A document that this relay has locked, until this is dropped.
+pub(crate) struct DocumentStorage {
+    backend: Arc<dyn Backend>,
+    id: ScopeId,
+    numbers: Range<u64>,
+    /// The verdict and its epoch, until the replica has acted on it.
+    verdict: Option<(Trust, u64)>,
+    outline: Outline,
+    flight: Arc<Watch<Flight>>,
+}
+
+/// What is remembered of the entries.
+#[derive(Default)]
+struct Outline {
+    spans: Vec<Span>,
+    compacted_bytes: usize,
+    uncompacted_bytes: usize,
+    /// A generous estimate of what a snapshot would save. It spares most documents from being read to find out.
+    reclaimable_bytes: usize,
+    largest_row_bytes: usize,
+    cursor: Option<Vec<u8>>,
+}
+
+/// Some entries in a row, and the dots of the records that they add to the log or drop from it.
+struct Span {
+    numbers: Range<u64>,
+    bytes: usize,
+    logged: DotSet,
+}
+
+/// At most one write is under way. So none follows one that has failed.
+#[derive(Clone, Copy, Default, PartialEq)]
+enum Flight {
+    #[default]
+    Landed,
+    Writing,
+    Failed,
+}
+
+impl DocumentStorage {
+    fn new(backend: Arc<dyn Backend>, id: ScopeId, numbers: Range<u64>, verdict: Option<(Trust, u64)>) -> Self {
+        Self { backend, id, numbers, verdict, outline: Outline::default(), flight: Arc::default() }
+    }
+
+    /// Returns `None` if there is no such document. Call [`load`](Self::load) next.
+    pub(crate) fn lock(backend: Arc<dyn Backend>, id: ScopeId) -> Stored<Option<Self>> {
+        let locked = wait(|done| backend.lock(id, done))?;
+        // This also fails if only a part of it is left.
+        if locked.is_none() && backend.has(id)? {
+            return Err(StorageFault::InUse);
+        }
+        Ok(locked.map(|Locked { numbers, trust, epoch }| Self::new(backend, id, numbers, Some((trust, epoch)))))
+    }
+
+    pub(crate) fn create(
+        backend: Arc<dyn Backend>,
+        id: ScopeId,
+        batches: Vec<Batch>,
+        metadata: WriteMetadata,
+        done: Done<()>,
+    ) -> Self {
+        let mut new = Self::new(backend, id, 0..0, None);
+        let entries = new.number(batches.into_iter().map(Entry::of));
+        new.backend.create(id, entries, Trust::Newest, metadata, new.take_off(done));
+        new
+    }
+
+    pub(crate) fn load(&mut self) -> Stored<Loaded> {
+        self.settle()?;
+        let (mut replay, mut outline) = (Replay::default(), Outline::default());
+        self.backend.read(self.id, self.numbers.clone(), &mut |number, bytes| {
+            let entry = Entry::decode(bytes)?;
+            outline.note(number, &entry, bytes.len());
+            replay.apply(entry);
+            Ok(())
+        })?;
+        self.outline = outline;
+        let loaded = replay.loaded();
+        Ok(match self.verdict {
+            None | Some((Trust::Newest, _)) => loaded,
+            Some((Trust::Doubted, _)) => Loaded { is_newest: false, ..loaded },
+            Some((Trust::Copied { commits_missing }, _)) => {
+                Loaded { is_newest: false, marker: None, commits_missing, ..loaded }
+            }
+        })
+    }
+
+    /// Returns without waiting for the flush.
+    pub(crate) fn commit(&mut self, batches: Vec<Batch>, metadata: WriteMetadata, done: Done<()>) {
+        let verdict = self.verdict.take_if(|_| batches.iter().any(|batch| batch.meta.is_some()));
+        let kind = verdict.map_or(Write::Append, |(_, epoch)| Write::Opening { epoch });
+        self.append(batches.into_iter().map(Entry::of), kind, metadata, done);
+    }
+
+    pub(crate) fn cursor(&self) -> Option<Vec<u8>> {
+        self.outline.cursor.clone()
+    }
+
+    /// Nobody waits for a cursor. If it can't be written, the next commit fails.
+    pub(crate) fn set_cursor(&mut self, cursor: &[u8]) {
+        self.append(
+            [Entry { cursor: Some(cursor.to_vec()), ..Entry::default() }],
+            Write::Append,
+            WriteMetadata::default(),
+            Box::new(drop),
+        );
+    }
+
+    /// Reads only the entries that mention these records. If they are too many, the oldest are taken.
+    pub(crate) fn records(&self, dots: &DotSet, bytes_max: usize) -> Stored<Vec<LogRecord>> {
+        self.settle()?;
+        let (mut found, mut bytes) = (BTreeMap::<Own, LogRecord>::new(), 0);
+        let spans: Vec<_> =
+            self.outline.spans.iter().filter(|span| !span.logged.intersection(dots).is_empty()).collect();
+        let mut rest = &spans[..];
+        while let Some(span) = rest.split_off_first() {
+            self.backend.read(self.id, span.numbers.clone(), &mut |_, entry| {
+                let Batch { log_put, log_drop, .. } = Entry::decode(entry)?.batch;
+                found.extend(
+                    log_put.into_iter().filter(|record| record.own.touches(dots)).map(|record| (record.own, record)),
+                );
+                log_drop.iter().for_each(|own| drop(found.remove(own)));
+                Ok(())
+            })?;
+            if found.values().map(|record| record.bytes.len()).sum::<usize>() > bytes_max {
+                // That is enough, unless later entries replace or drop some of them.
+                let mut later = DotSet::new();
+                rest.iter().for_each(|span| _ = later.union_with(&span.logged));
+                if !found.keys().any(|own| own.touches(&later)) {
+                    break;
+                }
+            }
+        }
+        let fits = |(index, record): &(usize, LogRecord)| {
+            bytes += record.bytes.len();
+            *index == 0 || bytes <= bytes_max
+        };
+        Ok(found.into_values().enumerate().take_while(fits).map(|(_, record)| record).collect())
+    }
+
+    pub(crate) fn content(&self) -> Stored<Content> {
+        self.settle()?;
+        let mut replay = Replay::default();
+        self.backend.read(self.id, self.numbers.clone(), &mut |_, bytes| replay.take(bytes))?;
+        Ok(replay.content())
+    }
+
+    /// Waits for the write that is under way.
+    pub(crate) fn settle(&self) -> Stored<()> {
+        let flight = self.flight.wait(None, |flight| (*flight != Flight::Writing).then_some(*flight));
+        if flight == Some(Flight::Landed) { Ok(()) } else { Err(StorageFault::Poisoned) }
+    }
+
+    fn append(
+        &mut self,
+        entries: impl IntoIterator<Item = Entry>,
+        kind: Write,
+        metadata: WriteMetadata,
+        done: Done<()>,
+    ) {
+        if let Err(fault) = self.settle() {
+            return done(Err(fault));
+        }
+        self.write(entries, kind, metadata, done);
+        self.compact_above(UNCOMPACTED_BYTES_MIN);
+    }
+
+    /// A compaction reads and writes all, so it waits until the entries have doubled: each byte is then copied twice on average.
+    fn compact_above(&mut self, bytes_min: usize) {
+        if self.outline.uncompacted_bytes <= self.outline.compacted_bytes.max(bytes_min) || self.settle().is_err() {
+            return;
+        }
+        let _turn = take_turn(self.outline.uncompacted_bytes);
+        if let Some(content) = self.content_or_fail() {
+            self.compact(content.compacted(), Box::new(drop));
+        }
+    }
+
+    /// Replaces the entries by a snapshot and a short tail of the log, if that saves enough. The rows must be those of a `Document`.
+    ///
+    /// This changes the keys of rows, so a replica has to [`load`](Self::load) before it writes data again.
+    pub(crate) fn compact_idle(&mut self) {
+        let stored = self.outline.compacted_bytes + self.outline.uncompacted_bytes;
+        let saved_min = SAVED_BYTES_MIN.max(stored / SAVED_PARTS);
+        if self.outline.reclaimable_bytes < saved_min || self.settle().is_err() {
+            return;
+        }
+        let _turn = take_turn(stored);
+        let Some(content) = self.content_or_fail() else { return };
+        let entries: Vec<Entry> = content.into_snapshot(self.id).compacted().collect();
+        if entries.iter().map(|entry| entry.encode().len()).sum::<usize>() + saved_min <= stored {
+            self.compact(entries, Box::new(drop));
+        }
+        self.outline.reclaimable_bytes = 0;
+    }
+
+    /// After an error, all further calls fail.
+    fn content_or_fail(&self) -> Option<Content> {
+        let fail = |error: &StorageFault| {
+            tracing::error!(target: crate::stores::log::LOG, document = %self.id, %error, "a document can't be read back");
+            self.flight.update(|flight| *flight = Flight::Failed);
+        };
+        self.content().inspect_err(fail).ok()
+    }
+
+    /// Leaves only what the document holds now. No replica may run on it.
+    pub(crate) fn forget_past(&mut self) -> Stored<()> {
+        let content = self.content()?.without_past();
+        wait(|done| self.compact(content.compacted(), done))
+    }
+
+    fn compact(&mut self, entries: impl IntoIterator<Item = Entry>, done: Done<()>) {
+        (self.outline, self.numbers.start) = (Outline::default(), self.numbers.end);
+        self.write(entries, Write::Compact, WriteMetadata::default(), done);
+    }
+
+    fn write(
+        &mut self,
+        entries: impl IntoIterator<Item = Entry>,
+        kind: Write,
+        metadata: WriteMetadata,
+        done: Done<()>,
+    ) {
+        let (first, entries) = (self.numbers.end, self.number(entries));
+        self.backend.write(self.id, first, entries, kind, metadata, self.take_off(done));
+    }
+
+    fn number(&mut self, entries: impl IntoIterator<Item = Entry>) -> Vec<Vec<u8>> {
+        let encode = |entry: Entry| {
+            let bytes = entry.encode();
+            self.outline.note(self.numbers.end, &entry, bytes.len());
+            self.numbers.end += 1;
+            bytes
+        };
+        entries.into_iter().map(encode).collect()
+    }
+
+    fn take_off(&self, done: Done<()>) -> Done<()> {
+        let flight = Arc::clone(&self.flight);
+        flight.update(|flight| *flight = Flight::Writing);
+        Box::new(move |outcome| {
+            let end = if outcome.is_ok() { Flight::Landed } else { Flight::Failed };
+            done(outcome);
+            flight.update(|flight| *flight = end);
+        })
+    }
+}
+
+/// A compaction holds the document two or three times, so large ones take turns.
+fn take_turn(bytes: usize) -> Option<MutexGuard<'static, ()>> {
+    static LARGE: Mutex<()> = Mutex::new(());
+    (bytes > 4 * UNCOMPACTED_BYTES_MIN).then(|| LARGE.lock().unwrap_or_else(PoisonError::into_inner))
+}
+
+impl Drop for DocumentStorage {
+    fn drop(&mut self) {
+        let _ = self.settle();
+        self.compact_above(0);
+        self.backend.release(self.id);
+    }
+}
+
+impl Outline {
+    fn note(&mut self, number: u64, entry: &Entry, bytes: usize) {
+        *(if entry.is_compacted { &mut self.compacted_bytes } else { &mut self.uncompacted_bytes }) += bytes;
+        let Batch { put, remove, log_put, .. } = &entry.batch;
+        let reclaimable = if entry.is_compacted {
+            ROW_HEAD_BYTES * put.len() + log_put.iter().map(|record| record.bytes.len()).sum::<usize>()
+        } else {
+            bytes.saturating_add(remove.len().saturating_mul(self.largest_row_bytes))
+        };
+        self.reclaimable_bytes = self.reclaimable_bytes.saturating_add(reclaimable);
+        self.largest_row_bytes = put.iter().map(|(_, row)| row.len()).fold(self.largest_row_bytes, usize::max);
+        if entry.cursor.is_some() {
+            self.cursor.clone_from(&entry.cursor);
+        }
+        let open = self.spans.pop_if(|span| span.bytes < PIECE_BYTES);
+        let mut span = open.unwrap_or_else(|| Span { numbers: number..number, bytes: 0, logged: DotSet::new() });
+        (span.numbers.end, span.bytes) = (number + 1, span.bytes + bytes);
+        for own in entry.batch.log_put.iter().map(|record| &record.own).chain(&entry.batch.log_drop) {
+            span.logged.insert_run(own.replica, own.first, own.last);
+        }
+        self.spans.push(span);
+    }
+}
+
+/// The backup of one document's node is a store for one node.
+impl Snapshot for Content {
+    fn save(mut self: Box<Self>, to: &Path) -> Result<(), StorageError> {
+        // These rows are the idempotency keys of patches, which a node would take for its feed.
+        self.loaded.feed.clear();
+        write_backup(self.compacted().map(|entry| entry.batch), to)
+    }
+}

@@ -1,0 +1,39 @@
+//! The end of a store.
+
+use std::path::Path;
+use std::{fs, io};
+
+use redb::{DatabaseError, ReadOnlyDatabase};
+
+use super::RedbStorage;
+use super::fault::in_store;
+use crate::stores::files::sync_folder_of;
+use crate::stores::restore_marker::{Marker, Memo};
+use crate::terms::{StorageError, StorageFault};
+
+impl RedbStorage {
+    /// Deletes a store, damaged or not, and its marker file.
+    ///
+    /// # Errors
+    /// If there is no such file, if the store is open ([`StorageFault::InUse`]), or if the file can't be deleted.
+    pub fn delete(path: impl AsRef<Path>) -> Result<(), StorageError> {
+        let path = path.as_ref();
+        in_store(path, || {
+            // While this is held, nobody else opens the store.
+            let held = match ReadOnlyDatabase::open(path) {
+                Err(DatabaseError::DatabaseAlreadyOpen) => return Err(StorageFault::InUse),
+                held => held,
+            };
+            if let Some(memo) = Memo::of(path) {
+                memo.forget();
+            }
+            // The marker first: alone it would stand for a store that is missing.
+            match fs::remove_file(Marker::path_of(path)) {
+                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
+                _ => fs::remove_file(path)?,
+            }
+            drop(held);
+            Ok(sync_folder_of(path)?)
+        })
+    }
+}

@@ -1,0 +1,23 @@
+//! Writes the content of another store as a store of this kind.
+
+use std::path::Path;
+
+use super::tables::Tables;
+use crate::storage::Batch;
+use crate::stores::files::Unnamed;
+use crate::terms::StorageError;
+
+/// Writes a file that [`RedbStorage::restore`](super::RedbStorage::restore) takes.
+pub(crate) fn write_backup(mut batches: impl Iterator<Item = Batch>, to: &Path) -> Result<(), StorageError> {
+    super::in_store(to, || {
+        let new = Unnamed::beside(to);
+        let database = super::builder().create(new.path())?;
+        let write = database.begin_write()?;
+        let mut tables = Tables::open(&write)?;
+        batches.try_for_each(|batch| tables.apply(&batch))?;
+        tables.seal(1, &write)?;
+        write.commit()?;
+        drop(database);
+        Ok(new.take_name(to)?)
+    })
+}

@@ -1,0 +1,29 @@
+//! Tells whether the file of a store was copied or put back: by a marker beside it, and by a memo in the computer's memory.
+
+mod marker;
+mod memo;
+#[cfg(any(feature = "documents", feature = "relay"))]
+mod witness;
+
+pub(super) use self::marker::Marker;
+pub(super) use self::memo::{Memo, Written};
+#[cfg(any(feature = "documents", feature = "relay"))]
+pub(crate) use self::witness::Witness;
+#[cfg(feature = "relay")]
+pub(crate) use self::witness::forget_memo;
+use crate::storage::Loaded;
+
+/// Adds what the computer remembers of the store to what its files say.
+pub(super) fn held_against_memo(loaded: Loaded, marker: &Marker, memo: Option<&Memo>, commits: u64) -> Loaded {
+    let Some(numbers) = marker.numbers() else { return loaded };
+    match memo.and_then(Memo::read) {
+        Some(last) if last.commits > commits => {
+            let commits_missing = loaded.commits_missing.max(last.commits - commits);
+            Loaded { marker: None, commits_missing, ..loaded }
+        }
+        Some(last) if last.has_clock_jumped() => Loaded { is_newest: false, ..loaded },
+        // A kill may fall between a commit and its memo.
+        Some(last) if numbers.contains(&last.marker) && commits - last.commits <= 1 => loaded,
+        _ => Loaded { is_newest: false, ..loaded },
+    }
+}

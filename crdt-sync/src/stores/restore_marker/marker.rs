@@ -1,0 +1,341 @@
+//! The file beside the store, by which a store that was copied or put back is found out.
+//!
+//! It holds a copy of the identity's marker, the one before it, what tells this file from a copy of it, and how many
+//! commits the store had when it was written. A store that comes without it, with a copy of it, or that has fewer commits
+//! than it says (an older one put back in place) may not be the newest there is of the memory that the identity names.
+//!
+//! Three things tell a copy. The inode; the moment at which the file was made, as a file system gives the inode of a file
+//! that is gone to the next one; and the moment of its last change, which is that of its last line unless somebody else
+//! wrote it. An image of a disk, or a virtual machine that was put back, brings all three along. The memo tells of those
+//! (`memo.rs`).
+//!
+//! It is written anew and flushed before a commit that changes the marker; if a crash falls between the two, the one
+//! before still fits. The count of commits is overwritten after each commit, without a flush: after a power failure it
+//! may lag behind the store, but it never leads.
+//!
+//! A marker with further numbers, or with a version such as `v2` in front of them, is of a newer version and is refused.
+
+use std::fs::{self, File, Metadata, OpenOptions};
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::stores::files::sync_folder_of;
+use crate::terms::StorageFault;
+
+/// What the marker of every version begins with.
+const PREFIX: &str = "crdt-sync marker ";
+
+/// The open file, and what it says.
+#[derive(Debug)]
+pub(in crate::stores) struct Marker {
+    path: PathBuf,
+    file: Option<(File, Lines)>,
+    /// Whether the file is the one that its lines were written to, and not a copy.
+    is_original: bool,
+    /// Whether the machine was started since, or may have been.
+    restarted: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Lines {
+    number: u64,
+    /// The one before, for a crash between this file and the commit.
+    before: u64,
+    file: FileId,
+    /// The start of the machine in which it was written; 0 where the system does not say.
+    boot: u64,
+    /// When this was written, in nanoseconds since 1970.
+    written: u64,
+    commits: u64,
+}
+
+/// What a copy of a file has otherwise. Each is 0 where the system does not say.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct FileId {
+    inode: u64,
+    made: u64,
+}
+
+/// The system may be so slow to write what it was given.
+const SLOW_NS: u64 = 10_000_000_000;
+
+impl Marker {
+    /// Beside the store: its path with `.marker` appended.
+    pub(in crate::stores) fn path_of(store: &Path) -> PathBuf {
+        let mut name = store.as_os_str().to_owned();
+        name.push(".marker");
+        PathBuf::from(name)
+    }
+
+    pub(in crate::stores) fn open(path: PathBuf) -> Result<Self, StorageFault> {
+        Self::with(path, OpenOptions::new().read(true).write(true))
+    }
+
+    /// For one that will not be written to.
+    pub(in crate::stores) fn look(path: PathBuf) -> Result<Self, StorageFault> {
+        Self::with(path, OpenOptions::new().read(true))
+    }
+
+    fn with(path: PathBuf, options: &OpenOptions) -> Result<Self, StorageFault> {
+        let (mut is_original, mut restarted) = (false, false);
+        let file = match options.open(&path) {
+            Ok(mut file) => {
+                let (mut text, data) = (String::new(), file.metadata()?);
+                // Bytes that are no text are a broken marker, not a broken store.
+                let lines = file.read_to_string(&mut text).ok().and_then(|_| Lines::parse(&text, FileId::of(&data)));
+                if is_newer(&text) {
+                    return Err(StorageFault::newer("its marker file"));
+                }
+                is_original = lines.is_some_and(|lines| lines.are_of(&data));
+                restarted = lines.is_some_and(Lines::may_be_of_another_start);
+                lines.map(|lines| (file, lines))
+            }
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            Err(error) => return Err(error.into()),
+        };
+        Ok(Self { path, file, is_original, restarted })
+    }
+
+    /// Whether the machine was started since the store was last written, or may have been.
+    pub(in crate::stores) fn restarted(&self) -> bool {
+        self.restarted
+    }
+
+    /// The marker that fits a store with that many commits, and, if it is one of the two here, with that marker inside.
+    pub(in crate::stores) fn number(&self, commits: u64, inside: Option<u64>) -> Option<u64> {
+        let (_, lines) = self.file.as_ref().filter(|(_, lines)| self.is_original && lines.commits <= commits)?;
+        Some(if inside == Some(lines.before) { lines.before } else { lines.number })
+    }
+
+    /// The marker of the opening before the last one, and that of the last one.
+    pub(in crate::stores) fn numbers(&self) -> Option<[u64; 2]> {
+        self.file.as_ref().map(|(_, lines)| [lines.before, lines.number])
+    }
+
+    /// How many commits the store had when this was last written.
+    pub(in crate::stores) fn commits(&self) -> u64 {
+        self.file.as_ref().map_or(0, |(_, lines)| lines.commits)
+    }
+
+    /// How many of them a store lacks that has so many.
+    pub(in crate::stores) fn commits_missing(&self, commits: u64) -> u64 {
+        self.commits().saturating_sub(commits)
+    }
+
+    /// Before a commit that writes this marker.
+    pub(in crate::stores) fn will_be(&mut self, number: u64, commits: u64) -> io::Result<()> {
+        let before = match &self.file {
+            Some((_, lines)) if lines.number == number && self.is_original => return Ok(()),
+            Some((_, lines)) => lines.number,
+            None => number,
+        };
+        self.replace(number, before, commits)
+    }
+
+    /// After a commit: the store now has that many.
+    pub(in crate::stores) fn committed(&mut self, commits: u64) -> io::Result<()> {
+        // A copy says nothing.
+        let Some((file, lines)) = self.file.as_mut().filter(|_| self.is_original) else { return Ok(()) };
+        (lines.commits, lines.boot, lines.written) = (commits, boot(), nanos(SystemTime::now()));
+        file.seek(SeekFrom::Start(0))?;
+        file.write_all(lines.text().as_bytes())
+    }
+
+    /// Under another name first, so that there is always one whole file or none.
+    fn replace(&mut self, number: u64, before: u64, commits: u64) -> io::Result<()> {
+        let mut new = self.path.clone().into_os_string();
+        new.push(".new");
+        let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&new)?;
+        let id = FileId::of(&file.metadata()?);
+        // That the machine was started since may be told only with the commit: until then the store is what it was before.
+        let boot = self.file.as_ref().map_or_else(boot, |(_, lines)| lines.boot);
+        let lines = Lines { number, before, file: id, boot, written: nanos(SystemTime::now()), commits };
+        file.write_all(lines.text().as_bytes())?;
+        file.sync_all()?;
+        fs::rename(&new, &self.path)?;
+        sync_folder_of(&self.path)?;
+        (self.file, self.is_original) = (Some((file, lines)), true);
+        Ok(())
+    }
+}
+
+impl Lines {
+    /// Whether they were written to this very file, and by nobody since. When power fails, the moment of the last change may
+    /// be on the disk without the line that was written then.
+    fn are_of(self, data: &Metadata) -> bool {
+        let unchanged = changed(data) <= self.written.saturating_add(SLOW_NS);
+        self.file == FileId::of(data) && (unchanged || self.may_be_of_another_start())
+    }
+
+    fn may_be_of_another_start(self) -> bool {
+        self.boot == 0 || self.boot != boot()
+    }
+
+    fn text(self) -> String {
+        let Self { number, before, file: FileId { inode, made }, boot, written, commits } = self;
+        text_of(&[number, before, inode, made, boot, written, commits])
+    }
+
+    /// Reads the text of the file `from`.
+    fn parse(text: &str, from: FileId) -> Option<Self> {
+        match numbers_of(text)?[..] {
+            [number, before, inode, made, boot, written, commits] => {
+                Some(Self { number, before, file: FileId { inode, made }, boot, written, commits })
+            }
+            // Release `b7c24c6` tells a copy by the inode alone. So its store is in doubt, as after a start of the machine.
+            [number, before, inode, commits] => {
+                Some(Self { number, before, file: FileId { inode, ..from }, boot: 0, written: 0, commits })
+            }
+            _ => None,
+        }
+    }
+}
+
+fn text_of(numbers: &[u64]) -> String {
+    let words: Vec<String> = numbers.iter().map(|number| format!("{number:016x}")).collect();
+    format!("{PREFIX}{}\n", words.join(" "))
+}
+
+/// The numbers of a marker that is whole.
+fn numbers_of(text: &str) -> Option<Vec<u64>> {
+    let words = text.strip_prefix(PREFIX)?.split_whitespace();
+    let numbers: Vec<u64> = words.map(|word| u64::from_str_radix(word, 16).ok()).collect::<Option<_>>()?;
+    (text_of(&numbers) == text).then_some(numbers)
+}
+
+fn is_newer(text: &str) -> bool {
+    let version = || text.strip_prefix(PREFIX)?.strip_prefix('v')?.split_whitespace().next()?.parse::<u8>().ok();
+    version().is_some() || numbers_of(text).is_some_and(|numbers| numbers.len() > 7)
+}
+
+impl FileId {
+    fn of(data: &Metadata) -> Self {
+        Self { inode: inode(data), made: data.created().map_or(0, nanos) }
+    }
+}
+
+/// A hash of the name that the system gives to each start of the machine, where it does.
+fn boot() -> u64 {
+    static BOOT: LazyLock<u64> =
+        LazyLock::new(|| fs::read("/proc/sys/kernel/random/boot_id").map_or(0, |name| xxh3_64(&name)));
+    *BOOT
+}
+
+fn nanos(time: SystemTime) -> u64 {
+    let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(since.as_nanos()).unwrap_or(u64::MAX)
+}
+
+/// When the file was last changed, its rights and name included.
+#[cfg(unix)]
+fn changed(data: &Metadata) -> u64 {
+    use std::os::unix::fs::MetadataExt as _;
+    u64::try_from(i128::from(data.ctime()) * 1_000_000_000 + i128::from(data.ctime_nsec())).unwrap_or(0)
+}
+
+#[cfg(not(unix))]
+fn changed(data: &Metadata) -> u64 {
+    data.modified().map_or(0, nanos)
+}
+
+#[cfg(unix)]
+fn inode(data: &Metadata) -> u64 {
+    std::os::unix::fs::MetadataExt::ino(data)
+}
+
+/// Where files have no number, only the moment tells.
+#[cfg(not(unix))]
+fn inode(_data: &Metadata) -> u64 {
+    0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_marker_is_known_again_and_a_copy_is_not() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("a.marker");
+        let mut marker = Marker::open(path.clone()).unwrap();
+        assert_eq!(marker.number(0, None), None);
+        marker.will_be(42, 0).unwrap();
+        marker.committed(2).unwrap();
+        assert_eq!(Marker::open(path.clone()).unwrap().number(2, Some(42)), Some(42));
+        assert_eq!(Marker::open(path.clone()).unwrap().number(1, Some(42)), None, "an older store was put back");
+
+        let copy = folder.path().join("b.marker");
+        fs::copy(&path, &copy).unwrap();
+        let mut copied = Marker::open(copy.clone()).unwrap();
+        assert_eq!(copied.number(2, Some(42)).is_none(), cfg!(unix), "a copied folder is another memory");
+        copied.will_be(42, 2).unwrap();
+        assert_eq!(Marker::open(copy).unwrap().number(3, Some(42)), Some(42));
+    }
+
+    #[test]
+    fn a_crash_before_the_commit_leaves_the_marker_before_it_valid() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("a.marker");
+        let mut marker = Marker::open(path.clone()).unwrap();
+        marker.will_be(42, 0).unwrap();
+        marker.committed(1).unwrap();
+        marker.will_be(43, 1).unwrap();
+        let marker = Marker::open(path).unwrap();
+        assert_eq!(marker.number(1, Some(42)), Some(42), "the commit did not come to be");
+        assert_eq!(marker.number(2, Some(43)), Some(43), "it did");
+        assert_eq!(marker.number(2, Some(41)), Some(43), "a store of another time does not fit");
+    }
+
+    #[test]
+    fn a_marker_that_was_cut_is_none() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("a.marker");
+        Marker::open(path.clone()).unwrap().will_be(42, 1).unwrap();
+        let whole = fs::read(&path).unwrap();
+        for length in 0..whole.len() {
+            fs::write(&path, &whole[..length]).unwrap();
+            assert_eq!(Marker::open(path.clone()).unwrap().number(9, Some(42)), None, "cut at {length}");
+        }
+    }
+
+    /// The folder was removed and copied back, and the file system gave the copy the inode of the file that was gone:
+    /// in 6 of 12 tries the copy passed for the store.
+    #[test]
+    fn a_copy_that_got_the_inode_of_the_file_is_a_copy() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("a.marker");
+        Marker::open(path.clone()).unwrap().will_be(42, 1).unwrap();
+        if FileId::of(&fs::metadata(&path).unwrap()).made == 0 {
+            return; // This file system does not say when a file was made.
+        }
+        for _ in 0..12 {
+            let text = fs::read(&path).unwrap();
+            fs::remove_file(&path).unwrap();
+            fs::write(&path, &text).unwrap();
+            assert_eq!(Marker::open(path.clone()).unwrap().number(9, Some(42)), None);
+        }
+    }
+
+    /// As `cp -r saved/. folder/` does it, which brings store and marker back together and keeps both files. An image of the
+    /// disk shows only in that the machine was started since.
+    #[test]
+    fn a_file_that_was_written_over_is_a_copy_and_one_from_before_a_start_is_in_doubt() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("a.marker");
+        let mut marker = Marker::open(path.clone()).unwrap();
+        marker.will_be(42, 1).unwrap();
+        let (_, lines) = marker.file.unwrap();
+        let opened = |lines: Lines| {
+            fs::write(&path, lines.text()).unwrap();
+            let marker = Marker::open(path.clone()).unwrap();
+            (marker.number(9, Some(42)), marker.restarted())
+        };
+        assert_eq!(opened(lines), (Some(42), lines.boot == 0));
+        assert_eq!(opened(Lines { written: lines.written - 60_000_000_000, ..lines }).0, None);
+        assert_eq!(opened(Lines { boot: !lines.boot, ..lines }), (Some(42), true));
+    }
+}

@@ -1,0 +1,175 @@
+//! What the running computer remembers of a store: which opening wrote it last, and how many commits it had then.
+//!
+//! A volume that is put back to a snapshot brings the store and its marker back together, so nothing on the volume shows
+//! it. The memo lies in the computer's memory instead. A replica keeps its id only if the memo vouches for its store.
+//! Without a memo, as after a restart of the computer or in a new container, it asks its peers first (`replica/identity/former.rs`).
+//! So a memo that can't be written is no error.
+//!
+//! A memo is the target of a symbolic link in `/dev/shm`. A link is replaced in one step, and needs neither an open file nor
+//! a page of memory: a relay has thousands of stores.
+
+use std::path::{Path, PathBuf};
+use std::time::{SystemTime, UNIX_EPOCH};
+use std::{fs, io};
+
+/// The place of the memo of one store.
+#[derive(Debug)]
+pub(in crate::stores) struct Memo {
+    link: PathBuf,
+}
+
+/// How far a store was written.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::stores) struct Written {
+    /// The number that the opening drew for the marker.
+    pub(in crate::stores) marker: u64,
+    pub(in crate::stores) commits: u64,
+    /// When the computer was started by the wall clock of that moment, in seconds since 1970.
+    started: u64,
+}
+
+/// Two readings of the computer's start may differ by this many seconds.
+const STARTED_SLACK: u64 = 2;
+
+impl Written {
+    pub(in crate::stores) fn now(marker: u64, commits: u64) -> Self {
+        Self { marker, commits, started: started().unwrap_or(0) }
+    }
+
+    /// A virtual machine that is put back with its memory brings an old memo along. Once its wall clock is right again, it
+    /// seems to have been started later than the memo says.
+    pub(in crate::stores) fn has_clock_jumped(self) -> bool {
+        started().is_some_and(|started| started.abs_diff(self.started) > STARTED_SLACK)
+    }
+}
+
+impl Memo {
+    /// Returns `None` if the system has no place for memos.
+    pub(in crate::stores) fn of(store: &Path) -> Option<Self> {
+        link_of(store).map(|link| Self { link })
+    }
+
+    pub(in crate::stores) fn read(&self) -> Option<Written> {
+        let text = fs::read_link(&self.link).ok()?;
+        let mut numbers = text.to_str()?.split('-').map(|number| number.parse::<u64>().ok());
+        Some(Written { marker: numbers.next()??, commits: numbers.next()??, started: numbers.next()?? })
+    }
+
+    /// Call this after a commit, and before anybody hears of that commit.
+    pub(in crate::stores) fn write(&self, Written { marker, commits, started }: Written) {
+        if replace_link(&self.link, &format!("{marker}-{commits}-{started}")).is_err() {
+            // An old memo would vouch for an old store.
+            self.forget();
+        }
+    }
+
+    pub(in crate::stores) fn forget(&self) {
+        let _ = fs::remove_file(&self.link);
+    }
+}
+
+fn started() -> Option<u64> {
+    let running: u64 = fs::read_to_string("/proc/uptime").ok()?.split('.').next()?.parse().ok()?;
+    SystemTime::now().duration_since(UNIX_EPOCH).ok()?.as_secs().checked_sub(running)
+}
+
+/// The link is named after the file and not its path, so a store that is renamed keeps its memo.
+#[cfg(unix)]
+fn link_of(store: &Path) -> Option<PathBuf> {
+    use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
+    let user = fs::metadata("/proc/self").ok()?.uid();
+    let memory = std::env::var_os("CRDT_SYNC_MEMOS").unwrap_or_else(|| "/dev/shm".into());
+    let folder = Path::new(&memory).join(format!("crdt-sync-{user}"));
+    let _ = fs::DirBuilder::new().mode(0o700).create(&folder);
+    // Any user could have made a folder of that name.
+    fs::symlink_metadata(&folder)
+        .ok()
+        .filter(|data| data.is_dir() && data.uid() == user && data.mode() & 0o022 == 0)?;
+    let file = fs::metadata(store).ok()?;
+    let made = file.created().ok().and_then(|made| made.duration_since(UNIX_EPOCH).ok()).unwrap_or_default();
+    Some(folder.join(format!("{}-{}-{}", file.dev(), file.ino(), made.as_nanos())))
+}
+
+#[cfg(unix)]
+fn replace_link(link: &Path, target: &str) -> io::Result<()> {
+    let new = link.with_extension("new");
+    // A process that was killed may have left one.
+    let _ = fs::remove_file(&new);
+    std::os::unix::fs::symlink(target, &new)?;
+    fs::rename(new, link)
+}
+
+#[cfg(not(unix))]
+fn link_of(_store: &Path) -> Option<PathBuf> {
+    None
+}
+
+#[cfg(not(unix))]
+fn replace_link(_link: &Path, _target: &str) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use crdt_core::{OrSet, ReplicaId};
+
+    use super::*;
+    use crate::replica::Replica;
+    use crate::storage::Storage as _;
+    use crate::stores::redb::RedbStorage;
+    use crate::terms::{Config, Now, ScopeId};
+
+    /// Opens a replica, which is one commit. Returns what the memo says then.
+    fn open_once(path: &Path, fresh: u128) -> Written {
+        let mut store = RedbStorage::open(path).unwrap();
+        let (config, fresh) = (Config::new(ScopeId::named("memo")), ReplicaId::from_u128(fresh));
+        let mut replica =
+            Replica::<OrSet<u8>>::open(store.load().unwrap(), config, fresh, [1; 32], Now::default()).unwrap();
+        store.commit(&[replica.poll_persist().unwrap().batch]).unwrap();
+        Memo::of(path).unwrap().read().unwrap()
+    }
+
+    fn is_trusted(path: &Path) -> bool {
+        let loaded = RedbStorage::open(path).unwrap().load().unwrap();
+        loaded.is_newest && loaded.marker == loaded.meta.map(|meta| meta.marker)
+    }
+
+    #[test]
+    fn a_store_is_trusted_only_if_the_memo_names_its_last_commit_or_the_one_before() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("store");
+        let [first, second, third] = [1, 2, 3].map(|fresh| open_once(&path, fresh));
+        let memo = Memo::of(&path).unwrap();
+        for (written, trusted, story) in [
+            (third, true, "nothing happened"),
+            (second, true, "the process was killed between the commit and the memo"),
+            (first, false, "another computer has written since"),
+            (Written { commits: third.commits - 2, ..third }, false, "another computer has written since"),
+            (Written { marker: !third.marker, ..third }, false, "a snapshot of another history is as long"),
+            (Written { commits: third.commits + 1, ..third }, false, "the volume was put back"),
+        ] {
+            memo.write(written);
+            assert_eq!(is_trusted(&path), trusted, "{story}");
+        }
+        memo.write(Written { started: third.started - 60, ..third });
+        assert!(!is_trusted(&path), "a virtual machine was put back with its memory");
+        memo.write(Written { started: third.started - 60, commits: third.commits + 2, ..third });
+        assert_eq!(RedbStorage::open(&path).unwrap().load().unwrap().commits_missing, 2, "no clock hides a roll-back");
+        memo.forget();
+        assert!(!is_trusted(&path), "it is opened in a new container");
+    }
+
+    #[test]
+    fn a_memo_follows_a_renamed_folder_and_ends_with_its_store() {
+        let root = tempfile::tempdir().unwrap();
+        let [before, after] = ["before", "after"].map(|name| root.path().join(name));
+        fs::create_dir(&before).unwrap();
+        open_once(&before.join("store"), 1);
+        fs::rename(before, &after).unwrap();
+        let path = after.join("store");
+        assert!(is_trusted(&path));
+        let memo = Memo::of(&path).unwrap();
+        RedbStorage::delete(&path).unwrap();
+        assert_eq!(memo.read(), None);
+    }
+}

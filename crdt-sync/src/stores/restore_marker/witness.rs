@@ -1,0 +1,70 @@
+//! The marker and the memo together, for a store of many documents.
+
+use std::io;
+use std::path::Path;
+
+use super::{Marker, Memo, Written, held_against_memo};
+use crate::storage::Loaded;
+use crate::terms::StorageFault;
+
+/// The marker and the memo of a file. They tell whether it was copied or put back.
+pub(crate) struct Witness {
+    marker: Marker,
+    memo: Option<Memo>,
+    /// The clocks when they were last compared.
+    clocks: Written,
+}
+
+impl Witness {
+    pub(crate) fn of(store: &Path) -> Result<Self, StorageFault> {
+        Ok(Self { marker: Marker::open(Marker::path_of(store))?, memo: Memo::of(store), clocks: Written::now(0, 0) })
+    }
+
+    /// How many commits the store had, by its marker.
+    pub(crate) fn commits_of(store: &Path) -> Result<u64, StorageFault> {
+        Ok(Marker::look(Marker::path_of(store))?.commits())
+    }
+
+    /// Fills in `marker`, `is_newest` and `commits_missing` for a store that has these numbers inside.
+    pub(crate) fn judge(&self, marker: u64, commits: u64) -> Loaded {
+        let by_marker = Loaded {
+            marker: self.marker.number(commits, Some(marker)),
+            is_newest: !self.marker.restarted(),
+            commits_missing: self.marker.commits_missing(commits),
+            ..Loaded::default()
+        };
+        held_against_memo(by_marker, &self.marker, self.memo.as_ref(), commits)
+    }
+
+    /// Whether the wall clock has jumped since this last said so, as when a virtual machine is put back with its memory.
+    pub(crate) fn has_clock_jumped(&mut self) -> bool {
+        let has_jumped = self.clocks.has_clock_jumped();
+        if has_jumped {
+            self.clocks = Written::now(0, 0);
+        }
+        has_jumped
+    }
+
+    /// Call this before the commit that writes a new marker.
+    pub(crate) fn will_be(&mut self, marker: u64, commits: u64) -> io::Result<()> {
+        self.marker.will_be(marker, commits)
+    }
+
+    /// Call this after a commit, and before anybody hears of it.
+    pub(crate) fn committed(&mut self, marker: u64, commits: u64) -> io::Result<()> {
+        self.marker.committed(commits)?;
+        if let Some(memo) = &self.memo {
+            // With the old clocks, so that a jump that nobody has asked about still shows after a restart.
+            let mut written = self.clocks;
+            (written.marker, written.commits) = (marker, commits);
+            memo.write(written);
+        }
+        Ok(())
+    }
+}
+
+/// What a restart of the computer does.
+#[cfg(feature = "relay")]
+pub(crate) fn forget_memo(store: &Path) {
+    Memo::of(store).iter().for_each(Memo::forget);
+}

@@ -1,0 +1,227 @@
+//! An backend in one SQLite file.
+//!
+//! One thread writes, and all changes that wait share its next flush. Reads run on the threads that ask. Other processes may read
+//! the file meanwhile, and change documents that the relay has not locked.
+
+mod catalog;
+mod cluster;
+pub(crate) mod file;
+mod origin;
+pub(crate) mod room;
+pub(crate) mod rows;
+pub(crate) mod tables;
+mod vacuum;
+mod versions;
+mod writer;
+
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::thread::{self, JoinHandle};
+
+use self::tables::{Tables, Tails};
+use self::writer::{Change, Job, Queue, Writer};
+use super::log::content::pieces_of;
+use super::log::{
+    Backend, COMPACTION_BYTES_MAX, Done, Each, Listed, Locked, Stored, Trust, Write, WriteMetadata, wait,
+};
+use crate::platform::watch::Watch;
+use crate::terms::{ScopeId, StorageFault};
+
+/// Whose store it is. Only that of a relay has a reserve on the disk.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Host {
+    Relay,
+    #[cfg_attr(not(feature = "documents"), allow(dead_code))]
+    Device,
+}
+
+pub(crate) struct Sqlite {
+    path: PathBuf,
+    queue: Arc<Watch<Queue>>,
+    tails: Arc<Watch<Tails>>,
+    /// Connections that nobody reads with at the moment.
+    readers: Watch<Vec<file::Connected>>,
+    thread: Watch<Option<JoinHandle<()>>>,
+}
+
+impl Sqlite {
+    /// Makes the file if there is none. While `overwrites` is set, freed pages are filled with zeros.
+    pub(crate) fn open(path: &Path, host: Host, overwrites: Arc<AtomicBool>) -> Stored<Self> {
+        file::warn_of_old_library();
+        if host == Host::Device {
+            // Earlier releases made one there, too.
+            room::spend_reserve(path);
+        }
+        let (queue, tails) = (Arc::default(), Arc::default());
+        let writer = Writer::open(path, host, Arc::clone(&queue), Arc::clone(&tails), overwrites)?;
+        let thread = thread::Builder::new().name("crdt-relay store".to_owned()).spawn(|| writer.run())?;
+        Ok(Self { path: path.to_owned(), queue, tails, readers: Watch::default(), thread: Watch::new(Some(thread)) })
+    }
+
+    /// Deletes documents that nobody has locked, all or none, and gives their room back. They can be made again.
+    #[cfg(feature = "documents")]
+    pub(crate) fn delete(&self, documents: Vec<ScopeId>) -> Stored<()> {
+        let Some(&first) = documents.first() else { return Ok(()) };
+        wait(|done| self.change(first, Change::Delete(documents), done))?;
+        room::shrink(&self.path, room::READERS_WAIT)
+    }
+
+    fn look<R>(&self, f: impl FnOnce(&Tables<'_>) -> Stored<R>) -> Stored<R> {
+        let connection = self.readers.update(Vec::pop).map_or_else(|| file::connect(&self.path), Ok)?;
+        let answer = f(&Tables::read(&connection)?)?;
+        self.readers.update(|readers| readers.push(connection));
+        Ok(answer)
+    }
+
+    fn submit(&self, document: ScopeId, change: Change, metadata: WriteMetadata, done: Done<Option<Locked>>) {
+        if let Some(refused) = self.queue.update(|queue| queue.push(Job { document, change, metadata, done })) {
+            (refused.done)(Err(StorageFault::Poisoned));
+        }
+    }
+
+    /// Writes a compaction ahead, a piece in each flush. Returns the last piece with its number.
+    fn stage(&self, document: ScopeId, mut next: u64, entries: Vec<Vec<u8>>) -> Stored<(u64, Vec<Vec<u8>>)> {
+        let mut pieces: Vec<_> = pieces_of(COMPACTION_BYTES_MAX, entries, Vec::len).collect();
+        let last = pieces.pop().unwrap_or_default();
+        for piece in pieces {
+            let count = piece.len() as u64;
+            wait(|done| self.change(document, Change::Stage(next, piece), done))?;
+            next += count;
+        }
+        Ok((next, last))
+    }
+
+    fn change(&self, document: ScopeId, change: Change, done: Done<()>) {
+        self.change_with(document, change, WriteMetadata::default(), done);
+    }
+
+    fn change_with(&self, document: ScopeId, change: Change, metadata: WriteMetadata, done: Done<()>) {
+        self.submit(document, change, metadata, Box::new(|outcome| done(outcome.map(drop))));
+    }
+}
+
+impl Backend for Sqlite {
+    fn has(&self, document: ScopeId) -> Stored<bool> {
+        self.look(|tables| Ok(tables.head(document)?.is_some()))
+    }
+
+    fn count(&self) -> Stored<usize> {
+        self.look(|tables| Ok(tables.state.documents as usize))
+    }
+
+    fn lock(&self, document: ScopeId, done: Done<Option<Locked>>) {
+        match self.has(document) {
+            Ok(true) => self.submit(document, Change::Lock, WriteMetadata::default(), done),
+            absent => done(absent.map(|_| None)),
+        }
+    }
+
+    fn create(&self, document: ScopeId, entries: Vec<Vec<u8>>, trust: Trust, metadata: WriteMetadata, done: Done<()>) {
+        self.change_with(document, Change::Create(entries, trust), metadata, done);
+    }
+
+    fn write(
+        &self,
+        document: ScopeId,
+        first: u64,
+        entries: Vec<Vec<u8>>,
+        kind: Write,
+        metadata: WriteMetadata,
+        done: Done<()>,
+    ) {
+        match kind {
+            Write::Append => self.change_with(document, Change::Append(first, entries, None), metadata, done),
+            Write::Opening { epoch } => {
+                self.change_with(document, Change::Append(first, entries, Some(epoch)), metadata, done)
+            }
+            Write::Compact => match self.stage(document, first, entries) {
+                Ok((next, rest)) => self.change_with(document, Change::Compact(first..next, rest), metadata, done),
+                Err(fault) => done(Err(fault)),
+            },
+        }
+    }
+
+    fn release(&self, document: ScopeId) {
+        self.change(document, Change::Release, Box::new(drop));
+    }
+
+    fn read(&self, document: ScopeId, numbers: Range<u64>, each: Each<'_>) -> Stored<()> {
+        // Before the transaction begins: rows that are no longer listed here have been swept by then.
+        let tail = self.tails.read(|tails| tails.of(document).to_vec());
+        self.look(|tables| tables.entries(document, &tail, numbers, each))
+    }
+
+    fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
+        self.look(|tables| tables.claims(document))
+    }
+
+    fn set_claims(&self, document: ScopeId, claims: Vec<u8>, done: Done<()>) {
+        self.change(document, Change::Claims(claims), done);
+    }
+
+    fn versions(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
+        self.look(|tables| tables.versions(document))
+    }
+
+    fn set_versions(&self, document: ScopeId, versions: &[u8]) -> Stored<()> {
+        let head = rows::VersionsHead::of(versions);
+        let take = |step| wait(|done| self.change(document, Change::Versions(step), done));
+        head.steps(versions).try_for_each(take)?;
+        while self.look(|tables| tables.has_other_pieces(document, head))? {
+            take(versions::Step { head, piece: None })?;
+        }
+        Ok(())
+    }
+
+    fn scrub(&self, document: ScopeId) -> Stored<()> {
+        wait(|done| self.change(document, Change::Sweep, done))?;
+        room::shrink(&self.path, room::READERS_WAIT)
+    }
+
+    fn list(&self, prefix: &str, after: Option<(&str, ScopeId)>, limit: usize) -> Stored<Vec<Listed>> {
+        let tails = self.tails.read(Clone::clone);
+        self.look(|tables| tables.list(prefix, after, limit, &tails))
+    }
+
+    fn tombstone(&self, document: ScopeId, due: Option<Vec<u8>>, done: Done<()>) {
+        self.change(document, Change::Tombstone(due), done);
+    }
+
+    fn tombstones(&self, from: ScopeId, limit: usize) -> Stored<Vec<ScopeId>> {
+        self.look(|tables| {
+            let (found, whole) = tables.tombstones_from(from, limit);
+            whole.map(|()| found)
+        })
+    }
+
+    fn due(&self, after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>> {
+        self.look(|tables| tables.due(after, limit))
+    }
+
+    fn delivered(&self, document: ScopeId, due: Vec<u8>, done: Done<()>) {
+        self.change(document, Change::Delivered(due), done);
+    }
+
+    fn has_failed(&self) -> bool {
+        self.queue.read(|queue| queue.is_closed)
+    }
+
+    fn close(&self) {
+        // The writer can end the write-ahead log only as the last connection.
+        self.readers.update(Vec::clear);
+        self.queue.update(|queue| queue.is_closed = true);
+        if let Some(writer) =
+            self.thread.update(Option::take).filter(|writer| writer.thread().id() != thread::current().id())
+        {
+            let _ = writer.join();
+        }
+    }
+}
+
+impl Drop for Sqlite {
+    fn drop(&mut self) {
+        self.close();
+    }
+}

@@ -1,0 +1,105 @@
+//! Room on the disk. Even a deletion has to write first, so a relay keeps some in reserve.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use super::file::{self, fault, with_suffix};
+use crate::stores::log::Stored;
+use crate::terms::{StorageError, StorageFault};
+
+/// Enough for a sweep, in the log and in the file.
+const RESERVE_BYTES: u64 = 8 << 20;
+
+/// How long a request waits for readers of the store.
+pub(crate) const READERS_WAIT: Duration = Duration::from_secs(5);
+
+fn reserve_of(store: &Path) -> PathBuf {
+    with_suffix(store, ".reserve")
+}
+
+/// Fills the reserve up, unless the disk lacks the room for that.
+pub(crate) fn keep_reserve(store: &Path) {
+    let Ok(reserve) = open_reserve(store) else { return };
+    let Ok(before) = reserve.metadata().map(|about| about.len()) else { return };
+    if fill(&reserve, RESERVE_BYTES.saturating_sub(before)).is_err() {
+        let _ = reserve.set_len(before);
+    }
+}
+
+fn open_reserve(store: &Path) -> io::Result<File> {
+    File::options().create(true).append(true).open(reserve_of(store))
+}
+
+fn fill(mut reserve: &File, bytes: u64) -> io::Result<()> {
+    reserve.write_all(&vec![1; bytes as usize])
+}
+
+/// Returns its size, if there was one.
+pub(super) fn spend_reserve(store: &Path) -> Option<u64> {
+    let bytes = fs::metadata(reserve_of(store)).ok()?.len();
+    fs::remove_file(reserve_of(store)).ok().map(|()| bytes)
+}
+
+/// Runs `work`, and again with the room of the reserve if the disk fails it. Then the reserve takes back as much as there is, so
+/// that the next deletion finds room, too.
+pub(crate) fn with_reserve<T>(
+    store: &Path,
+    mut work: impl FnMut() -> Result<T, StorageError>,
+) -> Result<T, StorageError> {
+    let (mut outcome, mut spent) = (work(), None);
+    // Twice, as a relay that opens or sweeps the store meanwhile makes a new reserve.
+    for _ in 0..2 {
+        if outcome.as_ref().is_err_and(|error| may_lack_room(error.fault()))
+            && let Some(bytes) = spend_reserve(store)
+        {
+            (outcome, spent) = (work(), spent.max(Some(bytes)));
+        }
+    }
+    if let Some(bytes) = spent {
+        let _ = open_reserve(store).and_then(|reserve| fill(&reserve, bytes.saturating_sub(reserve.metadata()?.len())));
+    }
+    outcome
+}
+
+/// SQLite reports a full disk under several codes. A store whose flush has just failed says only that.
+fn may_lack_room(fault: &StorageFault) -> bool {
+    match fault {
+        StorageFault::Io(error) => !matches!(error.kind(), io::ErrorKind::ResourceBusy | io::ErrorKind::NotFound),
+        fault => matches!(fault, StorageFault::Poisoned),
+    }
+}
+
+/// Whether [`shrink`] has given up on a reader.
+pub(crate) fn is_busy(fault: &StorageFault) -> bool {
+    matches!(fault, StorageFault::Io(error) if error.kind() == io::ErrorKind::ResourceBusy)
+}
+
+/// Gives free pages back to the system, and leaves no bytes of them in the files. It goes in small steps, which need little room
+/// and let a running relay write in between. Fails if a reader holds on to old pages for longer than `wait`.
+pub(crate) fn shrink(store: &Path, wait: Duration) -> Stored<()> {
+    let connection = file::connect(store)?;
+    let run = |sql| connection.prepare(sql)?.query_map([], |_| Ok(()))?.collect::<rusqlite::Result<()>>();
+    let free: u32 = connection.pragma_query_value(None, "freelist_count", |row| row.get(0)).map_err(fault)?;
+    for _ in 0..free.div_ceil(512) {
+        run("PRAGMA wal_checkpoint").and_then(|()| run("PRAGMA incremental_vacuum(512)")).map_err(fault)?;
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    empty_log(&connection, Instant::now() + wait)
+}
+
+/// The write-ahead log has earlier forms of pages. Writers wait during each attempt, so these are short.
+fn empty_log(connection: &file::Connected, by: Instant) -> Stored<()> {
+    connection.busy_timeout(Duration::from_millis(50)).map_err(fault)?;
+    // SQLite says "busy" in the row, and not by an error.
+    while connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get::<_, bool>(0)).map_err(fault)? {
+        if Instant::now() >= by {
+            let why = "the data is removed, but a long read, such as a backup, keeps its bytes in the files: \
+                       delete or erase again later";
+            return Err(io::Error::new(io::ErrorKind::ResourceBusy, why).into());
+        }
+        std::thread::sleep(Duration::from_millis(150));
+    }
+    Ok(())
+}
