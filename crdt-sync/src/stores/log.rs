@@ -37,7 +37,7 @@ pub(crate) const COMPACTION_BYTES_MAX: usize = 512 << 10;
 pub(crate) type Each<'a> = &'a mut dyn FnMut(u64, &[u8]) -> Stored<()>;
 
 /// Where the entries of many documents are kept. Changes take effect in the order of the calls, each one atomically.
-pub(crate) trait Backend: Send + Sync {
+pub(crate) trait EntryLog: Send + Sync {
     fn has(&self, document: ScopeId) -> Stored<bool>;
 
     fn count(&self) -> Stored<usize>;
@@ -63,7 +63,10 @@ pub(crate) trait Backend: Send + Sync {
 
     /// Reads all of these entries in order, or fails.
     fn read(&self, document: ScopeId, numbers: Range<u64>, each: Each<'_>) -> Stored<()>;
+}
 
+/// What is known of documents beside their entries: names, saved versions and deletions.
+pub(crate) trait Catalog {
     /// The name of a document and the ids of its users, as bytes.
     fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>>;
 
@@ -88,13 +91,19 @@ pub(crate) trait Backend: Send + Sync {
 
     /// The deleted documents in order, from this id on.
     fn tombstones(&self, from: ScopeId, limit: usize) -> Stored<Vec<ScopeId>>;
+}
 
+/// At most one mark for each document, which is written with its entries: a relay's webhook, or a device's unsent edits.
+pub(crate) trait Outbox {
     /// The webhooks that this relay has to deliver, in the order of their documents.
     fn due(&self, after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>>;
 
     /// Forgets the webhook of a document, unless another one has replaced it.
     fn delivered(&self, document: ScopeId, due: Vec<u8>, done: Done<()>);
+}
 
+/// One database with all three. Their changes share its order and its flushes.
+pub(crate) trait Backend: EntryLog + Catalog + Outbox {
     /// Whether a flush has failed. It is never tried again: all locks have ended, and the backend has to be opened anew.
     fn has_failed(&self) -> bool;
 

@@ -24,7 +24,8 @@ use self::tables::{Tables, Tails};
 use self::writer::{Change, Job, Queue, Writer};
 use super::log::content::pieces_of;
 use super::log::{
-    Backend, COMPACTION_BYTES_MAX, Done, Each, Listed, Locked, Stored, Trust, Write, WriteMetadata, wait,
+    Backend, COMPACTION_BYTES_MAX, Catalog, Done, Each, EntryLog, Listed, Locked, Outbox, Stored, Trust, Write,
+    WriteMetadata, wait,
 };
 use crate::platform::watch::Watch;
 use crate::terms::{ScopeId, StorageFault};
@@ -102,7 +103,7 @@ impl Sqlite {
     }
 }
 
-impl Backend for Sqlite {
+impl EntryLog for Sqlite {
     fn has(&self, document: ScopeId) -> Stored<bool> {
         self.look(|tables| Ok(tables.head(document)?.is_some()))
     }
@@ -152,7 +153,9 @@ impl Backend for Sqlite {
         let tail = self.tails.read(|tails| tails.of(document).to_vec());
         self.look(|tables| tables.entries(document, &tail, numbers, each))
     }
+}
 
+impl Catalog for Sqlite {
     fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
         self.look(|tables| tables.claims(document))
     }
@@ -195,7 +198,9 @@ impl Backend for Sqlite {
             whole.map(|()| found)
         })
     }
+}
 
+impl Outbox for Sqlite {
     fn due(&self, after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>> {
         self.look(|tables| tables.due(after, limit))
     }
@@ -203,7 +208,9 @@ impl Backend for Sqlite {
     fn delivered(&self, document: ScopeId, due: Vec<u8>, done: Done<()>) {
         self.change(document, Change::Delivered(due), done);
     }
+}
 
+impl Backend for Sqlite {
     fn has_failed(&self) -> bool {
         self.queue.read(|queue| queue.is_closed)
     }

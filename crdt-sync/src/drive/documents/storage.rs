@@ -14,7 +14,7 @@ use crate::drive::core::watch::Watch;
 use crate::drive::node::error::Error;
 use crate::storage::{Batch, Loaded, LogRecord, Snapshot, Storage};
 use crate::stores::log::document::DocumentStorage;
-use crate::stores::log::{Backend as _, Done, Stored, WriteMetadata, wait};
+use crate::stores::log::{Backend as _, Catalog as _, Done, Outbox as _, Stored, WriteMetadata, wait};
 use crate::stores::sqlite::{Host, Sqlite, file};
 use crate::terms::{PeerId, ScopeId, StorageError};
 

@@ -12,7 +12,7 @@ use time::format_description::well_known::Rfc3339;
 use super::{Doc, Documents, Promise, Schema};
 use crate::drive::core::later::Later;
 use crate::drive::node::error::Error;
-use crate::stores::log::Backend as _;
+use crate::stores::log::Catalog as _;
 use crate::terms::{ErrorKind, NodeError, ScopeId};
 
 /// So long a call waits for edits to reach the relay, or this device.

@@ -10,7 +10,7 @@ use crate::relay::auth::access::{Access, Pass};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::storage::claims::{Claims, User};
 use crate::relay::storage::repository::Repository;
-use crate::relay::storage::{Backend as _, Tenure, store_refusal};
+use crate::relay::storage::{Backend as _, Catalog as _, Tenure, store_refusal};
 use crate::replica::Owners;
 use crate::terms::ScopeId;
 

@@ -25,7 +25,9 @@ pub(crate) use self::tables::{Remains, Tables};
 
 use self::lease::Lease;
 use self::writer::{Alarm, Change, Job, Kind, Outcome, Queue};
-use super::{Backend, Done, Each, Listed, Locked, Stored, Trust, Write, WriteMetadata, reason, wait};
+use super::{
+    Backend, Catalog, Done, Each, EntryLog, Listed, Locked, Outbox, Stored, Trust, Write, WriteMetadata, reason, wait,
+};
 use crate::drive::core::watch::Watch;
 use crate::terms::{ScopeId, StorageFault};
 
@@ -245,7 +247,7 @@ fn keep_lease(queue: &Watch<Queue>, lease: &Lease) {
 }
 
 /// Whoever locks a document also has its [`Tenure`].
-impl Backend for Postgres {
+impl EntryLog for Postgres {
     fn has(&self, document: ScopeId) -> Stored<bool> {
         Ok(self.tables.size(document)?.is_some())
     }
@@ -299,7 +301,9 @@ impl Backend for Postgres {
             wait(|done| self.change(document, Change::default(), done)).and(Err(fault))
         })
     }
+}
 
+impl Catalog for Postgres {
     fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
         self.tables.claims(document)
     }
@@ -340,7 +344,9 @@ impl Backend for Postgres {
     fn tombstones(&self, from: ScopeId, limit: usize) -> Stored<Vec<ScopeId>> {
         self.tables.tombstones(from, limit)
     }
+}
 
+impl Outbox for Postgres {
     fn due(&self, after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>> {
         self.tables.due(self.lease.share(), after, limit)
     }
@@ -348,7 +354,9 @@ impl Backend for Postgres {
     fn delivered(&self, document: ScopeId, due: Vec<u8>, done: Done<()>) {
         done(self.tables.delivered(document, due));
     }
+}
 
+impl Backend for Postgres {
     fn has_failed(&self) -> bool {
         self.queue.read(|queue| queue.is_closed)
     }

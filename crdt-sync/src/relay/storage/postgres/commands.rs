@@ -10,7 +10,7 @@ use crate::relay::storage::admin::replayed;
 use crate::relay::storage::content::Replay;
 use crate::relay::storage::direct::{Added, Adding, Changing, Direct, Moved, Outcome, Reading};
 use crate::relay::storage::repository::DATABASE;
-use crate::relay::storage::{Backend as _, Listed, Stored, Trust, WriteMetadata, wait};
+use crate::relay::storage::{Catalog as _, EntryLog as _, Listed, Stored, Trust, WriteMetadata, wait};
 use crate::terms::{ScopeId, StorageFault};
 
 /// Each document is read at a moment of its own. Changes wait here until the command has succeeded.
