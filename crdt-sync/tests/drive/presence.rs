@@ -62,3 +62,47 @@ fn somebody_behind_a_lost_link_is_gone_after_the_silence() {
     drop(first);
     sees(&all[2], &[]);
 }
+
+#[cfg(feature = "relay")]
+#[test]
+fn a_relay_pauses_a_lone_node_serves_a_newcomer_and_reports_a_lost_link() {
+    use crdt_sync::Event;
+    use crdt_sync::drive::websocket;
+
+    use crate::relay::{Board, board, relay};
+
+    let (folder, runtime) = (tempfile::tempdir().unwrap(), tokio::runtime::Runtime::new().unwrap());
+    let running = runtime.block_on(relay(folder.path(), ""));
+    let guest = runtime.block_on(running.relay.document("room")).unwrap();
+    let connect = |node: &Node<Board>| {
+        let _inside = runtime.enter();
+        websocket::connect(node, running.address.clone())
+    };
+    let mut events = guest.node().subscribe();
+    let mut hears_gossip = |within: Duration| {
+        let end = Instant::now() + within;
+        let mut next = std::iter::from_fn(|| events.wait(end.checked_duration_since(Instant::now())?));
+        next.any(|event| matches!(event, Event::Gossip { .. }))
+    };
+    let (a, b, patience) = (board("room"), board("room"), Duration::from_secs(60));
+    let (ada, ben) = (a.presence::<String>(Duration::from_millis(90)).unwrap(), b.presence::<String>(NEVER).unwrap());
+    ada.set("here").unwrap();
+    let first = connect(&a);
+    assert!(hears_gossip(patience));
+    assert!((0..200).any(|_| !hears_gossip(Duration::from_millis(300))), "it is silent for ten beats");
+
+    // A presence of the program that embeds the relay counts as a listener.
+    let host = guest.node().presence::<String>(NEVER).unwrap();
+    sees(&host, &[(a.id(), "here")]);
+    assert!((0..10).all(|_| hears_gossip(patience)));
+    drop(host);
+    assert!((0..200).any(|_| !hears_gossip(Duration::from_millis(300))));
+
+    let _second = connect(&b);
+    sees(&ben, &[(a.id(), "here")]);
+    assert!((0..10).all(|_| hears_gossip(patience)), "it beats again");
+    drop(first);
+    sees(&ben, &[]);
+    let _again = connect(&a);
+    sees(&ben, &[(a.id(), "here")]);
+}

@@ -22,8 +22,9 @@ use crate::drive::core::disk::{self, Committed};
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::relay::config::RelayConfig;
-use crate::storage::parts::remove_if_there;
-use crate::storage::{Batch, Loaded, LogRecord, Meta, RedbStorage, Snapshot, Stage, Storage};
+use crate::storage::{Batch, Loaded, LogRecord, Meta, Snapshot, Stage, Storage};
+use crate::stores::files::remove_if_there;
+use crate::stores::redb::RedbStorage;
 use crate::terms::{ScopeId, StorageError, StorageFault};
 
 /// What errors name in the place of a file.
@@ -405,6 +406,16 @@ impl disk::Store for Store {
         // Whoever started that write hears of its failure.
         let _ = self.storage.as_ref().map(DocumentStorage::settle);
         self
+    }
+
+    fn compact_idle(&mut self) {
+        self.storage.iter_mut().for_each(DocumentStorage::compact_idle);
+    }
+}
+
+impl Drop for Store {
+    fn drop(&mut self) {
+        disk::Store::compact_idle(self);
     }
 }
 
