@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use crdt_core::Moves;
 
-use self::gauge::{Gauge, Growth, adds_only_tombstones, size_of_entries};
+use self::gauge::{Gauge, Growth, adds_only_tombstones, bound_of_entries, size_of_entries};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::repair::Amount;
 use crate::terms::few::Few;
@@ -21,6 +21,8 @@ const REST_BYTES: u64 = 8_000;
 const SPARE_BYTES_MIN: u64 = 2 << 20;
 /// What they may add to data that is larger still. It is little, as each opening grants it anew.
 const SPARE_BYTES_ABOVE: u64 = 64 << 10;
+/// While the data takes less than this part of the quota, short edits are not encoded to find their size.
+const AMPLE_PART: u64 = 2;
 
 #[derive(Default)]
 pub(super) struct Quota {
@@ -77,9 +79,18 @@ impl Quota {
 
     /// Call this before the merge.
     pub(super) fn note_merge<S: Model>(&mut self, state: &S::State, delta: &S::Delta, moves: &Moves) {
-        if self.gauge.is_on() {
+        if let Some(added) = self.bound_if_ample::<S>(state, delta) {
+            self.gauge.note_bound(added, moves);
+        } else if self.gauge.is_on() {
             self.gauge.note(Growth::of::<S>(state, delta, moves));
         }
+    }
+
+    /// An upper bound for the size of a short edit, if there is ample room for that.
+    fn bound_if_ample<S: Model>(&mut self, state: &S::State, delta: &S::Delta) -> Option<u64> {
+        let mark = self.bytes_max()? / AMPLE_PART;
+        let bound = bound_of_entries::<S>(delta)?;
+        self.gauge.is_below::<S>(state, mark.saturating_sub(bound)).then_some(bound)
     }
 
     pub(super) fn is_on(&self) -> bool {
@@ -95,6 +106,9 @@ impl Quota {
 
     pub(super) fn check<S: Model>(&mut self, state: &S::State, delta: &S::Delta) -> Result<(), Excess> {
         let Some(bytes_max) = self.bytes_max().filter(|_| delta.entry_count() > 0) else { return Ok(()) };
+        if self.bound_if_ample::<S>(state, delta).is_some() {
+            return Ok(());
+        }
         let moves = state.moves_of(delta);
         let growth = Growth::of::<S>(state, delta, &moves);
         let Some(more @ 1..) = growth.added.checked_sub(growth.removed) else { return Ok(()) };

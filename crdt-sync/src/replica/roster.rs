@@ -88,11 +88,17 @@ pub(crate) struct Roster {
     next: Steady,
     /// It has said no since it last said yes.
     is_late: bool,
+    /// No member that counts was last heard before this.
+    #[cfg(not(crdt_small))]
+    heard_min: Steady,
 }
 
 /// Members, and runs that they are known to have, that may be looked at in a millisecond, so that this takes about a
 /// thirtieth of the time at most.
 const LOOKED_AT_PER_MS: usize = 500;
+
+/// Each link acknowledges each edit. So among this many, an acknowledgement does not cause a look at all members.
+const CROWD: usize = 32;
 
 impl Roster {
     /// The roster that was stored: everybody in it is as it was, and heard now.
@@ -188,12 +194,13 @@ impl Roster {
 
     /// Whether to look now at what is stable, and who counts. That costs what is not stable, for each member. So where
     /// this is much it is not done after each word of each peer.
-    pub(crate) fn is_due(&mut self) -> bool {
+    pub(crate) fn is_due(&mut self, links: usize) -> bool {
         self.is_late = self.now < self.next;
         if !self.is_late {
             let for_each_member = |unstable: &DotSet| unstable.run_count().saturating_mul(self.members.len());
             let runs = self.unstable.as_ref().map_or(self.known_runs, for_each_member).min(self.known_runs);
-            let pause = (self.members.len() + runs) / LOOKED_AT_PER_MS;
+            let for_crowd = if cfg!(crdt_small) { 0 } else { links.min(self.members.len()) / CROWD };
+            let pause = (self.members.len() + runs) / LOOKED_AT_PER_MS + for_crowd;
             self.next = self.now + Duration::from_millis(pause as u64);
         }
         !self.is_late
@@ -265,6 +272,11 @@ impl Roster {
                 silent.push(*replica);
             }
         }
+        #[cfg(not(crdt_small))]
+        {
+            let counted = self.members.values().filter(|member| member.repaired);
+            self.heard_min = counted.map(|member| member.heard).min().unwrap_or(now);
+        }
         if !silent.is_empty() {
             self.count_runs();
         }
@@ -273,6 +285,12 @@ impl Roster {
 
     /// The earliest moment at which somebody may fall silent, or a look is due that was put off.
     pub(crate) fn deadline(&self, after: Duration) -> Option<Steady> {
+        // It may be too early. `fall_dormant` then finds nobody, and raises the bound.
+        #[cfg(not(crdt_small))]
+        if self.members.len() >= CROWD {
+            let silent = self.heard_min + after + Duration::from_millis(1);
+            return Some(if self.is_late { silent.min(self.next) } else { silent });
+        }
         let counted = self.members.values().filter(|member| member.repaired);
         let silent = counted.map(|member| member.heard + after + Duration::from_millis(1));
         silent.chain(self.is_late.then_some(self.next)).min()

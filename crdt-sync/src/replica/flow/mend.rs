@@ -337,7 +337,7 @@ impl<S: Model> Replica<S> {
     }
 
     pub(super) fn advance_stable(&mut self) {
-        if !self.roster.is_due() {
+        if !self.roster.is_due(self.links.peers().len()) {
             return;
         }
         #[cfg(any(test, feature = "sim"))]

@@ -13,6 +13,9 @@ const ENTRY_BYTES: u64 = 8;
 const ERROR_PART: u64 = 64;
 /// How much longer than the removed entry a tombstone may be, for its dot and its time.
 const TOMBSTONE_BYTES: u64 = 32;
+/// A short edit has at most so many entries, of at most this weight together.
+const SHORT_ENTRIES_MAX: usize = 64;
+const SHORT_WEIGHT_MAX: usize = 16 << 10;
 
 pub(crate) fn size_of(amount: Amount) -> u64 {
     amount.bytes as u64 + ENTRY_BYTES * amount.entries as u64
@@ -23,6 +26,13 @@ pub(super) fn size_of_entries<S: Model>(delta: &S::Delta) -> u64 {
         0 => 0,
         entries => size_of(Amount { bytes: delta.encode().len(), entries }),
     }
+}
+
+/// An upper bound for [`size_of_entries`] that encodes nothing, if the edit is short. Entries take at most twice their weight.
+pub(super) fn bound_of_entries<S: Model>(delta: &S::Delta) -> Option<u64> {
+    let entries = delta.entry_count();
+    let weight = (entries <= SHORT_ENTRIES_MAX).then(|| delta.weigh().0).filter(|sum| *sum <= SHORT_WEIGHT_MAX)?;
+    Some(size_of(Amount { bytes: 2 * weight, entries }))
 }
 
 /// The sizes of the entries that a merge adds and removes. Both are upper bounds, as entries share keys and ids with others.
@@ -73,7 +83,7 @@ pub(super) struct Gauge {
     bytes: Option<u64>,
     /// How wrong that may be.
     error: u64,
-    /// Own edits have removed entries of unknown size.
+    /// Edits have removed entries of unknown size.
     has_shrunk: bool,
 }
 
@@ -97,6 +107,22 @@ impl Gauge {
             Some(bytes) if !is_unsure(bytes) => bytes,
             _ => self.measure::<S>(state),
         }
+    }
+
+    /// Whether the size is known to be below `mark`. Bounds add up to far more than the data, so it is measured again if
+    /// they make up most of the estimate.
+    pub(super) fn is_below<S: Model>(&mut self, state: &S::State, mark: u64) -> bool {
+        match self.bytes {
+            Some(bytes) if bytes < mark => true,
+            Some(bytes) if self.error > bytes / 2 => self.measure::<S>(state) < mark,
+            _ => false,
+        }
+    }
+
+    /// Notes a merge that adds at most this size.
+    pub(super) fn note_bound(&mut self, added: u64, moves: &Moves) {
+        self.note(Growth { added, removed: 0 });
+        self.has_shrunk |= !moves.removed.is_empty() || !moves.replaced.is_empty();
     }
 
     pub(super) fn note(&mut self, Growth { added, removed }: Growth) {
