@@ -20,12 +20,18 @@ pub(super) struct Links<S: Model> {
     linked: bool,
     /// One of them was no hint link.
     had_peer: bool,
+    /// One of them was a datagram link. Only those repeat their introduction.
+    #[cfg(not(crdt_small))]
+    had_datagrams: bool,
     /// Keys the hash tables of what is read: ids and keys may be chosen to collide.
     seed: u64,
     announce_due: Option<Steady>,
     held: VecDeque<Held<S>>,
     held_bytes: usize,
     ready: VecDeque<(PeerId, Message<S>)>,
+    /// The pushes in `ready` that were encoded already, for another link.
+    #[cfg(not(crdt_small))]
+    broadcast: crate::wire::frame::broadcast::Broadcast<S>,
     /// The pieces of a frame that are still to be sent, the last one first.
     pieces: Vec<Transmit>,
     /// The dictionary of a link that is gone, for a fault.
@@ -48,11 +54,15 @@ impl<S: Model> Links<S> {
             peers: Few::new(),
             linked: false,
             had_peer: false,
+            #[cfg(not(crdt_small))]
+            had_datagrams: false,
             seed,
             announce_due: None,
             held: VecDeque::new(),
             held_bytes: 0,
             ready: VecDeque::new(),
+            #[cfg(not(crdt_small))]
+            broadcast: crate::wire::frame::broadcast::Broadcast::new(),
             pieces: Vec::new(),
             #[cfg(any(test, feature = "sim"))]
             kept_writer: None,
@@ -80,6 +90,10 @@ impl<S: Model> Links<S> {
     }
 
     pub(super) fn due(&self) -> Option<Steady> {
+        #[cfg(not(crdt_small))]
+        if !self.had_datagrams {
+            return self.announce_due;
+        }
         self.peers.values().filter_map(Peer::greet_again).chain(self.announce_due).min()
     }
 
@@ -92,6 +106,10 @@ impl<S: Model> Links<S> {
         self.peers.insert(link, Peer::new(kind, config, self.seed, now.steady));
         self.linked = true;
         self.had_peer |= kind != LinkKind::Hint;
+        #[cfg(not(crdt_small))]
+        {
+            self.had_datagrams |= kind == LinkKind::Datagram;
+        }
         #[cfg(any(test, feature = "sim"))]
         if faulty!(config, DictionaryKept)
             && let Some(writer) = self.kept_writer.take()

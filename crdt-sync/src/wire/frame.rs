@@ -14,6 +14,8 @@
 //! be undone. Such frames bring all their ids along; a stream's dictionary lasts as long as the link.
 
 mod body;
+#[cfg(not(crdt_small))]
+pub(crate) mod broadcast;
 mod check;
 mod codec;
 pub(crate) mod long;
@@ -68,8 +70,12 @@ pub(crate) const PUSH: u8 = 2;
 const HAVE: u8 = 3;
 #[cfg(feature = "relay")]
 const ENTRIES: u8 = 11;
-#[cfg(feature = "tcp")]
-const GOSSIP: u8 = 25;
+#[cfg(feature = "relay")]
+const SAME: u8 = 9;
+#[cfg(feature = "relay")]
+const KNOWN: u8 = 18;
+#[cfg(feature = "drive")]
+pub(crate) const GOSSIP: u8 = 25;
 
 /// The bytes of a frame or record, with the version that their data needs in the first one.
 pub(crate) fn with_version(to: Encoder<'_>) -> Vec<u8> {
@@ -103,6 +109,12 @@ pub(crate) fn scope_opened(frame: &[u8]) -> Option<ScopeId> {
 #[cfg(feature = "tcp")]
 pub(crate) fn is_notice(frame: &[u8]) -> bool {
     frame.len() <= 1 << 10 && matches!(frame, [_, HAVE | GOSSIP, ..])
+}
+
+/// Whether it is a short edit, or another short frame that a typist sends and that gets no long answer.
+#[cfg(feature = "relay")]
+pub(crate) fn is_routine(frame: &[u8]) -> bool {
+    matches!(frame, [_, PUSH | SAME | KNOWN, ..]) && frame.len() <= 1 << 10 && plain_len(frame) <= 2 << 10
 }
 
 /// Whether the answer to this frame may carry entries or records. Pushes, announcements, entries and gossip get short ones.

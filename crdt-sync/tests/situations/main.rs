@@ -5,6 +5,7 @@ mod asking;
 mod atomic;
 mod bars;
 mod bounds;
+mod broadcast;
 mod bytes;
 mod chronicle;
 mod commits;

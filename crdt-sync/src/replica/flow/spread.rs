@@ -6,7 +6,6 @@ use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use crate::model::{Model, StateOps as _};
-use crate::repair::LogIndex as _;
 use crate::replica::Replica;
 use crate::replica::delivery::Outgoing;
 use crate::replica::journal::Journal;
@@ -28,6 +27,10 @@ impl<S: Model> Replica<S> {
         for to in open {
             let pushed = self.push_new(to, &records);
             self.links.plan_announcement(&self.config, to, news.difference(&pushed), is_leaf, now);
+        }
+        // They are due now, and need no timer.
+        if cfg!(not(crdt_small)) && self.config.timing.announce_after.is_zero() {
+            self.send_announcements(now);
         }
     }
 
@@ -103,7 +106,7 @@ impl<S: Model> Replica<S> {
         let mut frame = Vec::new();
         let (mut bytes, mut dots) = (0, 0);
         for record in records {
-            let logged = self.journal.log().bytes_of(&record.own.to_dot_set());
+            let logged = self.journal.log().len_of(record.own);
             let len = if logged == 0 && !self.links.had_peer() { Journal::bytes_of(&record) } else { logged }.max(64);
             // A record of few bytes may have many entries, as one byte can stand for sixteen.
             let count = record.own.last - record.own.first + 1;

@@ -48,9 +48,7 @@ impl<S: Model> Replica<S> {
             self.commit(now);
         }
         self.commit_awaited(now);
-        for (to, dots) in self.links.take_announcements(now) {
-            self.send(to, Message::Have(from_the_first(&dots, self.journal.durably_received())));
-        }
+        self.send_announcements(now);
         self.links.take_unheard(now).into_iter().for_each(|link| self.greet(link));
         if self.identity.end_wait(now) {
             self.look_at_former(true, now);
@@ -84,6 +82,12 @@ impl<S: Model> Replica<S> {
         self.commit_received(now);
         self.with_calls(|calls, cx| calls.calls_timeout(cx, now));
         self.look_at_calls(now);
+    }
+
+    pub(super) fn send_announcements(&mut self, now: Now) {
+        for (to, dots) in self.links.take_announcements(now) {
+            self.send(to, Message::Have(from_the_first(&dots, self.journal.durably_received())));
+        }
     }
 
     /// With a random peer now and then: what the pushes lost is found by nothing else.

@@ -117,6 +117,11 @@ impl<S: Model> Log<S> {
         ((own.replica, own.first) == (from.replica, from.first)).then_some(item.hash)
     }
 
+    /// Bytes of the record with these dots, or 0 if it is not here.
+    pub(crate) fn len_of(&self, own: Own) -> usize {
+        self.items.get(&own).map_or(0, |item| item.len)
+    }
+
     /// Bytes of all records.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes

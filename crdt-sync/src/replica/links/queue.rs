@@ -6,7 +6,6 @@ use crdt_core::{DotSet, ReplicaId};
 
 use super::{Links, Transmit};
 use crate::model::{DeltaOps as _, Model};
-use crate::repair::LogIndex as _;
 use crate::replica::journal::Journal;
 use crate::replica::journal::log::Log;
 use crate::terms::{Config, Event, LinkKind, Opening, PeerId, RefuseReason, Ticket};
@@ -105,6 +104,10 @@ impl<S: Model> Links<S> {
     }
 
     pub(crate) fn poll_transmit(&mut self) -> Option<Transmit> {
+        #[cfg(not(crdt_small))]
+        if self.ready.is_empty() {
+            self.broadcast.clear();
+        }
         self.pieces.pop()
     }
 
@@ -120,8 +123,12 @@ impl<S: Model> Links<S> {
         // The link may have gone, and what was said on it with it.
         let Some(link) = self.peers.get_mut(&peer) else { return };
         link.writer.postmark = postmark;
+        #[cfg(crdt_small)]
+        let written = link.writer.try_write_all(&message, link.path_bytes_max);
+        #[cfg(not(crdt_small))]
+        let written = self.broadcast.write(&mut link.writer, &message, link.path_bytes_max, !self.ready.is_empty());
         // Too long for the other end: a repair, which sizes its parts, has to bring what it said.
-        let Ok((frame, rest)) = link.writer.try_write_all(&message, link.path_bytes_max) else {
+        let Ok((frame, rest)) = written else {
             stats.frames_too_large += 1;
             link.behind = true;
             match message {
@@ -172,7 +179,7 @@ impl<S: Model> Links<S> {
 /// About how many bytes a message will be.
 fn len_of<S: Model>(message: &Message<S>, log: &Log<S>) -> usize {
     match message {
-        Message::Push(records) => records.iter().map(|record| log.bytes_of(&record.own.to_dot_set()).max(32)).sum(),
+        Message::Push(records) => records.iter().map(|record| log.len_of(record.own).max(32)).sum(),
         Message::Entries { entries, .. } => 64 * entries.entry_count(),
         Message::Cells { cells, .. } => 13 * cells.len(),
         _ => 128,
