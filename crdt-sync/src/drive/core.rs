@@ -15,6 +15,7 @@ mod inputs;
 pub(crate) mod later;
 pub(crate) mod link;
 mod links;
+pub(crate) mod load;
 mod lock;
 mod mailbox;
 #[cfg(feature = "metrics")]
@@ -28,6 +29,7 @@ pub(crate) mod store;
 mod tell;
 #[cfg(test)]
 mod tests;
+mod turns;
 pub(crate) mod wall;
 pub(crate) mod watch;
 pub(crate) mod workers;
@@ -51,6 +53,7 @@ use self::mailbox::Mailbox;
 use self::observer::Observer;
 use self::pool::Jobs;
 pub(crate) use self::store::Durable;
+use self::turns::Turns;
 use self::watch::Watch;
 use self::workers::Workers;
 use crate::terms::NodeError;
@@ -81,12 +84,17 @@ pub(crate) struct Driver {
     this: Weak<Driver>,
     workers: Jobs,
     pub(crate) shares_workers: bool,
+    takes_turns: bool,
+    /// The runtime that takes the store's next answer, in place of a worker.
+    #[cfg(feature = "tcp")]
+    answer_on: Watch<Option<tokio::runtime::Handle>>,
     mailbox: Watch<Mailbox>,
     machine: Mutex<Machine>,
 }
 
 struct Machine {
     links: BTreeMap<PeerId, Outgoing>,
+    turns: Turns,
     /// Who said last that it is there.
     ends: BTreeMap<PeerId, ReplicaId>,
     next_peer: u64,
@@ -119,12 +127,14 @@ impl Driver {
         // Without a disk nothing is waited for, and no ticket is ever said to be durable.
         let has_disk = replica.config().durability != Durability::Memory;
         let ticket = if has_disk { Ticket(0) } else { Ticket(u64::MAX) };
+        let turns = Turns::new(workers.load.clone(), replica.config().scope);
         Arc::new_cyclic(|this: &Weak<Self>| Self {
             started,
             limits: replica.config().limits.clone(),
             machine: Mutex::new(Machine {
                 replica,
                 links: BTreeMap::new(),
+                turns,
                 ends: BTreeMap::new(),
                 next_peer: 0,
                 subscribers: Vec::new(),
@@ -138,7 +148,7 @@ impl Driver {
                 urged: false,
                 last_batch: None,
                 #[cfg(feature = "metrics")]
-                meter: meter::Meter::new(),
+                meter: meter::Meter::new(workers.load.is_some()),
                 #[cfg(feature = "tracing")]
                 told: crate::wire::Stats::default(),
             }),
@@ -153,6 +163,9 @@ impl Driver {
             this: this.clone(),
             workers: workers.inputs.jobs.clone(),
             shares_workers: workers.are_shared,
+            takes_turns: workers.load.is_some(),
+            #[cfg(feature = "tcp")]
+            answer_on: Watch::default(),
             mailbox: Watch::default(),
         })
     }
@@ -189,15 +202,17 @@ impl Driver {
                 // Twice what the machine allows itself, beside what one repair may send at once: it keeps below that
                 // for every peer that reads.
                 let waits_max = 2 * self.limits.link_bytes_max + self.limits.repair_bytes_max();
-                let waits = link.push(transmit.frame, waits_max);
-                machine.replica.set_backlog(transmit.peer, waits);
+                let waits = machine.turns.push(link, transmit.frame, waits_max);
+                machine.replica.set_backlog(transmit.peer, self.backlog(waits));
             }
             let Some(event) = machine.replica.poll_event() else { break };
             self.hear(machine, event);
         }
+        let gossip_due = self.end_turn(machine);
         machine.followers.wake_touched(&mut machine.replica);
         let beat = machine.observers.iter_mut().filter_map(|observer| observer.settled(&machine.replica)).min();
-        let due = machine.replica.poll_timeout().into_iter().chain(machine.stalls_at).chain(beat).min();
+        let due =
+            machine.replica.poll_timeout().into_iter().chain(machine.stalls_at).chain(beat).chain(gossip_due).min();
         #[cfg(feature = "tracing")]
         {
             let stats = machine.replica.stats();

@@ -83,7 +83,7 @@ impl Documents {
         replication: Arc<dyn Replication>,
     ) -> io::Result<Arc<Self>> {
         let versions = Arc::<Versions>::default();
-        let opener = open::opener(&repository, &rooms, &versions, &replication, Workers::new()?);
+        let opener = open::opener(&repository, &rooms, &versions, &replication, Workers::new()?.in_turns());
         // With a database, each waits for a flush.
         let reading = Blocking::new(if repository.lease().is_some() { 16 } else { 2 });
         let open = OpenDocuments::new(opener, config.documents_open_max, replication);

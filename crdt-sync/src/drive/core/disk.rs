@@ -20,6 +20,11 @@ pub(crate) type Committed = Box<dyn FnOnce(Result<(), StorageError>) + Send>;
 pub(crate) trait Store: Send {
     fn start_commit(&mut self, batches: Vec<Batch>, done: Committed);
 
+    /// Whether a commit of about so many bytes would only be queued, so that it needs no thread of its own.
+    fn commits_at_once(&self, _bytes: usize) -> bool {
+        false
+    }
+
     /// Waits until all commits have ended.
     fn settled(&mut self) -> &mut dyn Storage;
 }
@@ -61,6 +66,9 @@ pub(super) type Report = Arc<dyn Fn(Done) + Send + Sync>;
 struct Waiting {
     tasks: VecDeque<Task>,
     bytes: usize,
+    /// The bytes of all tasks so far.
+    #[cfg_attr(not(feature = "relay"), allow(dead_code, reason = "only a relay weighs its documents"))]
+    bytes_written: u64,
     /// The store, unless a thread has it.
     idle: Option<Box<dyn Store>>,
     stopped: bool,
@@ -83,14 +91,29 @@ impl Disk {
 
     /// Queues a task. After [`stop`](Self::stop), it is dropped.
     pub(super) fn push(&self, task: Task) {
+        let (bytes, is_commit) = (task.len(), matches!(task, Task::Commit(_)));
+        // Nothing waits while the store is idle, so this overtakes nothing.
+        let ready = self.waiting.update(|waiting| {
+            waiting.bytes_written += bytes as u64;
+            waiting.idle.take_if(|store| is_commit && store.commits_at_once(bytes))
+        });
+        if let Some(storage) = ready {
+            return self.commit_here(storage, task);
+        }
         // An errand may own a node, so it is dropped outside the lock.
         let mut task = Some(task);
         self.change(|waiting| {
             if let Some(task) = task.take_if(|_| !waiting.stopped) {
-                waiting.bytes += task.len();
+                waiting.bytes += bytes;
                 waiting.tasks.push_back(task);
             }
         });
+    }
+
+    /// About how many bytes the store was given since it was opened.
+    #[cfg(feature = "relay")]
+    pub(crate) fn bytes_written(&self) -> u64 {
+        self.waiting.read(|waiting| waiting.bytes_written)
     }
 
     pub(crate) fn run(&self, errand: Errand) {
@@ -134,6 +157,24 @@ impl Disk {
         }
     }
 
+    fn commit_here(&self, mut storage: Box<dyn Store>, commit: Task) {
+        if !self.try_work(&mut *storage, VecDeque::from([commit])) {
+            let disk = self.clone();
+            self.threads.spawn(move || disk.release(storage));
+        } else if let Some(needed) = self.waiting.update(|waiting| waiting.rest(storage)) {
+            self.call_thread(needed);
+        }
+    }
+
+    /// Returns false if the store has panicked.
+    fn try_work(&self, storage: &mut dyn Store, tasks: VecDeque<Task>) -> bool {
+        let is_done = catch_unwind(AssertUnwindSafe(|| work(storage, tasks, &self.report))).is_ok();
+        if !is_done {
+            (self.report)(Done::Failed(std::io::Error::other("the store panicked").into()));
+        }
+        is_done
+    }
+
     fn call_thread(&self, storage: Box<dyn Store>) {
         let disk = self.clone();
         self.threads.spawn(move || disk.serve(storage));
@@ -144,11 +185,7 @@ impl Disk {
     fn serve(&self, mut storage: Box<dyn Store>) {
         loop {
             let (tasks, is_last) = self.waiting.update(|waiting| (waiting.take(), waiting.stopped));
-            if catch_unwind(AssertUnwindSafe(|| work(&mut *storage, tasks, &self.report))).is_err() {
-                (self.report)(Done::Failed(std::io::Error::other("the store panicked").into()));
-                return self.release(storage);
-            }
-            if is_last {
+            if !self.try_work(&mut *storage, tasks) || is_last {
                 return self.release(storage);
             }
             let Some(needed) = self.waiting.update(|waiting| waiting.rest(storage)) else { return };

@@ -41,17 +41,19 @@ impl Outgoing {
     /// Queues a frame; answers how many bytes wait now. Above `bytes_max` the link is cut: the replica leaves out
     /// what it can long before that, so a peer for which this much still piled up does not read at all.
     pub(crate) fn push(&self, frame: Vec<u8>, bytes_max: usize) -> usize {
-        self.queue.update(|queue| {
-            if queue.closed {
-                return 0;
-            }
-            queue.set_bytes(queue.bytes + frame.len());
-            queue.frames.push_back(frame);
-            if queue.bytes > bytes_max {
-                queue.cut();
-            }
-            queue.bytes
-        })
+        self.queue.update(|queue| queue.push(frame, bytes_max))
+    }
+
+    /// Queues a frame without waking the writer, so that it can share a write with later ones. Call [`wake`](Self::wake) later.
+    pub(super) fn push_quietly(&self, frame: Vec<u8>, bytes_max: usize) -> usize {
+        self.queue.update_quietly(|queue| queue.push(frame, bytes_max))
+    }
+
+    /// Wakes the writer, if it has something to do.
+    pub(super) fn wake(&self) {
+        if self.queue.read(|queue| queue.closed || !queue.frames.is_empty()) {
+            self.queue.update(|_| ());
+        }
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -101,6 +103,18 @@ impl Outgoing {
 }
 
 impl Queue {
+    fn push(&mut self, frame: Vec<u8>, bytes_max: usize) -> usize {
+        if self.closed {
+            return 0;
+        }
+        self.set_bytes(self.bytes + frame.len());
+        self.frames.push_back(frame);
+        if self.bytes > bytes_max {
+            self.cut();
+        }
+        self.bytes
+    }
+
     /// Outer none: wait. Inner none: closed.
     fn next(&mut self) -> Option<Option<Vec<u8>>> {
         match self.frames.pop_front() {

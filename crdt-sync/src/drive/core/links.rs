@@ -56,16 +56,16 @@ impl Driver {
 
     /// A frame was written: as much less waits on that link.
     pub(crate) fn sent(&self, peer: PeerId) {
-        let note = move |machine: &mut Machine| {
+        let note = move |core: &Self, machine: &mut Machine| {
             if let Some(waits) = machine.links.get(&peer).map(Outgoing::bytes) {
-                machine.replica.set_backlog(peer, waits);
+                machine.replica.set_backlog(peer, core.backlog(waits));
             }
         };
         // This is too little work to wake a worker for.
         if let Ok(mut machine) = self.machine.try_lock() {
-            note(&mut machine);
+            note(self, &mut machine);
         } else if let Some(core) = self.this.upgrade() {
-            core.post(move |core| note(&mut core.lock()));
+            core.post(move |core| note(core, &mut core.lock()));
         }
     }
 

@@ -12,6 +12,8 @@ use crate::wire::{Stats, Tier, Violations};
 
 /// The lag and the health cost a look at every active replica, so they are looked at no oftener.
 const LAG_EVERY: Duration = Duration::from_millis(250);
+/// A relay would set a timer for each keystroke at that pace.
+const LAG_EVERY_IN_RELAY: Duration = Duration::from_secs(5);
 
 fn tier_name(tier: Tier) -> &'static str {
     match tier {
@@ -96,6 +98,7 @@ pub(super) struct Meter {
     ready: Level,
     behind: Level,
     lag: Level,
+    lag_every: Duration,
     lag_due: Steady,
     /// Something happened since the lag was looked at, or it grows with time.
     lag_stale: bool,
@@ -103,7 +106,7 @@ pub(super) struct Meter {
 
 impl Meter {
     /// Registers the metrics with whichever recorder is installed now.
-    pub(super) fn new() -> Self {
+    pub(super) fn new(is_in_relay: bool) -> Self {
         describe();
         let ways = |direction: &'static str| Ways {
             bytes: Tier::ALL
@@ -131,6 +134,7 @@ impl Meter {
             ready: Level::new(gauge!("crdt_sync_ready")),
             behind: Level::new(gauge!("crdt_sync_behind_seconds")),
             lag: Level::new(gauge!("crdt_sync_lag_dots")),
+            lag_every: if is_in_relay { LAG_EVERY_IN_RELAY } else { LAG_EVERY },
             lag_due: Steady(0),
             lag_stale: false,
         }
@@ -171,7 +175,7 @@ impl Meter {
         self.links.set(links as u64);
         self.lag_stale = now.steady < self.lag_due;
         if !self.lag_stale {
-            self.lag_due = now.steady + LAG_EVERY;
+            self.lag_due = now.steady + self.lag_every;
             self.lag.set(replica.behind());
             let health = replica.health(now);
             let is_well = health.is_well();

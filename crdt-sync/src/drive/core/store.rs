@@ -38,6 +38,12 @@ pub(crate) fn reporter(core: Weak<Driver>) -> Report {
             // The store's next task has to know, and may come before the worker.
             core.durable.update(|durable| _ = durable.failed.get_or_insert_with(|| error.to_string()));
         }
+        #[cfg(feature = "tcp")]
+        if let Done::Durable(ticket) = done
+            && core.answer_on_runtime(ticket)
+        {
+            return;
+        }
         core.post(move |core| core.done(done));
     })
 }

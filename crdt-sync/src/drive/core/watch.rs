@@ -53,6 +53,11 @@ impl<T> Watch<T> {
         answer
     }
 
+    /// Changes the value, and wakes nobody before the next [`update`](Self::update).
+    pub(crate) fn update_quietly<R>(&self, f: impl FnOnce(&mut T) -> R) -> R {
+        f(&mut self.lock().value)
+    }
+
     /// Blocks the thread until `f` answers; none if that took until the deadline. What `f` changes wakes nobody.
     pub(crate) fn wait<R>(&self, deadline: Option<Instant>, mut f: impl FnMut(&mut T) -> Option<R>) -> Option<R> {
         let mut inner = self.lock();

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::{fmt, io, thread};
 
+use super::load::Load;
 use super::pool::Pool;
+use super::watch::Watch;
 
 /// Threads that many nodes share, so that their number does not depend on the number of documents.
 ///
@@ -35,6 +37,8 @@ pub struct Workers {
     pub(super) inputs: Arc<Pool>,
     /// A node with threads of its own delays nobody else, so its links and its store call it directly.
     pub(super) are_shared: bool,
+    /// The load of all nodes, if they write to their links in turns.
+    pub(super) load: Option<Arc<Watch<Load>>>,
 }
 
 impl Workers {
@@ -58,7 +62,14 @@ impl Workers {
             stores: Arc::new(Pool::start("crdt-sync store", stores)?),
             inputs: Arc::new(Pool::start("crdt-sync worker", workers)?),
             are_shared: true,
+            load: None,
         })
+    }
+
+    /// Lets the nodes write to their links in [turns](super::turns).
+    #[cfg_attr(not(feature = "relay"), allow(dead_code, reason = "only the documents of a relay take turns"))]
+    pub(crate) fn in_turns(self) -> Self {
+        Self { load: Some(Arc::new(Watch::new(Load::new()))), ..self }
     }
 
     pub(crate) fn for_one_node() -> io::Result<Self> {

@@ -38,6 +38,7 @@ use crate::drive::core::refusal::Refusal;
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
 use crate::terms::{Limits, Now, PeerId};
+use crate::wire::frame::{PUSH, is_notice};
 
 /// How a link is encrypted and authenticated.
 #[derive(Clone, Debug, Default)]
@@ -250,6 +251,11 @@ pub(crate) trait Throttle: Sync {
 
     fn link_up(&self, _: &Outgoing) {}
 
+    /// Whether the node handles this frame in less time than it takes to wake a worker.
+    fn is_cheap(&self, _frame: &[u8]) -> bool {
+        false
+    }
+
     /// Waits until a frame may be taken in. The one before it has brought so many records.
     fn admit(&self, frame: &[u8], records: u64) -> impl Future<Output = Self::Permit> + Send;
 }
@@ -277,8 +283,11 @@ pub(crate) async fn run(
         let (mut counted, mut brought, mut turn) = (0, 0_u64, Turn::new(core.shares_workers));
         while let Some(frame) = next.transpose()? {
             let permit = throttle.admit(&frame, brought.saturating_sub(counted)).await;
-            let began = Instant::now();
-            let taken = core.call_or_run(crate::wire::frame::is_notice(&frame), move |core| {
+            let (began, is_cheap) = (Instant::now(), throttle.is_cheap(&frame));
+            if is_cheap && frame.get(1) == Some(&PUSH) {
+                core.expect_answer_here();
+            }
+            let taken = core.call_or_run(is_cheap || is_notice(&frame), move |core| {
                 // A refused frame is a strike against the peer; the machine closes the link when there are too many.
                 let _ = core.receive(peer, &frame);
                 drop(permit);
@@ -295,8 +304,11 @@ pub(crate) async fn run(
     };
     let write = async {
         while let Some(frame) = link.next().await {
+            let was_backlog = core.backlog(frame.len() + link.bytes()) > 0;
             timeout(WRITE_WITHIN, outgoing.feed(frame)).await??;
-            core.sent(peer);
+            if was_backlog {
+                core.sent(peer);
+            }
             if link.bytes() == 0 {
                 timeout(WRITE_WITHIN, outgoing.flush()).await??;
             }

@@ -162,6 +162,16 @@ impl DocumentStorage {
         Ok(replay.content())
     }
 
+    /// Whether a commit of about so many bytes is short, and waits neither for a write nor for a compaction.
+    #[cfg(feature = "relay")]
+    pub(crate) fn commits_at_once(&self, bytes: usize) -> bool {
+        const SHORT_BYTES: usize = 8 << 10;
+        let Outline { compacted_bytes, uncompacted_bytes, .. } = self.outline;
+        bytes <= SHORT_BYTES
+            && uncompacted_bytes + 4 * SHORT_BYTES < compacted_bytes.max(UNCOMPACTED_BYTES_MIN)
+            && self.flight.read(|flight| *flight == Flight::Landed)
+    }
+
     /// Waits for the write that is under way.
     pub(crate) fn settle(&self) -> Stored<()> {
         let flight = self.flight.wait(None, |flight| (*flight != Flight::Writing).then_some(*flight));

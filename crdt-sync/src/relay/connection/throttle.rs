@@ -16,7 +16,7 @@ use crate::relay::auth::settings::CurrentSettings;
 use crate::relay::base::budget::{Budget, Reservation, guarded};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::open::Guest;
-use crate::wire::frame::{may_ask_for_data, plain_len};
+use crate::wire::frame::{is_routine, may_ask_for_data, plain_len};
 
 /// So much may wait on a link, and come in one frame, at no charge: typing does not touch the budget.
 const FREE_BYTES: usize = 8 << 10;
@@ -26,6 +26,9 @@ const BYTES_PER_FRAME_BYTE: usize = 64;
 const ANSWER_BYTES_MIN: usize = 4 << 20;
 /// While memory is short, a client loses its link if it has not caught up for so long. Its download goes on with the next link.
 const BEHIND_MAX: Duration = Duration::from_secs(5);
+
+/// Even a short edit can cost as much as its document is large. Above this size, all edits go to a worker.
+const CHEAP_DOCUMENT_BYTES_MAX: usize = 1 << 20;
 
 /// What waits to be sent to one client. It is charged to the budget.
 pub(super) struct Backlog {
@@ -153,6 +156,10 @@ impl Throttle for ClientThrottle<'_> {
 
     fn link_up(&self, link: &Outgoing) {
         self.backlog.iter().for_each(|backlog| link.observe(backlog.clone()));
+    }
+
+    fn is_cheap(&self, frame: &[u8]) -> bool {
+        is_routine(frame) && self.guest.memory_bytes() <= CHEAP_DOCUMENT_BYTES_MAX
     }
 
     async fn admit(&self, frame: &[u8], edits: u64) -> Self::Permit {

@@ -18,6 +18,8 @@ const EMPTY_BYTES: usize = 32 << 10;
 /// Weighing walks the whole state. The pause after it is so many times as long.
 const PAUSE_FACTOR: u32 = 200;
 const PAUSE_MAX: Duration = Duration::from_secs(10);
+/// Until a document has written this part of its size to the store, its estimate holds for `PAUSE_MAX` longer.
+const DRIFT_PART: u64 = 8;
 
 #[derive(Clone, Default)]
 pub(crate) struct Statistics(Arc<Watch<Known>>);
@@ -31,6 +33,8 @@ pub(crate) struct Known {
     pub(crate) bytes: usize,
     /// The number of changes that the estimate covers, and when the next one may begin. `None` while one is being made.
     weighed: Option<(u64, Instant)>,
+    /// How much the document had written when the last estimate began.
+    written: u64,
 }
 
 impl Statistics {
@@ -49,8 +53,12 @@ impl Statistics {
     /// Has a worker weigh the document again, if it has changed. Returns whether the estimate is up to date.
     pub(crate) fn refresh(&self, node: &RelayNode) -> bool {
         let changes = node.core.changes.read(|count| *count);
-        let is_due = |(covered, next): &mut (u64, Instant)| *covered != changes && *next <= Instant::now();
+        let (known, written) = (self.known(), node.core.disk.bytes_written());
+        let has_drifted = written.saturating_sub(known.written) > known.bytes as u64 / DRIFT_PART;
+        let pause = if has_drifted { Duration::ZERO } else { PAUSE_MAX };
+        let is_due = |(covered, next): &mut (u64, Instant)| *covered != changes && *next + pause <= Instant::now();
         if self.0.update(|known| known.weighed.take_if(is_due)).is_some() {
+            self.0.update(|known| known.written = written);
             let (statistics, core) = (self.clone(), Arc::clone(&node.core));
             node.core.driver().post(move |_| core.read(|replica| statistics.weigh(replica, changes)));
         }

@@ -400,6 +400,10 @@ impl disk::Store for Store {
         );
     }
 
+    fn commits_at_once(&self, bytes: usize) -> bool {
+        self.tenure.is_none() && self.storage.as_ref().is_some_and(|storage| storage.commits_at_once(bytes))
+    }
+
     fn settled(&mut self) -> &mut dyn Storage {
         // Whoever started that write hears of its failure.
         let _ = self.storage.as_ref().map(DocumentStorage::settle);

@@ -13,18 +13,24 @@ use tokio::task::yield_now;
 /// A process that was suspended has waited for a long time, too.
 const LENGTH_MAX: Duration = Duration::from_secs(5);
 
+/// The turn of a link whose node shares its workers. It has room for a keystroke with its presence, so that these cost no yield.
+const SHARED_LENGTH: Duration = Duration::from_micros(500);
+
 /// The microseconds that links have spent on their frames. Those of all nodes count, as they may share a runtime.
 static LINKS_BUSY_MICROS: AtomicU64 = AtomicU64::new(0);
 
 pub(super) struct Turn {
     left: Duration,
+    length_min: Duration,
     length_max: Duration,
 }
 
 impl Turn {
-    /// Shared workers queue the frames themselves, so their links take one at a time.
+    /// Shared workers queue the frames themselves, so their links take short turns.
     pub(super) fn new(shares_workers: bool) -> Self {
-        Self { left: Duration::ZERO, length_max: if shares_workers { Duration::ZERO } else { LENGTH_MAX } }
+        let (length_min, length_max) =
+            if shares_workers { (SHARED_LENGTH, SHARED_LENGTH) } else { (Duration::ZERO, LENGTH_MAX) };
+        Self { left: length_min, length_min, length_max }
     }
 
     /// Counts the time of a frame, and lets other tasks run if the turn is over.
@@ -35,7 +41,7 @@ impl Turn {
         if self.left.is_zero() {
             yield_now().await;
             let of_links = Duration::from_micros(LINKS_BUSY_MICROS.load(Relaxed) - before);
-            self.left = began.elapsed().saturating_sub(took + of_links).min(self.length_max);
+            self.left = began.elapsed().saturating_sub(took + of_links).clamp(self.length_min, self.length_max);
         }
     }
 }

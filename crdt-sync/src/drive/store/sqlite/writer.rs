@@ -114,7 +114,8 @@ impl Writer {
                 (queue.is_closed || !queue.jobs.is_empty()).then(|| std::mem::take(&mut queue.jobs))
             };
             let Some(jobs) = self.queue.wait(None, take).filter(|jobs| !jobs.is_empty()) else { break };
-            let next = pace.next_flush(jobs.iter().map(|job| job.document));
+            let opens = jobs.iter().any(|job| matches!(job.change, Change::Lock));
+            let next = pace.next_flush(jobs.iter().map(|job| job.document), opens);
             match catch_unwind(AssertUnwindSafe(|| self.flush(&jobs))).unwrap_or(Err(StorageFault::Poisoned)) {
                 Ok(answers) => jobs.into_iter().zip(answers).for_each(|(job, answer)| (job.done)(answer)),
                 Err(fault) => return self.fail(jobs, &fault),

@@ -149,7 +149,8 @@ pub(super) fn run(queue: &Watch<Queue>, lease: &Lease) {
     // It takes its connection now, while the server has room.
     let _ = pool.query("select", Vec::new());
     while let Some((jobs, bytes)) = queue.wait(None, Queue::take).filter(|(jobs, _)| !jobs.is_empty()) {
-        let next = pace.next_flush(jobs.iter().map(|job| job.document));
+        let opens = jobs.iter().any(|job| matches!(job.change.kind, Kind::Own | Kind::Lock));
+        let next = pace.next_flush(jobs.iter().map(|job| job.document), opens);
         apply(&pool.for_bytes(bytes), queue, lease, jobs);
         std::thread::sleep(next.saturating_duration_since(Instant::now()));
     }
