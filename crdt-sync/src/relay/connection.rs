@@ -5,10 +5,12 @@ mod forward;
 mod handshake;
 mod recheck;
 mod throttle;
+mod woken;
 
 use std::future::ready;
 use std::io;
 use std::net::IpAddr;
+use std::pin::pin;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
@@ -25,6 +27,7 @@ use tracing::{Instrument as _, Span, info_span};
 use self::handshake::Asked;
 use self::recheck::Changes;
 use self::throttle::{Backlog, ClientThrottle};
+use self::woken::when_woken;
 use crate::drive::net::websocket::{self, Alive, Ear, FRAME_BYTES, Link, PACE, mux};
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN, tcp};
 use crate::relay::auth::access::{Access, Pass};
@@ -124,7 +127,7 @@ impl Connections {
         match first {
             // The subprotocol alone does not decide: a proxy or a wrapper of the socket may hide it from the client.
             Ok(first) if caller.asked.has_channels && mux::opens_channel(&first) => {
-                Box::pin(self.serve_channels(link, first, permit, caller)).await;
+                when_woken(Box::pin(self.serve_channels(link, first, permit, caller))).await;
             }
             first => Box::pin(self.attend(link, first.map(Some), &mut permit, &caller)).await,
         }
@@ -372,14 +375,19 @@ impl Connections {
         let (outgoing, incoming) = link.split();
         let outgoing = outgoing.with(|message| ready(Ok(throttle.count(connection.adapt(message)))));
         let frames = stream::once(ready(Ok(connection.open.clone()))).chain(websocket::frames_in(incoming));
+        let dismissed = pin!(async {
+            tokio::select! {
+                reason = self.over(connection, changes) => reason,
+                reason = throttle.evicted() => reason,
+            }
+        });
         let reason = tokio::select! {
             ended = tcp::run(core, frames, websocket::frames_out(outgoing), prepare, &throttle) => {
                 debug!(?ended, "link ended");
                 // A document is closed while other relays are in it, if they came for a vote.
                 (core.is_closed() && !connection.pass.is_relay).then_some(CloseReason::STORE_FAILED)
             }
-            reason = self.over(connection, changes) => Some(reason),
-            reason = throttle.evicted() => Some(reason),
+            reason = when_woken(dismissed) => Some(reason),
         };
         let seconds = entered.elapsed().as_secs();
         match reason {

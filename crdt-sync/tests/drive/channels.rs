@@ -83,6 +83,27 @@ async fn documents_share_a_socket_over_a_refusal_a_large_edit_and_a_cut() {
     until(|| running.relay.connections() == 0).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hundred_channels_take_no_more_tasks_than_one() {
+    let (folder, runtime) = (tempfile::tempdir().unwrap(), tokio::runtime::Runtime::new().unwrap());
+    let data = folder.path().to_owned();
+    let running = runtime.spawn(async move { relay(&data, "").await }).await.unwrap();
+    let (endpoint, tasks) = (Endpoint::new(&running.address).unwrap(), runtime.metrics());
+    let nodes: Vec<_> = (0..100).map(|_| board("a")).collect();
+    let mut links = vec![websocket::connect_to(&nodes[0], endpoint.document("a"))];
+    write(&nodes[0], "first", "yes").await;
+    let for_one = tasks.num_alive_tasks();
+    links.extend(nodes[1..].iter().map(|node| websocket::connect_to(node, endpoint.document("a"))));
+    until(|| nodes.iter().all(|node| note(node, "first").is_some())).await;
+    write(&nodes[99], "last", "yes").await;
+    until(|| nodes.iter().all(|node| note(node, "last").is_some())).await;
+    // A task may be just ending.
+    let (for_all, connections) = (tasks.num_alive_tasks(), running.relay.connections());
+    runtime.shutdown_background();
+    assert_eq!(connections, 100);
+    assert!(for_all <= for_one + 2, "{for_one} tasks for one channel, and {for_all} for 100");
+}
+
 #[tokio::test]
 async fn a_server_without_channels_gets_a_socket_for_each_node() {
     let ([server, one, two], (door, address)) = (["a"; 3].map(board), listener().await);

@@ -1,12 +1,19 @@
 //! A socket with many documents. Each channel is served like a socket, and counts as a connection. The socket itself does not.
+//!
+//! A channel is a row in the socket's table, and the socket's task polls the rows that were woken. They come before the socket,
+//! so all that they have to send leaves in one write.
 
+use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 use std::sync::Arc;
 
-use tokio::task::JoinSet;
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt as _, StreamExt as _};
+use tokio::task::{JoinSet, unconstrained};
 use tokio::time::{Instant, sleep};
 use tokio_tungstenite::tungstenite::Message;
 
+use super::woken::when_woken;
 use super::{Caller, Connections};
 use crate::drive::net::websocket::Link;
 use crate::drive::net::websocket::mux::Mux;
@@ -16,6 +23,7 @@ use crate::relay::base::close_reason::CloseReason;
 use crate::relay::base::metrics::count_refused;
 use crate::relay::cluster::others::{REFRESH, STATUS};
 use crate::relay::cluster::owner::REQUEST;
+use crate::relay::documents::open::Who;
 
 impl Connections {
     pub(crate) async fn serve_channels(
@@ -25,15 +33,17 @@ impl Connections {
         permit: ConnectionPermit,
         caller: Caller,
     ) {
-        let (mux, mut connections) = (Mux::server(), JoinSet::new());
-        let mut running = pin!(Arc::clone(&mux).run(socket, Some(first)));
+        let (mux, mut connections) = (Mux::server(), FuturesUnordered::new());
+        let running = pin!(Arc::clone(&mux).run(socket, Some(first)));
+        let mut running = when_woken(running);
         // Without channels, the socket has the permit of the last one, until the client has read why that has ended.
         let (mut first_permit, mut spare) = (Some(permit), None::<ConnectionPermit>);
         loop {
             let (channel, label) = tokio::select! {
                 biased;
-                Some(permit) = connections.join_next() => {
-                    spare = permit.ok().filter(|_| connections.is_empty());
+                // A busy socket must not use up the budget that a row needs to notice the end of its access.
+                Some(permit) = unconstrained(connections.next()) => {
+                    spare = if connections.is_empty() { permit } else { None };
                     continue;
                 }
                 opened = mux.accept() => opened,
@@ -66,20 +76,36 @@ impl Connections {
                 deadline: Instant::now() + GREETING_WITHIN,
             };
             let all = Arc::clone(self);
-            connections.spawn(async move {
-                let purpose = &caller.asked.label.purpose;
-                if caller.asked.is_forwarded && purpose == REQUEST
-                    || is_relay && [STATUS, REFRESH].contains(&&**purpose)
-                {
+            let purpose = caller.asked.label.purpose.as_str();
+            let is_request =
+                caller.asked.is_forwarded && purpose == REQUEST || is_relay && [STATUS, REFRESH].contains(&purpose);
+            let needs_task = is_request || caller.asked.relay == Some(Who::Copier);
+            let serve = Box::pin(async move {
+                if is_request {
                     permit.keep();
-                    (all.requests)(purpose.clone(), Box::new(channel)).await;
+                    (all.requests)(caller.asked.label.purpose.clone(), Box::new(channel)).await;
                 } else {
                     all.attend(Box::new(channel), Ok(None), &mut permit, &caller).await;
                 }
                 permit
             });
+            connections.push(row(serve, needs_task));
         }
         // They take in what has arrived.
-        while connections.join_next().await.is_some() {}
+        while connections.next().await.is_some() {}
     }
+}
+
+/// Serves a channel, and returns its permit. A panic ends only that channel. Requests and copies of other relays can take
+/// long, so they get a task.
+async fn row(
+    serve: impl Future<Output = ConnectionPermit> + Send + 'static,
+    needs_task: bool,
+) -> Option<ConnectionPermit> {
+    if needs_task {
+        let mut task = JoinSet::new();
+        task.spawn(serve);
+        return task.join_next().await?.ok();
+    }
+    AssertUnwindSafe(serve).catch_unwind().await.ok()
 }
