@@ -2,6 +2,9 @@
 //!
 //! Taking turns is not enough: a keystroke would still wait behind all that lies in the buffers of systems and proxies. So a
 //! ping follows each large piece, and the limit shrinks when the answers come late, as in LEDBAT (RFC 6817).
+//!
+//! Growing from the first limit would take a fast line several round trips. So the first full flight measures the line: its
+//! answers come as far apart as its bytes took to pass.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -9,6 +12,12 @@ use std::time::{Duration, Instant};
 const FIRST_LIMIT: usize = 32 << 10;
 /// So much may large transfers add to a round trip.
 const DELAY_MAX: Duration = Duration::from_millis(100);
+/// A client merges between its answers, which makes a line look slow. So the measured limit may add this much, until it shrinks.
+const MEASURED_DELAY: Duration = Duration::from_millis(500);
+/// The first flight raises the limit at most to this.
+const MEASURED_LIMIT_MAX: usize = 1 << 20;
+/// A busy client answers several pings at once, which makes any line look fast. Even then, a round trip grows only by this.
+const MISTAKEN_DELAY_MAX: Duration = Duration::from_secs(3);
 
 pub(super) struct Flight {
     pings: VecDeque<Ping>,
@@ -16,17 +25,29 @@ pub(super) struct Flight {
     limit: usize,
     /// The shortest one since the line was last empty.
     round_trip: Duration,
+    /// No answer has come since the line was last empty.
+    is_unanswered: bool,
+    is_measured: bool,
 }
 
 struct Ping {
     at: Instant,
     bytes: usize,
     is_first: bool,
+    /// It ends the first full flight, which has so many bytes behind its first ping.
+    measures: Option<usize>,
 }
 
 impl Default for Flight {
     fn default() -> Self {
-        Self { pings: VecDeque::new(), bytes: 0, limit: FIRST_LIMIT, round_trip: Duration::ZERO }
+        Self {
+            pings: VecDeque::new(),
+            bytes: 0,
+            limit: FIRST_LIMIT,
+            round_trip: Duration::ZERO,
+            is_unanswered: true,
+            is_measured: false,
+        }
     }
 }
 
@@ -37,8 +58,12 @@ impl Flight {
 
     /// A ping is sent behind so many bytes.
     pub(super) fn ping(&mut self, bytes: usize, at: Instant) {
-        self.pings.push_back(Ping { at, bytes, is_first: self.pings.is_empty() });
         self.bytes += bytes;
+        self.is_unanswered |= self.pings.is_empty();
+        let is_first_flight = self.is_unanswered && !self.is_measured && self.bytes >= FIRST_LIMIT;
+        let measures = self.pings.front().filter(|_| is_first_flight).map(|first| self.bytes - first.bytes);
+        self.is_measured |= measures.is_some();
+        self.pings.push_back(Ping { at, bytes, is_first: self.pings.is_empty(), measures });
     }
 
     /// Returns `None` if no ping waits for this answer.
@@ -52,7 +77,67 @@ impl Flight {
             // Far from the bound, it grows fourfold in a round trip.
             self.limit += ping.bytes * if took <= self.round_trip + DELAY_MAX / 4 { 3 } else { 1 };
         }
+        if let Some(bytes) = ping.measures {
+            self.limit = self.limit.max(self.measured_limit(bytes, took));
+        }
         self.bytes -= ping.bytes;
+        self.is_unanswered = false;
         Some(())
+    }
+
+    /// The limit for a line on which a ping behind so many bytes took this long.
+    fn measured_limit(&self, bytes: usize, took: Duration) -> usize {
+        let bytes_within = |time: Duration, bytes_took: Duration| {
+            (bytes as u128 * time.as_micros() / bytes_took.as_micros().max(1)).min(MEASURED_LIMIT_MAX as u128) as usize
+        };
+        bytes_within(self.round_trip + MEASURED_DELAY, took - self.round_trip)
+            .min(bytes_within(MISTAKEN_DELAY_MAX, took))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PIECE: usize = 8 << 10;
+    const ROUND_TRIP: Duration = Duration::from_millis(80);
+
+    /// Sends 768 KiB in simulated time, to a client that is busy at first. Returns when the last piece was sent, and the
+    /// longest time that a small message would have waited in the line.
+    fn transfer(mut flight: Flight, bytes_per_second: u32, busy_for: Duration) -> (Duration, Duration) {
+        let (mut pongs, start) = (VecDeque::new(), Instant::now());
+        let (mut now, mut free_at, mut waited) = (start, start, Duration::ZERO);
+        for _ in 0..96 {
+            while !flight.has_room() {
+                now = pongs.pop_front().unwrap();
+                flight.pong(now).unwrap();
+            }
+            flight.ping(PIECE, now);
+            free_at = free_at.max(now) + Duration::from_secs(PIECE as u64) / bytes_per_second;
+            pongs.push_back((free_at + ROUND_TRIP).max(start + busy_for));
+            waited = waited.max(free_at - now);
+        }
+        (now - start, waited)
+    }
+
+    fn unmeasured() -> Flight {
+        Flight { is_measured: true, ..Flight::default() }
+    }
+
+    #[test]
+    fn a_fast_line_takes_two_flights_in_place_of_three() {
+        let flights = |flight| 1 + transfer(flight, 100_000_000, Duration::ZERO).0.as_millis() / ROUND_TRIP.as_millis();
+        assert_eq!([flights(Flight::default()), flights(unmeasured())], [2, 3]);
+    }
+
+    #[test]
+    fn measuring_delays_a_small_message_only_briefly_on_any_line() {
+        for rate in [2_000, 15_000, 50_000, 200_000, 1_000_000, 5_000_000, 100_000_000] {
+            let [waited, usual] = [Flight::default(), unmeasured()].map(|it| transfer(it, rate, Duration::ZERO).1);
+            assert!(waited <= usual + MEASURED_DELAY + DELAY_MAX, "{rate} B/s: {waited:?} against {usual:?}");
+            let busy_for = Duration::from_secs(FIRST_LIMIT as u64) / rate + ROUND_TRIP;
+            let [waited, usual] = [Flight::default(), unmeasured()].map(|it| transfer(it, rate, busy_for).1);
+            assert!(waited <= usual + MISTAKEN_DELAY_MAX, "{rate} B/s, a busy client: {waited:?} against {usual:?}");
+        }
     }
 }
