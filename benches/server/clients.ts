@@ -11,6 +11,8 @@ export interface Client {
   show(cursor: number): void;
   /** How many others it sees. */
   others(): number;
+  /** Calls back after each change of the text, as an editor hears of it. Returns how to stop that. */
+  watch(changed: () => void): () => void;
   length(): number;
   text(): string;
   isSynced(): boolean;
@@ -38,6 +40,7 @@ const relay: Device = (url, Socket) => {
       },
       show: (cursor) => presence.set({ user: USER, cursor }),
       others: () => presence.snapshot().length,
+      watch: (changed) => body.subscribe(changed),
       length: () => body.length,
       text: () => body.toString(),
       isSynced: () => doc.status.snapshot().link === "synced",
@@ -63,6 +66,10 @@ const hocuspocus: Device = (url, Socket) => {
       },
       show: (cursor) => provider.awareness?.setLocalState({ user: USER, cursor }),
       others: () => [...(provider.awareness?.getStates() ?? [])].filter(([id, state]) => id !== document.clientID && state.user).length,
+      watch(changed) {
+        body.observe(changed);
+        return () => body.unobserve(changed);
+      },
       length: () => body.length,
       text: () => body.toString(),
       isSynced: () => provider.isSynced,

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import Socket from "ws";
 
 import { type Client, DEVICES } from "./clients.ts";
+import { measureDelay } from "./delay.ts";
 import type { Server } from "./server.ts";
 import { sleep, until } from "./wait.ts";
 
@@ -65,12 +66,14 @@ export async function documents(server: Server, count: number, seconds: number) 
   const colleagues = await enter(server, Array.from({ length: COLLEAGUES - 1 }, () => busy).flat());
   const [clients, typists] = [[...authors, ...colleagues], [...authors.slice(0, busy.length), ...colleagues]];
   const before = await server.settled();
-  await type(typists, seconds);
+  const [loaded] = await Promise.all([measureDelay(server, "loaded", seconds), type(typists, seconds)]);
   const letters = PARAGRAPHS * PARAGRAPH_LETTERS + COLLEAGUES * seconds;
   await until(() => typists.every((typist) => typist.length() === letters && typist.others() === COLLEAGUES - 1), "colleagues see each other's work");
-  const [after, edits, texts] = [await server.settled(), typists.length * seconds, authors.map((client) => client.text())];
+  const [after, edits, texts] = [await server.settled(), typists.length * seconds + loaded.keys, authors.map((client) => client.text())];
+  const quiet = await measureDelay(server, "quiet", seconds);
   return {
     figures: { edit: (after.cpuMs - before.cpuMs) / edits, written: (after.written - before.written) / edits / 1_000, memory: after.memoryMiB, threads: after.threads },
+    delays: { quietMedian: quiet.median, quietP99: quiet.p99, loadedMedian: loaded.median, loadedP99: loaded.p99 },
     leave(): string[] {
       for (const client of clients) client.close();
       return texts;

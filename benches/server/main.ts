@@ -7,6 +7,7 @@ import { parseArgs } from "node:util";
 import { chromium } from "playwright-core";
 
 import { visit, VISITS } from "./browser.ts";
+import { KEY_EVERY_MS } from "./delay.ts";
 import { COLLEAGUES, documents, idle, PARAGRAPH_LETTERS, PARAGRAPHS, room, ROOM_TYPISTS, SOCKETS_MAX, TYPISTS_MAX, verify } from "./load.ts";
 import manifest from "./package.json";
 import { Server } from "./server.ts";
@@ -45,9 +46,9 @@ const disks = await Promise.all(runs.map(async ({ server, emptyBytes }) => ((awa
 
 const results: Figures[] = [];
 const browser = await chromium.launch({ executablePath: process.env.CHROME });
-for (const [at, { server, figures }] of runs.entries()) {
+for (const [at, { server, figures, delays }] of runs.entries()) {
   console.error(`${server.system}: the browser, and reading all documents`);
-  results.push({ ...figures, idle: percents[at], disk: disks[at], ...(await visit(browser, await server.start(), texts[at])) });
+  results.push({ ...figures, ...delays, idle: percents[at], disk: disks[at], ...(await visit(browser, await server.start(), texts[at])) });
   await verify(server, texts[at]);
   await server.stop();
 }
@@ -73,6 +74,7 @@ ${table(results[0], results[1])}
 * Each document is a text of ${many(PARAGRAPHS * PARAGRAPH_LETTERS)} letters, written in ${2 * PARAGRAPHS} edits. Its author stays, on one of ${many(Math.min(count, SOCKETS_MAX))} sockets.
 * In ${TYPISTS_MAX / COLLEAGUES} of them, ${COLLEAGUES - 1} colleagues join on sockets of their own. These ${many(TYPISTS_MAX)} clients type a letter a second for ${seconds} s.
 * All clients send presence at their library's default pace, and typists with each letter. The time for an edit includes all of that.
+* For the delay, one more client types about every ${KEY_EVERY_MS} ms, beside the others and then alone. The time ends when its colleague's text reports the change. These two have a process of their own.
 * The relay stores each edit before it acknowledges it. Hocuspocus stores up to 10 s later.
 * Both servers are then idle for the same ${idleSeconds} s, with their clients connected. The relay has had its turn first, so it was quiet for longer.
 * The disk is measured after a shutdown, less what an empty store takes. The relay's includes 8 MiB that it keeps in reserve for a full disk.

@@ -8,6 +8,10 @@ interface Row {
 
 const ROWS = {
   edit: { words: "processor time an edit", unit: " ms" },
+  quietMedian: { words: "from a key to a colleague, quiet: median", unit: " ms" },
+  quietP99: { words: "the same: p99", unit: " ms" },
+  loadedMedian: { words: "from a key to a colleague, under load: median", unit: " ms" },
+  loadedP99: { words: "the same: p99", unit: " ms" },
   written: { words: "written an edit", unit: " kB" },
   memory: { words: "memory", unit: " MiB" },
   threads: { words: "threads", unit: "" },
