@@ -48,9 +48,7 @@ impl<S: Model> Replica<S> {
             self.commit(now);
         }
         self.commit_awaited(now);
-        for (to, dots) in self.links.take_announcements(now) {
-            self.send(to, Message::Have(from_the_first(&dots, self.journal.durably_received())));
-        }
+        self.send_announcements(now);
         self.links.take_unheard(now).into_iter().for_each(|link| self.greet(link));
         if self.identity.end_wait(now) {
             self.look_at_former(true, now);
@@ -86,6 +84,12 @@ impl<S: Model> Replica<S> {
         self.look_at_calls(now);
     }
 
+    pub(super) fn send_announcements(&mut self, now: Now) {
+        for (to, dots) in self.links.take_announcements(now) {
+            self.send(to, Message::Have(from_the_first(&dots, self.journal.durably_received())));
+        }
+    }
+
     /// With a random peer now and then: what the pushes lost is found by nothing else.
     fn repair_somebody(&mut self, now: Now) {
         self.delivery.rounds.plan_repair(&self.config, &mut self.draw, now);
@@ -93,7 +97,9 @@ impl<S: Model> Replica<S> {
         let repairs = rest.begin(&self.view(), &self.stats, now);
         self.delivery.rounds.rest = rest;
         let checks_all = self.delivery.rounds.checks_all(self.journal.received().replica_count());
-        let is_due = |peer: &Peer| repairs && !rest.spares(&self.view(), peer) && self.view().is_worth_a_repair(peer);
+        let is_due = |peer: &Peer| {
+            repairs && !rest.leaves_to(peer) && !rest.spares(&self.view(), peer) && self.view().is_worth_a_repair(peer)
+        };
         let mut free = self.view().partners(|id, peer| {
             (checks_all || !peer.is_in_step()) && !self.delivery.repairs.is_open(id) && is_due(peer)
         });
