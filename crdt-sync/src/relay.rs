@@ -38,6 +38,7 @@
 //! | name | kind | labels |
 //! |---|---|---|
 //! | `crdt_relay_connections`, `crdt_relay_documents_open`, `crdt_relay_documents_kept`, `crdt_relay_documents_memory_bytes`, `crdt_relay_requests_memory_bytes` | gauge | |
+//! | `crdt_relay_memory_limit_bytes`, `crdt_relay_memory_account_bytes`, `crdt_relay_memory_used_bytes` | gauge | |
 //! | `crdt_relay_complete`, `crdt_relay_documents_missing`, `crdt_relay_voters_voting` | gauge, with peers | |
 //! | `crdt_relay_leases` | gauge: the relays that share the database | |
 //! | `crdt_relay_store_seconds`, `crdt_relay_request_seconds` | histogram: until a write is durable; until a request is answered | |
@@ -250,6 +251,7 @@ impl Relay {
             // In a task of its own, because it may wait for a busy document.
             let tidied = Arc::clone(&relay);
             let _tidying = Service::spawn(aside::task(async move { tidied.tidy().await }));
+            let _making_room = Service::spawn(relay.documents.open.clone().make_room(relay.documents.budget.clone()));
             let _migrating = Service::spawn(Arc::clone(&relay).migrate());
             let repository = Arc::clone(&relay.documents.repository);
             let _reporting =
@@ -310,7 +312,7 @@ impl Relay {
 
     async fn tell(&self) {
         gauge!("crdt_relay_connections").set(self.connections() as f64);
-        gauge!("crdt_relay_requests_memory_bytes").set(self.documents.budget.used() as f64);
+        base::metrics::report_memory(&self.documents.budget.usage());
         gauge!("crdt_relay_documents_open").set(self.documents.open.len() as f64);
         if let Ok(others) = self.documents.repository.run(|repository| Ok(repository.others().len())).await {
             gauge!("crdt_relay_leases").set(self.documents.repository.lease().map_or(0, |_| others + 1) as f64);
@@ -344,12 +346,17 @@ impl Relay {
     /// guest is dropped. With peers, it may lack their edits for a while: read at a level to be sure.
     ///
     /// # Errors
-    /// If too many documents are open or stored, or the store of this one can't be opened. With a database, that includes
+    /// If too many documents are open or stored, memory is short, or the store of this one can't be opened. With a database, that includes
     /// [`InUse`](crate::StorageFault::InUse) while another relay has it open; the HTTP API works at every relay.
     pub async fn document(&self, name: &str) -> Result<Guest, NodeError> {
         // So that lists, prefixes and webhooks know the name. The program itself is refused nothing.
         let _place = self.documents.claim(ScopeId::named(name), Some(name.to_owned()), false).await;
-        self.documents.open.enter_as_it_is(ScopeId::named(name), Who::Client).await?.ok_or(NodeError::Closed)
+        let guest = self.documents.open.enter_as_it_is(ScopeId::named(name), Who::Client).await?;
+        guest.ok_or_else(|| {
+            let Some(why) = self.documents.admission.refusal(ScopeId::named(name)) else { return NodeError::Closed };
+            crate::terms::StorageError::from(std::io::Error::new(std::io::ErrorKind::OutOfMemory, why.to_string()))
+                .into()
+        })
     }
 
     /// Shuts the relay down: tells every client, writes the last edits and closes all documents. Clients have up to 5

@@ -307,6 +307,17 @@ impl<S: Model> Repairs<S> {
         self.open.contains_key(&peer)
     }
 
+    /// The entries of the stage and of open repairs, with their weight as bytes. This walks all of them.
+    #[cfg(feature = "relay")]
+    pub(crate) fn unmerged(&self) -> Amount {
+        use crate::model::DeltaOps;
+        let all = self.open.values().filter_map(Exchange::arrived).chain([self.staged.entries()]);
+        all.fold(Amount::default(), |sum, entries| Amount {
+            bytes: sum.bytes + DeltaOps::<S>::weigh(entries).0,
+            entries: sum.entries + DeltaOps::<S>::entry_count(entries),
+        })
+    }
+
     /// How many go on, the bytes of entries that came in one of them at most, and those that came in cut ones.
     #[cfg(feature = "sim")]
     pub(crate) fn load(&self) -> (usize, usize, usize) {

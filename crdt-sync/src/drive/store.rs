@@ -63,6 +63,12 @@ pub(crate) trait Backend: Send + Sync {
     /// Reads all of these entries in order, or fails.
     fn read(&self, document: ScopeId, numbers: Range<u64>, each: Each<'_>) -> Stored<()>;
 
+    /// The stored bytes of a document. They are 0 if there is none.
+    fn size(&self, document: ScopeId) -> Stored<u64>;
+
+    /// Reads all entries of a document that nobody writes to, in order. It needs no lock.
+    fn scan(&self, document: ScopeId, each: Each<'_>) -> Stored<()>;
+
     /// The name of a document and the ids of its users, as bytes.
     fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>>;
 

@@ -5,6 +5,7 @@ pub(crate) mod budget;
 pub(crate) mod close_reason;
 pub(crate) mod idempotency;
 pub(crate) mod lag;
+pub(crate) mod memory_limit;
 pub(crate) mod metrics;
 pub(crate) mod origin;
 pub(crate) mod token_bucket;

@@ -94,6 +94,9 @@ impl Cluster {
 
     /// Why a document was not opened, although its store has not failed.
     pub(crate) async fn why_not_open(&self, document: ScopeId) -> CloseReason {
+        if let Some(refusal) = self.documents.admission.refusal(document) {
+            return refusal;
+        }
         if self.peers.progress.may_lack(document) {
             return CloseReason::INCOMPLETE;
         }

@@ -3,6 +3,7 @@
 mod api;
 mod engine;
 mod environment;
+mod memory;
 mod postgres;
 pub(crate) mod tokens;
 pub(crate) mod validation;
@@ -26,6 +27,7 @@ pub use self::postgres::RelayPostgres;
 pub use self::tokens::Tokens;
 pub use self::versions::{Audience, RelayVersions};
 pub use self::webhook::RelayWebhook;
+use crate::relay::base::memory_limit::MemoryLimit;
 use crate::terms::{ScopeId, Voters};
 
 pub(crate) const ONE_VOTER: &str = "a relay can't vote alone by a list: remove `voters`, or name two voters or more";
@@ -122,8 +124,14 @@ pub struct RelayConfig {
     pub documents_max: usize,
     /// The maximum number of open documents. Default: 16,384.
     pub documents_open_max: usize,
+    /// The memory that the whole process may take. Documents, uploads, requests and versions are refused before they would exceed
+    /// it. Default: the smallest of the machine's memory, the process's `ulimit`s, and the limits of its cgroup and of those above.
+    /// That is known only on Linux; elsewhere there is no limit.
+    ///
+    /// In a text that you [parse](Self::parse), it also sets the defaults of `documents_memory_bytes` and `document_bytes_max`.
+    pub memory_bytes: Option<u64>,
     /// While the open documents take more memory than this, by an estimate, those without clients are closed early. A
-    /// document with clients stays open. Default: 512 MiB.
+    /// document with clients stays open. Default: 512 MiB, or less if the process has under 2 GiB.
     pub documents_memory_bytes: u64,
     /// The memory that requests, syncs and the work on versions may take together, by an estimate. Beyond it, a sync waits,
     /// and a request is refused after two seconds. Default: a quarter of the memory that the process may have, up to 1 GiB. That is
@@ -136,7 +144,8 @@ pub struct RelayConfig {
     /// The maximum number of clients in one document. Readers leave a quarter of these places to writers. Servers need none.
     /// Default: 1,024.
     pub document_sockets_max: usize,
-    /// The [quota](crate::Replica::set_quota) of each document. A larger document still opens, and can shrink. Default: 128 MiB.
+    /// The [quota](crate::Replica::set_quota) of each document. A larger document still opens, and can shrink. Default: 128 MiB,
+    /// or less if the process has under 2 GiB.
     pub document_bytes_max: u64,
     #[serde(skip)]
     pub(crate) source: Source,
@@ -422,6 +431,7 @@ impl std::error::Error for RelayConfigError {}
 
 impl Default for RelayConfig {
     fn default() -> Self {
+        let memory = MemoryLimit::detect();
         Self {
             address: SocketAddr::from(([127, 0, 0, 1], 8787)),
             status: None,
@@ -453,12 +463,13 @@ impl Default for RelayConfig {
             limits: RelayLimits::default(),
             documents_max: 10_000,
             documents_open_max: 16_384,
-            documents_memory_bytes: 512 << 20,
+            memory_bytes: None,
+            documents_memory_bytes: memory.documents(),
             requests_memory_bytes: None,
             document_idle_seconds: 60,
             sockets_max: 16_384,
             document_sockets_max: 1_024,
-            document_bytes_max: 128 << 20,
+            document_bytes_max: memory.quota(),
             source: Source::default(),
         }
     }
@@ -477,6 +488,7 @@ impl RelayConfig {
             RelayConfigError::Text(place + &without_value(error.message()))
         })?;
         config.source.sets_wildcards = text.parse().is_ok_and(|table: toml::Table| table.contains_key("wildcards"));
+        config.follow_memory(&text.parse().unwrap_or_default());
         Ok(config)
     }
 
@@ -537,6 +549,9 @@ impl RelayConfig {
         let totals = [self.documents_max, self.documents_open_max, self.sockets_max, self.document_sockets_max];
         if totals.contains(&0) || self.document_bytes_max == 0 || clients.iter().any(none) {
             return no("a limit must not be 0".to_owned());
+        }
+        if self.memory_bytes.is_some_and(|bytes| bytes < memory::MEMORY_BYTES_MIN) {
+            return no("`memory_bytes` is in bytes, and must be at least 32 MiB".to_owned());
         }
         let is_weak = |peer: &RelayPeer| peer.tokens.is_empty() || peer.tokens.iter().any(|token| token.len() < 16);
         if let Some(peer) = self.peers.iter().find(|peer| is_weak(peer)) {

@@ -3,6 +3,7 @@
 mod channels;
 mod forward;
 mod handshake;
+mod intake;
 mod recheck;
 mod throttle;
 
@@ -23,6 +24,7 @@ use tracing::field::{Empty, display};
 use tracing::{Instrument as _, Span, info_span};
 
 use self::handshake::Asked;
+use self::intake::Intake;
 use self::recheck::Changes;
 use self::throttle::{Backlog, ClientThrottle};
 use crate::drive::net::websocket::{self, Alive, Ear, FRAME_BYTES, Link, PACE, mux};
@@ -369,17 +371,22 @@ impl Connections {
         });
         let backlog = (!connection.pass.is_relay).then(|| Backlog::new(&self.documents.budget));
         let throttle = ClientThrottle { connection, share: &permit.share, guest, settings: &self.settings, backlog };
+        let intake = match Intake::new(&throttle, guest, access == Access::Serve, &self.documents.budget).await {
+            Ok(intake) => intake,
+            Err(shortage) => return Some(shortage.into()),
+        };
         let (outgoing, incoming) = link.split();
         let outgoing = outgoing.with(|message| ready(Ok(throttle.count(connection.adapt(message)))));
         let frames = stream::once(ready(Ok(connection.open.clone()))).chain(websocket::frames_in(incoming));
         let reason = tokio::select! {
-            ended = tcp::run(core, frames, websocket::frames_out(outgoing), prepare, &throttle) => {
+            ended = tcp::run(core, frames, websocket::frames_out(outgoing), prepare, &intake) => {
                 debug!(?ended, "link ended");
                 // A document is closed while other relays are in it, if they came for a vote.
                 (core.is_closed() && !connection.pass.is_relay).then_some(CloseReason::STORE_FAILED)
             }
             reason = self.over(connection, changes) => Some(reason),
             reason = throttle.evicted() => Some(reason),
+            reason = intake.refused() => Some(reason),
         };
         let seconds = entered.elapsed().as_secs();
         match reason {

@@ -1,5 +1,7 @@
 //! The documents of a relay: opening and closing them, who is in them, their versions, their deletion, and webhooks.
 
+mod admission;
+pub(crate) mod charge;
 mod deletion;
 mod dirty;
 pub(crate) mod open;
@@ -17,6 +19,7 @@ use crdt_core::Document;
 use futures_util::future::BoxFuture;
 use tokio::task::spawn_blocking;
 
+use self::admission::Admission;
 use self::open::{OpenDocuments, Who};
 use self::rooms::{Place, Rooms};
 use self::versions::Versions;
@@ -28,6 +31,7 @@ use crate::relay::auth::access::{Access, Pass};
 use crate::relay::base::blocking::Blocking;
 use crate::relay::base::budget::Budget;
 use crate::relay::base::close_reason::CloseReason;
+use crate::relay::base::memory_limit::MemoryLimit;
 use crate::relay::base::token_bucket::{Rate, TokenBucket};
 use crate::relay::config::RelayConfig;
 use crate::relay::storage::repository::Repository;
@@ -69,6 +73,7 @@ pub(crate) struct Documents {
     pub(crate) rooms: Arc<Rooms>,
     pub(crate) versions: Arc<Versions>,
     pub(crate) budget: Budget,
+    pub(crate) admission: Arc<Admission>,
     /// For short reads of the store.
     pub(crate) reading: Blocking,
     warnings: Watch<TokenBucket>,
@@ -87,8 +92,11 @@ impl Documents {
         // With a database, each waits for a flush.
         let reading = Blocking::new(if repository.lease().is_some() { 16 } else { 2 });
         let open = OpenDocuments::new(opener, config.documents_open_max, replication);
+        let admission = Admission::new(Arc::clone(&repository), versions.budget.clone());
+        open.admit_by(&admission);
         let documents = Self {
             open,
+            admission,
             repository,
             rooms,
             budget: versions.budget.clone(),
@@ -103,7 +111,7 @@ impl Documents {
 
     pub(crate) fn follow(&self, config: &RelayConfig) {
         self.repository.follow(config);
-        self.budget.set_max(config.requests_memory_bytes);
+        self.budget.set_limits(MemoryLimit(config.memory_limit()), config.requests_memory_bytes);
         self.versions.settings.update(|settings| *settings = config.versions);
     }
 

@@ -274,6 +274,15 @@ impl<S: Model> Exchange<S> {
         }
     }
 
+    /// The entries that have come, outside a transfer.
+    #[cfg(feature = "relay")]
+    pub(super) fn arrived(&self) -> Option<&S::Delta> {
+        match &self.phase {
+            Phase::Asked { leg, .. } | Phase::Answered { leg, .. } => Some(&leg.entries),
+            _ => None,
+        }
+    }
+
     /// Bytes of entries that came.
     #[cfg(feature = "sim")]
     pub(super) fn bytes(&self) -> usize {

@@ -51,6 +51,11 @@ impl<S: Model> Staged<S> {
         Amount { bytes: self.bytes, entries: self.entries.entry_count() }
     }
 
+    #[cfg(feature = "relay")]
+    pub(super) fn entries(&self) -> &S::Delta {
+        &self.entries
+    }
+
     pub(super) fn dots(&self) -> &DotSet {
         self.entries.own()
     }

@@ -67,7 +67,7 @@ pub(crate) const PUSH: u8 = 2;
 #[cfg(feature = "tcp")]
 const HAVE: u8 = 3;
 #[cfg(feature = "relay")]
-const ENTRIES: u8 = 11;
+pub(crate) const ENTRIES: u8 = 11;
 #[cfg(feature = "tcp")]
 const GOSSIP: u8 = 25;
 
@@ -109,6 +109,12 @@ pub(crate) fn is_notice(frame: &[u8]) -> bool {
 #[cfg(feature = "relay")]
 pub(crate) fn may_ask_for_data(frame: &[u8]) -> bool {
     !matches!(frame, [_, OPEN | PUSH | HAVE | ENTRIES | GOSSIP | HEARD, ..])
+}
+
+/// Whether this frame may carry entries or records, or a part of some.
+#[cfg(feature = "relay")]
+pub(crate) fn may_bring_data(frame: &[u8]) -> bool {
+    matches!(frame, [_, PUSH | ENTRIES | long::PART, ..])
 }
 
 /// Encodes messages as frames for one link.

@@ -28,6 +28,8 @@ use self::signals::{Signal, Signals};
 const THREADS_MAX: usize = 1 << 20;
 
 fn main() -> std::io::Result<ExitCode> {
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    memory::fit_allocator(RelayConfig::default().memory_limit());
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().max_blocking_threads(THREADS_MAX).build()?;
     let code = runtime.block_on(command());
     // All is stored by now. A webhook that hangs is sent again after the next start.

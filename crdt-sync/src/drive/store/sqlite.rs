@@ -150,6 +150,16 @@ impl Backend for Sqlite {
         self.look(|tables| tables.entries(document, &tail, numbers, each))
     }
 
+    fn size(&self, document: ScopeId) -> Stored<u64> {
+        let tails = self.tails.read(|tails| tails.only(document));
+        self.look(|tables| Ok(tables.size_and_time(document, &tails).map_or(0, |(bytes, _)| bytes)))
+    }
+
+    fn scan(&self, document: ScopeId, each: Each<'_>) -> Stored<()> {
+        let tails = self.tails.read(|tails| tails.only(document));
+        self.look(|tables| tables.scan(document, &tails, each))
+    }
+
     fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
         self.look(|tables| tables.claims(document))
     }

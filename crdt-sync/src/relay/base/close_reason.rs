@@ -5,6 +5,7 @@ use std::fmt;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 
+use super::budget::Shortage;
 use crate::drive::net::websocket::NOT_LET_IN;
 
 /// Clients tell three kinds apart by the code: 4001 says that coming again changes nothing, 4002 that a new token is
@@ -44,6 +45,13 @@ impl CloseReason {
         Self::new(1013, "full", "the relay has no room for this document now: try again later");
     pub(crate) const BUSY: Self =
         Self::new(1013, "busy", "the relay is short of memory, and this client reads too slowly: connect again");
+    pub(crate) const MEMORY_SHORT: Self =
+        Self::new(1013, "busy", "the relay has used up its memory (`memory_bytes`): try again later");
+    pub(crate) const MEMORY_LIMIT: Self = Self::new(
+        1013,
+        "memory_limit",
+        "the document is too large for the relay's memory: its operator has to raise `memory_bytes`",
+    );
     pub(crate) const STORE_FULL: Self =
         Self::new(1013, "full", "the relay can store no more documents: its operator has to raise `documents_max`");
     pub(crate) const OWNER_UNREACHABLE: Self =
@@ -83,6 +91,12 @@ impl CloseReason {
 
     pub(crate) fn frame(self) -> CloseFrame {
         CloseFrame { code: self.code.into(), reason: self.text.into() }
+    }
+}
+
+impl From<Shortage> for CloseReason {
+    fn from(shortage: Shortage) -> Self {
+        if shortage == Shortage::Busy { Self::MEMORY_SHORT } else { Self::MEMORY_LIMIT }
     }
 }
 

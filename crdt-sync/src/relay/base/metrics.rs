@@ -4,12 +4,19 @@ use metrics::{Unit, counter, describe_counter, describe_gauge, describe_histogra
 
 /// Each reason for a refusal, as its label.
 const REASONS: &str = "address_connections address_documents address_new_documents busy connections deleted document_connections \
-    document_readers early expired full incomplete moved newer_type not_ours origin outdated owner_unreachable replaced rules_changed \
+    document_readers early expired full incomplete memory_limit moved newer_type not_ours origin outdated owner_unreachable replaced rules_changed \
     shutdown silent store_failed token_connections token_documents token_new_documents unauthorized unchecked";
 const STATUSES: &str = "200 204 304 400 401 403 404 405 408 409 410 412 413 415 422 429 500 503";
 
 pub(crate) fn count_refused(reason: &'static str) {
     counter!("crdt_relay_refused", "reason" => reason).increment(1);
+}
+
+pub(crate) fn report_memory(usage: &super::budget::Usage) {
+    gauge!("crdt_relay_memory_limit_bytes").set(usage.limit_bytes.unwrap_or(0) as f64);
+    gauge!("crdt_relay_memory_account_bytes").set(usage.account_bytes.unwrap_or(0) as f64);
+    gauge!("crdt_relay_memory_used_bytes").set(usage.used_bytes as f64);
+    gauge!("crdt_relay_requests_memory_bytes").set(usage.requests_bytes as f64);
 }
 
 /// Starts each series at 0, as Prometheus sees no increase in one that begins at 1.
@@ -32,6 +39,9 @@ pub(crate) fn register() {
     {
         gauge!(format!("crdt_relay_{name}")).increment(0);
     }
+    for name in ["limit", "account", "used"] {
+        gauge!(format!("crdt_relay_memory_{name}_bytes")).increment(0);
+    }
     let _ = (histogram!("crdt_relay_store_seconds"), histogram!("crdt_relay_request_seconds"));
 }
 
@@ -45,6 +55,9 @@ fn describe() {
     describe_gauge!("crdt_relay_documents_kept", Unit::Count, "Documents on disk.");
     describe_gauge!("crdt_relay_documents_memory_bytes", Unit::Bytes, "Estimated memory of the open documents.");
     describe_gauge!("crdt_relay_requests_memory_bytes", Unit::Bytes, "Memory that requests and syncs hold.");
+    describe_gauge!("crdt_relay_memory_limit_bytes", Unit::Bytes, "Memory that the process may have; 0 if unknown.");
+    describe_gauge!("crdt_relay_memory_account_bytes", Unit::Bytes, "The part of it that documents and work may take.");
+    describe_gauge!("crdt_relay_memory_used_bytes", Unit::Bytes, "The part of the account that is taken.");
     describe_gauge!("crdt_relay_complete", Unit::Count, "1 if the relay has all that its peers have listed.");
     describe_gauge!("crdt_relay_documents_missing", Unit::Count, "Documents that are still to be copied from peers.");
     describe_gauge!("crdt_relay_voters_voting", Unit::Count, "Voters that are in reach and vote on new documents.");

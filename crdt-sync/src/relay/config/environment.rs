@@ -104,7 +104,7 @@ impl Variables {
         merge(&mut settings, self.settings.clone());
         let sets_wildcards = settings.contains_key("wildcards");
         let mut config: RelayConfig =
-            settings.try_into().map_err(|error: toml::de::Error| match RelayConfig::parse(text) {
+            settings.clone().try_into().map_err(|error: toml::de::Error| match RelayConfig::parse(text) {
                 // Only the file alone has lines.
                 Err(in_file) if in_file.to_string().ends_with(&without_value(error.message())) => in_file,
                 _ => {
@@ -113,6 +113,7 @@ impl Variables {
                 }
             })?;
         config.source.sets_wildcards = sets_wildcards;
+        config.follow_memory(&settings);
         Ok(config)
     }
 }

@@ -42,6 +42,7 @@ impl Documents {
             Ok(true)
         };
         let deleted = self.open.while_closed(document, delete).await;
+        self.admission.forget(document);
         deleted.unwrap_or_else(|| Err(std::io::Error::other("the relay is closed").into()))
     }
 }

@@ -1,14 +1,17 @@
 //! Which documents are open, and who is in them.
 
+pub(crate) mod memory;
+
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use crdt_core::Document;
 use futures_util::{StreamExt as _, stream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use super::admission::Admission;
 use super::dirty::{Dirty, Marker};
 use super::presence::Presence;
 use super::rooms::Rooms;
@@ -40,6 +43,9 @@ const BATCH_EVERY: Duration = Duration::from_millis(50);
 /// The newest records of a document that stay in memory, where they take several times their bytes. The store has the others.
 const LOG_MEMORY_BYTES: usize = 4 << 10;
 
+/// The log of a document is at most one of so many parts of the account, as loads and compactions hold all of it.
+const LOG_PART: usize = 24;
+
 /// So many frames that wait for one document hold memory: one is read, and one is next. A busy document leaves the rest to others.
 const FRAMES_WITH_MEMORY_MAX: usize = 2;
 
@@ -58,6 +64,7 @@ pub(crate) struct OpenDocuments(Arc<Table>);
 struct Table {
     opener: Arc<Opener>,
     opening: Blocking,
+    admission: OnceLock<Arc<Admission>>,
     /// One permit for each document that may be open.
     room: Arc<Semaphore>,
     replication: Arc<dyn Replication>,
@@ -287,6 +294,7 @@ pub(super) fn opener(
             // `Rooms` limits them, and tells the client.
             config.limits.links_max = usize::MAX;
             config.limits.log_memory_bytes_max = LOG_MEMORY_BYTES;
+            config.limits.log_bytes_max = config.limits.log_bytes_max.min(versions.budget.max() / LOG_PART);
             config.timing.batch_every = BATCH_EVERY;
             // A batch gathers acknowledgements already. If they leave with its edits, a client wakes up once for both.
             config.timing.announce_after = Duration::ZERO;
@@ -311,6 +319,7 @@ impl OpenDocuments {
         Self(Arc::new(Table {
             opener,
             opening: Blocking::new(OPENING_MAX),
+            admission: OnceLock::new(),
             room,
             replication,
             dirty: Dirty::default(),
@@ -519,6 +528,7 @@ impl Table {
     }
 
     async fn enter_at(&self, place: &Place, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
+        let since = Instant::now();
         let mut place = place.0.lock().await;
         if self.places(|places| places.is_none()) {
             return Ok(None);
@@ -531,12 +541,20 @@ impl Table {
             drop(end(gone).await);
         }
         let Some(room) = self.room().await else { return Ok(None) };
+        let _loading = match self.admission.get() {
+            Some(admission) => match admission.admit(scope, since).await? {
+                None => return Ok(None),
+                loading => loading,
+            },
+            None => None,
+        };
         let (opener, marker) = (Arc::clone(&self.opener), self.dirty.marker(scope));
         let open =
             move || opener(scope)?.map(|new| Statistics::of(&new.0, marker).map(|known| (new, known))).transpose();
         let opened = self.opening.run(open).await.map_err(|panic| NodeError::StoreFailed(panic.to_string()))??;
         let Some(node) = opened else { return Ok(None) };
         let opened = place.insert(Opened::new(scope, node, room, self));
+        self.admission.get().iter().for_each(|admission| opened.statistics.charge.attach(&admission.budget));
         Ok(Some(opened.welcome(who, &self.dirty)))
     }
 

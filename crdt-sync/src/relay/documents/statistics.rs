@@ -7,6 +7,7 @@ use crdt_core::codec::DEPTH_MAX;
 use crdt_core::{Causal, Document, DotStore as _};
 
 use super::RelayNode;
+use super::charge::Charge;
 use super::dirty::Marker;
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::Observer;
@@ -14,13 +15,16 @@ use crate::drive::core::watch::Watch;
 use crate::terms::{NodeError, Steady};
 
 /// About what a node without data takes.
-const EMPTY_BYTES: usize = 32 << 10;
+pub(super) const EMPTY_BYTES: usize = 32 << 10;
 /// Weighing walks the whole state. The pause after it is so many times as long.
 const PAUSE_FACTOR: u32 = 200;
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Default)]
-pub(crate) struct Statistics(Arc<Watch<Known>>);
+pub(crate) struct Statistics {
+    known: Arc<Watch<Known>>,
+    pub(super) charge: Charge,
+}
 
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Known {
@@ -43,26 +47,38 @@ impl Statistics {
     }
 
     pub(crate) fn known(&self) -> Known {
-        self.0.read(|known| *known)
+        self.known.read(|known| *known)
     }
 
     /// Has a worker weigh the document again, if it has changed. Returns whether the estimate is up to date.
     pub(crate) fn refresh(&self, node: &RelayNode) -> bool {
         let changes = node.core.changes.read(|count| *count);
-        let is_due = |(covered, next): &mut (u64, Instant)| *covered != changes && *next <= Instant::now();
-        if self.0.update(|known| known.weighed.take_if(is_due)).is_some() {
+        let is_provisional = self.charge.is_provisional();
+        let is_due =
+            |(covered, next): &mut (u64, Instant)| (*covered != changes || is_provisional) && *next <= Instant::now();
+        if self.known.update(|known| known.weighed.take_if(is_due)).is_some() {
             let (statistics, core) = (self.clone(), Arc::clone(&node.core));
             node.core.driver().post(move |_| core.read(|replica| statistics.weigh(replica, changes)));
         }
-        self.known().weighed.is_some_and(|(covered, _)| covered == changes)
+        !is_provisional && self.known().weighed.is_some_and(|(covered, _)| covered == changes)
+    }
+
+    /// Has a worker weigh the document without the usual pause, unless the estimate is up to date.
+    pub(super) async fn weigh_now(&self, node: &RelayNode) {
+        let changes = node.core.changes.read(|count| *count);
+        if self.charge.is_provisional() || self.known().weighed.is_none_or(|(covered, _)| covered != changes) {
+            let (statistics, core) = (self.clone(), Arc::clone(&node.core));
+            node.core.driver().call(move |_| core.read(|replica| statistics.weigh(replica, changes))).await;
+        }
     }
 
     fn weigh(&self, replica: &AnyReplica, changes: u64) {
         let (start, stats) = (Instant::now(), replica.stats());
         let log = stats.log_bytes.min(replica.config().limits.log_memory_bytes_max);
         let bytes = EMPTY_BYTES + state_bytes(replica.data::<Document>()) + log + stats.parked_bytes;
+        self.charge.settle(bytes, replica.unmerged());
         let next = Instant::now() + PAUSE_MAX.min(start.elapsed() * PAUSE_FACTOR);
-        self.0.update(|known| (known.bytes, known.weighed) = (bytes, Some((changes, next))));
+        self.known.update(|known| (known.bytes, known.weighed) = (bytes, Some((changes, next))));
     }
 }
 
@@ -83,7 +99,7 @@ struct Observing {
 impl Observer for Observing {
     fn settled(&mut self, replica: &AnyReplica) -> Option<Steady> {
         self.statistics
-            .0
+            .known
             .update(|known| (known.is_empty, known.stands) = (replica.received().is_empty(), replica.stands()));
         self.marker.mark();
         None

@@ -59,6 +59,8 @@ pub(crate) enum Trouble {
     Full,
     /// Other requests have the memory.
     Busy,
+    /// The relay's whole memory is too small for the work.
+    MemoryLimit,
     /// They are damaged, or of a newer release.
     Unreadable(StorageFault),
     Node(NodeError),

@@ -11,6 +11,7 @@ use tokio::task::spawn_blocking;
 
 use super::Api;
 use super::reply::Reply;
+use crate::relay::base::budget::WAIT_MAX;
 use crate::relay::config::RelayConfig;
 use crate::relay::storage::BackedUp;
 use crate::terms::StorageError;
@@ -18,12 +19,25 @@ use crate::terms::StorageError;
 /// In the data folder.
 const FOLDER: &str = "backup.partial";
 const PIECE_BYTES: u64 = 256 << 10;
+/// The memory for compacting one small document. Larger ones are copied entry by entry.
+const COPY_BYTES: usize = 16 << 20;
 
 impl Api {
     pub(super) async fn send_backup(&self, config: &RelayConfig) -> Result<Response, Reply> {
         let turn = Arc::clone(&self.backups).try_acquire_owned();
         let turn = turn.map_err(|_| Reply::problem(429, "backup_running", "another backup is under way"))?;
         let config = self.documents.repository.in_place_of(config);
+        // From a database, each document comes in one piece.
+        let _largest = if config.postgres.is_some() {
+            let listed = config.clone();
+            let kept = self.documents.repository.run(move |_| Ok(listed.kept()?)).await?;
+            let largest = kept.iter().map(|document| document.bytes).max().unwrap_or(0);
+            let bytes = largest.saturating_add(largest / 2).try_into().unwrap_or(usize::MAX);
+            Some(self.documents.budget.reserve_for_load(bytes, std::time::Instant::now() + WAIT_MAX).await?)
+        } else {
+            None
+        };
+        let _copies = self.documents.budget.held(COPY_BYTES);
         let ((file, bytes, BackedUp { written, left_out, damaged_versions }), turn) =
             self.documents.repository.run(move |_| Ok((write(&config)?, turn))).await?;
         for (document, error) in &left_out {

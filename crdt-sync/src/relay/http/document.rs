@@ -25,6 +25,7 @@ use crate::relay::base::budget::{Reservation, Shortage};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::base::idempotency::{Hash, IdempotencyKey, IdempotencyKeys};
 use crate::relay::cluster::owner::{self, Way};
+use crate::relay::documents::open::memory::Input;
 use crate::relay::documents::open::{Guest, Who};
 use crate::relay::documents::versions::State;
 use crate::terms::{Ack, Level, NodeError, ScopeId, Token};
@@ -86,6 +87,7 @@ impl Api {
                 let guest = self.guest_of_existing(id, &token).await?;
                 let (budget, bytes) =
                     (self.documents.budget.clone(), guest.memory_bytes().saturating_mul(BYTES_PER_READ_BYTE));
+                budget.check(guest.memory_bytes(), bytes)?;
                 // It waits for room now, but takes none before it has its level: that may take a minute.
                 drop(budget.reserve_capped(bytes).await?);
                 let reserve = move || budget.try_reserve(bytes);
@@ -94,6 +96,10 @@ impl Api {
             Action::Patch { body, key, majority } => {
                 let (_place, (patch, memory)) = (place?, self.parse(&body).await?);
                 let guest = self.guest(id).await?;
+                if !patch.only_removes() {
+                    guest.room_to_grow(Input::Edit, 0).await.map_err(cannot_grow)?;
+                }
+                let memory = guest.charge().growth_within(memory);
                 let is_commit = level.asks_quorum() && (!condition.is_empty() || patch.has_test());
                 let write = Write { condition, ..self.write(id, key, &body, majority, within)? };
                 let work = in_session(guest, token, move |session| {
@@ -355,6 +361,11 @@ pub(super) fn unread<R>(error: ReadError<R>) -> Reply {
         ReadError::Node(error) => error.into(),
         missed => not_yet(missed),
     }
+}
+
+fn cannot_grow(shortage: Shortage) -> Reply {
+    let limit = CloseReason::MEMORY_LIMIT;
+    if shortage == Shortage::Limit { Reply::problem(413, limit.why, limit) } else { shortage.into() }
 }
 
 pub(super) fn not_found() -> Reply {

@@ -155,6 +155,14 @@ impl Patch {
         self.ops.iter().any(|op| matches!(op, Op::Test { .. }))
     }
 
+    /// Whether it leaves the document no larger, apart from tombstones.
+    pub(super) fn only_removes(&self) -> bool {
+        self.ops.iter().all(|op| match op {
+            Op::Splice { value, .. } => value.as_ref().is_none_or(String::is_empty),
+            op => matches!(op, Op::Remove { .. } | Op::Discard { .. } | Op::Test { .. }),
+        })
+    }
+
     /// The most memory that applying takes, beside that of the patch itself.
     pub(super) fn memory_bytes(&self) -> usize {
         let of_op = |op: &Op| {

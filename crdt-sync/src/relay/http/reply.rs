@@ -145,7 +145,10 @@ impl From<NodeError> for Reply {
 impl From<Shortage> for Reply {
     fn from(shortage: Shortage) -> Self {
         match shortage {
-            Shortage::Busy => Self::problem(503, "busy", "other requests use the relay's memory; nothing has changed"),
+            Shortage::Busy => {
+                Self::problem(503, "busy", "others use the relay's memory (`memory_bytes`); nothing has changed")
+            }
+            Shortage::Limit => CloseReason::MEMORY_LIMIT.into(),
             Shortage::TooLarge { bytes, max } => Self::too_large(format_args!(
                 "this may take {bytes} bytes of memory, and `requests_memory_bytes` is {max}: split it"
             )),

@@ -30,6 +30,8 @@ const WEIGHT_MAX: usize = 256 << 20;
 /// So many times the memory of a read go into a comparison of two states, and into an edit of a whole one.
 const TO_COMPARE: usize = 3;
 const TO_EDIT: usize = 6;
+/// A fork holds its encoded state so many times on the way to the store.
+const FORK_COPIES: usize = 8;
 
 impl Api {
     /// First waits as a read does.
@@ -86,7 +88,7 @@ impl Api {
             Wish::Restore { id, except, key, majority } => {
                 let write = self.write(document, key, &json!(["restore", id, except]).to_string(), majority, within)?;
                 // A repetition makes no edit, and its version may be gone.
-                let (old, _memory) = if write.is_repeated() {
+                let (old, memory) = if write.is_repeated() {
                     None
                 } else {
                     Some(
@@ -96,6 +98,7 @@ impl Api {
                     )
                 }
                 .unzip();
+                let _growth = memory.map(|memory| guest.charge().growth_within(memory));
                 restore(guest, token, write, old, except).await
             }
         }
@@ -103,14 +106,18 @@ impl Api {
 
     /// Makes a state the content of a new document.
     pub(super) async fn adopt(&self, document: ScopeId, state: String) -> Outcome {
-        let bytes = state.len().saturating_mul(BYTES_PER_STORED_BYTE * TO_COMPARE);
-        let _memory = self.documents.budget.reserve_capped(bytes).await?;
+        let budget = &self.documents.budget;
+        // However small its entries are, the state was that of a document which a relay could hold.
+        let most = state.len().saturating_mul(BYTES_PER_STORED_BYTE * TO_COMPARE).min(budget.document_max() * 4);
+        let memory = budget.reserve_capped(most.max(state.len().saturating_mul(FORK_COPIES))).await?;
         let decode = move || State::decode_within(&STANDARD.decode(state).ok()?, own_limits()).ok();
         let state = self.documents.versions.threads.run(decode).await.ok().flatten();
         let state =
             state.ok_or_else(|| Reply::unavailable("the relay that runs the new document can't read the version"))?;
         let quota = self.settings.borrow().config.document_bytes_max;
-        in_session(self.guest(document).await?, Token::new(document), move |mut session| {
+        let guest = self.guest(document).await?;
+        let _growth = guest.charge().growth_within(memory);
+        in_session(guest, Token::new(document), move |mut session| {
             let adopt = async move {
                 Arc::clone(&session.node.core).change(|replica, now| {
                     replica.set_quota(quota);
@@ -260,6 +267,7 @@ impl From<Trouble> for Reply {
                 Self::problem(404, "no_versions", "this relay keeps no versions; the table [versions] switches them on")
             }
             Trouble::Busy => Shortage::Busy.into(),
+            Trouble::MemoryLimit => Shortage::Limit.into(),
             Trouble::Empty => not_found(),
             Trouble::Full => {
                 Self::problem(413, "versions_full", "this version and the named ones exceed the limits: delete one")

@@ -19,6 +19,9 @@ use crate::storage::parts::{Unnamed, free_name};
 use crate::storage::{Loaded, RedbStorage};
 use crate::terms::{ScopeId, StorageError, StorageFault};
 
+/// A backup compacts a document in memory up to this stored size. It copies a larger one entry by entry.
+const COMPACTED_BYTES_MAX: u64 = 4 << 20;
+
 /// The result of [`RelayConfig::backup_intact`].
 #[derive(Debug)]
 #[non_exhaustive]
@@ -82,6 +85,26 @@ impl Moved {
     }
 }
 
+/// Adds a document to a backup, and returns whether its versions are damaged. The inner error is that of reading it.
+fn copy(from: &dyn Reading, to: &mut Tables<'_>, document: ScopeId) -> Stored<Stored<bool>> {
+    if from.size(document) <= COMPACTED_BYTES_MAX {
+        return match Moved::read(from, document) {
+            Ok(copy) => copy.write(to, document).map(|()| Ok(copy.has_damaged_versions())),
+            Err(fault) => Ok(Err(fault)),
+        };
+    }
+    let (mut versions, mut claims) = (None, None);
+    let read = to.create_from(document, |each| {
+        (versions, claims) = (or_damage(from.versions(document))?, from.claims(document)?);
+        from.scan(document, each)
+    })?;
+    if read.is_ok() {
+        to.set_versions(document, versions.as_deref())?;
+        to.set_claims(document, claims.as_deref())?;
+    }
+    Ok(read.map(|()| versions.is_some_and(|bytes| bytes.is_empty())))
+}
+
 impl RelayConfig {
     /// Writes all documents to a new file, and returns their number. The relay may run meanwhile. The backup has every edit that
     /// was acknowledged before the call. The file appears under its name only when it is complete.
@@ -128,11 +151,8 @@ impl RelayConfig {
                     if backup.head(document)?.is_some() {
                         backup.remove(document, to).map_err(at(to))?;
                     }
-                    match Moved::read(from, document) {
-                        Ok(copy) => {
-                            damaged_versions.extend(copy.has_damaged_versions().then_some(document));
-                            copy.write(&mut backup, document).map_err(at(to))?;
-                        }
+                    match copy(from, &mut backup, document).map_err(at(to))? {
+                        Ok(has_damaged_versions) => damaged_versions.extend(has_damaged_versions.then_some(document)),
                         Err(fault) => {
                             unread.extend(from.of_document(fault)?.map(|fault| (document, at(store.path())(fault))));
                         }

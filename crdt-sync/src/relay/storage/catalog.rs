@@ -5,11 +5,14 @@ use std::path::Path;
 
 use crdt_core::DotSet;
 
+use super::content::Replay;
+use super::entry::Entry;
 use super::folder::{look, whole};
 use super::repository::Repository;
 use super::sqlite::tables::{Tables, Tails};
 use super::sqlite::{Host, Sqlite, file};
 use super::{Stored, Trust};
+use crate::storage::Batch;
 use crate::terms::{ScopeId, StorageError, StorageFault};
 
 /// The store at one moment.
@@ -21,12 +24,16 @@ pub(crate) struct Catalog<'s> {
 impl Catalog<'_> {
     /// The received dots and the frontier of a stored document. A damaged one has none.
     pub(crate) fn peek(&self, document: ScopeId) -> Stored<Option<(DotSet, DotSet)>> {
-        match self
-            .store
-            .head(document)
-            .and_then(|head| head.map(|_| self.store.replay(document, self.tails)).transpose())
-        {
-            Ok(replay) => Ok(replay.map(|replay| replay.loaded()).map(|loaded| (loaded.received, loaded.frontier))),
+        let mut sets = Replay::default();
+        // Without the rows and the log, a document of any size fits in memory.
+        let mut take = |_: u64, bytes: &[u8]| -> Stored<()> {
+            let Batch { received, withdrawn, frontier, .. } = Entry::decode(bytes)?.batch;
+            sets.apply(Entry::of(Batch { received, withdrawn, frontier, ..Batch::default() }));
+            Ok(())
+        };
+        let head = self.store.head(document);
+        match head.and_then(|head| head.map(|_| self.store.scan(document, self.tails, &mut take)).transpose()) {
+            Ok(found) => Ok(found.map(|()| sets.loaded()).map(|loaded| (loaded.received, loaded.frontier))),
             Err(StorageFault::Damaged(_) | StorageFault::Foreign(_)) => Ok(Some(Default::default())),
             Err(fault) => Err(fault),
         }

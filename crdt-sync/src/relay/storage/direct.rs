@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::content::Replay;
 use super::folder::Folder;
-use super::{Listed, Stored};
+use super::{Each, Listed, Stored};
 use crate::relay::config::RelayPostgres;
 use crate::terms::{ScopeId, StorageError, StorageFault};
 
@@ -63,6 +63,12 @@ pub(crate) trait Reading {
     fn tombstones(&self) -> Stored<Vec<ScopeId>>;
 
     fn replay(&self, document: ScopeId) -> Stored<Replay>;
+
+    /// The stored bytes of a document. They are 0 if that can't be told.
+    fn size(&self, document: ScopeId) -> u64;
+
+    /// Reads all entries of a document in order, or fails.
+    fn scan(&self, document: ScopeId, each: Each<'_>) -> Stored<()>;
 
     /// The entries of a damaged document that can still be read, in order.
     fn remains(&self, document: ScopeId) -> Stored<Vec<Vec<u8>>>;

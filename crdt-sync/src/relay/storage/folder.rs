@@ -9,7 +9,7 @@ use super::direct::{Added, Adding, Changing, Direct, Moved, Outcome, Reading};
 use super::files::Files;
 use super::sqlite::tables::{Tables, Tails};
 use super::sqlite::{file, room};
-use super::{Listed, Stored, Trust};
+use super::{Each, Listed, Stored, Trust};
 use crate::storage::RedbStorage;
 use crate::terms::{ScopeId, StorageError};
 
@@ -59,6 +59,14 @@ impl Reading for Moment<'_> {
 
     fn replay(&self, document: ScopeId) -> Stored<Replay> {
         self.tables.replay(document, &self.tails)
+    }
+
+    fn size(&self, document: ScopeId) -> u64 {
+        self.tables.size_and_time(document, &self.tails).map_or(0, |(bytes, _)| bytes)
+    }
+
+    fn scan(&self, document: ScopeId, each: Each<'_>) -> Stored<()> {
+        self.tables.scan(document, &self.tails, each)
     }
 
     fn remains(&self, document: ScopeId) -> Stored<Vec<Vec<u8>>> {

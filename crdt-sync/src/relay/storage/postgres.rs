@@ -300,6 +300,14 @@ impl Backend for Postgres {
         })
     }
 
+    fn size(&self, document: ScopeId) -> Stored<u64> {
+        Ok(self.tables.size(document)?.unwrap_or(0))
+    }
+
+    fn scan(&self, document: ScopeId, each: Each<'_>) -> Stored<()> {
+        self.tables.remains(document)?.map_or(Ok(()), |remains| remains.scan(each))
+    }
+
     fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
         self.tables.claims(document)
     }

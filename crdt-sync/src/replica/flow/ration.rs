@@ -29,6 +29,12 @@ impl<S: Model> Replica<S> {
         self.quota.measure::<S>(&self.state)
     }
 
+    /// The entries that unfinished repairs have brought.
+    #[cfg(feature = "relay")]
+    pub(crate) fn unmerged(&self) -> crate::repair::Amount {
+        self.delivery.repairs.unmerged()
+    }
+
     /// The body of [`check_quota`](Self::check_quota).
     pub(super) fn check_delta(&mut self, delta: &S::Delta) -> Result<(), OverQuota> {
         self.quota.check::<S>(&self.state, delta).map_err(|excess| excess.over)

@@ -3,6 +3,8 @@
 //! New entries of all documents go to the end of the journal. It has no index, so a flush writes a few pages however many documents
 //! it serves. A *sweep* moves them to the chunks of their documents, and empties the journal.
 
+mod streaming;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
@@ -223,11 +225,8 @@ impl Tables<'_> {
 
     /// A whole document.
     pub(crate) fn replay(&self, document: ScopeId, tails: &Tails) -> Stored<Replay> {
-        let head = self.head(document)?.ok_or_else(|| {
-            std::io::Error::new(std::io::ErrorKind::NotFound, format!("it has no document {document}"))
-        })?;
-        let (tail, mut replay) = (tails.of(document), Replay::default());
-        self.entries(document, tail, self.numbers(&head, tail), &mut |_, entry| replay.take(entry))?;
+        let mut replay = Replay::default();
+        self.scan(document, tails, &mut |_, entry| replay.take(entry))?;
         Ok(replay)
     }
 

@@ -11,7 +11,7 @@ use super::{Saved, State, Trouble, Versions, load, now_ms, own_limits};
 use crate::drive::core::later::Later;
 use crate::drive::core::watch::Watch;
 use crate::relay::base::blocking::Blocking;
-use crate::relay::base::budget::Reservation;
+use crate::relay::base::budget::{Budget, Holding, Reservation};
 use crate::relay::documents::RelayNode;
 use crate::relay::documents::statistics::state_bytes;
 use crate::relay::storage::Tenure;
@@ -23,6 +23,8 @@ const PAUSES_MAX: u32 = 10;
 /// The most memory that it takes to read or save a version: for each byte of the state in memory, and for each stored byte of them.
 const BYTES_PER_STATE_BYTE: usize = 4;
 pub(crate) const BYTES_PER_STORED_BYTE: usize = 200;
+/// Above one of so many parts of the account, that bound gives way to a closer estimate.
+const ROUGH_PART: usize = 4;
 
 /// Lets one at a time use the versions, until the document closes.
 pub(crate) struct VersionHistory {
@@ -51,7 +53,7 @@ pub(crate) struct VersionStore {
     keep: Retention,
     /// The time and the state of the opening, until the first save. After a crash, or if the document is older than the setting,
     /// no version has that state.
-    found: Option<(u64, Vec<u8>)>,
+    found: Option<(u64, Vec<u8>, Holding)>,
     /// The size of the versions in the store, once it is known.
     stored_bytes: Cell<Option<usize>>,
 }
@@ -69,6 +71,10 @@ impl VersionHistory {
             node.core.read(|replica| {
                 (replica.data::<Document>().live_len() > 0).then(|| (now_ms(), replica.data::<Document>().encode()))
             })
+        });
+        let found = found.map(|(time_ms, bytes)| {
+            let memory = all.budget.held(bytes.capacity());
+            (time_ms, bytes, memory)
         });
         let store = VersionStore {
             repository: Arc::clone(repository),
@@ -112,7 +118,7 @@ impl VersionHistory {
         let done = threads.run(move || {
             let store = turn.as_mut().ok_or(Trouble::Node(NodeError::Closed))?;
             store.keep = keep;
-            let memory = budget.reserve_blocking(store.memory_bytes().saturating_mul(times)).ok_or(Trouble::Busy)?;
+            let memory = budget.reserve_blocking(store.memory_bytes(times, &budget)?).map_err(|_| Trouble::Busy)?;
             work(store, memory)
         });
         done.await.map_err(|panic| Trouble::Node(NodeError::StoreFailed(panic.to_string())))?
@@ -152,6 +158,7 @@ impl VersionHistory {
         let why = match saved {
             Ok(()) | Err(Trouble::Off | Trouble::Empty | Trouble::Busy | Trouble::Node(NodeError::Closed)) => return,
             Err(Trouble::Full) => "it does not fit the limits of [versions] beside the named ones".to_owned(),
+            Err(Trouble::MemoryLimit) => "it needs more memory than `memory_bytes` allows".to_owned(),
             Err(Trouble::Unreadable(fault)) => fault.to_string(),
             Err(Trouble::Node(error)) => error.to_string(),
         };
@@ -194,8 +201,8 @@ impl Activity {
 }
 
 impl VersionStore {
-    /// An estimate. If the store fails here, the work itself reports that.
-    fn memory_bytes(&self) -> usize {
+    /// Estimates work that takes so many times the memory of a read. If the store fails here, the work itself reports that.
+    fn memory_bytes(&self, times: usize, budget: &Budget) -> Result<usize, Trouble> {
         let read = || {
             Some(
                 self.repository
@@ -208,8 +215,17 @@ impl VersionStore {
         };
         self.stored_bytes.set(self.stored_bytes.get().or_else(read));
         let state = self.node.core.read(|replica| state_bytes(replica.data::<Document>()));
-        let stored = self.stored_bytes.get().unwrap_or(0) + self.found.as_ref().map_or(0, |(_, bytes)| bytes.len());
-        stored.saturating_mul(BYTES_PER_STORED_BYTE).saturating_add(state * BYTES_PER_STATE_BYTE)
+        let stored = self.stored_bytes.get().unwrap_or(0) + self.found.as_ref().map_or(0, |(_, bytes, _)| bytes.len());
+        let most = stored.saturating_mul(BYTES_PER_STORED_BYTE).saturating_add(state * BYTES_PER_STATE_BYTE);
+        let mut bytes = most.saturating_mul(times);
+        if bytes > budget.max() / ROUGH_PART {
+            // Versions mostly hold the same kind of data as the document. A save has five copies of both, and a restore eight.
+            let encoded = self.node.core.read(|replica| replica.data::<Document>().encode().len());
+            let density = (state as f64 / encoded.max(1) as f64).clamp(1.0, BYTES_PER_STORED_BYTE as f64);
+            let both = ((stored as f64 * density) as usize).saturating_add(state);
+            bytes = both.saturating_mul(BYTES_PER_STATE_BYTE + (2 * times).div_ceil(3));
+        }
+        budget.check(state, bytes).map(|()| bytes).map_err(|_| Trouble::MemoryLimit)
     }
 
     /// The state, once it is on disk: after a crash, its dots could otherwise come to name other edits.
@@ -256,7 +272,7 @@ impl VersionStore {
         let newest = |saved: &Saved| saved.versions().last().map(|version| version.id);
         let mut saved = self.read()?;
         let before = newest(&saved);
-        if let Some((time_ms, bytes)) = &self.found
+        if let Some((time_ms, bytes, _)) = &self.found
             && let Ok(found) = State::decode_within(bytes, own_limits())
             && found.live() != state.live()
         {
@@ -290,7 +306,7 @@ impl VersionStore {
         let mut saved = self.read()?;
         // The next save would bring it back.
         if let Some(version) = saved.versions().find(|version| version.id == id) {
-            self.found.take_if(|(_, bytes)| {
+            self.found.take_if(|(_, bytes, _)| {
                 State::decode_within(bytes, own_limits()).is_ok_and(|found| found.live() == version.summary.live)
             });
         }

@@ -6,6 +6,7 @@
 /** @typedef {"store_lag_ms" | "worker_lag_ms" | "connections"} Series */
 /** @typedef {Record<Series, number> & { time: string }} Sample */
 /** @typedef {{ problem: string | null, warnings: string[], refused: Record<string, number>, connections: number, documents_kept: number | null, documents_open: number }} Status */
+/** @typedef {{ account_bytes: number | null, used_bytes: number }} Memory */
 
 const REFRESH_MS = 2_000;
 const SHOWN_MAX = 200_000;
@@ -82,13 +83,14 @@ function relayRow(/** @type {{ address: string, status: Status | null }} */ { ad
 }
 
 async function showStatus() {
-  /** @type {Status & { relays: { address: string, status: Status | null }[], clients: (Named & { writers: number, readers: number })[], samples: Sample[] }} */
+  /** @type {Status & { memory: Memory, relays: { address: string, status: Status | null }[], clients: (Named & { writers: number, readers: number })[], samples: Sample[] }} */
   const status = await get("status");
   const { problem, documents_kept: kept, documents_open: open, clients, samples, relays } = status;
   one("#relays").replaceChildren(...[{ address: "this one", status }, ...relays].map(relayRow));
   showMain(true);
   one("#problem").textContent = problem;
-  one("#summary").textContent = `${problem ? "not ready" : "ready"} · documents: ${kept ?? "?"} stored, ${open} open`;
+  const [used, account] = [status.memory.used_bytes, status.memory.account_bytes].map((bytes) => (bytes === null ? "?" : Math.round(bytes / 2 ** 20)));
+  one("#summary").textContent = `${problem ? "not ready" : "ready"} · memory: ${used} of ${account} MiB · documents: ${kept ?? "?"} stored, ${open} open`;
   for (const series of /** @type {const} */ (["store_lag_ms", "worker_lag_ms", "connections"])) draw(series, samples);
   // New rows would lose the focus.
   if (clientsShown === JSON.stringify(clients)) return;

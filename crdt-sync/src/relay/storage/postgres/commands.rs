@@ -10,7 +10,7 @@ use crate::relay::storage::admin::replayed;
 use crate::relay::storage::content::Replay;
 use crate::relay::storage::direct::{Added, Adding, Changing, Direct, Moved, Outcome, Reading};
 use crate::relay::storage::repository::DATABASE;
-use crate::relay::storage::{Backend as _, Listed, Stored, Trust, WriteMetadata, wait};
+use crate::relay::storage::{Backend as _, Each, Listed, Stored, Trust, WriteMetadata, wait};
 use crate::terms::{ScopeId, StorageFault};
 
 /// Each document is read at a moment of its own. Changes wait here until the command has succeeded.
@@ -43,6 +43,14 @@ impl Reading for Session<'_> {
     fn replay(&self, document: ScopeId) -> Stored<Replay> {
         let Remains { entries, damage } = self.found(document)?;
         damage.map_or_else(|| replayed(&entries), Err)
+    }
+
+    fn size(&self, document: ScopeId) -> u64 {
+        self.tables.size(document).ok().flatten().unwrap_or(0)
+    }
+
+    fn scan(&self, document: ScopeId, each: Each<'_>) -> Stored<()> {
+        self.found(document)?.scan(each)
     }
 
     fn remains(&self, document: ScopeId) -> Stored<Vec<Vec<u8>>> {

@@ -34,6 +34,13 @@ pub(crate) struct Remains {
     pub(crate) damage: Option<StorageFault>,
 }
 
+impl Remains {
+    /// Passes on all entries, or fails.
+    pub(super) fn scan(self, each: Each<'_>) -> Stored<()> {
+        self.damage.map_or_else(|| (0..).zip(self.entries).try_for_each(|(number, entry)| each(number, &entry)), Err)
+    }
+}
+
 pub(super) fn bytes(bytes: impl Into<Vec<u8>>) -> Value {
     value(bytes.into(), Type::BYTEA)
 }

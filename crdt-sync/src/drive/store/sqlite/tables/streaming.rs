@@ -1,0 +1,41 @@
+//! Reads and writes a document one entry at a time, so that it need not fit in memory.
+
+use super::{Tables, Tails};
+use crate::drive::store::{Each, Stored, Trust};
+use crate::terms::ScopeId;
+
+impl Tails {
+    /// A copy with the rows of one document.
+    pub(crate) fn only(&self, document: ScopeId) -> Self {
+        Self { rows: [(document, self.of(document).to_vec())].into(), bytes: 0 }
+    }
+}
+
+impl Tables<'_> {
+    /// Reads all entries of a document in order, or fails.
+    pub(crate) fn scan(&self, document: ScopeId, tails: &Tails, each: Each<'_>) -> Stored<()> {
+        let head = self.head(document)?.ok_or_else(|| {
+            std::io::Error::new(std::io::ErrorKind::NotFound, format!("it has no document {document}"))
+        })?;
+        let tail = tails.of(document);
+        self.entries(document, tail, self.numbers(&head, tail), each)
+    }
+
+    /// Adds a copy of a document with the entries that `scan` yields. The inner error is that of `scan`, and leaves no copy.
+    pub(crate) fn create_from(
+        &mut self,
+        document: ScopeId,
+        scan: impl FnOnce(Each<'_>) -> Stored<()>,
+    ) -> Stored<Stored<()>> {
+        let (mut head, mut written) = (self.create(document, &[], Trust::COPIED)?, Ok(()));
+        let read = scan(&mut |_, entry| {
+            if written.is_ok() {
+                let next = head.next;
+                written = self.stage(document, &mut head, next, &[entry.to_vec()]);
+            }
+            Ok(())
+        });
+        written?;
+        if read.is_ok() { self.set_head(document, &head) } else { self.erase(document) }.map(|()| read)
+    }
+}

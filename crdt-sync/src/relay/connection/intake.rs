@@ -1,0 +1,92 @@
+//! Counts a link in the account, and the data that it brings in that of its document.
+//!
+//! A link whose data finds no room is closed with the reason. Nothing of that data was acknowledged, so the sender keeps it.
+
+use std::future::pending;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use crate::drive::core::link::Outgoing;
+use crate::drive::core::watch::Watch;
+use crate::drive::net::tcp::Throttle;
+use crate::relay::base::budget::{Budget, Holding, Shortage};
+use crate::relay::base::close_reason::CloseReason;
+use crate::relay::documents::charge::Growth;
+use crate::relay::documents::open::Guest;
+use crate::relay::documents::open::memory::Input;
+use crate::wire::frame::{ENTRIES, may_bring_data, plain_len};
+
+/// About what an idle link takes, with its socket.
+const LINK_BYTES: usize = 28 << 10;
+/// A link asks for room after so many bytes of data. So typing hardly touches the account, and small deletions always pass.
+const UNCOUNTED_BYTES_MAX: usize = 8 << 10;
+/// Data takes so many times its bytes on the network at most.
+const BYTES_PER_FRAME_BYTE: usize = 64;
+/// Behind a large frame, more of them fill the link's input buffer.
+const FRAMES_BUFFERED: usize = 8;
+const BUFFER_BYTES_MAX: usize = 5 << 19;
+
+/// A throttle around another one.
+pub(super) struct Intake<'i, T> {
+    inner: &'i T,
+    guest: &'i Guest,
+    is_server: bool,
+    uncounted: AtomicUsize,
+    refusal: Watch<Option<CloseReason>>,
+    _link: Holding,
+}
+
+impl<'i, T> Intake<'i, T> {
+    pub(super) async fn new(
+        inner: &'i T,
+        guest: &'i Guest,
+        is_server: bool,
+        budget: &Budget,
+    ) -> Result<Self, Shortage> {
+        let link = Box::pin(budget.hold_for_connection(LINK_BYTES)).await?;
+        Ok(Self { inner, guest, is_server, uncounted: AtomicUsize::new(0), refusal: Watch::default(), _link: link })
+    }
+
+    /// Resolves when a frame has found no room.
+    pub(super) async fn refused(&self) -> CloseReason {
+        self.refusal.when(|refusal| *refusal).await
+    }
+
+    /// The bytes of data that the link has brought since it last asked for room, if it is time to ask again.
+    fn due(&self, frame: &[u8]) -> Option<usize> {
+        let bytes = may_bring_data(frame).then(|| plain_len(frame))?;
+        let before = self.uncounted.fetch_add(bytes, Ordering::Relaxed);
+        (before + bytes > UNCOUNTED_BYTES_MAX).then(|| self.uncounted.swap(0, Ordering::Relaxed))
+    }
+
+    /// Never resolves after a refusal.
+    async fn room(&self, frame: &[u8], bytes: usize) -> (Growth, Option<Holding>) {
+        let input = match frame {
+            _ if self.is_server => Input::FromServer,
+            [_, ENTRIES, ..] => Input::Upload,
+            _ => Input::Edit,
+        };
+        match self.guest.room_to_grow(input, BUFFER_BYTES_MAX.min(frame.len() * FRAMES_BUFFERED)).await {
+            Ok(buffer) => (self.guest.charge().growth(bytes * BYTES_PER_FRAME_BYTE), buffer),
+            Err(shortage) => {
+                self.refusal.update(|refusal| *refusal = Some(shortage.into()));
+                pending().await
+            }
+        }
+    }
+}
+
+impl<T: Throttle> Throttle for Intake<'_, T> {
+    type Permit = (Option<(Growth, Option<Holding>)>, T::Permit);
+
+    fn link_up(&self, link: &Outgoing) {
+        self.inner.link_up(link);
+    }
+
+    async fn admit(&self, frame: &[u8], records: u64) -> Self::Permit {
+        let room = match self.due(frame) {
+            Some(bytes) => Some(Box::pin(self.room(frame, bytes)).await),
+            None => None,
+        };
+        (room, self.inner.admit(frame, records).await)
+    }
+}

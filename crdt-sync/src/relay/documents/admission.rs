@@ -1,0 +1,204 @@
+//! Reserves the memory to load a document, before any of it is loaded.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use crdt_core::{Document, Dot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use super::statistics::{EMPTY_BYTES, state_bytes};
+use super::versions::history::BYTES_PER_STORED_BYTE;
+use super::versions::{State, own_limits};
+use crate::drive::core::watch::Watch;
+use crate::model::{StateOps, data_type};
+use crate::relay::base::budget::{Budget, Holding, Reservation, Shortage, WAIT_MAX};
+use crate::relay::base::close_reason::CloseReason;
+use crate::relay::storage::Stored;
+use crate::relay::storage::entry::Entry;
+use crate::relay::storage::repository::Repository;
+use crate::storage::{Stage, rows};
+use crate::terms::{ScopeId, StorageError};
+
+/// A load holds the stored bytes twice beside the state.
+const LOAD_COPIES: usize = 2;
+/// A document is surveyed only if it could take more than one of so many parts of the account.
+const UNSURVEYED_PART: usize = 64;
+/// A survey decodes so many bytes of rows at a time.
+const SAMPLE_BYTES: usize = 64 << 10;
+/// Each return of memory wakes all who wait for some. So openings wait for a turn first.
+const OPENINGS_MAX: usize = 32;
+/// An opening that has spent its time in queues still waits so long.
+const WAIT_MIN: Duration = Duration::from_millis(50);
+const REFUSALS_MAX: usize = 1_024;
+
+pub(crate) struct Admission {
+    repository: Arc<Repository>,
+    pub(super) budget: Budget,
+    turns: Arc<Semaphore>,
+    /// Documents whose last opening was refused.
+    refused: Watch<BTreeMap<ScopeId, Refusal>>,
+}
+
+#[derive(Clone, Copy)]
+struct Refusal {
+    shortage: Shortage,
+    stored: usize,
+    /// The memory of its state, if that was surveyed. Clients come again, and the store need not be read for each.
+    size: Option<usize>,
+}
+
+/// The memory of a load. Drop it once the open document is charged.
+pub(super) struct Loading {
+    _rows: Reservation,
+    _state: Holding,
+    _turn: Option<OwnedSemaphorePermit>,
+}
+
+impl Admission {
+    pub(super) fn new(repository: Arc<Repository>, budget: Budget) -> Arc<Self> {
+        Arc::new(Self { repository, budget, turns: Arc::new(Semaphore::new(OPENINGS_MAX)), refused: Watch::default() })
+    }
+
+    /// Returns `None` if memory is short; [`refusal`](Self::refusal) then says why. The caller has been waiting `since` then.
+    pub(super) async fn admit(&self, document: ScopeId, since: Instant) -> Result<Option<Loading>, StorageError> {
+        let turn = Arc::clone(&self.turns).acquire_owned().await.ok();
+        let size = move |repository: &Repository| {
+            repository.migrate(document)?;
+            repository.ask(|backend| backend.size(document))
+        };
+        let stored = self.repository.run(size).await?.try_into().unwrap_or(usize::MAX);
+        let earlier = self.refused.read(|all| all.get(&document).copied()).filter(|earlier| earlier.stored == stored);
+        let most = stored.saturating_mul(BYTES_PER_STORED_BYTE);
+        let mut size = earlier.and_then(|earlier| earlier.size);
+        size = size.or((most <= self.budget.max() / UNSURVEYED_PART).then_some(most));
+        let shortage = match self.reserve(document, stored, &mut size, since).await? {
+            Ok((rows, state)) => {
+                self.forget(document);
+                return Ok(Some(Loading { _rows: rows, _state: state, _turn: turn }));
+            }
+            Err(shortage) => shortage,
+        };
+        if shortage == Shortage::Limit && earlier.is_none_or(|earlier| earlier.shortage != shortage) {
+            warn!(%document, stored_bytes = stored, "{}", CloseReason::MEMORY_LIMIT);
+        }
+        self.refused.update(|all| {
+            if all.len() >= REFUSALS_MAX {
+                all.pop_first();
+            }
+            all.insert(document, Refusal { shortage, stored, size });
+        });
+        Ok(None)
+    }
+
+    /// Surveys the document unless its `size` is known.
+    async fn reserve(
+        &self,
+        document: ScopeId,
+        stored: usize,
+        size: &mut Option<usize>,
+        since: Instant,
+    ) -> Result<Result<(Reservation, Holding), Shortage>, StorageError> {
+        let (budget, load) = (&self.budget, stored.saturating_mul(LOAD_COPIES));
+        let deadline = |since: Instant| (since + WAIT_MAX).max(Instant::now() + WAIT_MIN);
+        let check = |size: usize| budget.check(size, 0).and(budget.check(0, load.saturating_add(size)));
+        let rows = async {
+            check(size.unwrap_or(0))?;
+            budget.reserve_for_load(load, deadline(since)).await
+        };
+        let rows = match rows.await {
+            Ok(rows) => rows,
+            Err(shortage) => return Ok(Err(shortage)),
+        };
+        let began = Instant::now();
+        let known = match *size {
+            Some(known) => known,
+            None => *size.insert(self.repository.run(move |repository| survey(repository, document)).await?),
+        };
+        let (bytes, since) = (known + EMPTY_BYTES, since + began.elapsed());
+        if let Err(shortage) = check(bytes) {
+            return Ok(Err(shortage));
+        }
+        Ok(budget.hold(bytes, bytes, deadline(since)).await.map(|state| (rows, state)))
+    }
+
+    /// Why the last opening of a document was refused, if it lacked memory.
+    pub(crate) fn refusal(&self, document: ScopeId) -> Option<CloseReason> {
+        self.refused.read(|all| Some(all.get(&document)?.shortage.into()))
+    }
+
+    pub(super) fn forget(&self, document: ScopeId) {
+        self.refused.update(|all| all.remove(&document));
+    }
+
+    /// What an operator should know.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let too_large: Vec<ScopeId> = self.refused.read(|all| {
+            all.iter().filter(|(_, refusal)| refusal.shortage == Shortage::Limit).map(|(id, _)| *id).take(8).collect()
+        });
+        let short = self.budget.is_short().then(|| CloseReason::MEMORY_SHORT.to_string());
+        too_large.iter().map(|id| format!("{id}: {}", CloseReason::MEMORY_LIMIT)).chain(short).collect()
+    }
+}
+
+/// Estimates the memory of a stored document's state, from a few of its rows at a time.
+fn survey(repository: &Repository, document: ScopeId) -> Result<usize, StorageError> {
+    let (mut state, mut staged) = (Rows::default(), Rows::default());
+    let mut take = |_: u64, bytes: &[u8]| -> Stored<()> {
+        let batch = Entry::decode(bytes)?.batch;
+        batch.remove.iter().for_each(|dot| state.remove(*dot));
+        batch.put.into_iter().for_each(|(dot, row)| state.put(dot, row));
+        match batch.stage {
+            Some(Stage::Put(rows)) => rows.into_iter().for_each(|(dot, row)| staged.put(dot, row)),
+            Some(Stage::Clear) => staged = Rows::default(),
+            None => {}
+        }
+        Ok(())
+    };
+    repository.ask(|backend| backend.scan(document, &mut take))?;
+    Ok(state.memory_bytes() + staged.memory_bytes())
+}
+
+#[derive(Default)]
+struct Rows {
+    /// The memory of the entries in each row.
+    weighed: BTreeMap<Dot, usize>,
+    sample: BTreeMap<Dot, Vec<u8>>,
+    sample_bytes: usize,
+}
+
+impl Rows {
+    fn put(&mut self, dot: Dot, row: Vec<u8>) {
+        self.remove(dot);
+        self.sample_bytes += row.len();
+        self.sample.insert(dot, row);
+        if self.sample_bytes >= SAMPLE_BYTES {
+            self.weigh_sample();
+        }
+    }
+
+    fn remove(&mut self, dot: Dot) {
+        self.weighed.remove(&dot);
+        self.sample_bytes -= self.sample.remove(&dot).map_or(0, |row| row.len());
+    }
+
+    /// Passes over rows that can't be read, as the load reports those.
+    fn weigh_sample(&mut self) {
+        let (seed, data) = (own_limits().seed, data_type::<Document, Document>());
+        let mut state = State::with_seed(seed);
+        for (dot, row) in &self.sample {
+            let entries = rows::read::<Document>(data, *dot, row, seed).ok();
+            if let Some(entries) = entries.or_else(|| rows::read_staged::<Document>(data, row, seed)) {
+                StateOps::<Document>::merge_owned(&mut state, entries);
+            }
+        }
+        let ratio = state_bytes(&state) as f64 / std::mem::take(&mut self.sample_bytes).max(1) as f64;
+        let sample = std::mem::take(&mut self.sample);
+        self.weighed.extend(sample.into_iter().map(|(dot, row)| (dot, (row.len() as f64 * ratio) as usize)));
+    }
+
+    fn memory_bytes(mut self) -> usize {
+        self.weigh_sample();
+        self.weighed.values().sum()
+    }
+}

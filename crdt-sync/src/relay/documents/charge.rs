@@ -1,0 +1,99 @@
+//! One open document's part of the account.
+//!
+//! Weighing a document walks all of it. Between two weighings, each input counts with the most that it can have added. When
+//! that sum is in the way, the document is weighed again.
+
+use std::sync::{Arc, OnceLock};
+
+use crate::drive::core::watch::Watch;
+use crate::relay::base::budget::{Budget, Holding, Reservation};
+use crate::repair::Amount;
+
+/// The end of an upload holds it as entries, as rows, and on its way to the store.
+const UPLOAD_COPIES: usize = 3;
+/// Small entries take so many times their weight in memory. Large values take little more than their weight.
+const BYTES_PER_WEIGHT: usize = 5;
+const ENTRY_BYTES_MAX: usize = 512;
+/// The weight of a letter inside a run, which is also about its memory.
+const LETTER_BYTES: usize = 4;
+
+/// It counts from [`attach`](Self::attach) until the last clone is dropped, which is when the node's memory is freed.
+#[derive(Clone, Default)]
+pub(crate) struct Charge(Arc<Shared>);
+
+#[derive(Default)]
+struct Shared {
+    budget: OnceLock<Budget>,
+    state: Watch<(Sizes, Option<Holding>)>,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(super) struct Sizes {
+    /// The document, and the unfinished uploads to it, at the last weighing.
+    pub(super) weighed: usize,
+    pub(super) staged: usize,
+    /// The most that inputs have added since.
+    pub(super) grown: usize,
+}
+
+/// An input on its way into a document. When this is dropped, the document is charged in its place.
+pub(crate) struct Growth {
+    charge: Charge,
+    bytes: usize,
+    _memory: Option<Reservation>,
+}
+
+impl Charge {
+    pub(super) fn attach(&self, budget: &Budget) {
+        self.0.budget.get_or_init(|| budget.clone());
+        self.change(|_| ());
+    }
+
+    pub(super) fn budget(&self) -> Option<&Budget> {
+        self.0.budget.get()
+    }
+
+    pub(super) fn sizes(&self) -> Sizes {
+        self.0.state.read(|(sizes, _)| *sizes)
+    }
+
+    /// Whether weighing may find less, although the data has not changed.
+    pub(super) fn is_provisional(&self) -> bool {
+        let Sizes { staged, grown, .. } = self.sizes();
+        staged + grown > 0
+    }
+
+    /// Takes the result of a weighing.
+    pub(super) fn settle(&self, weighed: usize, Amount { bytes, entries }: Amount) {
+        let beyond_letters = bytes.saturating_sub(entries * LETTER_BYTES);
+        let staged = bytes + (beyond_letters * (BYTES_PER_WEIGHT - 1)).min(entries * ENTRY_BYTES_MAX);
+        self.change(|sizes| *sizes = Sizes { weighed, staged, grown: 0 });
+    }
+
+    /// Announces an input that adds at most so many bytes.
+    pub(crate) fn growth(&self, bytes: usize) -> Growth {
+        Growth { charge: self.clone(), bytes, _memory: None }
+    }
+
+    /// Announces an input that adds at most what it has reserved.
+    pub(crate) fn growth_within(&self, memory: Reservation) -> Growth {
+        Growth { charge: self.clone(), bytes: memory.bytes(), _memory: Some(memory) }
+    }
+
+    fn change(&self, f: impl FnOnce(&mut Sizes)) {
+        self.0.state.update(|(sizes, holding)| {
+            f(sizes);
+            if let Some(budget) = self.budget() {
+                let Sizes { weighed, staged, grown } = *sizes;
+                let bytes = weighed + staged * UPLOAD_COPIES + grown;
+                holding.get_or_insert_with(|| budget.held(0)).set(bytes, weighed + staged);
+            }
+        });
+    }
+}
+
+impl Drop for Growth {
+    fn drop(&mut self) {
+        self.charge.change(|sizes| sizes.grown += self.bytes);
+    }
+}

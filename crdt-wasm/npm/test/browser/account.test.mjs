@@ -1,0 +1,136 @@
+// The account that bounds the relay's whole memory. With `memory_bytes` at 96 MiB it has 24 MiB, and a document may take 2.4 MiB.
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { test } from "node:test";
+
+import { createDoc, t } from "crdt-wasm";
+
+import { until } from "../wait.mjs";
+import { API, makeApi, startApi } from "./http.mjs";
+
+const [SMALL, LARGE] = [96 << 20, 2 ** 31];
+const SCHEMA = { photos: t.lwwMap() };
+const range = (count) => Array.from({ length: count }, (_, at) => at);
+const photo = () => randomBytes(75_000).toString("base64");
+const settings = (bytes, more = "") => `memory_bytes = ${bytes}\ndocument_idle_seconds = 600\n${more}\n${API}[versions]\npause_seconds = 0\n`;
+const memory = async (relay) => (await relay.call("GET", "status")).memory;
+
+/** Adds 100 kB for each key. */
+const add = (relay, name, ...keys) => relay.patch(name, { photos: "lwwMap" }, keys.map((key) => ({ op: "set", path: ["photos", `${key}`], value: photo() })));
+
+/** Repeats a request while the relay is busy, as a client would. */
+async function patiently(request) {
+  let answer;
+  await until(async () => (answer = await request()).code !== "busy", "the relay has room");
+  return answer;
+}
+
+async function fill(relay, name, count) {
+  for (const at of range(count / 4)) assert.equal((await patiently(() => add(relay, name, ...range(4).map((key) => 4 * at + key)))).status, 200);
+}
+
+function setLimit(relay, bytes) {
+  writeFileSync(relay.config, readFileSync(relay.config, "utf8").replace(/^memory_bytes = \d+/m, `memory_bytes = ${bytes}`));
+  relay.signal("SIGHUP");
+  return until(async () => (await memory(relay)).limit_bytes === bytes, "the relay has reloaded");
+}
+
+test("the limit is that of the process", { skip: process.platform !== "linux" }, async (context) => {
+  const relay = await makeApi(context);
+  await relay.start("prlimit", ["--core=0", `--as=${512 << 20}`, relay.program, relay.config]);
+  await fill(relay, "album", 20);
+  const { limit_bytes: limit, account_bytes: account, used_bytes: used } = await memory(relay);
+  assert.ok(limit <= 512 << 20 && account < limit && used > 2_000_000, `${used} of ${account} of ${limit}`);
+});
+
+test("an import, and reading it all at once, close the documents that were left", async (context) => {
+  const relay = await startApi(context, settings(SMALL, "documents_memory_bytes = 1_000_000_000"));
+  const names = range(64).map((at) => `scan ${at}`);
+  for (const name of names) await fill(relay, name, 4);
+  assert.ok((await relay.call("GET", "status")).documents_open < names.length);
+  await relay.restart();
+  for (const { data } of await Promise.all(names.map((name) => patiently(() => relay.get(name))))) assert.equal(Object.keys(data.photos).length, 4);
+  const { documents_open: open, memory: { used_bytes: used, account_bytes: account } } = await relay.call("GET", "status");
+  assert.ok(open < names.length && used <= account, `${open} documents take ${used} of ${account}`);
+  for (const name of names) await relay.delete(name);
+  await until(async () => (await memory(relay)).used_bytes === 0, "all memory has come back");
+});
+
+test("a document stops growing while it can still be opened, whatever its quota, and can shrink", async (context) => {
+  const relay = await startApi(context, settings(SMALL, "document_bytes_max = 134_217_728"));
+  const numbers = (at) => relay.patch("numbers", { all: "lwwMap" }, range(500).map((key) => ({ op: "set", path: ["all", `${at} ${key}`], value: key })));
+  for (const grow of [(at) => add(relay, "album", at), numbers]) {
+    let [at, answer] = [0, { status: 200 }];
+    while (answer.status === 200 && at < 40) answer = await patiently(() => grow(at++));
+    assert.deepEqual([answer.status, answer.code, /memory_bytes/.test(answer.detail), at > 10], [413, "memory_limit", true, true]);
+  }
+  await relay.restart();
+  const removals = range(5).map((key) => ({ op: "remove", path: ["photos", `${key}`] }));
+  assert.equal((await relay.patch("album", { photos: "lwwMap" }, removals)).status, 200);
+  assert.deepEqual([(await add(relay, "album", "more")).status, (await relay.get("album")).status], [200, 200]);
+  const { doc } = relay.client("numbers", { all: t.lwwMap() });
+  await until(() => doc.root.all.size > 5_000, "a client has the numbers");
+});
+
+test("an upload that does not fit is refused with the reason, and arrives once there is room", async (context) => {
+  const relay = await startApi(context, settings(SMALL, "document_bytes_max = 134_217_728"));
+  const { doc } = relay.client("album", SCHEMA);
+  for (const key of range(70)) doc.root.photos.set(`${key}`, photo());
+  await until(() => /memory_bytes/.test(doc.status.snapshot().reason), "the client is told why");
+  assert.ok(doc.status.snapshot().unacked > 0);
+  assert.equal((await patiently(() => relay.count("other"))).status, 200);
+  await setLimit(relay, LARGE);
+  await until(() => doc.status.snapshot().unacked === 0, "the client has tried again");
+  assert.equal(Object.keys((await relay.get("album")).data.photos).length, 70);
+});
+
+test("documents with clients fill the account, and a further one waits for one of them to be left", async (context) => {
+  const relay = await startApi(context, settings(LARGE));
+  const names = range(10).map((at) => `album ${at}`);
+  for (const name of names) await fill(relay, name, 16);
+  await setLimit(relay, SMALL);
+  await relay.restart();
+  const clients = names.map((name) => relay.client(name, SCHEMA));
+  await until(() => clients.some(({ doc }) => /memory_bytes/.test(doc.status.snapshot().reason)), "a client is refused");
+  await Promise.all(clients.map(({ doc, link }) => until(() => doc.root.photos.size === 16, "each gets its turn").then(() => link.close())));
+});
+
+test("a stored document that is too large is refused, and can be listed, exported, backed up and deleted", async (context) => {
+  const relay = await startApi(context, settings(LARGE), { embedded: true });
+  await fill(relay, "album", 80);
+  await relay.count("other");
+  await setLimit(relay, SMALL);
+  await relay.restart();
+  for (const { status, code, detail } of [await relay.get("album"), await add(relay, "album", "more")]) {
+    assert.deepEqual([status, code, /memory_bytes/.test(detail)], [503, "memory_limit", true]);
+  }
+  const { doc } = relay.client("album", SCHEMA);
+  await until(() => /too large/.test(doc.status.snapshot().reason), "a client is told why");
+  assert.notEqual(doc.status.snapshot().server, "synced");
+  assert.match((await relay.call("GET", "status")).warnings.join(), /too large/);
+  assert.deepEqual([(await relay.get("other")).status, await relay.names()], [200, ["album", "other"]]);
+
+  writeFileSync(relay.file("backup"), (await relay.call("GET", "backup")).bytes);
+  const restored = await makeApi(context, API, { embedded: true });
+  assert.equal(restored.documents("restore", relay.file("backup")).status, 0);
+  for (const source of [relay, restored]) {
+    assert.equal(source.documents("export", "album", source.file("export")).status, 0);
+    const copy = createDoc({ schema: SCHEMA, documentId: "album" });
+    copy.merge(readFileSync(source.file("export")));
+    assert.equal(copy.root.photos.size, 80);
+    copy.dispose();
+  }
+  assert.deepEqual([(await relay.delete("album")).status, (await relay.call("GET", "status")).warnings], [204, []]);
+});
+
+test("work on versions is done if it fits, and is refused with the reason if it never can", async (context) => {
+  const relay = await startApi(context, settings(SMALL));
+  const post = (path, body = {}) => patiently(() => relay.call("POST", `documents/${path}`, { body: JSON.stringify(body) }));
+  await fill(relay, "small", 8);
+  await fill(relay, "large", 16);
+  for (const name of ["small", "large"]) assert.equal((await post(`${name}/versions`)).status, 200);
+  assert.deepEqual([(await post("small/versions/1/fork", { name: "copy" })).status, (await post("small/versions/1/restore")).status], [200, 200]);
+  const { status, code } = await post("large/versions/1/restore");
+  assert.deepEqual([status, code], [503, "memory_limit"]);
+});
