@@ -12,6 +12,7 @@ use super::versions::history::BYTES_PER_STORED_BYTE;
 use super::versions::{State, own_limits};
 use crate::drive::core::watch::Watch;
 use crate::model::{StateOps, data_type};
+use crate::relay::base::blocking::Blocking;
 use crate::relay::base::budget::{Budget, Holding, Reservation, Shortage, WAIT_MAX};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::storage::Stored;
@@ -30,12 +31,15 @@ const SAMPLE_BYTES: usize = 64 << 10;
 const OPENINGS_MAX: usize = 32;
 /// An opening that has spent its time in queues still waits so long.
 const WAIT_MIN: Duration = Duration::from_millis(50);
+/// So many read the store at once.
+const READING_MAX: usize = 4;
 const REFUSALS_MAX: usize = 1_024;
 
 pub(crate) struct Admission {
     repository: Arc<Repository>,
     pub(super) budget: Budget,
     turns: Arc<Semaphore>,
+    reading: Blocking,
     /// Documents whose last opening was refused.
     refused: Watch<BTreeMap<ScopeId, Refusal>>,
 }
@@ -57,7 +61,13 @@ pub(super) struct Loading {
 
 impl Admission {
     pub(super) fn new(repository: Arc<Repository>, budget: Budget) -> Arc<Self> {
-        Arc::new(Self { repository, budget, turns: Arc::new(Semaphore::new(OPENINGS_MAX)), refused: Watch::default() })
+        Arc::new(Self {
+            repository,
+            budget,
+            turns: Arc::new(Semaphore::new(OPENINGS_MAX)),
+            reading: Blocking::new(READING_MAX),
+            refused: Watch::default(),
+        })
     }
 
     /// Returns `None` if memory is short; [`refusal`](Self::refusal) then says why. The caller has been waiting `since` then.
@@ -67,7 +77,7 @@ impl Admission {
             repository.migrate(document)?;
             repository.ask(|backend| backend.size(document))
         };
-        let stored = self.repository.run(size).await?.try_into().unwrap_or(usize::MAX);
+        let stored = self.read(size).await?.try_into().unwrap_or(usize::MAX);
         let earlier = self.refused.read(|all| all.get(&document).copied()).filter(|earlier| earlier.stored == stored);
         let most = stored.saturating_mul(BYTES_PER_STORED_BYTE);
         let mut size = earlier.and_then(|earlier| earlier.size);
@@ -113,13 +123,21 @@ impl Admission {
         let began = Instant::now();
         let known = match *size {
             Some(known) => known,
-            None => *size.insert(self.repository.run(move |repository| survey(repository, document)).await?),
+            None => *size.insert(self.read(move |repository| survey(repository, document)).await?),
         };
         let (bytes, since) = (known + EMPTY_BYTES, since + began.elapsed());
         if let Err(shortage) = check(bytes) {
             return Ok(Err(shortage));
         }
         Ok(budget.hold(bytes, bytes, deadline(since)).await.map(|state| (rows, state)))
+    }
+
+    async fn read<R: Send + 'static>(
+        &self,
+        f: impl FnOnce(&Repository) -> Result<R, StorageError> + Send + 'static,
+    ) -> Result<R, StorageError> {
+        let repository = Arc::clone(&self.repository);
+        self.reading.run(move || f(&repository)).await.map_err(std::io::Error::other)?
     }
 
     /// Why the last opening of a document was refused, if it lacked memory.
