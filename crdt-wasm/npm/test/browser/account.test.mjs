@@ -130,7 +130,7 @@ test("work on versions is done if it fits, and is refused with the reason if it 
   await fill(relay, "small", 8);
   await fill(relay, "large", 16);
   for (const name of ["small", "large"]) assert.equal((await post(`${name}/versions`)).status, 200);
-  assert.deepEqual([(await post("small/versions/1/fork", { name: "copy" })).status, (await post("small/versions/1/restore")).status], [200, 200]);
-  const { status, code } = await post("large/versions/1/restore");
+  assert.deepEqual([(await post("small/versions/1/fork", { name: "copy" })).status, (await post("small/versions/1/restore", { except: [] })).status], [200, 200]);
+  const { status, code } = await post("large/versions/1/restore", { except: [] });
   assert.deepEqual([status, code], [503, "memory_limit"]);
 });
