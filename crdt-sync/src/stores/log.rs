@@ -63,6 +63,12 @@ pub(crate) trait EntryLog: Send + Sync {
 
     /// Reads all of these entries in order, or fails.
     fn read(&self, document: ScopeId, numbers: Range<u64>, each: Each<'_>) -> Stored<()>;
+
+    /// The stored bytes of a document. They are 0 if there is none.
+    fn size(&self, document: ScopeId) -> Stored<u64>;
+
+    /// Reads all entries of a document that nobody writes to, in order. It needs no lock.
+    fn scan(&self, document: ScopeId, each: Each<'_>) -> Stored<()>;
 }
 
 /// What is known of documents beside their entries: names, saved versions and deletions.

@@ -27,6 +27,7 @@ use crate::relay::base::idempotency::{Hash, IdempotencyKey, IdempotencyKeys};
 use crate::relay::cluster::engine::LogNeed;
 use crate::relay::cluster::owner::{self, Way};
 use crate::relay::documents::existence::exists;
+use crate::relay::documents::open::memory::Input;
 use crate::relay::documents::open::{Guest, Who};
 use crate::relay::documents::versions::State;
 use crate::terms::{Ack, Level, NodeError, ScopeId, Token};
@@ -98,6 +99,7 @@ impl Api {
                 let guest = self.guest_of_existing(id, &token, LogNeed::Nothing, within).await?;
                 let (budget, bytes) =
                     (self.documents.budget.clone(), guest.memory_bytes().saturating_mul(BYTES_PER_READ_BYTE));
+                budget.check(guest.memory_bytes(), bytes)?;
                 // It waits for room now, but takes none before it has its level: that may take a minute.
                 drop(budget.reserve_capped(bytes).await?);
                 let reserve = move || budget.try_reserve(bytes);
@@ -109,6 +111,10 @@ impl Api {
                 let need = if is_conditional { LogNeed::End } else { LogNeed::ReadOnce };
                 let guest = self.guest(id, need, within).await?;
                 let is_commit = level.asks_quorum() && is_conditional;
+                if !patch.only_removes() {
+                    guest.room_to_grow(Input::Edit, 0).await.map_err(cannot_grow)?;
+                }
+                let memory = guest.charge().growth_within(memory);
                 let write = Write { condition, ..self.write(id, key, &body, majority, within)? };
                 let work = in_session(guest, token, move |session| {
                     let work = async move {
@@ -390,6 +396,11 @@ pub(super) fn unread<R>(error: ReadError<R>) -> Reply {
         ReadError::Node(error) => error.into(),
         missed => not_yet(missed),
     }
+}
+
+fn cannot_grow(shortage: Shortage) -> Reply {
+    let limit = CloseReason::MEMORY_LIMIT;
+    if shortage == Shortage::Limit { Reply::problem(413, limit.why, limit) } else { shortage.into() }
 }
 
 pub(super) fn not_found() -> Reply {

@@ -303,6 +303,14 @@ impl EntryLog for Postgres {
             wait(|done| self.change(document, Change::default(), done)).and(Err(fault))
         })
     }
+
+    fn size(&self, document: ScopeId) -> Stored<u64> {
+        Ok(self.tables.size(document)?.unwrap_or(0))
+    }
+
+    fn scan(&self, document: ScopeId, each: Each<'_>) -> Stored<()> {
+        self.tables.remains(document)?.map_or(Ok(()), |remains| remains.scan(each))
+    }
 }
 
 impl Catalog for Postgres {
