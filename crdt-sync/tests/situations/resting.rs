@@ -51,18 +51,3 @@ fn an_edit_that_is_not_pushed_ends_the_rest() {
         }
     }
 }
-
-#[test]
-fn while_a_client_types_only_the_client_opens_periodic_repairs() {
-    let mut net = quiet(1, 1);
-    let link = net.link_to(0, 1);
-    net.replicas[0].0.limit_to_writing(link);
-    net.heard.iter_mut().for_each(Vec::clear);
-    for _ in 0..200 {
-        net.edit(1, |shop| shop.items().entry("tea").add(1));
-        net.pass(500);
-    }
-    let hellos = |net: &Net, at: usize| net.heard[at].iter().filter(|frame| frame[1] == 8).count();
-    assert!(hellos(&net, 0) == 0 && hellos(&net, 1) >= 8, "{} and {}", hellos(&net, 0), hellos(&net, 1));
-    net.assert_equal();
-}

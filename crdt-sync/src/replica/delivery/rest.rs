@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use crate::replica::links::peer::{Peer, Rank};
+use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
 use crate::terms::{LinkKind, Now, RepairTier, Steady};
 use crate::wire::{Stats, Tier};
@@ -18,8 +18,6 @@ pub(crate) struct Rest {
     until: Option<Steady>,
     /// All links rest, so rounds need no timer.
     is_asleep: bool,
-    /// Something has happened since the round before the last.
-    is_busy: bool,
 }
 
 impl Rest {
@@ -36,19 +34,10 @@ impl Rest {
             return false;
         }
         self.activity = activity(view, stats);
-        if cfg!(not(crdt_small)) {
-            self.is_busy = !is_quiet;
-        }
         self.until = Some(self.until.unwrap_or(now.steady + REST)).filter(|until| is_quiet && now.steady < *until);
         self.is_asleep =
             view.peers.values().next().is_some() && view.peers.values().all(|peer| self.spares(view, peer));
         true
-    }
-
-    /// Whether this round leaves the comparison to a client. While edits flow, the client opens repairs anyway, and most of them
-    /// race a keystroke.
-    pub(crate) fn leaves_to(&self, peer: &Peer) -> bool {
-        cfg!(not(crdt_small)) && self.is_busy && peer.may_rest && peer.rank < Rank::Server && peer.is_in_step()
     }
 
     /// Whether this round leaves a peer out.

@@ -97,9 +97,7 @@ impl<S: Model> Replica<S> {
         let repairs = rest.begin(&self.view(), &self.stats, now);
         self.delivery.rounds.rest = rest;
         let checks_all = self.delivery.rounds.checks_all(self.journal.received().replica_count());
-        let is_due = |peer: &Peer| {
-            repairs && !rest.leaves_to(peer) && !rest.spares(&self.view(), peer) && self.view().is_worth_a_repair(peer)
-        };
+        let is_due = |peer: &Peer| repairs && !rest.spares(&self.view(), peer) && self.view().is_worth_a_repair(peer);
         let mut free = self.view().partners(|id, peer| {
             (checks_all || !peer.is_in_step()) && !self.delivery.repairs.is_open(id) && is_due(peer)
         });
