@@ -16,7 +16,7 @@ pub struct MemoryStorage {
     received: DotSet,
     frontier: DotSet,
     log: BTreeMap<Own, LogRecord>,
-    feed: crdt_core::small::BTreeMap<u64, Vec<u8>>,
+    feed: BTreeMap<u64, Vec<u8>>,
     staged: BTreeMap<Dot, Vec<u8>>,
     retired: BTreeMap<ReplicaId, u64>,
     slot: Option<Vec<u8>>,

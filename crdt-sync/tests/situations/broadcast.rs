@@ -149,7 +149,7 @@ fn each_link_gets_the_bytes_that_it_would_have_written_itself() {
             star.edit(writer, |page| _ = page.marks().insert(Counted(round)));
         } else {
             let at = seed % (1 + star.server.state().body().len());
-            star.edit(writer, |page| _ = page.body().insert(at, "a"));
+            star.edit(writer, |page| page.body().insert(at, "a"));
         }
     }
     assert!(star.clients.iter().all(|client| client.replica.state() == star.server.state()));
