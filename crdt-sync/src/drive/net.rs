@@ -4,6 +4,8 @@ pub(crate) mod backoff;
 pub mod blocking;
 #[cfg(any(feature = "tls", feature = "sequencer-etcd", feature = "sequencer-postgres-tls"))]
 pub(crate) mod crypto;
+#[cfg(feature = "sequencer-postgres-tls")]
+pub(crate) mod der;
 pub mod hint;
 #[cfg(feature = "sequencer-postgres")]
 pub(crate) mod postgres;

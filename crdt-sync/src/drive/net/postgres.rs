@@ -3,6 +3,8 @@
 mod address;
 mod fallback;
 mod hosts;
+mod passfile;
+mod syntax;
 mod tls;
 
 use std::error::Error as _;

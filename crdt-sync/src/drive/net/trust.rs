@@ -8,6 +8,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 /// The settings of a client. Its identity is a chain of certificates and their key, in PEM.
+#[cfg_attr(not(feature = "tls"), allow(dead_code, reason = "PostgreSQL has settings of its own"))]
 pub(crate) fn client(roots: Arc<RootCertStore>, identity: Option<(&[u8], &[u8])>) -> io::Result<ClientConfig> {
     let builder = ClientConfig::builder_with_provider(super::crypto::provider());
     let builder = builder.with_safe_default_protocol_versions().map_err(invalid)?.with_root_certificates(roots);

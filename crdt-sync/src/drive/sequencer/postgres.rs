@@ -76,7 +76,7 @@ impl Postgres {
     /// `verify-ca` and `verify-full` all insist on using it.
     ///
     /// # Errors
-    /// If the address can't be parsed, or names files for TLS.
+    /// If the address can't be parsed, or has files or other options for TLS that your connector would ignore.
     pub fn with_tls<T>(address: &str, tls: T) -> Result<Self, SequencerError>
     where
         T: MakeTlsConnect<Socket, Stream: Send> + Clone + Send + 'static,
@@ -84,6 +84,11 @@ impl Postgres {
         let address = Address::parse(address).map_err(SequencerError::Setup)?;
         if address.tls.names_files() {
             let why = "your connector would ignore `sslrootcert`, `sslcert` and `sslkey`: use `Postgres::new`";
+            return Err(SequencerError::Setup(why.into()));
+        }
+        if address.tls.restricts_handshake() {
+            let why =
+                "your connector would ignore `sslsni`, `sslcertmode` and the versions of TLS: use `Postgres::new`";
             return Err(SequencerError::Setup(why.into()));
         }
         Ok(Self::of(address.hosts, tls))

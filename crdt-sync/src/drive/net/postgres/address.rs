@@ -1,13 +1,16 @@
-//! A connection string, taken apart. `tokio-postgres` parses it, but refuses libpq's options for TLS, and can't drop a host.
+//! A connection string of libpq, as settings for `tokio-postgres`. That library knows only some of the options, and can't drop a host.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use percent_encoding::percent_decode_str;
 use tokio_postgres::Config;
 use tokio_postgres::config::{Host, SslMode, TargetSessionAttrs};
 
-use super::explain;
 use super::tls::Tls;
+use super::{explain, passfile, syntax};
+
+/// If one of these is repeated, the values add up. For all other options, the last one holds.
+const LISTS: [&str; 3] = ["host", "hostaddr", "port"];
 
 pub(crate) struct Address {
     /// All settings, once for each host.
@@ -17,26 +20,41 @@ pub(crate) struct Address {
 
 impl Address {
     pub(crate) fn parse(address: &str) -> Result<Self, String> {
-        let is_url = address.starts_with("postgres://") || address.starts_with("postgresql://");
-        let Parts { mut whole, mut hostless, options } = if is_url { of_url(address) } else { of_list(address)? };
-        let (mut tls, separator) = (Tls::default(), if is_url { "&" } else { " " });
-        for (key, value, text) in options {
-            if tls.take(&key, value)? {
-                continue;
-            }
-            whole.extend([text, separator]);
-            if !matches!(key.as_str(), "host" | "hostaddr" | "port") {
-                hostless.extend([text, separator]);
+        let (mut tls, mut password, mut lists) = (Tls::default(), Vec::new(), String::new());
+        let mut options = BTreeMap::new();
+        for (key, bytes) in syntax::parse(address)? {
+            let value = String::from_utf8_lossy(&bytes).into_owned();
+            match key.as_str() {
+                "password" => password = bytes,
+                key if tls.take(key, &value)? => {}
+                key if LISTS.contains(&key) => lists.extend((!value.is_empty()).then(|| quoted(key, &value))),
+                _ if value.is_empty() => drop(options.remove(&key)),
+                _ => drop(options.insert(key, value)),
             }
         }
+        let (passfile, checks_peer) = (options.remove("passfile"), options.remove("requirepeer").is_some());
+        if let Some(name) = options.remove("fallback_application_name") {
+            options.entry("application_name".to_owned()).or_insert(name);
+        }
+        let known = options.iter().map(|(key, value)| translate(key, value)).collect::<Result<String, _>>()?;
         let parse = |text: &str| text.parse::<Config>().map_err(|error| explain(&error));
-        let (whole, mut shared) = (parse(&whole)?, parse(&hostless)?);
+        let (lists, mut shared) = (parse(&lists)?, parse(&known)?);
         shared.ssl_mode(tls.ssl_mode()).target_session_attrs(TargetSessionAttrs::ReadWrite);
         if shared.get_connect_timeout().is_none() {
             // A host that is down must leave time for the next one.
             shared.connect_timeout(Duration::from_secs(1));
         }
-        Ok(Self { hosts: each_host(&whole, &shared)?, tls })
+        let mut hosts = each_host(&lists, &shared)?;
+        // libpq, too, ignores it for TCP.
+        if checks_peer && hosts.iter().any(|host| !matches!(host.get_hosts(), [Host::Tcp(_)])) {
+            return Err(unsupported("requirepeer", "protect the socket by the rights of its folder"));
+        }
+        if !password.is_empty() {
+            hosts.iter_mut().for_each(|host| _ = host.password(&password));
+        } else if let Some(file) = passfile {
+            add_passwords(&mut hosts, &file)?;
+        }
+        Ok(Self { hosts, tls })
     }
 
     /// For the built-in connector. Where TLS is optional and not compiled in, it is not tried. Where it is off, no file is read.
@@ -77,56 +95,57 @@ fn each_host(whole: &Config, shared: &Config) -> Result<Vec<Config>, String> {
     Ok((0..count).map(one).collect())
 }
 
-#[derive(Default)]
-struct Parts<'a> {
-    /// What stands before the options.
-    whole: String,
-    /// The same without hosts.
-    hostless: String,
-    /// The key and the value of each option, and its text in the address.
-    options: Vec<(String, String, &'a str)>,
-}
-
-fn of_url(url: &str) -> Parts<'_> {
-    let (user, rest) = url.split_at(url.find('@').or(url.find("//").map(|at| at + 1)).map_or(0, |at| at + 1));
-    let (place, query) = rest.split_once('?').unwrap_or((rest, ""));
-    let database = place.find('/').map_or("", |at| &place[at..]);
-    let plain = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
-    let options = query.split_terminator('&').map(|text| {
-        let (key, value) = text.split_once('=').unwrap_or((text, ""));
-        (plain(key), plain(value), text)
-    });
-    Parts { whole: format!("{user}{place}?"), hostless: format!("{user}{database}?"), options: options.collect() }
-}
-
-fn of_list(list: &str) -> Result<Parts<'_>, String> {
-    let (mut parts, mut rest) = (Parts::default(), list.trim_start());
-    while !rest.is_empty() {
-        let form = "the address must be a postgresql:// URL, or a list such as host=db password='a b'";
-        // A URL of another scheme must not pass for a key: errors quote keys, and it may hold a password.
-        let (key, after) = rest.split_once('=').filter(|(key, _)| !key.contains(':')).ok_or(form)?;
-        let (value, after) = first_value(after.trim_start()).ok_or(form)?;
-        parts.options.push((key.trim_end().to_owned(), value, &rest[..rest.len() - after.len()]));
-        rest = after.trim_start();
+/// Spells an option for `tokio-postgres`. One that changes nothing here gives no text. One that asks for a check is never ignored.
+fn translate(key: &str, value: &str) -> Result<String, String> {
+    match (key, value) {
+        // Every session has to write, and its texts are always UTF-8.
+        ("target_session_attrs", "any" | "read-write" | "read-only" | "primary" | "prefer-standby")
+        | ("client_encoding" | "krbsrvname" | "gsslib" | "gssdelegation" | "sslcompression" | "sslpassword", _)
+        | ("gssencmode", "disable" | "prefer")
+        | ("replication", "0" | "false" | "off" | "no")
+        | ("min_protocol_version", "3.0")
+        | ("max_protocol_version", "3.0" | "3.2" | "latest")
+        | ("keepalives_count", "0") => Ok(String::new()),
+        ("keepalives_count", _) => Ok(quoted("keepalives_retries", value)),
+        ("target_session_attrs", _) => Err("`target_session_attrs` must admit the primary".to_owned()),
+        ("gssencmode", _) => Err("`gssencmode` must be disable or prefer: encrypt with `sslmode`".to_owned()),
+        ("sslcrl" | "sslcrldir", _) => Err(unsupported(key, "revoked certificates would pass")),
+        ("require_auth", _) => Err(unsupported(key, "`channel_binding=require` insists on SCRAM")),
+        ("service", _) => Err(unsupported(key, "put the settings of the service into the address")),
+        _ if key.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') && !key.is_empty() => {
+            Ok(quoted(key, value))
+        }
+        _ => Err("the address has an option without a valid name".to_owned()),
     }
-    Ok(parts)
 }
 
-/// The value with which the text begins, and the rest.
-fn first_value(text: &str) -> Option<(String, &str)> {
-    let quoted = text.strip_prefix('\'');
-    let (mut value, mut letters) = (String::new(), quoted.unwrap_or(text).chars());
-    loop {
-        match letters.next() {
-            None if quoted.is_some() => return None,
-            None => break,
-            Some('\'') if quoted.is_some() => break,
-            Some(letter) if quoted.is_none() && letter.is_whitespace() => break,
-            Some('\\') => value.push(letters.next()?),
-            Some(letter) => value.push(letter),
+fn quoted(key: &str, value: &str) -> String {
+    format!("{key}='{}' ", value.replace('\\', r"\\").replace('\'', r"\'"))
+}
+
+fn unsupported(key: &str, advice: &str) -> String {
+    format!("the option `{key}` is not supported: {advice}")
+}
+
+/// As in libpq, a missing file has no passwords.
+fn add_passwords(hosts: &mut [Config], file: &str) -> Result<(), String> {
+    let lines = match std::fs::read_to_string(file) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
+        lines => lines.map_err(|error| format!("{file}: {error}"))?,
+    };
+    for host in hosts {
+        let names = match &host.get_hosts()[0] {
+            Host::Tcp(name) => vec![name.clone()],
+            #[cfg(unix)]
+            Host::Unix(folder) => vec![folder.display().to_string(), "localhost".to_owned()],
+        };
+        let (port, user) = (host.get_ports()[0].to_string(), host.get_user().unwrap_or_default());
+        let database = host.get_dbname().unwrap_or(user);
+        if let Some(password) = names.iter().find_map(|name| passfile::find(&lines, [name, &port, database, user])) {
+            host.password(password);
         }
     }
-    Some((value, letters.as_str()))
+    Ok(())
 }
 
 #[cfg(test)]
@@ -144,6 +163,20 @@ mod tests {
             "postgresql:///shop?host=a&host=::1&port=1,2&user=ada&password=?%20'sslmode=disable&connect_timeout=7&sslrootcert=ca",
         ] {
             assert_eq!(Address::parse(address).unwrap().hosts, expected, "{address}");
+        }
+    }
+
+    #[test]
+    fn an_at_sign_ends_the_login_only_before_the_parameters() {
+        for (url, list) in [
+            ("postgres://a/shop?sslmode=require&user=ada@corp", "host=a dbname=shop sslmode=require user=ada@corp"),
+            ("postgres://a:1/?password=p@ss&port=2", "host=a port=2 password=p@ss"),
+            (
+                "postgres://ada:p/ss@a/shop?application_name=x@y",
+                "host=a user=ada password=p/ss dbname=shop application_name=x@y",
+            ),
+        ] {
+            assert_eq!(Address::parse(url).unwrap().hosts, Address::parse(list).unwrap().hosts, "{url}");
         }
     }
 

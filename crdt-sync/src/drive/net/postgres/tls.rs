@@ -1,7 +1,11 @@
 //! libpq's options for TLS.
 
 #[cfg(feature = "sequencer-postgres-tls")]
+mod certificate;
+#[cfg(feature = "sequencer-postgres-tls")]
 mod connector;
+#[cfg(feature = "sequencer-postgres-tls")]
+mod verifier;
 
 use tokio_postgres::config::SslMode;
 
@@ -11,6 +15,12 @@ pub(crate) struct Tls {
     authority: Option<String>,
     certificate: Option<String>,
     key: Option<String>,
+    withholds_certificate: bool,
+    /// The handshake does not name the host.
+    withholds_name: bool,
+    /// Earlier versions of TLS are never used.
+    forbids_1_2: bool,
+    forbids_1_3: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Default)]
@@ -25,19 +35,37 @@ enum Mode {
 
 impl Tls {
     /// Returns whether this is an option for TLS.
-    pub(super) fn take(&mut self, key: &str, value: String) -> Result<bool, String> {
-        match (key, value.as_str()) {
+    pub(super) fn take(&mut self, key: &str, value: &str) -> Result<bool, String> {
+        let file = || (!value.is_empty()).then(|| value.to_owned());
+        match (key, value) {
             ("sslmode", "disable") => self.mode = Mode::Disable,
-            ("sslmode", "allow" | "prefer") => self.mode = Mode::Prefer,
-            ("sslmode", "require") => self.mode = Mode::Require,
+            ("sslmode", "allow" | "prefer") | ("requiressl", "0") => self.mode = Mode::Prefer,
+            ("sslmode", "require") | ("requiressl", "1") | ("ssl", "true") => self.mode = Mode::Require,
             ("sslmode", "verify-ca") => self.mode = Mode::VerifyCa,
             ("sslmode", "verify-full") => self.mode = Mode::VerifyFull,
             ("sslmode", _) => {
                 return Err("`sslmode` must be disable, allow, prefer, require, verify-ca or verify-full".into());
             }
-            ("sslrootcert", _) => self.authority = Some(value),
-            ("sslcert", _) => self.certificate = Some(value),
-            ("sslkey", _) => self.key = Some(value),
+            ("sslrootcert", _) => self.authority = file(),
+            ("sslcert", _) => self.certificate = file(),
+            ("sslkey", _) => self.key = file(),
+            ("sslcertmode", "allow" | "disable") => self.withholds_certificate = value == "disable",
+            ("sslsni", "0" | "1") => self.withholds_name = value == "0",
+            ("ssl_min_protocol_version", "" | "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3") => {
+                self.forbids_1_2 = value == "TLSv1.3";
+            }
+            ("ssl_max_protocol_version", "" | "TLSv1.2" | "TLSv1.3") => self.forbids_1_3 = value == "TLSv1.2",
+            (
+                "requiressl"
+                | "ssl"
+                | "sslcertmode"
+                | "sslsni"
+                | "ssl_min_protocol_version"
+                | "ssl_max_protocol_version",
+                _,
+            ) => {
+                return Err(format!("this value of `{key}` is not supported"));
+            }
             _ => return Ok(false),
         }
         Ok(true)
@@ -45,6 +73,11 @@ impl Tls {
 
     pub(crate) fn names_files(&self) -> bool {
         self.authority.is_some() || self.certificate.is_some() || self.key.is_some()
+    }
+
+    /// Whether it has options that only the built-in connector can carry out.
+    pub(crate) fn restricts_handshake(&self) -> bool {
+        self.withholds_certificate || self.withholds_name || self.forbids_1_2 || self.forbids_1_3
     }
 
     pub(super) fn ssl_mode(&self) -> SslMode {

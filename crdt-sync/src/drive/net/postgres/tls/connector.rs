@@ -4,87 +4,59 @@ use std::io;
 use std::sync::Arc;
 
 use tokio_postgres_rustls::MakeRustlsConnect;
-use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use tokio_rustls::rustls::client::verify_server_cert_signed_by_trust_anchor;
-use tokio_rustls::rustls::crypto::{self, WebPkiSupportedAlgorithms};
-use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use tokio_rustls::rustls::{DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use tokio_rustls::rustls::crypto::CryptoProvider;
+use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
+use tokio_rustls::rustls::{ClientConfig, version};
 
+use super::certificate::Certificate;
+use super::verifier::Verifier;
 use super::{Mode, Tls};
+use crate::drive::net::crypto;
 use crate::drive::net::trust::{self, invalid};
 
 impl Tls {
     pub(crate) fn connector(&self) -> io::Result<MakeRustlsConnect> {
-        let read = |file: &str| std::fs::read(file).map_err(|error| invalid(format!("{file}: {error}")));
-        let (roots, checks_name) = match (self.authority.as_deref(), self.mode) {
-            // Anybody can get some certificate from a public authority, so the name always counts.
-            (Some("system"), _) | (None, Mode::VerifyCa | Mode::VerifyFull) => (Some(trust::system_roots()?), true),
-            (Some(file), mode) => (Some(trust::roots(&read(file)?)?), mode == Mode::VerifyFull),
-            (None, _) => (None, false),
+        let provider = crypto::provider();
+        let versions = [(&version::TLS13, !self.forbids_1_3), (&version::TLS12, !self.forbids_1_2)];
+        let versions = Vec::from_iter(versions.into_iter().filter_map(|(it, is_allowed)| is_allowed.then_some(it)));
+        let builder = ClientConfig::builder_with_provider(Arc::clone(&provider));
+        let builder = builder.with_protocol_versions(&versions).map_err(invalid)?;
+        let builder = match (self.authority.as_deref(), self.mode) {
+            // Anybody can get some certificate from a public authority, so the name always counts, by the rules of the web.
+            (Some("system"), _) | (None, Mode::VerifyCa | Mode::VerifyFull) => {
+                builder.with_root_certificates(trust::system_roots()?)
+            }
+            (file, mode) => builder.dangerous().with_custom_certificate_verifier(Arc::new(Verifier {
+                roots: file.map(|file| trust::roots(&read(file)?)).transpose()?,
+                checks_name: mode == Mode::VerifyFull,
+                algorithms: provider.signature_verification_algorithms,
+            })),
         };
-        let trusted = roots.clone().unwrap_or_else(|| Arc::new(RootCertStore::empty()));
         let mut config = match (&self.certificate, &self.key) {
-            (Some(certificate), Some(key)) => trust::client(trusted, Some((&read(certificate)?, &read(key)?)))?,
-            (None, None) => trust::client(trusted, None)?,
+            _ if self.withholds_certificate => builder.with_no_client_auth(),
+            (Some(chain), Some(key)) => builder.with_client_cert_resolver(Arc::new(identity(chain, key, &provider)?)),
+            (None, None) => builder.with_no_client_auth(),
             _ => return Err(invalid("`sslcert` and `sslkey` need each other")),
         };
-        if !checks_name {
-            let algorithms = config.crypto_provider().signature_verification_algorithms;
-            config.dangerous().set_certificate_verifier(Arc::new(AnyName { roots, algorithms }));
-        }
+        config.enable_sni = !self.withholds_name;
         // `sslnegotiation=direct` needs it.
         config.alpn_protocols = vec![b"postgresql".to_vec()];
         Ok(MakeRustlsConnect::new(config))
     }
 }
 
-/// The check of `verify-ca`, or without roots that of `require`.
-#[derive(Debug)]
-struct AnyName {
-    roots: Option<Arc<RootCertStore>>,
-    algorithms: WebPkiSupportedAlgorithms,
+fn read(file: &str) -> io::Result<Vec<u8>> {
+    std::fs::read(file).map_err(|error| invalid(format!("{file}: {error}")))
 }
 
-impl ServerCertVerifier for AnyName {
-    fn verify_server_cert(
-        &self,
-        certificate: &CertificateDer<'_>,
-        chain: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        if let Some(roots) = &self.roots {
-            verify_server_cert_signed_by_trust_anchor(
-                &certificate.try_into()?,
-                roots,
-                chain,
-                now,
-                self.algorithms.all,
-            )?;
-        }
-        Ok(ServerCertVerified::assertion())
+/// Compares the key with the certificate itself, as rustls would refuse one of version 1 for that.
+fn identity(chain: &str, key: &str, provider: &CryptoProvider) -> io::Result<SingleCertAndKey> {
+    let chain = trust::certificates(&read(chain)?)?;
+    let key = provider.key_provider.load_private_key(trust::private_key(&read(key)?)?).map_err(invalid)?;
+    let certified =
+        Certificate::parse(&chain[0]).ok_or_else(|| invalid("`sslcert` is no X.509 certificate"))?.key_element;
+    if key.public_key().is_some_and(|public| *public != *certified) {
+        return Err(invalid("`sslkey` is not the key of `sslcert`"));
     }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        crypto::verify_tls12_signature(message, certificate, signature, &self.algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        crypto::verify_tls13_signature(message, certificate, signature, &self.algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
-    }
+    Ok(CertifiedKey::new(chain, key).into())
 }

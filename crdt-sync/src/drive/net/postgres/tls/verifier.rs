@@ -1,0 +1,153 @@
+//! Checks a server's certificate as libpq does.
+//!
+//! PostgreSQL's own manual makes certificates that webpki refuses: those of version 1, a self-signed authority as the server's own,
+//! and those with their name only in the subject. webpki checks all others. For these few, this file follows the chain itself, and
+//! refuses whatever it does not understand.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use tokio_rustls::rustls::client::verify_server_cert_signed_by_trust_anchor;
+use tokio_rustls::rustls::crypto::{self, WebPkiSupportedAlgorithms};
+use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, TrustAnchor, UnixTime};
+use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+
+use super::certificate::{Certificate, is_signature};
+
+/// As in webpki.
+const INTERMEDIATES_MAX: u8 = 6;
+
+/// Without roots, this is the check of `require`: the server only has to own the key of its certificate.
+#[derive(Debug)]
+pub(super) struct Verifier {
+    pub(super) roots: Option<Arc<RootCertStore>>,
+    pub(super) checks_name: bool,
+    pub(super) algorithms: WebPkiSupportedAlgorithms,
+}
+
+fn parse<'a>(bytes: &'a CertificateDer<'_>) -> Result<Certificate<'a>, CertificateError> {
+    Certificate::parse(bytes).ok_or(CertificateError::BadEncoding)
+}
+
+impl Verifier {
+    fn check_chain(
+        &self,
+        server: &Certificate<'_>,
+        chain: &[Certificate<'_>],
+        roots: &RootCertStore,
+        now: UnixTime,
+    ) -> Result<(), CertificateError> {
+        let (mut current, known) = (server, self.algorithms.all);
+        for below in 0..=INTERMEDIATES_MAX {
+            check_usable(current, now)?;
+            let is_root = |root: &TrustAnchor<'_>| {
+                root.name_constraints.is_none()
+                    && current.is_signed_by(&root.subject, &root.subject_public_key_info, known)
+            };
+            if roots.roots.iter().any(is_root) {
+                return Ok(());
+            }
+            let is_issuer = |issuer: &&Certificate<'_>| {
+                issuer.is_authority
+                    && !issuer.is_not_for_signing
+                    && issuer.path_length_max.is_none_or(|max| below <= max)
+                    && current.is_signed_by(issuer.subject, issuer.key, known)
+            };
+            current = chain.iter().find(is_issuer).ok_or(CertificateError::UnknownIssuer)?;
+        }
+        Err(CertificateError::UnknownIssuer)
+    }
+}
+
+fn check_usable(certificate: &Certificate<'_>, now: UnixTime) -> Result<(), CertificateError> {
+    match now.as_secs().cast_signed() {
+        now if now < certificate.not_before => Err(CertificateError::NotValidYet),
+        now if now > certificate.not_after => Err(CertificateError::Expired),
+        _ if certificate.is_not_for_servers => Err(CertificateError::InvalidPurpose),
+        _ if certificate.has_name_constraints || certificate.has_unknown_critical_extension => {
+            Err(CertificateError::UnhandledCriticalExtension)
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The common name counts only without an alternative name of the host's kind. webpki applies name constraints neither to it, nor to
+/// an address among the DNS names. So neither counts where an authority has such constraints.
+fn check_name(server: &Certificate<'_>, host: &ServerName<'_>, is_constrained: bool) -> Result<(), CertificateError> {
+    let text = host.to_str();
+    let address = text.parse().ok().map(|address: IpAddr| match address {
+        IpAddr::V4(address) => address.octets().to_vec(),
+        IpAddr::V6(address) => address.octets().to_vec(),
+    });
+    let of_its_kind = if address.is_some() { &server.ip_addresses } else { &server.dns_names };
+    let common = server.common_name().filter(|_| of_its_kind.is_empty() && !is_constrained);
+    let dns_names = server.dns_names.iter().copied().filter(|_| address.is_none() || !is_constrained);
+    let names = Vec::from_iter(dns_names.chain(common).map(|name| String::from_utf8_lossy(name).into_owned()));
+    let matches = |name: &String| match name.strip_prefix("*.") {
+        Some(domain) => {
+            address.is_none() && text.split_once('.').is_some_and(|(_, of)| of.eq_ignore_ascii_case(domain))
+        }
+        None => name.eq_ignore_ascii_case(text.trim_end_matches('.')),
+    };
+    if names.iter().any(matches) || address.as_deref().is_some_and(|address| server.ip_addresses.contains(&address)) {
+        return Ok(());
+    }
+    Err(CertificateError::NotValidForNameContext { expected: host.to_owned(), presented: names })
+}
+
+impl ServerCertVerifier for Verifier {
+    fn verify_server_cert(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        host: &ServerName<'_>,
+        _: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        let Some(roots) = &self.roots else { return Ok(ServerCertVerified::assertion()) };
+        let (server, chain) = (parse(certificate)?, Vec::from_iter(intermediates.iter().flat_map(parse)));
+        if server.is_version_3 && !server.is_authority {
+            let (parsed, known) = (certificate.try_into()?, self.algorithms.all);
+            verify_server_cert_signed_by_trust_anchor(&parsed, roots, intermediates, now, known)?;
+        } else {
+            self.check_chain(&server, &chain, roots, now)?;
+        }
+        if self.checks_name {
+            let is_constrained = chain.len() < intermediates.len()
+                || chain.iter().any(|issuer| issuer.has_name_constraints)
+                || roots.roots.iter().any(|root| root.name_constraints.is_some());
+            check_name(&server, host, is_constrained)?;
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        let of_scheme = self.algorithms.mapping.iter().filter(|(scheme, _)| *scheme == signed.scheme);
+        let algorithms = of_scheme.flat_map(|(_, algorithms)| algorithms.iter().copied());
+        if is_signature(parse(certificate)?.key, algorithms, message, signed.signature()) {
+            Ok(HandshakeSignatureValid::assertion())
+        } else {
+            Err(CertificateError::BadSignature.into())
+        }
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        let key = parse(certificate)?.key_element.into();
+        crypto::verify_tls13_signature_with_raw_key(message, &key, signed, &self.algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
+}
