@@ -9,6 +9,8 @@ mod forms;
 mod memory;
 mod meta;
 #[cfg(feature = "redb")]
+pub(crate) mod permissions;
+#[cfg(feature = "redb")]
 mod redb;
 pub(crate) mod rows;
 

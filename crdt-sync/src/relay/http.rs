@@ -23,6 +23,7 @@ mod read;
 mod reply;
 mod request;
 mod results;
+mod retry;
 mod routes;
 mod schema;
 mod status;

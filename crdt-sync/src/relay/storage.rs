@@ -11,6 +11,7 @@ mod folder;
 pub(crate) mod identity;
 mod metadata;
 mod postgres;
+mod read_only;
 pub(crate) mod repository;
 mod shared;
 #[cfg(test)]

@@ -36,7 +36,10 @@ pub(crate) fn export(config: &RelayConfig, called: &str, to: &str) -> Outcome {
     if to == "-" {
         return Ok(std::io::stdout().write_all(&bytes)?);
     }
-    let file = std::fs::File::create_new(to);
+    let mut options = std::fs::File::options();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let file = options.write(true).create_new(true).open(to);
     file.and_then(|mut file| file.write_all(&bytes)).map_err(|error| format!("{to}: {error}"))?;
     // The bytes have no place for it. This is the line that `sha256sum -c` reads.
     let sum: String = digest(&SHA256, &bytes).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
@@ -121,7 +124,12 @@ pub(crate) fn backup(config: &RelayConfig, to: &str) -> Outcome {
 }
 
 pub(crate) fn restore(config: &RelayConfig, from: &str, called: Option<&str>) -> Outcome {
+    let is_new = !config.data.exists();
     let Restored { added, present, deleted, .. } = config.restore(from, called)?;
+    if is_new && belongs_to_root(&config.data) {
+        let folder = config.data.display();
+        say!("the new data folder belongs to root; if the relay runs as another user, run `chown -R USER {folder}`")?;
+    }
     if deleted > 0 {
         say!("{deleted} documents were deleted for good, and stay so")?;
     }
@@ -154,6 +162,16 @@ pub(crate) fn rebuild(config: &RelayConfig) -> Outcome {
         Some(lost) => Err(format!("{lost} more documents are lost, and would open empty: restore a backup").into()),
         None => Err("more documents may be lost, and would open empty: restore a backup".into()),
     }
+}
+
+#[cfg(unix)]
+fn belongs_to_root(path: &Path) -> bool {
+    std::fs::metadata(path).is_ok_and(|about| std::os::unix::fs::MetadataExt::uid(&about) == 0)
+}
+
+#[cfg(not(unix))]
+fn belongs_to_root(_: &Path) -> bool {
+    false
 }
 
 fn is_in_use(error: &StorageError) -> bool {

@@ -41,6 +41,7 @@ pub(crate) struct Sqlite {
     /// Connections that nobody reads with at the moment.
     readers: Watch<Vec<file::Connected>>,
     thread: Watch<Option<JoinHandle<()>>>,
+    is_read_only: bool,
 }
 
 impl Sqlite {
@@ -54,7 +55,31 @@ impl Sqlite {
         let (queue, tails) = (Arc::default(), Arc::default());
         let writer = Writer::open(path, host, Arc::clone(&queue), Arc::clone(&tails), overwrites)?;
         let thread = thread::Builder::new().name("crdt-relay store".to_owned()).spawn(|| writer.run())?;
-        Ok(Self { path: path.to_owned(), queue, tails, readers: Watch::default(), thread: Watch::new(Some(thread)) })
+        Ok(Self {
+            path: path.to_owned(),
+            queue,
+            tails,
+            readers: Watch::default(),
+            thread: Watch::new(Some(thread)),
+            is_read_only: false,
+        })
+    }
+
+    /// Opens a store without its writer. Every change is refused, and each document counts as a copy, which needs no lock.
+    pub(crate) fn open_to_read(path: &Path) -> Stored<Self> {
+        let (path, queue, tails) = (path.to_owned(), Arc::default(), Arc::default());
+        let store =
+            Self { path, queue, tails, readers: Watch::default(), thread: Watch::default(), is_read_only: true };
+        store.queue.update(|queue| queue.is_closed = true);
+        let (found, whole) = store.look(|tables| Ok(tables.tails()))?;
+        store.tails.update(|tails| *tails = found);
+        whole.map(|()| store)
+    }
+
+    fn as_copy(&self, document: ScopeId) -> Stored<Option<Locked>> {
+        let tail = self.tails.read(|tails| tails.of(document).to_vec());
+        let numbers = self.look(|tables| Ok(tables.head(document)?.map(|head| tables.numbers(&head, &tail))))?;
+        Ok(numbers.map(|numbers| Locked { numbers, trust: Trust::COPIED, epoch: 0 }))
     }
 
     /// Deletes documents that nobody has locked, all or none, and gives their room back. They can be made again.
@@ -110,6 +135,7 @@ impl Backend for Sqlite {
 
     fn lock(&self, document: ScopeId, done: Done<Option<Locked>>) {
         match self.has(document) {
+            Ok(true) if self.is_read_only => done(self.as_copy(document)),
             Ok(true) => self.submit(document, Change::Lock, WriteMetadata::default(), done),
             absent => done(absent.map(|_| None)),
         }

@@ -282,7 +282,7 @@ pub(super) fn opener(
         let Some(store) = repository.take(document, Box::new(move || rooms.name_of(document)))? else {
             return Ok(None);
         };
-        let tenure = store.tenure.clone();
+        let (tenure, read_only) = (store.tenure.clone(), store.read_only.clone());
         let start = |mut config: Config| {
             // `Rooms` limits them, and tells the client.
             config.limits.links_max = usize::MAX;
@@ -295,6 +295,10 @@ pub(super) fn opener(
             if let Some(tenure) = &tenure {
                 let report = reporter(Arc::downgrade(&node.core.driver()));
                 tenure.on_loss(Box::new(move |fault| report(Done::Failed(fault.into()))));
+            }
+            if let Some(read_only) = &read_only {
+                let report = reporter(Arc::downgrade(&node.core.driver()));
+                read_only.on_room(Box::new(move |fault| report(Done::Failed(fault.into()))));
             }
             Ok(node)
         };

@@ -137,6 +137,7 @@ impl Rooms {
             };
             let was_open = is_open(document);
             match repository.is_in_backend(document) {
+                Ok(true) if repository.is_read_only() => continue,
                 Ok(true) => {}
                 Ok(false) => {
                     never_stored.extend((!was_open).then_some(document));

@@ -2,21 +2,27 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read as _};
+use std::path::Path;
 use std::sync::Arc;
 
 use axum::body::Body;
 use axum::response::{IntoResponse as _, Response};
 use futures_util::stream::try_unfold;
 use tokio::task::spawn_blocking;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::Api;
 use super::reply::Reply;
+use crate::relay::base::budget::{Budget, Reservation};
 use crate::relay::config::RelayConfig;
 use crate::relay::storage::BackedUp;
-use crate::terms::StorageError;
+use crate::storage::permissions::{create_folder, create_new_folder};
+use crate::terms::{StorageError, StorageFault};
 
 /// In the data folder.
 const FOLDER: &str = "backup.partial";
+/// Its files lie in memory.
+const SHARED_MEMORY: &str = "/dev/shm";
 const PIECE_BYTES: u64 = 256 << 10;
 
 impl Api {
@@ -24,19 +30,20 @@ impl Api {
         let turn = Arc::clone(&self.backups).try_acquire_owned();
         let turn = turn.map_err(|_| Reply::problem(429, "backup_running", "another backup is under way"))?;
         let config = self.documents.repository.in_place_of(config);
-        let ((file, bytes, BackedUp { written, left_out, damaged_versions }), turn) =
-            self.documents.repository.run(move |_| Ok((write(&config)?, turn))).await?;
+        let budget = self.documents.budget.clone();
+        let (((file, bytes, BackedUp { written, left_out, damaged_versions }), memory), turn) =
+            self.documents.repository.run(move |_| Ok((write_anywhere(&config, &budget)?, turn))).await?;
         for (document, error) in &left_out {
             error!(%document, %error, "a backup lacks a document");
         }
         for document in &damaged_versions {
             error!(%document, "a backup lacks the versions of a document, as they are damaged");
         }
-        let pieces = try_unfold((file, turn), |(file, turn)| async move {
+        let pieces = try_unfold((file, (turn, memory)), |(file, held)| async move {
             let read = move || {
                 let mut piece = Vec::new();
                 let length = (&file).take(PIECE_BYTES).read_to_end(&mut piece)?;
-                io::Result::Ok((length > 0).then_some((piece, (file, turn))))
+                io::Result::Ok((length > 0).then_some((piece, (file, held))))
             };
             spawn_blocking(read).await?
         });
@@ -51,15 +58,43 @@ impl Api {
     }
 }
 
+/// The file, its size, and what it holds.
+type Written = (File, u64, BackedUp);
+
+/// Tries the data folder, then the system's temporary folder, then memory. The first two may share a full disk.
+fn write_anywhere(config: &RelayConfig, budget: &Budget) -> Result<(Written, Option<Reservation>), StorageError> {
+    let may_lack_room = |error: &StorageError| matches!(error.fault(), StorageFault::Io(_));
+    let first = match create_folder(&config.data)
+        .map_err(StorageError::from)
+        .and_then(|()| write(config, &config.data.join(FOLDER)))
+    {
+        Err(error) if may_lack_room(&error) => error,
+        written => return written.map(|written| (written, None)),
+    };
+    // Each relay has one name, so that it finds what a kill has left.
+    let relay = format!("{} {:?}", config.address, std::path::absolute(&config.data));
+    let name = format!("crdt-relay-{:016x}-{FOLDER}", xxh3_64(relay.as_bytes()));
+    if let Ok(written) = write(config, &std::env::temp_dir().join(&name)) {
+        return Ok((written, None));
+    }
+    // Pages that are not full add to the size of the documents.
+    let stored = config.kept().map(|all| all.iter().map(|document| document.bytes + 1_024).sum::<u64>() / 2 * 3);
+    let bytes = stored.ok().and_then(|bytes| usize::try_from(bytes).ok());
+    let in_memory = bytes.and_then(|bytes| {
+        let memory = tokio::runtime::Handle::current().block_on(budget.reserve(bytes)).ok()?;
+        Some((write(config, &Path::new(SHARED_MEMORY).join(&name)).ok()?, Some(memory)))
+    });
+    in_memory.ok_or(first).inspect_err(|_| warn!("a backup has found no room: set TMPDIR to a folder on another disk"))
+}
+
 /// The file has no name when this returns.
-fn write(config: &RelayConfig) -> Result<(File, u64, BackedUp), StorageError> {
-    let folder = config.data.join(FOLDER);
+fn write(config: &RelayConfig, folder: &Path) -> Result<Written, StorageError> {
     // A relay may have been killed during a backup.
-    let _ = fs::remove_dir_all(&folder);
-    fs::create_dir_all(&folder)?;
+    let _ = fs::remove_dir_all(folder);
+    create_new_folder(folder)?;
     let path = folder.join("backup");
     let written =
         config.backup_intact(&path).and_then(|report| Ok((File::open(&path)?, fs::metadata(&path)?.len(), report)));
-    let _ = fs::remove_dir_all(&folder);
+    let _ = fs::remove_dir_all(folder);
     written
 }

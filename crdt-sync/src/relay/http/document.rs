@@ -41,7 +41,7 @@ impl Api {
     pub(crate) async fn about_document(&self, request: DocumentRequest) -> Reply {
         let reply = match self.cluster.way_to(request.document(), owner::REQUEST).await {
             Ok(Way::There(owner)) => forward::ask(owner, &request).await,
-            Ok(_here) => self.about_own_document(request).await,
+            Ok(_here) => self.about_own_document_with_retries(request).await,
             Err(refusal) => refusal.into(),
         };
         reply.charged_to(&self.documents.budget)

@@ -59,6 +59,13 @@ impl Reply {
         self.status == 200
     }
 
+    /// Whether the store of the document has failed, or the document was closed under the request.
+    pub(super) fn is_store_failure(&self) -> bool {
+        let is_meant =
+            |problem: Json| problem["code"] == CloseReason::STORE_FAILED.why || problem["code"] == "unavailable";
+        self.status == 503 && serde_json::from_str(&self.body).is_ok_and(is_meant)
+    }
+
     pub(super) fn not_modified(self) -> Self {
         Self { status: 304, body: String::new(), ..self }
     }

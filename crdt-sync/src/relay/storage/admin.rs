@@ -20,6 +20,7 @@ use crate::drive::core::random::{fresh_id, fresh_seed};
 use crate::model::data_type;
 use crate::relay::config::{RelayConfig, RelayPostgres};
 use crate::storage::parts::{free_name, intact_state, salvaged, state_of};
+use crate::storage::permissions::{create_folder, give_to_folder_owner};
 use crate::storage::{RedbStorage, Rescued};
 use crate::terms::{Config, NodeError, Now, ScopeId, StorageError, StorageFault};
 
@@ -150,7 +151,8 @@ impl KeptDocument {
     /// If a relay has the document open, or the new file can't be written.
     pub fn rescue(&self) -> Result<Option<Rescued>, StorageError> {
         if let Some(file) = self.own_file() {
-            return RedbStorage::rescue(file);
+            return RedbStorage::rescue(&file)
+                .inspect(|rescued| rescued.iter().for_each(|_| give_to_folder_owner(&file)));
         }
         let mut rescued = None;
         self.store().change_with(self.id, &mut |store| {
@@ -226,10 +228,10 @@ impl KeptDocument {
 
 /// Writes what is left of a document to a new file.
 fn set_aside(folder: &Path, document: ScopeId, remains: &[Vec<u8>]) -> Stored<Rescued> {
-    std::fs::create_dir_all(folder)?;
+    create_folder(folder)?;
     let (entries, set_aside) =
         (replayed(remains)?.loaded().live().len() as usize, free_name(&folder.join(document.to_string()))?);
-    let (new, ()) = file::make(&set_aside, |connection| {
+    let (new, ()) = file::make(&set_aside, folder, |connection| {
         let mut aside = Tables::write(connection)?;
         aside.create(document, remains, Trust::COPIED)?;
         aside.commit()

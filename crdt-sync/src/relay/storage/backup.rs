@@ -109,7 +109,7 @@ impl RelayConfig {
         if to.exists() {
             return Err(at(to)(io::Error::from(io::ErrorKind::AlreadyExists)));
         }
-        let made = file::make(to, |connection| {
+        let made = file::make(to, &self.data, |connection| {
             let (mut backup, mut unread, mut damaged_versions) =
                 (Tables::write(connection)?, BTreeMap::new(), Vec::new());
             if let Some(folder) = store.folder() {
@@ -289,7 +289,7 @@ fn find(backup: &dyn Reading, called: &str) -> Stored<ScopeId> {
 fn rebuild(path: &Path) -> Stored<Rebuilt> {
     let _lock = file::lock(path)?;
     let mut rebuilt = Rebuilt { copied: 0, lost: None, damaged: Vec::new(), set_aside: free_name(path)? };
-    let (new, ()) = file::make(path, |connection| {
+    let (new, ()) = file::make(path, path, |connection| {
         let old = file::connect_to_damaged(path)?;
         let had = Tables::read(&old).map(|old| old.state.documents).ok();
         let (old, mut new) = (Tables::of_damaged(&old)?, Tables::write(connection)?);

@@ -11,6 +11,7 @@ use super::content::{Content, Replay};
 use super::{Backend, Trust, WriteMetadata, wait};
 use crate::storage::RedbStorage;
 use crate::storage::parts::{Unnamed, forget_memo, remove_if_there, sync_folder_of};
+use crate::storage::permissions::create_folder;
 use crate::terms::{ScopeId, StorageError};
 
 const MIGRATED: &str = "migrated";
@@ -92,7 +93,7 @@ impl Files {
         // The file is an older copy from now on. If it is ever put back, nothing may vouch for it.
         forget_memo(&self.store);
         remove_if_there(&self.store.with_extension("redb.marker"))?;
-        fs::create_dir_all(self.store.with_file_name(MIGRATED))?;
+        create_folder(&self.store.with_file_name(MIGRATED))?;
         remove_if_there(&self.migrated)?;
         fs::hard_link(&self.store, &self.migrated).or_else(|_| fs::copy(&self.store, &self.migrated).map(drop))?;
         let stub = Unnamed::beside(&self.store);

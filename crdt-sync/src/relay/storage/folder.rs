@@ -11,6 +11,7 @@ use super::sqlite::tables::{Tables, Tails};
 use super::sqlite::{file, room};
 use super::{Listed, Stored, Trust};
 use crate::storage::RedbStorage;
+use crate::storage::permissions::create_folder;
 use crate::terms::{ScopeId, StorageError};
 
 /// A command can't be repeated once the document is gone, so it waits for a backup to end.
@@ -144,7 +145,8 @@ impl Direct for Folder {
     }
 
     fn check_newest(&self) -> Outcome {
-        file::check_newest(&self.path).map_err(at(&self.path))
+        // A check or a backup begins with this, also on a full disk.
+        room::with_reserve(&self.path, || file::check_newest(&self.path).map_err(at(&self.path)))
     }
 
     fn check_shared(&self) -> Outcome {
@@ -186,7 +188,7 @@ impl Direct for Folder {
     }
 
     fn open_to_add(&self) -> Outcome<Box<dyn Adding>> {
-        std::fs::create_dir_all(&self.folder).map_err(at(&self.folder))?;
+        create_folder(&self.folder).map_err(at(&self.folder))?;
         Ok(Box::new(Opened(self.clone(), file::connect_or_make(&self.path).map_err(at(&self.path))?)))
     }
 }

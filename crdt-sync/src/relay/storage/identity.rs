@@ -8,6 +8,7 @@ use crdt_core::ReplicaId;
 
 use crate::drive::core::random::fresh_id;
 use crate::relay::config::{RelayConfig, RelayConfigError};
+use crate::storage::permissions::{create_folder, create_private, share_in_public_folder};
 
 /// The file in the data folder that has the id. Whoever loses the folder loses the id with it, and so the vote.
 pub(crate) const ID: &str = "relay.id";
@@ -76,10 +77,12 @@ impl RelayConfig {
 }
 
 pub(crate) fn write_file(folder: &Path, name: &str, line: &dyn std::fmt::Display) -> io::Result<()> {
-    fs::create_dir_all(folder)?;
+    create_folder(folder)?;
     let new = folder.join(format!("{name}.new"));
     // It appears as a whole, or a crash could leave half of it.
-    let mut file = File::create(&new)?;
+    let _ = fs::remove_file(&new);
+    let mut file = create_private(&new, folder)?;
+    share_in_public_folder(&file, folder);
     writeln!(file, "{line}")?;
     file.sync_all()?;
     fs::rename(new, folder.join(name))?;

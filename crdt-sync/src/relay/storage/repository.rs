@@ -16,6 +16,7 @@ use super::document::DocumentStorage;
 use super::files::{self, Files};
 use super::metadata::{Metadata, Name, SharedMetadata};
 use super::postgres::{Database, Leased, Owner, Tenure};
+use super::read_only::{self, Fallback, ReadOnlyDocument};
 use super::sqlite::{Host, Sqlite, file, room};
 use super::{Backend, Done, Stored, wait};
 use crate::drive::core::disk::{self, Committed};
@@ -35,7 +36,8 @@ pub(crate) struct Repository {
     documents_max: usize,
     /// It is opened when it is needed, and again after it has failed.
     backend: Mutex<Option<Arc<dyn Backend>>>,
-    /// In its place.
+    fallback: Fallback,
+    /// In the place of both.
     shared: Option<Leased>,
     is_closed: AtomicBool,
     has_failed: AtomicBool,
@@ -65,6 +67,7 @@ impl Repository {
             folder,
             documents_max,
             backend: Mutex::default(),
+            fallback: Fallback::default(),
             is_closed: AtomicBool::new(false),
             has_failed: AtomicBool::new(false),
             promised: Arc::default(),
@@ -112,20 +115,41 @@ impl Repository {
         outcome.map_err(|fault| StorageError::from(fault).at(&*self.path))
     }
 
-    /// Opens the backend, or makes it.
+    /// Opens the backend, or makes it. On a full disk, it is read-only.
     pub(crate) fn backend(&self) -> Stored<Arc<dyn Backend>> {
+        self.open_backend(read_only::check_room)
+    }
+
+    /// A deletion has to make do with whatever room there is.
+    fn backend_to_delete(&self) -> Stored<Arc<dyn Backend>> {
+        self.open_backend(|_| Ok(()))
+    }
+
+    fn open_backend(&self, check_room: fn(&Path) -> std::io::Result<()>) -> Stored<Arc<dyn Backend>> {
         if let Some(shared) = &self.shared {
             return Ok(shared.backend()?);
         }
         let mut backend = self.backend.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(failed) = backend.take_if(|backend| backend.has_failed()) {
+        // The last connection would delete the index of the write-ahead log, and readers may find no room for a new one.
+        let _connection = backend.take_if(|backend| backend.has_failed()).map(|failed| {
+            let connection = file::connect(&self.path);
             failed.close();
             self.has_failed.store(true, Ordering::SeqCst);
-        }
+            self.fallback.note_disruption();
+            connection
+        });
         match &*backend {
             Some(open) => Ok(Arc::clone(open)),
             None if self.is_closed.load(Ordering::SeqCst) => Err(std::io::Error::other("the relay is closed").into()),
             None => {
+                match check_room(&self.path) {
+                    Ok(()) => self.fallback.end(),
+                    Err(error) if !self.path.exists() => return Err(error.into()),
+                    Err(error) => {
+                        let alone = self.deleting.try_lock();
+                        return self.fallback.start(&self.path, &error, alone.is_ok());
+                    }
+                }
                 let opened = Sqlite::open(&self.path, Host::Relay, Arc::clone(&self.overwrites))?;
                 if let Ok(_alone) = self.deleting.try_lock() {
                     room::keep_reserve(&self.path);
@@ -133,6 +157,16 @@ impl Repository {
                 Ok(Arc::clone(backend.insert(Arc::new(opened))))
             }
         }
+    }
+
+    /// Whether the last use of the backend has found the disk full.
+    pub(crate) fn is_read_only(&self) -> bool {
+        self.fallback.is_active()
+    }
+
+    /// Whether the writer has just failed or come back, or is still gone. That also closes documents which are intact.
+    pub(crate) fn is_disrupted(&self) -> bool {
+        self.shared.is_none() && self.ask(|_| Ok(())).is_ok() && self.fallback.is_disrupted()
     }
 
     /// Asks the backend. If there is none yet, none is made, and the answer is the default.
@@ -162,7 +196,8 @@ impl Repository {
             let removed = written.and(std::fs::remove_file(&probe));
             removed.map_err(|error| format!("the data folder can't be written to: {error}"))?;
         }
-        self.count().map(drop).map_err(|error| error.to_string())
+        self.count().map_err(|error| error.to_string())?;
+        if self.is_read_only() { Err(read_only::NO_ROOM.to_owned()) } else { Ok(()) }
     }
 
     /// A configuration with this store. A reload may have named another one, which is not in use yet.
@@ -228,7 +263,7 @@ impl Repository {
             return self.write_tombstone(document, due);
         }
         // A new store gets its reserve. If this fails, so does the first attempt below.
-        drop(self.backend());
+        drop(self.backend_to_delete());
         let alone = self.deleting.lock().unwrap_or_else(PoisonError::into_inner);
         // Free pages and the write-ahead log still have its bytes after the first step.
         let shrunk = room::with_reserve(&self.path, || {
@@ -244,7 +279,7 @@ impl Repository {
     }
 
     fn write_tombstone(&self, document: ScopeId, due: Option<Vec<u8>>) -> Result<(), StorageError> {
-        let (files, backend) = (Files::of(&self.folder, document), self.named(self.backend())?);
+        let (files, backend) = (Files::of(&self.folder, document), self.named(self.backend_to_delete())?);
         let alone = self.migrating.lock().unwrap_or_else(PoisonError::into_inner);
         if files.is_unmigrated() {
             RedbStorage::delete(&files.store)?;
@@ -267,10 +302,24 @@ impl Repository {
     pub(crate) fn take(self: &Arc<Self>, document: ScopeId, name: Name) -> Result<Option<Store>, StorageError> {
         self.migrate(document)?;
         let tenure = self.own(document)?;
-        let storage = self.ask(|_| DocumentStorage::lock(self.backend_of(tenure.as_ref())?, document))?;
+        let mut read_only = None;
+        let storage = self.ask(|_| {
+            let backend = self.backend_of(tenure.as_ref())?;
+            read_only = self.fallback.document(&backend, document);
+            DocumentStorage::lock(backend, document)
+        })?;
+        let read_only = read_only.filter(|_| storage.is_some());
         let metadata = self.metadata.open(document, name);
-        let mut store =
-            Store { storage, tenure, metadata, document, said: None, room: None, repository: Arc::clone(self) };
+        let mut store = Store {
+            storage,
+            tenure,
+            read_only,
+            metadata,
+            document,
+            said: None,
+            room: None,
+            repository: Arc::clone(self),
+        };
         if store.storage.is_none() {
             if self.has_tombstone(document)? {
                 return Ok(None);
@@ -327,6 +376,8 @@ pub(crate) struct Store {
     storage: Option<DocumentStorage>,
     /// It is dropped after the last write.
     pub(crate) tenure: Option<Tenure>,
+    /// It was opened on a full disk.
+    pub(crate) read_only: Option<Arc<ReadOnlyDocument>>,
     metadata: Metadata,
     document: ScopeId,
     /// Who writes, until then.
@@ -362,6 +413,9 @@ impl Store {
     }
 
     fn write(&mut self, mut batches: Vec<Batch>, done: Done<()>) {
+        if self.read_only.is_some() {
+            return done(if batches.iter().any(is_worth_keeping) { Err(read_only::refusal()) } else { Ok(()) });
+        }
         let done = self.repository.metadata.store_lag.of(done);
         if self.tenure.is_some() && batches.iter().all(Batch::is_empty) {
             return self.confirm(done);
@@ -428,7 +482,7 @@ impl Storage for Store {
     }
 
     fn set_engine_cursor(&mut self, cursor: &[u8]) -> Result<(), StorageError> {
-        self.storage.iter_mut().for_each(|storage| storage.set_cursor(cursor));
+        self.storage.iter_mut().filter(|_| self.read_only.is_none()).for_each(|storage| storage.set_cursor(cursor));
         Ok(())
     }
 

@@ -17,7 +17,7 @@ impl Repository {
     /// Connects to the database, or creates the data folder. With a database, it also returns the id under which that votes.
     pub(crate) fn open(config: &RelayConfig) -> Result<(Arc<Self>, Option<ReplicaId>), RelayConfigError> {
         let Some(database) = database(config)? else {
-            let made = std::fs::create_dir_all(&config.data);
+            let made = crate::storage::permissions::create_folder(&config.data);
             let repository = made.and_then(|()| Self::new(config.data.clone(), config.documents_max));
             return Ok((
                 Arc::new(repository.map_err(|error| RelayConfigError::File(config.data.clone(), error))?),

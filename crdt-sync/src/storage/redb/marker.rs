@@ -148,7 +148,8 @@ impl Marker {
     fn replace(&mut self, number: u64, before: u64, commits: u64) -> io::Result<()> {
         let mut new = self.path.clone().into_os_string();
         new.push(".new");
-        let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&new)?;
+        let _ = fs::remove_file(&new);
+        let mut file = crate::storage::permissions::create_like(new.as_ref(), &self.path.with_extension(""))?;
         let id = FileId::of(&file.metadata()?);
         // That the machine was started since may be told only with the commit: until then the store is what it was before.
         let boot = self.file.as_ref().map_or_else(boot, |(_, lines)| lines.boot);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { appendFileSync, mkdirSync, readFileSync, readdirSync, statSync } from "node:fs";
+import { appendFileSync, chmodSync, chownSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { t } from "crdt-wasm";
@@ -27,16 +27,113 @@ test("a store has its reserve from the first edit on", async (context) => {
   assert.equal(statSync(relay.file("data/documents.sqlite.reserve")).size, 8 << 20);
 });
 
-test("a full disk is freed by HTTP and by command, again and again", async (context) => {
+/** A relay with its data on a small disk, and a function that fills that. Without the right to mount, there is none. */
+async function onSmallDisk(context, settings) {
   const mounted = [];
   // This comes before the relay's own hook, which removes the folder.
   context.after(() => mounted.forEach((folder) => spawnSync("umount", ["-l", folder])));
-  const relay = await makeApi(context, `document_idle_seconds = 1\n${API}`, EMBEDDED);
+  const relay = await makeApi(context, settings, EMBEDDED);
   const data = relay.file("data");
   mkdirSync(data);
-  if (spawnSync("mount", ["-t", "tmpfs", "-o", "size=32m", "tmpfs", data]).status !== 0) return context.skip("no tmpfs can be mounted");
+  if (spawnSync("mount", ["-t", "tmpfs", "-o", "size=32m", "tmpfs", data]).status !== 0) return {};
   mounted.push(data);
   const fill = () => assert.throws(() => appendFileSync(`${data}/other.log`, Buffer.alloc(32 << 20)), { code: "ENOSPC" });
+  return { relay, fill };
+}
+
+test("a full disk stops no read, listing or backup, and edits go on once there is room", async (context) => {
+  const { relay, fill } = await onSmallDisk(context, `${API}[versions]\n`);
+  if (!relay) return context.skip("no tmpfs can be mounted");
+  const schema = { tickets: t.red(t.lwwMap()), title: t.text() };
+  const fresh = ["first read", "second read", "third read"];
+  relay.env.TMPDIR = relay.file("data");
+  await relay.start();
+  const { doc: author } = relay.client("plan", schema);
+  author.root.title.insert(0, "Monday");
+  assert.equal(await draw(author), 1);
+  await relay.call("POST", "documents/plan/versions", { body: JSON.stringify({ name: "first" }) });
+  for (const name of fresh) await put(relay, name, name);
+  await relay.kill("SIGTERM");
+  await relay.start();
+  await synced(author);
+
+  async function readAll() {
+    for (const name of fresh) assert.equal((await relay.get(name)).data?.file, name);
+    assert.deepEqual((await relay.names()).toSorted(), [...fresh, "plan"].toSorted());
+    assert.equal((await relay.get("missing")).status, 404);
+    assert.ok((await relay.call("GET", "documents/plan/versions")).versions.some(({ name }) => name === "first"));
+    const { doc } = relay.client("plan", schema);
+    await doc.until(() => String(doc.root.title) === "Monday" && doc.root.tickets.size === 1, LONG);
+    const { status, headers, bytes } = await relay.call("GET", "backup");
+    assert.deepEqual([status, headers.get("documents-written")], [200, "4"]);
+    assert.equal(await put(relay, fresh[0], "refused"), 503);
+    assert.equal((await relay.get(fresh[0])).data.file, fresh[0]);
+    return { doc, bytes };
+  }
+  // No write has failed yet, so a read is the first to meet the full disk.
+  fill();
+  await readAll();
+  await relay.kill();
+  fill();
+  done(relay.documents("backup", relay.file("by command")));
+  await relay.start();
+  const { doc: visitor, bytes } = await readAll();
+  author.root.title.insert(6, "!");
+  await sleep(300);
+  assert.equal((await relay.get("plan")).data.title, "Monday", "nobody sees an edit that is not stored");
+
+  rmSync(relay.file("data/other.log"));
+  assert.equal(await put(relay, fresh[1], "written"), 200, "at the first attempt");
+  await visitor.until(() => String(visitor.root.title) === "Monday!", LONG);
+  assert.deepEqual([await draw(visitor), await draw(author)], [2, 3]);
+  await relay.restart();
+  assert.equal((await relay.get("plan")).data.title, "Monday!");
+  writeFileSync(relay.file("download"), bytes);
+  assert.match(done(relay.documents("restore", relay.file("download"))), /4 are there already/);
+});
+
+const SERVICE = 65_534;
+const filesIn = (folder) => [folder, ...readdirSync(folder).map((name) => `${folder}/${name}`)];
+
+test("other users can read neither the data folder, nor a backup or an export", async (context) => {
+  const relay = await startApi(context, API, EMBEDDED);
+  await relay.count("a");
+  done(relay.documents("backup", relay.file("backup")));
+  done(relay.documents("export", "a", relay.file("export")));
+  const files = [...filesIn(relay.file("data")), relay.file("backup"), relay.file("export")];
+  assert.ok(files.length > 8);
+  assert.deepEqual(files.filter((file) => statSync(file).mode & 0o077), []);
+});
+
+test("what root makes for a data folder belongs to the owner of that", { skip: process.getuid() !== 0 }, async (context) => {
+  const relay = await startApi(context, API, EMBEDDED);
+  const [data, backup] = [relay.file("data"), relay.file("backup")];
+  await relay.count("a");
+  chownSync(data, SERVICE, SERVICE);
+  done(relay.documents("backup", backup));
+  assert.equal(statSync(backup).uid, SERVICE);
+  await relay.kill();
+
+  // The service owns the folder, or the one above it. Or it is in the group of a volume.
+  for (const [folder, uid] of [[data, SERVICE], [relay.file(""), SERVICE], [data, 0]]) {
+    rmSync(data, { recursive: true });
+    mkdirSync(folder, { recursive: true });
+    chownSync(folder, uid, SERVICE);
+    chmodSync(folder, 0o770);
+    done(relay.documents("restore", backup));
+    done(relay.command("--id", relay.config));
+    await relay.start();
+    assert.equal((await relay.count("a")).status, 200);
+    await relay.kill();
+    const isUsable = (about) => (about.uid === SERVICE || (about.gid === SERVICE && (about.mode & 0o060) === 0o060)) && !(about.mode & 0o007);
+    assert.ok(filesIn(data).length > 7);
+    assert.deepEqual(filesIn(data).filter((file) => !isUsable(statSync(file))), []);
+  }
+});
+
+test("a full disk is freed by HTTP and by command, again and again", async (context) => {
+  const { relay, fill } = await onSmallDisk(context, `document_idle_seconds = 1\n${API}`);
+  if (!relay) return context.skip("no tmpfs can be mounted");
   await relay.start();
   for (const name of ["kept", "a", "b", "c", "d", "e"]) assert.equal(await put(relay, name, noise(300_000)), 200);
   await relay.kill("SIGTERM");

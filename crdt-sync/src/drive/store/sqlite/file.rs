@@ -14,6 +14,7 @@ use super::rows::State;
 use super::tables::Tables;
 use crate::drive::store::Stored;
 use crate::storage::parts::{Unnamed, Witness, remove_if_there};
+use crate::storage::permissions::{create_like, create_private, folder_of};
 use crate::terms::StorageFault;
 
 const APPLICATION: i32 = i32::from_be_bytes(*b"crdt");
@@ -60,12 +61,14 @@ pub(crate) fn exists(path: &Path) -> Stored<bool> {
     }
 }
 
-/// Makes a store that has no name yet, and lets the closure fill it.
+/// Makes a store that has no name yet, and lets the closure fill it. If root does so, it goes to the owner of `model`.
 pub(crate) fn make<R, E: From<StorageFault>>(
     beside: &Path,
+    model: &Path,
     fill: impl FnOnce(&Connection) -> Result<R, E>,
 ) -> Result<(Unnamed, R), E> {
     let new = Unnamed::beside(beside);
+    drop(create_private(new.path(), model).map_err(StorageFault::from)?);
     let connection = Connection::open(new.path()).map_err(fault)?;
     let names = format!("{SCHEMA} PRAGMA application_id = {APPLICATION}; PRAGMA user_version = 1;");
     connection.execute_batch(&names).map_err(fault)?;
@@ -85,7 +88,7 @@ pub(crate) fn connect_or_make(path: &Path) -> Stored<Connected> {
                 io::Error::other(format!("the store is gone: move {} away, too", log_of(path).display())).into()
             );
         }
-        match make(path, |_| Stored::Ok(()))?.0.take_name(path) {
+        match make(path, folder_of(path), |_| Stored::Ok(()))?.0.take_name(path) {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error.into()),
             _ => {}
         }
@@ -204,7 +207,7 @@ pub(crate) fn connect_to_write(path: &Path) -> Stored<Connected> {
     let connection = connect(path)?;
     let copy = with_suffix(path, &format!("-wal.damaged-{}", Witness::commits_of(path)?));
     if commits_missing(&connection, path)? > 0 && has_log(path) && !copy.exists() {
-        fs::copy(log_of(path), copy)?;
+        io::copy(&mut File::open(log_of(path))?, &mut create_like(&copy, path)?)?;
     }
     Ok(connection)
 }
@@ -230,8 +233,8 @@ impl Drop for Lock {
 }
 
 pub(crate) fn lock(path: &Path) -> Stored<Lock> {
-    let path = with_suffix(path, ".lock");
-    let file = File::create(&path).or_else(|_| File::open(&path))?;
+    let name = with_suffix(path, ".lock");
+    let file = create_like(&name, path).or_else(|_| File::create(&name)).or_else(|_| File::open(&name))?;
     match file.try_lock() {
         Ok(()) => Ok(Lock(file)),
         Err(TryLockError::WouldBlock) => Err(StorageFault::InUse),

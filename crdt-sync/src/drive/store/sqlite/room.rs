@@ -29,7 +29,8 @@ pub(crate) fn keep_reserve(store: &Path) {
 }
 
 fn open_reserve(store: &Path) -> io::Result<File> {
-    File::options().create(true).append(true).open(reserve_of(store))
+    let _ = crate::storage::permissions::create_like(&reserve_of(store), store);
+    File::options().append(true).open(reserve_of(store))
 }
 
 fn fill(mut reserve: &File, bytes: u64) -> io::Result<()> {

@@ -1,0 +1,125 @@
+//! The owner and the mode of new files.
+//!
+//! An operator runs commands as root, and the service runs as a plain user. So what root creates goes to that user. Only a file that
+//! this process has just created changes its owner: an existing name could be a link to any file of the system.
+#![cfg_attr(not(feature = "relay"), allow(dead_code, reason = "only a relay has commands and a data folder"))]
+
+use std::fs::{self, File};
+use std::io;
+use std::path::Path;
+
+/// Creates a file that other users can't read. If root does so, it goes to the owner of `model`.
+pub(crate) fn create_private(path: &Path, model: &Path) -> io::Result<File> {
+    let mut options = File::options();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let file = options.read(true).write(true).create_new(true).open(path)?;
+    // Some file systems have neither owners nor modes.
+    let _ = system::inherit_owner(&file, model);
+    Ok(file)
+}
+
+/// Creates a file with the owner and the mode of its store, as SQLite does for its write-ahead log.
+pub(crate) fn create_like(path: &Path, store: &Path) -> io::Result<File> {
+    let file = create_private(path, store)?;
+    let _ = system::inherit_mode(&file, store);
+    Ok(file)
+}
+
+/// Creates a folder that other users can't enter, unless it exists. If root does so, it goes to the owner of its parent.
+pub(crate) fn create_folder(path: &Path) -> io::Result<()> {
+    let missing = path.ancestors().take_while(|folder| !folder.as_os_str().is_empty() && !folder.is_dir());
+    for folder in Vec::from_iter(missing).into_iter().rev() {
+        match if folder == path { system::create_private_folder(folder) } else { fs::create_dir(folder) } {
+            Ok(()) => give_to_folder_owner(folder),
+            Err(_) if folder.is_dir() => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
+/// Creates a folder that other users can't enter. Fails if the name is taken, as anybody may have done that in `/tmp`.
+pub(crate) fn create_new_folder(path: &Path) -> io::Result<()> {
+    system::create_private_folder(path).map(|()| give_to_folder_owner(path))
+}
+
+/// Gives what root has just created to the owner of its folder. It follows no link.
+pub(crate) fn give_to_folder_owner(path: &Path) {
+    let _ = system::inherit_owner_at(path, folder_of(path));
+}
+
+/// Lets all users read a file without secrets if they may all write to its folder. The service's user is unknown then.
+pub(crate) fn share_in_public_folder(file: &File, folder: &Path) {
+    let _ = system::share_in_public_folder(file, folder);
+}
+
+pub(crate) fn folder_of(path: &Path) -> &Path {
+    path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+}
+
+#[cfg(unix)]
+mod system {
+    use std::fs::{self, DirBuilder, File, Permissions};
+    use std::io;
+    use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as _, fchown, lchown};
+    use std::path::Path;
+
+    const ROOT: u32 = 0;
+
+    pub(super) fn inherit_owner(file: &File, model: &Path) -> io::Result<()> {
+        let model = fs::metadata(model)?;
+        if file.metadata()?.uid() != ROOT {
+            return Ok(());
+        }
+        fchown(file, Some(model.uid()), Some(model.gid()))?;
+        // Kubernetes leaves a volume to root, and admits the service by its group.
+        if model.uid() == ROOT && model.gid() != ROOT && model.mode() & 0o020 != 0 {
+            file.set_permissions(Permissions::from_mode(0o660))?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn inherit_owner_at(path: &Path, model: &Path) -> io::Result<()> {
+        let model = fs::metadata(model)?;
+        if fs::symlink_metadata(path)?.uid() == ROOT {
+            lchown(path, Some(model.uid()), Some(model.gid()))
+        } else {
+            Ok(())
+        }
+    }
+
+    pub(super) fn inherit_mode(file: &File, model: &Path) -> io::Result<()> {
+        file.set_permissions(Permissions::from_mode((fs::metadata(model)?.mode() & 0o666) | 0o600))
+    }
+
+    pub(super) fn share_in_public_folder(file: &File, folder: &Path) -> io::Result<()> {
+        if fs::metadata(folder)?.mode() & 0o002 == 0 {
+            Ok(())
+        } else {
+            file.set_permissions(Permissions::from_mode(0o644))
+        }
+    }
+
+    pub(super) fn create_private_folder(path: &Path) -> io::Result<()> {
+        DirBuilder::new().mode(0o700).create(path)
+    }
+}
+
+/// Elsewhere, a new file inherits the rights of its folder.
+#[cfg(not(unix))]
+mod system {
+    use std::io;
+    use std::path::Path;
+
+    pub(super) use self::keep as share_in_public_folder;
+    pub(super) use self::{keep as inherit_mode, keep as inherit_owner, keep as inherit_owner_at};
+
+    pub(super) fn keep<T: ?Sized>(_: &T, _: &Path) -> io::Result<()> {
+        Ok(())
+    }
+
+    pub(super) fn create_private_folder(path: &Path) -> io::Result<()> {
+        std::fs::create_dir(path)
+    }
+}
