@@ -105,8 +105,9 @@ impl Rows {
         }
         // If the entries are alike, each part repeats about what one of them takes alone. Else halves set the kinds apart.
         let repeated = copy(&first_of(dots).into_iter().collect()).encode().len() + RUN_BYTES;
-        let many = Some(spare / repeated + 1).filter(|count| *count > 2);
-        let Some(parts) = many.into_iter().chain([2]).find_map(|count| cut::<S>(copy, dots, count, bytes_max)) else {
+        // A part of a list repeats more than its first entry shows. Halves would then be cut again and again.
+        let many = [1, 2, 4].into_iter().map(|times| spare / (times * repeated) + 1).filter(|count| *count > 2);
+        let Some(parts) = many.chain([2]).find_map(|count| cut::<S>(copy, dots, count, bytes_max)) else {
             return self.put_shared(all);
         };
         let together: usize = parts.iter().map(|part| part.bytes.len()).sum();
