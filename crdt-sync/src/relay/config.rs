@@ -282,8 +282,8 @@ pub enum TokenAlgorithm {
 pub struct RelayHook {
     /// The URL, which begins with `http://` or `https://`.
     pub url: String,
-    /// A PEM file with the certificates of the authority that signed the server's certificate. Default: the usual
-    /// public authorities.
+    /// A PEM file with the certificates of the authority that signed the server's certificate. Default: those of the
+    /// system, and the usual public ones.
     pub authority: Option<PathBuf>,
     /// After how many seconds the relay asks about an open connection again. With 0, it asks only after a reload, or if an admin
     /// wants that. Default: 300.
@@ -571,8 +571,8 @@ impl RelayConfig {
         }
         self.engine.iter().try_for_each(|engine| engine.without_files().map(drop))?;
         match &self.hook {
-            Some(hook) if !hook.url.starts_with("http://") && !hook.url.starts_with("https://") => {
-                no("the url of the hook must begin with http:// or https://".to_owned())
+            Some(hook) if !crate::relay::base::origin::is_http_url(&hook.url) => {
+                no("the url of the hook must begin with http:// or https://, and have a valid host and port".to_owned())
             }
             _ => Ok(()),
         }

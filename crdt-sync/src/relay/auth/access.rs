@@ -213,6 +213,11 @@ impl Rules {
 
     /// What whoever shows this token may do.
     pub(crate) async fn admit(&self, question: Question) -> Result<Pass, CloseReason> {
+        let verdict = self.decide(question).await;
+        if verdict == Err(CloseReason::HOOK_NOT_FOUND) { Err(CloseReason::UNAUTHORIZED) } else { verdict }
+    }
+
+    async fn decide(&self, question: Question) -> Result<Pass, CloseReason> {
         match (
             self.judge(question.scope, question.name.as_deref(), question.token.as_deref(), question.is_local),
             &self.hook,
@@ -226,7 +231,7 @@ impl Rules {
     /// The same for a client that is connected already. Newcomers do not wait behind it.
     pub(crate) async fn admit_again(&self, question: Question) -> Result<Pass, CloseReason> {
         let _turn = self.rechecks.acquire().await;
-        self.admit(question).await
+        self.decide(question).await
     }
 }
 

@@ -5,7 +5,8 @@
 //!  200 {"access": "write", "user": "alice", "expires": 1767225600}        "read", "write" or "none"
 //! ```
 //! 401, 403 and 404 refuse as well. Any other answer, or none within five seconds, refuses for now: the client comes
-//! again.
+//! again. A 404 without `access` in its body may also come from an ingress during a deployment, so open connections
+//! outlast it for a while.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -14,13 +15,10 @@ use std::time::{Duration, SystemTime};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
-use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
-use ureq::{Agent, Proxy};
 
 use super::access::{Access, Pass, is_in_milliseconds, moment};
-use crate::drive::net::crypto;
+use super::agent::Agent;
 use crate::relay::base::close_reason::CloseReason;
-use crate::relay::base::origin::is_on_this_computer;
 use crate::relay::config::{RelayConfigError, RelayHook};
 use crate::terms::ScopeId;
 
@@ -78,7 +76,7 @@ enum Answered {
 
 impl Hook {
     pub(crate) fn new(config: &RelayHook) -> Result<Self, RelayConfigError> {
-        let agent = agent(&config.url, config.authority.as_deref(), ANSWER_WITHIN)?;
+        let agent = Agent::new(&config.url, config.authority.as_deref(), ANSWER_WITHIN)?;
         Ok(Self { agent, url: config.url.as_str().into(), questions: Semaphore::new(QUESTIONS_MAX) })
     }
 
@@ -87,8 +85,8 @@ impl Hook {
         let (agent, url) = (self.agent.clone(), Arc::clone(&self.url));
         let answer = spawn_blocking(move || ask(&agent, &url, &question)).await;
         match answer.unwrap_or_else(|panic| Err(panic.to_string())) {
-            Ok(Some(pass)) if pass.until.is_some_and(|end| end <= SystemTime::now()) => Err(CloseReason::EXPIRED),
-            Ok(pass) => pass.ok_or(CloseReason::UNAUTHORIZED),
+            Ok(Ok(pass)) if pass.until.is_some_and(|end| end <= SystemTime::now()) => Err(CloseReason::EXPIRED),
+            Ok(verdict) => verdict,
             Err(why) => {
                 warn!(%why, "the access hook failed, so a client was refused for now");
                 Err(CloseReason::UNCHECKED)
@@ -97,43 +95,28 @@ impl Hook {
     }
 }
 
-/// A client for a server of the application.
-pub(crate) fn agent(url: &str, trusted: Option<&std::path::Path>, within: Duration) -> Result<Agent, RelayConfigError> {
-    let roots = match trusted {
-        None => RootCerts::WebPki,
-        Some(path) => RootCerts::Specific(Arc::new(
-            authority(path).map_err(|error| RelayConfigError::File(path.to_owned(), error))?,
-        )),
-    };
-    let tls = TlsConfig::builder().unversioned_rustls_crypto_provider(crypto::provider()).root_certs(roots).build();
-    let agent = Agent::config_builder()
-        .tls_config(tls)
-        // A proxy would reach its own computer instead.
-        .proxy(Proxy::try_from_env().filter(|_| !is_on_this_computer(url)))
-        .timeout_global(Some(within))
-        .http_status_as_error(false)
-        .max_redirects(0)
-        .build()
-        .new_agent();
-    Ok(agent)
-}
-
-fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Option<Pass>, String> {
-    let mut response = agent.post(url).send_json(question).map_err(|error| error.to_string())?;
-    match response.status().as_u16() {
+fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Result<Pass, CloseReason>, String> {
+    let question = serde_json::to_vec(question).map_err(|error| error.to_string())?;
+    let sent = agent.post(url).content_type("application/json; charset=utf-8").send(&question);
+    let mut response = sent.map_err(|error| error.to_string())?;
+    let status = response.status().as_u16();
+    let body = response.body_mut().with_config().limit(ANSWER_BYTES_MAX);
+    match status {
         200..300 => {}
-        401 | 403 => return Ok(None),
+        401 | 403 => return Ok(Err(CloseReason::UNAUTHORIZED)),
         404 => {
+            if body.read_json::<Answer>().is_ok() {
+                return Ok(Err(CloseReason::UNAUTHORIZED));
+            }
             // A wrong URL, or an ingress during a deployment, looks the same as a refusal.
-            info!("the access hook answered 404, which refuses the client");
-            return Ok(None);
+            info!("the access hook answered 404, which refuses new clients");
+            return Ok(Err(CloseReason::HOOK_NOT_FOUND));
         }
         other => return Err(format!("status {other}")),
     }
-    let body = response.body_mut().with_config().limit(ANSWER_BYTES_MAX);
     let answer: Answer = body.read_json().map_err(|error| error.to_string())?;
     let access = match answer.access {
-        Answered::None => return Ok(None),
+        Answered::None => return Ok(Err(CloseReason::UNAUTHORIZED)),
         Answered::Read => Access::Read,
         Answered::Write => Access::Write,
     };
@@ -144,7 +127,7 @@ fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Option<Pass>, St
         User::Name(name) => name,
         User::Number(number) => number.to_string(),
     });
-    Ok(Some(Pass {
+    Ok(Ok(Pass {
         access,
         user,
         name: None,
@@ -154,16 +137,4 @@ fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Option<Pass>, St
         by_token: false,
         is_relay: false,
     }))
-}
-
-fn authority(path: &std::path::Path) -> std::io::Result<Vec<Certificate<'static>>> {
-    let invalid = |why: String| std::io::Error::new(std::io::ErrorKind::InvalidData, why);
-    let mut certificates = Vec::new();
-    for item in parse_pem(&std::fs::read(path)?) {
-        match item.map_err(|error| invalid(error.to_string()))? {
-            PemItem::Certificate(certificate) => certificates.push(certificate),
-            _ => return Err(invalid("the file must contain only certificates".to_owned())),
-        }
-    }
-    if certificates.is_empty() { Err(invalid("the file has no certificate".to_owned())) } else { Ok(certificates) }
 }

@@ -1,9 +1,11 @@
 //! The file with the keys that verify signed tokens: one secret, public keys in PEM, a JWK or a JWK Set (RFC 7517).
 
 use base64::prelude::{BASE64_STANDARD_NO_PAD, BASE64_URL_SAFE_NO_PAD, Engine as _};
-use jsonwebtoken::DecodingKey;
-use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, JwkSet, PublicKeyUse};
+use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, PublicKeyUse};
+use jsonwebtoken::{DecodingKey, DecodingKeyKind};
+use serde_json::Value as Json;
 
+use crate::drive::net::der::{Der, INTEGER, SEQUENCE};
 use crate::relay::config::TokenAlgorithm;
 use crate::relay::config::tokens::{GUESSABLE, is_placeholder};
 
@@ -42,7 +44,39 @@ pub(crate) fn parse(algorithm: TokenAlgorithm, file: &[u8]) -> Result<Vec<Key>, 
     if algorithm == TokenAlgorithm::HS256 && keys.iter().any(is_short) {
         return Err(format!("the secret must have at least {SECRET_BYTES_MIN} bytes"));
     }
+    let fitting = keys.into_iter().map(|key| check_size(algorithm, &key.key).map(|()| key));
+    let keys = usable(fitting)?;
     if keys.is_empty() { Err(format!("the file has no key for {algorithm:?}")) } else { Ok(keys) }
+}
+
+/// One key that can't be used does not cost the others their tokens. Fails only if no key is left.
+fn usable(keys: impl Iterator<Item = Result<Key, String>>) -> Result<Vec<Key>, String> {
+    let mut problems = Vec::new();
+    let keys = Vec::from_iter(keys.filter_map(|key| key.map_err(|why| problems.push(why)).ok()));
+    if keys.is_empty() {
+        return problems.pop().map_or(Ok(keys), Err);
+    }
+    problems.iter().for_each(|why| warn!(why, "a key for signed tokens is left out"));
+    Ok(keys)
+}
+
+/// The library takes a key of any size or curve, and would then refuse each of its tokens.
+fn check_size(algorithm: TokenAlgorithm, key: &DecodingKey) -> Result<(), String> {
+    let bytes = key.try_get_as_bytes().unwrap_or_default();
+    let (fits, needed) = match algorithm {
+        TokenAlgorithm::HS256 => return Ok(()),
+        TokenAlgorithm::EdDSA => (bytes.len() == 32, "an Ed25519 key"),
+        TokenAlgorithm::ES256 => (bytes.len() == 65 && bytes[0] == 4, "an uncompressed key on the curve P-256"),
+        TokenAlgorithm::RS256 => {
+            let modulus = match key.kind() {
+                DecodingKeyKind::RsaModulusExponent { n, .. } => Some(&n[..]),
+                DecodingKeyKind::SecretOrDer(_) => Der(bytes).enter(SEQUENCE).and_then(|mut key| key.take(INTEGER)),
+            };
+            let length = modulus.unwrap_or_default().iter().skip_while(|byte| **byte == 0).count();
+            ((256..=1_024).contains(&length), "a key of 2,048 to 8,192 bits")
+        }
+    };
+    if fits { Ok(()) } else { Err(format!("{algorithm:?} needs {needed}")) }
 }
 
 fn of_secret(file: &[u8], text: &str) -> Result<Vec<Key>, String> {
@@ -100,18 +134,36 @@ fn of_pem(text: &str, read: fn(&[u8]) -> jsonwebtoken::errors::Result<DecodingKe
 /// Issuers list keys for other algorithms and for encryption, too.
 fn of_set(algorithm: TokenAlgorithm, text: &str) -> Result<Vec<Key>, String> {
     // The error's own text could quote a secret.
-    let one = || serde_json::from_str(text).map(|key| JwkSet { keys: vec![key] });
-    let set = if text.contains("\"keys\"") { serde_json::from_str(text) } else { one() };
-    let set = set.map_err(|error| format!("line {}: not a JWK Set or JWK", error.line()))?;
-    let signs = |jwk: &&Jwk| matches!(jwk.common.public_key_use, None | Some(PublicKeyUse::Signature));
-    let fits = |jwk: &&Jwk| match (&jwk.algorithm, algorithm) {
+    let set: Json =
+        serde_json::from_str(text).map_err(|error| format!("line {}: not a JWK Set or JWK", error.line()))?;
+    let listed = set.get("keys").map_or(Some(std::slice::from_ref(&set)), |keys| keys.as_array().map(Vec::as_slice));
+    let listed = listed.ok_or("not a JWK Set: `keys` must be a list")?;
+    let signs = |jwk: &Jwk| matches!(jwk.common.public_key_use, None | Some(PublicKeyUse::Signature));
+    let fits = |jwk: &Jwk| match (&jwk.algorithm, algorithm) {
         (AlgorithmParameters::OctetKeyPair(key), TokenAlgorithm::EdDSA) => key.curve == EllipticCurve::Ed25519,
         (AlgorithmParameters::EllipticCurve(key), TokenAlgorithm::ES256) => key.curve == EllipticCurve::P256,
         (AlgorithmParameters::OctetKey(_), TokenAlgorithm::HS256)
         | (AlgorithmParameters::RSA(_), TokenAlgorithm::RS256) => true,
         _ => false,
     };
-    let key = |jwk: &Jwk| DecodingKey::from_jwk(jwk).map(|key| Key { id: jwk.common.key_id.clone(), key });
-    let keys = set.keys.iter().filter(signs).filter(fits).map(key);
-    keys.collect::<Result<_, _>>().map_err(|error| format!("a key of the set can't be used: {error}"))
+    let key = |json| match read_jwk(json) {
+        None => Some(Err("a key of the set is no JWK".to_owned())),
+        Some(jwk) if !signs(&jwk) || !fits(&jwk) => None,
+        Some(jwk) => Some(match DecodingKey::from_jwk(&jwk) {
+            Ok(key) => Ok(Key { id: jwk.common.key_id, key }),
+            Err(error) => Err(format!("a key of the set can't be used: {error}")),
+        }),
+    };
+    usable(listed.iter().filter_map(key))
+}
+
+/// Some issuers pad their numbers, or write them in the other alphabet of base64.
+fn read_jwk(json: &Json) -> Option<Jwk> {
+    let mut json = json.clone();
+    for name in ["n", "e", "x", "y", "k"] {
+        if let Some(Json::String(number)) = json.get_mut(name) {
+            *number = number.trim_end_matches('=').replace('+', "-").replace('/', "_");
+        }
+    }
+    serde_json::from_value(json).ok()
 }

@@ -23,6 +23,8 @@ impl CloseReason {
         Self::new(NOT_LET_IN, "unauthorized", "this token does not open this document");
     pub(crate) const MILLISECONDS: Self =
         Self::new(NOT_LET_IN, "unauthorized", "`exp` and `nbf` of a token must be in seconds, not in milliseconds");
+    /// Only a recheck tells this from [`UNAUTHORIZED`](Self::UNAUTHORIZED).
+    pub(crate) const HOOK_NOT_FOUND: Self = Self::new(NOT_LET_IN, "unauthorized", "the access hook has answered 404");
     pub(crate) const DELETED: Self = Self::new(NOT_LET_IN, "deleted", crate::drive::core::refusal::DELETED);
     pub(crate) const EXPIRED: Self = Self::new(4002, "expired", "the token has expired: connect again with a new one");
     pub(crate) const RULES_CHANGED: Self =

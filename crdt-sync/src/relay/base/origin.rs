@@ -19,6 +19,15 @@ pub(crate) fn as_sent(origin: &str) -> Option<String> {
     is_valid.then(|| format!("{scheme}://{host}"))
 }
 
+/// Whether a request can be sent there.
+pub(crate) fn is_http_url(url: &str) -> bool {
+    let Ok(url) = url.parse::<Uri>() else { return false };
+    let Some(authority) = url.authority().filter(|authority| !authority.host().is_empty()) else { return false };
+    let place = authority.as_str().rsplit('@').next().unwrap_or_default();
+    let has_valid_port = authority.port_u16().map_or(place.trim_end_matches(':') == authority.host(), |port| port != 0);
+    matches!(url.scheme_str(), Some("http" | "https")) && has_valid_port
+}
+
 pub(crate) fn is_on_this_computer(url: &str) -> bool {
     let url = url.parse::<Uri>().unwrap_or_default();
     let host = url.host().unwrap_or_default().trim_matches(['[', ']']);

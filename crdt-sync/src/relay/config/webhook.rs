@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hyper::Uri;
 use ring::hmac;
 use serde::Deserialize;
 
 use super::Tokens;
+use crate::relay::base::origin::is_http_url;
 
 /// An HTTP endpoint to which the relay reports that documents were changed or deleted.
 #[derive(Clone, Debug, Deserialize)]
@@ -21,15 +21,15 @@ pub struct RelayWebhook {
     pub secrets: Tokens,
     /// The least time between two reports about one document. Default: 1,000.
     pub interval_ms: Option<u32>,
-    /// A PEM file with the authority that signed the server's certificate. Default: the usual public authorities.
+    /// A PEM file with the authority that signed the server's certificate. Default: those of the system, and the usual public ones.
     pub authority: Option<PathBuf>,
 }
 
 impl RelayWebhook {
     /// Checks the other settings, too.
     pub(crate) fn keys(&self) -> Result<Vec<hmac::Key>, &'static str> {
-        if !self.url.parse().is_ok_and(|url: Uri| matches!(url.scheme_str(), Some("http" | "https"))) {
-            return Err("the url of the webhook must be one with http:// or https://");
+        if !is_http_url(&self.url) {
+            return Err("the url of the webhook must be one with http:// or https://, and a valid host and port");
         }
         if self.interval_ms.is_some_and(|ms| ms < 10) {
             return Err("`interval_ms` of the webhook must be at least 10");

@@ -20,6 +20,8 @@ use crate::relay::base::close_reason::CloseReason;
 const RECHECK_SECONDS: u32 = 300;
 /// While the hook fails, its last verdict stays, and it is asked again after this time at most.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
+/// So many answers of 404 in a row count as failures, as from an ingress during a deployment. The next one is a refusal.
+const NOT_FOUND_MAX: u8 = 30;
 
 /// What may change the verdict on a client.
 pub(super) struct Changes {
@@ -65,17 +67,21 @@ impl Connections {
     pub(super) async fn over(&self, connection: &Connection, mut changes: Changes) -> CloseReason {
         let (mut closing, mut until) = (self.closing.clone(), connection.pass.until);
         let mut due = changes.age_max().filter(|_| connection.pass.asked);
+        let mut not_found = 0;
         loop {
             let verdict = tokio::select! {
                 _ = closing.wait_for(|closing| *closing) => return CloseReason::SHUTDOWN,
                 () = after(until.map(time_until)) => return CloseReason::EXPIRED,
                 verdict = changes.next_verdict(connection, due) => verdict,
             };
+            not_found = if verdict == Err(CloseReason::HOOK_NOT_FOUND) { not_found + 1 } else { 0 };
             match verdict {
                 Ok(pass) if pass.continues(&connection.pass) => {
                     (until, due) = (pass.until, changes.age_max().filter(|_| pass.asked));
                 }
-                Err(CloseReason::UNCHECKED) if connection.pass.asked => {
+                Err(CloseReason::UNCHECKED | CloseReason::HOOK_NOT_FOUND)
+                    if connection.pass.asked && not_found <= NOT_FOUND_MAX =>
+                {
                     due = Some(changes.age_max().map_or(RETRY_AFTER, |age| age.min(RETRY_AFTER)));
                 }
                 _ => return CloseReason::RULES_CHANGED,

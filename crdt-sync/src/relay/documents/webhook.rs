@@ -14,12 +14,11 @@ use ring::hmac;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
-use ureq::Agent;
 use ureq::http::StatusCode;
 
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
-use crate::relay::auth::hook;
+use crate::relay::auth::agent::Agent;
 use crate::relay::base::webhook_payload::WebhookPayload;
 use crate::relay::config::{RelayConfigError, RelayWebhook};
 use crate::relay::storage::repository::Repository;
@@ -45,7 +44,7 @@ pub(crate) struct Webhook {
 impl Webhook {
     pub(crate) fn new(config: &RelayWebhook) -> Result<Arc<Self>, RelayConfigError> {
         Ok(Arc::new(Self {
-            agent: hook::agent(&config.url, config.authority.as_deref(), ANSWER_WITHIN)?,
+            agent: Agent::new(&config.url, config.authority.as_deref(), ANSWER_WITHIN)?,
             url: config.url.clone(),
             keys: config.keys().map_err(|why| RelayConfigError::Contradiction(why.to_owned()))?,
             interval: Duration::from_millis(config.interval_ms.unwrap_or(1_000).into()),

@@ -16,6 +16,7 @@ use crate::relay::base::budget::Reservation;
 const WITHIN: Duration = Duration::from_secs(30);
 /// The buffer has spare room, and is copied if another relay owns the document.
 const COPIES: usize = 4;
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// Reads JSON. It draws on the budget as it arrives, so a sender that stalls holds only what it has sent.
 pub(super) async fn read(call: &Call, caller: &Caller<'_>, body: Body) -> Result<(String, Reservation), Reply> {
@@ -38,6 +39,10 @@ async fn text(body: Body, bytes_max: usize, memory: &mut Reservation) -> Result<
     let mut pieces = body.into_data_stream();
     while announced <= bytes_max as u64 && bytes.len() <= bytes_max {
         let Some(piece) = pieces.next().await else {
+            // Tools on Windows write one, and RFC 8259 lets a parser ignore it.
+            if bytes.starts_with(BYTE_ORDER_MARK) {
+                bytes.drain(..BYTE_ORDER_MARK.len());
+            }
             return String::from_utf8(bytes).map_err(|_| Reply::bad("the body is not UTF-8"));
         };
         let piece = piece.map_err(Reply::bad)?;

@@ -81,6 +81,30 @@ for (const [cause, setting, act] of [
   });
 }
 
+test("a passing 404 of the hook sends nobody away, but a verdict or a lasting one does", async (context) => {
+  let [isDeploying, asked] = [false, 0];
+  const url = await serve(context, ({ token }, response) => {
+    asked += token === "omar";
+    if (!isDeploying) return response.end('{"access":"write"}');
+    response.writeHead(404).end(token === "ines" ? '{"access":"none"}' : "404 page not found");
+  });
+  const relay = await startApi(context, `${API}[hook]\nurl = "${url}"\n`);
+  const [ines, omar] = ["ines", "omar"].map((token) => relay.client("board", schema, { token }));
+  await Promise.all([ines, omar].map((client) => becomes(client, "synced")));
+  async function recheck() {
+    const before = asked;
+    await relay.call("POST", "access/refresh");
+    await until(() => asked > before || state(omar) === "refused", "the hook is asked");
+  }
+  isDeploying = true;
+  for (let round = 0; round < 5; round++) await recheck();
+  await becomes(ines, "refused");
+  assert.equal((await relay.get("board", { token: "newcomer" })).status, 401);
+  omar.doc.root.n.increment(1);
+  await until(async () => (await relay.get("board")).data?.n === 1, "the edit of the connected user");
+  await until(async () => (await recheck(), state(omar) === "refused"), "a lasting 404 refuses");
+});
+
 test("the admin's call and the status reach the other relays, and name one that is silent", async (context) => {
   const [hook, relays] = [await startHook(context), await times(2, () => makeApi(context, API, { embedded: true }))];
   for (const relay of relays) relay.configure(hook.table + relays.map(({ url }) => `[[peers]]\naddress = "${url}"\ntokens = "a word that only relays know"\n`).join(""));
