@@ -64,7 +64,7 @@ ___
 
 #[test]
 fn a_page_reads_in_each_format() {
-    for saved in [SAMPLE.to_owned(), format!("\u{feff}{}", SAMPLE.replace('\n', "\r\n"))] {
+    for saved in [SAMPLE.to_owned(), format!("\u{feff}{}", SAMPLE.replace('\n', "\r\n")), SAMPLE.replace('\n', "\r")] {
         let page = Page::parsed(&saved);
         assert_eq!(page.markdown(), SAMPLE);
         assert_eq!(
@@ -77,6 +77,23 @@ fn a_page_reads_in_each_format() {
             "{html}"
         );
         assert!(html.contains("a &lt; b\n\nc</code></pre><hr><table><tr><th><p>k</p></th>"), "{html}");
+    }
+}
+
+#[test]
+fn footnotes_and_front_matter_keep_their_text() {
+    for (saved, read) in [
+        ("So[^1].\n\n[^1]: Ibid.\n", "So\\[^1\\].\n\n\\[^1\\]: Ibid.\n"),
+        ("[^a]: *One*\n\n    Two\n[^b]:\n\nEnd", "\\[^a\\]: *One*\n\nTwo\n\n\\[^b\\]:\n\nEnd\n"),
+        ("[^up](/a)\n", "[^up](/a)\n"),
+        ("---\ntitle: Plan\n\ntags: [a]\n---\nText", "```yaml\ntitle: Plan\n\ntags: [a]\n```\n\nText\n"),
+        ("\u{feff}+++\r\n# Hugo\r\ndraft = true\r\n+++", "```toml\n# Hugo\ndraft = true\n```\n"),
+        ("---\nPlan\n---\n", "___\n\n## Plan\n"),
+        ("---\nTo: all\n", "___\n\nTo: all\n"),
+        ("A\n\n---\nTo: all\n---\n", "A\n\n___\n\n## To: all\n"),
+    ] {
+        assert_eq!(Page::parsed(saved).markdown(), read, "{saved:?}");
+        assert_eq!(Page::parsed(read).markdown(), read, "{saved:?}");
     }
 }
 
@@ -146,6 +163,10 @@ fn any_markdown_is_taken_and_keeps_its_letters() {
         "\n|-|\n",
         "<p>",
         "<em>",
+        "\r",
+        "[^1]",
+        "\n[^1]: ",
+        "---\na: b\n",
         "<span data-embed='{\"type\":\"m\"}'>",
     ];
     for _ in 0..3_000 {

@@ -1,5 +1,6 @@
 //! Reads Markdown as the blocks that an editor would store.
 
+use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem::take;
@@ -21,8 +22,18 @@ const GROWTH_MAX: usize = 64;
 
 pub(super) fn blocks(markdown: &str, names: &Names) -> Result<Vec<Block>, PlainError> {
     let options = Options::ENABLE_TABLES | Options::ENABLE_TASKLISTS | Options::ENABLE_STRIKETHROUGH;
-    let mut reader = Reader { names, state: State::default() };
-    for event in Parser::new_ext(markdown.trim_start_matches('\u{feff}'), options) {
+    // Without this one, a footnote of one word would be the definition of a link.
+    let options = options | Options::ENABLE_FOOTNOTES;
+    // In code and HTML, the parser ends no line at a lone CR.
+    let text = markdown.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
+    let (mut reader, mut rest) = (Reader { names, state: State::default() }, text.as_str());
+    if let Some((language, code, after)) = front_matter(rest) {
+        reader.start(Tag::CodeBlock(CodeBlockKind::Fenced(language.into())));
+        reader.take(Event::Text(code.into()));
+        reader.end(TagEnd::CodeBlock);
+        rest = after;
+    }
+    for event in Parser::new_ext(rest, options) {
         reader.take(event);
         if reader.state.wrappers.len() > WRAPPERS_MAX {
             return Err(TooDeep.because("lists nest at most 50 deep, and quotes 100"));
@@ -32,6 +43,30 @@ pub(super) fn blocks(markdown: &str, names: &Names) -> Result<Vec<Block>, PlainE
         }
     }
     Ok(reader.state.blocks)
+}
+
+/// Splits off YAML or TOML at the very start: its language, its lines, and the rest. The parser's own option would also take a heading
+/// below a rule, anywhere in the text.
+fn front_matter(text: &str) -> Option<(&'static str, &str, &str)> {
+    let (first, body) = text.split_once('\n')?;
+    let (language, sign, ends) = match first.trim_end() {
+        "---" => ("yaml", ':', ["---", "..."]),
+        "+++" => ("toml", '=', ["+++"; 2]),
+        _ => return None,
+    };
+    let (mut length, mut has_key) = (0, false);
+    for line in body.split_inclusive('\n') {
+        if ends.contains(&line.trim_end()) {
+            return has_key.then(|| (language, &body[..length], &body[length + line.len()..]));
+        }
+        // Only comments and the head of a table may precede the first key.
+        has_key = has_key || line.contains(sign);
+        if !has_key && !line.starts_with(['#', '[']) {
+            return None;
+        }
+        length += line.len();
+    }
+    None
 }
 
 struct Wrapper {
@@ -45,6 +80,8 @@ struct State {
     blocks: Vec<Block>,
     /// Whether text goes on in the last block.
     is_open: bool,
+    /// That block has only the label of a footnote, which its first paragraph follows.
+    has_only_label: bool,
     wrappers: Vec<Wrapper>,
     /// The wrapper that has just ended.
     ended: &'static str,
@@ -83,6 +120,7 @@ impl Reader<'_> {
                 self.mark("code", None);
             }
             (Event::InlineHtml(tag), ..) => self.html(&tag),
+            (Event::FootnoteReference(label), ..) => self.take(Event::Text(format!("[^{label}]").into())),
             (Event::SoftBreak, ..) => self.take(Event::Text(" ".into())),
             (Event::HardBreak, ..) => self.html("<br>"),
             (Event::Rule, ..) => self.block_embed("horizontalRule", Vec::new()),
@@ -106,6 +144,12 @@ impl Reader<'_> {
                 self.open(Attrs::new());
                 self.state.raw = Some(String::new());
             }
+            Tag::FootnoteDefinition(label) => {
+                self.close();
+                self.text(&format!("[^{label}]:"));
+                self.state.has_only_label = true;
+            }
+            Tag::Paragraph if self.state.has_only_label => self.text(" "),
             Tag::BlockQuote(_) => self.wrap("blockquote", None),
             Tag::List(None) => self.wrap("bulletList", None),
             Tag::List(Some(start)) => self.wrap("orderedList", (start != 1).then(|| ("start", start.into()))),
@@ -237,7 +281,7 @@ impl Reader<'_> {
 
     /// The label of an embed whose tag never ends stays text.
     fn close(&mut self) {
-        self.state.embed = None;
+        (self.state.embed, self.state.has_only_label) = (None, false);
         if let Some(raw) = self.state.raw.take() {
             self.text(raw.strip_suffix('\n').unwrap_or(&raw));
         }
