@@ -3,6 +3,7 @@
 pub(crate) mod files;
 #[cfg(any(feature = "documents", feature = "relay"))]
 pub(crate) mod log;
+pub(crate) mod permissions;
 pub(crate) mod redb;
 pub(crate) mod restore_marker;
 #[cfg(any(feature = "documents", feature = "relay"))]

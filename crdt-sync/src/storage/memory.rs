@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crdt_core::small::BTreeMap as SmallMap;
 use crdt_core::{Dot, DotSet, ReplicaId};
 
 use super::{Batch, Loaded, LogEntry, LogRecord, Meta, Stage, Storage};
@@ -16,7 +17,7 @@ pub struct MemoryStorage {
     received: DotSet,
     frontier: DotSet,
     log: BTreeMap<Own, LogRecord>,
-    feed: BTreeMap<u64, Vec<u8>>,
+    feed: SmallMap<u64, Vec<u8>>,
     staged: BTreeMap<Dot, Vec<u8>>,
     retired: BTreeMap<ReplicaId, u64>,
     slot: Option<Vec<u8>>,

@@ -23,7 +23,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "relay",
         ],
     ),
-    ("stores", &["files", "restore_marker", "redb", "log", "sqlite"]),
+    ("stores", &["permissions", "files", "restore_marker", "redb", "log", "sqlite"]),
     (
         "replica",
         &[

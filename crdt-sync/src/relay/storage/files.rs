@@ -10,6 +10,7 @@ use std::{fs, io};
 use super::content::{Content, Replay};
 use super::{Backend, Trust, WriteMetadata, wait};
 use crate::stores::files::{Unnamed, remove_if_there, sync_folder_of};
+use crate::stores::permissions::create_folder;
 use crate::stores::redb::RedbStorage;
 use crate::stores::restore_marker::forget_memo;
 use crate::terms::{ScopeId, StorageError};
@@ -93,7 +94,7 @@ impl Files {
         // The file is an older copy from now on. If it is ever put back, nothing may vouch for it.
         forget_memo(&self.store);
         remove_if_there(&self.store.with_extension("redb.marker"))?;
-        fs::create_dir_all(self.store.with_file_name(MIGRATED))?;
+        create_folder(&self.store.with_file_name(MIGRATED))?;
         remove_if_there(&self.migrated)?;
         fs::hard_link(&self.store, &self.migrated).or_else(|_| fs::copy(&self.store, &self.migrated).map(drop))?;
         let stub = Unnamed::beside(&self.store);

@@ -10,6 +10,7 @@ use super::files::Files;
 use super::sqlite::tables::{Tables, Tails};
 use super::sqlite::{file, room};
 use super::{Each, Listed, Stored, Trust};
+use crate::stores::permissions::create_folder;
 use crate::stores::redb::RedbStorage;
 use crate::terms::{ScopeId, StorageError};
 
@@ -152,7 +153,8 @@ impl Direct for Folder {
     }
 
     fn check_newest(&self) -> Outcome {
-        file::check_newest(&self.path).map_err(at(&self.path))
+        // A check or a backup begins with this, also on a full disk.
+        room::with_reserve(&self.path, || file::check_newest(&self.path).map_err(at(&self.path)))
     }
 
     fn check_shared(&self) -> Outcome {
@@ -194,7 +196,7 @@ impl Direct for Folder {
     }
 
     fn open_to_add(&self) -> Outcome<Box<dyn Adding>> {
-        std::fs::create_dir_all(&self.folder).map_err(at(&self.folder))?;
+        create_folder(&self.folder).map_err(at(&self.folder))?;
         Ok(Box::new(Opened(self.clone(), file::connect_or_make(&self.path).map_err(at(&self.path))?)))
     }
 }
