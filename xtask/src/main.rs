@@ -33,6 +33,7 @@ mod scripts;
 mod service;
 mod setup;
 mod ship;
+mod site;
 mod soak;
 mod steps;
 mod test;
@@ -56,6 +57,7 @@ usage: cargo xtask COMMAND
   demo --nats                    the stall over NATS; the server is killed, and everything goes on
   service                        five processes of a service that share a rate limiter, sessions and flags by gossip
   history                        replay this project's own history (and a generated one) as replicas that edit and merge
+  docs                           build the manual as a site with search, beside the API docs, into target/docs/site
   quick [word]                   after each edit: format, lints, and the quick tests of the crate that changed;
                                  with a word, the Rust tests whose names contain it
   format                         format the TypeScript files that test checks: those that are newer than the formatter
@@ -112,6 +114,7 @@ fn dispatch(arguments: &[String]) -> Outcome {
         "demo" => demo::demo(rest),
         "service" => service::service(rest),
         "history" => history::history(rest),
+        "docs" => site::docs(rest),
         "quick" => quick::quick(rest),
         "format" => scripts::format(rest),
         "test" => test::test(rest),

@@ -34,6 +34,11 @@ pub(crate) fn copy_to(folder: &Path) -> Outcome {
     reachable([INDEX])?.keys().try_for_each(|path| run::write(&folder.join(path), &run::read(&run::root().join(path))?))
 }
 
+/// The paths of all pages, from the root.
+pub(crate) fn pages() -> Result<Vec<PathBuf>, Failure> {
+    Ok(reachable([INDEX])?.into_keys().collect())
+}
+
 /// These pages and all that their links lead to, by their paths from the root.
 fn reachable<'a>(starts: impl IntoIterator<Item = &'a str>) -> Result<BTreeMap<PathBuf, Page>, Failure> {
     let mut waiting: Vec<PathBuf> = starts.into_iter().map(PathBuf::from).collect();
@@ -63,7 +68,7 @@ fn broken_links(pages: &BTreeMap<PathBuf, Page>, exists: impl Fn(&Path) -> bool)
 }
 
 /// The path and anchor that a link on this page leads to; none if it leaves the repository.
-fn resolve<'a>(page: &Path, link: &'a str) -> Option<(PathBuf, &'a str)> {
+pub(crate) fn resolve<'a>(page: &Path, link: &'a str) -> Option<(PathBuf, &'a str)> {
     let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
     let mut target = if file.is_empty() { page } else { page.parent()? }.to_path_buf();
     for part in Path::new(file).components() {

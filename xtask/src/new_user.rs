@@ -1,7 +1,8 @@
 //! Checks what a new user meets.
 //!
-//! * The programs of the READMEs and their guides, and `new_user/product_surface.rs`, compile without a warning and run to their end.
-//!   Each `rust` block that is not marked `ignore` is a program. The one that takes arguments runs as two processes.
+//! * The programs of the manual, and `new_user/product_surface.rs`, compile without a warning and run to their end.
+//!   Each `rust` block is a program. One that is marked `no_run` is only compiled, and one that a block `text,output` follows must
+//!   print that. The one that takes arguments runs as two processes.
 //! * Each file of `new_user/misuse` fails to compile, with the words that its first lines ask for.
 //! * An optimised build of `new_user/every_node_call.rs` compiles none of the protocol again.
 //! * The programs compile with only the dependencies and features that their README names.
@@ -19,25 +20,20 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::artifacts::Artifacts;
-use crate::programs;
 use crate::run::{self, Failure};
 use crate::steps::{Checked, Verdict};
+use crate::{manual, programs};
 
 const PRODUCT_SURFACE: &str = "xtask/new_user/product_surface.rs";
 const EVERY_NODE_CALL: &str = "xtask/new_user/every_node_call.rs";
 const MISUSE: &str = "xtask/new_user/misuse";
 
-/// Pages that share dependencies. The first `toml` block that names one of our crates gives them.
-const PAGES: [&[&str]; 2] = [
-    &["README.md", "docs/guides/rust/documents.md", "crdt-core/README.md"],
-    &[
-        "crdt-sync/README.md",
-        "docs/concepts/consistency.md",
-        "docs/concepts/sessions.md",
-        "docs/internals/restores.md",
-        "docs/types/README.md",
-    ],
-];
+/// The first `toml` block of each that names one of our crates gives the dependencies: of the programs with `Documents` or without
+/// crdt-sync, and of all others.
+const READMES: [&str; 2] = ["README.md", "crdt-sync/README.md"];
+
+/// The blocks of these pages are parts of larger programs, which [`own_type`] and the tests of `examples/service` check.
+const CHECKED_ELSEWHERE: [&str; 2] = [own_type::PAGE, "docs/guides/rust/service.md"];
 
 const PRODUCT_SURFACE_DEPENDENCIES: &str = r#"crdt-core = { version = "*", features = ["derive", "serde"] }
 serde = { version = "1", features = ["derive"] }
@@ -51,6 +47,10 @@ struct Program {
     /// The name of its module, made of that of its file.
     name: String,
     source: String,
+    /// One that needs a server is only compiled.
+    runs: bool,
+    /// What the page says that it prints.
+    output: Option<String>,
 }
 
 /// Programs, and the lines of a manifest that they need.
@@ -71,11 +71,20 @@ pub(crate) fn run_programs() -> Checked {
         command.env(PROGRAM, &program.name).current_dir(&folder);
         command
     };
-    let (talking, alone): (Vec<_>, Vec<_>) = programs.iter().partition(|one| one.source.contains("std::env::args"));
+    let running = programs.iter().filter(|program| program.runs);
+    let (talking, alone): (Vec<_>, Vec<_>) = running.partition(|one| one.source.contains("std::env::args"));
     let [talking] = talking[..] else {
         return Err(Failure::new("the manual has to show one program that takes arguments"));
     };
-    alone.into_iter().try_for_each(|program| run::run(&mut command(program)))?;
+    for program in alone {
+        // Programs of different pages may give their stores the same name.
+        let own_folder = scratch(&format!("programs/{}", program.name))?;
+        let printed = run::output(command(program).current_dir(own_folder))
+            .map_err(|failure| Failure::new(format!("{}: {failure}", program.name)))?;
+        if program.output.as_ref().is_some_and(|shown| shown.trim_end() != printed.trim_end()) {
+            return Err(Failure::new(format!("{} does not print what its page shows, but:\n{printed}", program.name)));
+        }
+    }
     two_processes::agree(&|| command(talking))?;
     Ok(Verdict::Passed)
 }
@@ -143,27 +152,42 @@ fn projects() -> Result<[Project; 3], Failure> {
         programs: vec![Program {
             name: "product_surface".into(),
             source: run::read(&run::root().join(PRODUCT_SURFACE))?,
+            runs: true,
+            output: None,
         }],
     };
-    Ok([project(PAGES[0])?, project(PAGES[1])?, surface])
+    let has_nodes = |program: &Program| program.source.contains("crdt_sync") && !program.source.contains("Documents");
+    let (with_nodes, others) = programs_of_manual()?.into_iter().partition(has_nodes);
+    Ok([project(READMES[0], others)?, project(READMES[1], with_nodes)?, surface])
 }
 
-fn project(pages: &[&str]) -> Result<Project, Failure> {
-    let (mut programs, mut dependencies) = (Vec::new(), None);
-    for page in pages {
-        let blocks = markdown::code_blocks(&run::read(&run::root().join(page))?);
-        let (name, before) = (page.to_lowercase().replace(['/', '-', '.'], "_"), programs.len());
-        for (number, block) in (1..).zip(blocks.iter().filter(|block| block.is_program())) {
-            programs.push(Program { name: format!("{name}_{number}"), source: markdown::program(&block.text) });
-        }
-        if programs.len() == before {
-            return Err(Failure::new(format!("{page} shows no program")));
-        }
-        let mut manifests = blocks.iter().filter(|block| block.language() == "toml");
-        dependencies = dependencies.or(manifests.find_map(|block| markdown::dependencies(&block.text, &run::root())));
-    }
-    let missing = || Failure::new(format!("{} does not say how to depend on its crate", pages[0]));
+fn project(readme: &str, programs: Vec<Program>) -> Result<Project, Failure> {
+    let blocks = markdown::code_blocks(&run::read(&run::root().join(readme))?);
+    let mut manifests = blocks.iter().filter(|block| block.language() == "toml");
+    let dependencies = manifests.find_map(|block| markdown::dependencies(&block.text, &run::root()));
+    let missing = || Failure::new(format!("{readme} does not say how to depend on its crate"));
     Ok(Project { dependencies: dependencies.ok_or_else(missing)?, programs })
+}
+
+/// Each `rust` block of the manual.
+fn programs_of_manual() -> Result<Vec<Program>, Failure> {
+    let mut programs = Vec::new();
+    for page in manual::pages()? {
+        if CHECKED_ELSEWHERE.iter().any(|other| page == Path::new(other)) {
+            continue;
+        }
+        let blocks = markdown::code_blocks(&run::read(&run::root().join(&page))?);
+        let name = page.to_string_lossy().to_lowercase().replace(['/', '\\', '-', '.'], "_");
+        for (at, block) in blocks.iter().enumerate().filter(|(_, block)| block.language() == "rust") {
+            programs.push(Program {
+                name: format!("{name}_{}", at + 1),
+                source: markdown::program(&block.text),
+                runs: !block.has_mark("no_run"),
+                output: blocks.get(at + 1).filter(|next| next.has_mark("output")).map(|next| next.text.clone()),
+            });
+        }
+    }
+    Ok(programs)
 }
 
 /// The source of an executable that has each program as a module.

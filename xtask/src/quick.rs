@@ -19,7 +19,7 @@ const PACKAGES: [(&str, &str, &str); 5] = [
 
 pub(crate) fn quick(arguments: &[String]) -> Outcome {
     setup::build_once();
-    setup::nextest()?;
+    setup::tool(&crate::tools::NEXTEST)?;
     match arguments {
         [] => changed_crates(),
         [word] => Tests::named(Profile::Ship, "all()", &[word.clone().leak()]).verbose().run(),

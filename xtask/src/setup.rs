@@ -91,16 +91,16 @@ pub(crate) fn rust() {
     }
 }
 
-/// Installs cargo-nextest if it is missing. Debian has no package of it, and conda-forge's saves compiling it.
-pub(crate) fn nextest() -> Outcome {
-    let runs = || run::succeeds(&mut run::cargo(["nextest", "--version"]));
+/// Installs the tool if it is missing. Debian has no package of it, and conda-forge's saves compiling it.
+pub(crate) fn tool(tool: &tools::Tool) -> Outcome {
+    let runs = || run::succeeds(Command::new(tool.package).arg("--version"));
     if !runs() {
-        with_conda(&[tools::NEXTEST.package]).unwrap_or_else(|failure| println!("{failure}"));
+        with_conda(&[tool.package]).unwrap_or_else(|failure| println!("{failure}"));
         extend_paths();
     }
     if !runs() {
-        println!("Compiling cargo-nextest, once. It takes about five minutes on two cores.");
-        tools::NEXTEST.path().map_err(|_| Failure::new(tools::NEXTEST.missing()))?;
+        println!("Compiling {}, once. It takes about five minutes on two cores.", tool.package);
+        tool.path().map_err(|_| Failure::new(tool.missing()))?;
         extend_paths();
     }
     Ok(())

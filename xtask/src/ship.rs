@@ -6,9 +6,10 @@ use crate::programs::{self, Programs, TESTS};
 use crate::run::{Failure, Outcome};
 use crate::steps::{Step, passed, select};
 use crate::web::{self, BUILDS, WASM};
-use crate::{builds, counts, engine, lints, new_user, release, test, third_party, wasm, workspace};
+use crate::{builds, counts, engine, lints, new_user, release, setup, site, test, third_party, tools, wasm, workspace};
 
 pub(crate) fn ship(arguments: &[String]) -> Outcome {
+    setup::tool(&tools::MDBOOK)?;
     match arguments {
         [] => test::run_whole("ship", &steps()),
         [filter] => test::run_part("ship", &select(steps(), filter)?),
@@ -29,7 +30,7 @@ pub(crate) fn steps() -> Vec<Step> {
         Step::new("systemd unit", 5, engine::systemd).needs(&[TESTS]),
         Step::new("engine: nats", 45, engine::nats).needs(&[TESTS]),
         Step::new("engine: sequencers", 90, engine::sequencers).needs(&[TESTS]),
-        Step::new("documentation", 120, lints::documentation).when_idle(),
+        Step::new("documentation", 150, site::build).needs(&[WASM]).when_idle(),
         Step::new("released API", 120, release::api::check).when_idle(),
         Step::new("features", 60, builds::without_features).when_idle(),
         Step::new("new user: dependencies", 120, new_user::dependencies).when_idle(),

@@ -51,7 +51,7 @@ pub(crate) fn set_up() -> Outcome {
     setup::build_once();
     setup::rust();
     setup::ensure(&setup::ALL)?;
-    setup::nextest()
+    setup::tool(&crate::tools::NEXTEST)
 }
 
 /// Runs some steps of a command, and lists the slowest tests.

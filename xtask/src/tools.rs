@@ -7,9 +7,9 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::Command;
 
-/// A cargo subcommand that is not part of a toolchain.
+/// A program from crates.io that is not part of a toolchain.
 pub(crate) struct Tool {
-    /// The name of the package and of the program: `cargo-` and the subcommand.
+    /// The name of the package and of the program.
     pub(crate) package: &'static str,
     pub(crate) version: &'static str,
 }
@@ -18,6 +18,8 @@ pub(crate) const CARGO_FUZZ: Tool = Tool { package: "cargo-fuzz", version: "0.13
 
 /// This version still compiles with the oldest Rust that the workspace supports.
 pub(crate) const NEXTEST: Tool = Tool { package: "cargo-nextest", version: "0.9.114" };
+
+pub(crate) const MDBOOK: Tool = Tool { package: "mdbook", version: "0.5.2" };
 
 impl Tool {
     /// What to say where it is missing and could not be installed.

@@ -5,7 +5,7 @@ use std::path::Path;
 /// A fenced block of Markdown.
 #[derive(Debug, PartialEq)]
 pub(super) struct CodeBlock {
-    /// What follows the fence: `rust`, or `rust,ignore`.
+    /// What follows the fence: `rust`, or `rust,no_run`.
     info: String,
     pub(super) text: String,
 }
@@ -15,8 +15,8 @@ impl CodeBlock {
         self.info.split(',').next().unwrap_or_default().trim()
     }
 
-    pub(super) fn is_program(&self) -> bool {
-        self.language() == "rust" && !self.info.split(',').any(|word| word.trim() == "ignore")
+    pub(super) fn has_mark(&self, mark: &str) -> bool {
+        self.info.split(',').skip(1).any(|word| word.trim() == mark)
     }
 }
 
@@ -88,15 +88,14 @@ mod tests {
     use super::*;
 
     const MARKDOWN: &str = "# Title\n```toml\n[dependencies]\ncrdt-core = \"0.1\"\n```\ntext\n\
-        ```rust\nlet x = 1;\n```\n```rust,ignore\nnot this\n```\n```text\nnor this\n```\n";
+        ```rust\nlet x = 1;\n```\n```rust,no_run\nserve();\n```\n```text,output\n1\n```\n";
 
     #[test]
-    fn only_rust_blocks_that_are_not_ignored_are_programs() {
+    fn a_block_has_a_language_and_marks() {
         let blocks = code_blocks(MARKDOWN);
-        assert_eq!(blocks.len(), 4);
-        let programs: Vec<_> = blocks.iter().filter(|block| block.is_program()).collect();
-        assert_eq!(programs.len(), 1);
-        assert_eq!(programs[0].text, "let x = 1;\n");
+        assert_eq!(Vec::from_iter(blocks.iter().map(CodeBlock::language)), ["toml", "rust", "rust", "text"]);
+        assert_eq!(Vec::from_iter(blocks.iter().map(|block| block.has_mark("no_run"))), [false, false, true, false]);
+        assert_eq!(blocks[1].text, "let x = 1;\n");
     }
 
     #[test]

@@ -8,7 +8,7 @@ use crate::run::{self, Failure, Outcome};
 use crate::steps::{Checked, Verdict};
 use crate::tools::CARGO_FUZZ;
 
-const PAGE: &str = "docs/guides/rust/own-types.md";
+pub(super) const PAGE: &str = "docs/guides/rust/own-types.md";
 const CRATE: &str = "offsets";
 const LIBRARY: &str = "src/lib.rs";
 const TARGET: &str = "fuzz/fuzz_targets/laws.rs";
