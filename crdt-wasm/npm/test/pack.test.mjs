@@ -47,7 +47,7 @@ test("its types are found by every way to look for them, and say what is there",
 test("the installed package has the index that its README names, and each page that it links to", () => {
   const readme = read("node_modules/crdt-wasm/README.md");
   const [index] = readme.match(/dist\/manual\/\S+\.md/);
-  assert.match(read(join("node_modules/crdt-wasm", index)), /\(web\/stores\.md\)/);
+  assert.match(read(join("node_modules/crdt-wasm", index)), /\(guides\/web\/stores\.md\)/);
   const links = [...readme.matchAll(/\]\((\.\.\/[^)#]+)/g)];
   assert.ok(links.length > 0);
   for (const [, link] of links) assert.match(read(join("node_modules/crdt-wasm/dist/manual/crdt-wasm/npm", link)), /^# /);
