@@ -193,7 +193,7 @@ fn programs_of_manual() -> Result<Vec<Program>, Failure> {
 /// The source of an executable that has each program as a module.
 fn joined(programs: &[Program]) -> String {
     let (mut modules, mut arms) = (String::new(), String::new());
-    for Program { name, source } in programs {
+    for Program { name, source, .. } in programs {
         let run = "pub fn run_main() -> std::process::ExitCode { std::process::Termination::report(main()) }";
         modules += &format!("mod {name} {{\n{source}\n{run}\n}}\n");
         arms += &format!("Ok({name:?}) => {name}::run_main(),\n");

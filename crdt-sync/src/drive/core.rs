@@ -15,7 +15,6 @@ mod inputs;
 pub(crate) mod later;
 pub(crate) mod link;
 mod links;
-pub(crate) mod load;
 mod lock;
 mod mailbox;
 #[cfg(feature = "metrics")]
@@ -54,7 +53,7 @@ pub(crate) use self::store::Durable;
 use self::turns::Turns;
 use self::watch::Watch;
 use self::workers::Workers;
-pub(crate) use crate::platform::{random, watch};
+pub(crate) use crate::platform::{load, random, watch};
 use crate::terms::NodeError;
 use crate::terms::{Durability, Event, Limits, Now, PeerId, Steady, Ticket};
 

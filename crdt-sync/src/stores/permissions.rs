@@ -26,6 +26,16 @@ pub(crate) fn create_like(path: &Path, store: &Path) -> io::Result<File> {
     Ok(file)
 }
 
+/// Opens an existing file, unless its name is a symbolic link. The options must not truncate it.
+pub(crate) fn open_no_link(path: &Path, options: &fs::OpenOptions) -> io::Result<File> {
+    let file = options.open(path)?;
+    if system::is_same(&file.metadata()?, &fs::symlink_metadata(path)?) {
+        Ok(file)
+    } else {
+        Err(io::Error::other(format!("{} is a link", path.display())))
+    }
+}
+
 /// Creates a folder that other users can't enter, unless it exists. If root does so, it goes to the owner of its parent.
 pub(crate) fn create_folder(path: &Path) -> io::Result<()> {
     let missing = path.ancestors().take_while(|folder| !folder.as_os_str().is_empty() && !folder.is_dir());
@@ -67,14 +77,22 @@ mod system {
 
     const ROOT: u32 = 0;
 
+    pub(super) fn is_same(one: &fs::Metadata, other: &fs::Metadata) -> bool {
+        (one.dev(), one.ino()) == (other.dev(), other.ino())
+    }
+
+    /// Kubernetes leaves a volume to root, and admits the service by its group.
+    fn admits_by_group(model: &fs::Metadata) -> bool {
+        model.uid() == ROOT && model.gid() != ROOT && model.mode() & 0o020 != 0
+    }
+
     pub(super) fn inherit_owner(file: &File, model: &Path) -> io::Result<()> {
         let model = fs::metadata(model)?;
         if file.metadata()?.uid() != ROOT {
             return Ok(());
         }
         fchown(file, Some(model.uid()), Some(model.gid()))?;
-        // Kubernetes leaves a volume to root, and admits the service by its group.
-        if model.uid() == ROOT && model.gid() != ROOT && model.mode() & 0o020 != 0 {
+        if admits_by_group(&model) {
             file.set_permissions(Permissions::from_mode(0o660))?;
         }
         Ok(())
@@ -82,11 +100,16 @@ mod system {
 
     pub(super) fn inherit_owner_at(path: &Path, model: &Path) -> io::Result<()> {
         let model = fs::metadata(model)?;
-        if fs::symlink_metadata(path)?.uid() == ROOT {
-            lchown(path, Some(model.uid()), Some(model.gid()))
-        } else {
-            Ok(())
+        let created = fs::symlink_metadata(path)?;
+        if created.uid() != ROOT {
+            return Ok(());
         }
+        lchown(path, Some(model.uid()), Some(model.gid()))?;
+        if created.is_dir() && admits_by_group(&model) {
+            let folder = super::open_no_link(path, File::options().read(true))?;
+            folder.set_permissions(Permissions::from_mode(created.mode() | 0o070))?;
+        }
+        Ok(())
     }
 
     pub(super) fn inherit_mode(file: &File, model: &Path) -> io::Result<()> {
@@ -115,11 +138,30 @@ mod system {
     pub(super) use self::keep as share_in_public_folder;
     pub(super) use self::{keep as inherit_mode, keep as inherit_owner, keep as inherit_owner_at};
 
+    pub(super) fn is_same(_: &std::fs::Metadata, named: &std::fs::Metadata) -> bool {
+        !named.is_symlink()
+    }
+
     pub(super) fn keep<T: ?Sized>(_: &T, _: &Path) -> io::Result<()> {
         Ok(())
     }
 
     pub(super) fn create_private_folder(path: &Path) -> io::Result<()> {
         std::fs::create_dir(path)
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_opens_by_its_name_but_not_by_a_link() {
+        let folder = tempfile::tempdir().unwrap();
+        let [file, link] = ["file", "link"].map(|name| folder.path().join(name));
+        fs::write(&file, "").unwrap();
+        std::os::unix::fs::symlink(&file, &link).unwrap();
+        assert!(open_no_link(&file, File::options().append(true)).is_ok());
+        assert!(open_no_link(&link, File::options().append(true)).is_err());
     }
 }

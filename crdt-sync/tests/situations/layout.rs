@@ -11,7 +11,8 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "",
         &[
-            "terms platform",
+            "terms",
+            "platform",
             "model",
             "wire",
             "storage",

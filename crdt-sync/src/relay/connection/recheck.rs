@@ -74,7 +74,8 @@ impl Connections {
                 () = after(until.map(time_until)) => return CloseReason::EXPIRED,
                 verdict = changes.next_verdict(connection, due) => verdict,
             };
-            not_found = if verdict == Err(CloseReason::HOOK_NOT_FOUND) { not_found + 1 } else { 0 };
+            not_found =
+                if verdict.is_ok() { 0 } else { not_found + u8::from(verdict == Err(CloseReason::HOOK_NOT_FOUND)) };
             match verdict {
                 Ok(pass) if pass.continues(&connection.pass) => {
                     (until, due) = (pass.until, changes.age_max().filter(|_| pass.asked));

@@ -58,7 +58,7 @@ pub(crate) struct ReadOnlyDocument {
 
 impl Fallback {
     /// Returns the read-only backend, and opens it if necessary.
-    pub(super) fn start(&self, path: &Path, why: &io::Error, may_spend_reserve: bool) -> Stored<Arc<dyn Backend>> {
+    pub(super) fn start(&self, path: &Path, why: &StorageFault, may_spend_reserve: bool) -> Stored<Arc<dyn Backend>> {
         if let Some(current) = self.current.read(Clone::clone) {
             return Ok(Arc::clone(&current.backend));
         }

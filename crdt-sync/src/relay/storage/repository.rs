@@ -143,15 +143,16 @@ impl Repository {
             Some(open) => Ok(Arc::clone(open)),
             None if self.is_closed.load(Ordering::SeqCst) => Err(std::io::Error::other("the relay is closed").into()),
             None => {
-                match check_room(&self.path) {
-                    Ok(()) => self.fallback.end(),
-                    Err(error) if !self.path.exists() => return Err(error.into()),
-                    Err(error) => {
+                // The writer may need more room than the check does.
+                let open = |()| Sqlite::open(&self.path, Host::Relay, Arc::clone(&self.overwrites));
+                let opened = match check_room(&self.path).map_err(StorageFault::from).and_then(open) {
+                    Err(fault @ StorageFault::Io(_)) if self.path.exists() => {
                         let alone = self.deleting.try_lock();
-                        return self.fallback.start(&self.path, &error, alone.is_ok());
+                        return self.fallback.start(&self.path, &fault, alone.is_ok());
                     }
-                }
-                let opened = Sqlite::open(&self.path, Host::Relay, Arc::clone(&self.overwrites))?;
+                    opened => opened?,
+                };
+                self.fallback.end();
                 if let Ok(_alone) = self.deleting.try_lock() {
                     room::keep_reserve(&self.path);
                 }
@@ -416,6 +417,8 @@ impl Store {
 
     fn write(&mut self, mut batches: Vec<Batch>, done: Done<()>) {
         if self.read_only.is_some() {
+            // That adds the keys of commits, which must not count as stored.
+            self.metadata.write(&mut batches, false);
             return done(if batches.iter().any(is_worth_keeping) { Err(read_only::refusal()) } else { Ok(()) });
         }
         let done = self.repository.metadata.store_lag.of(done);

@@ -292,7 +292,9 @@ fn take_turn(bytes: usize) -> Option<MutexGuard<'static, ()>> {
 impl Drop for DocumentStorage {
     fn drop(&mut self) {
         let _ = self.settle();
-        self.compact_above(0);
+        if !self.backend.has_failed() {
+            self.compact_above(0);
+        }
         self.backend.release(self.id);
     }
 }

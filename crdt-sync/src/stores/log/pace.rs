@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::drive::core::load::Load;
+use crate::platform::load::Load;
 use crate::terms::ScopeId;
 
 /// Under load, flushes begin at least so far apart. A lone writer never waits.

@@ -14,7 +14,7 @@ use super::rows::State;
 use super::tables::Tables;
 use crate::stores::files::{Unnamed, remove_if_there};
 use crate::stores::log::Stored;
-use crate::stores::permissions::{create_like, create_private, folder_of};
+use crate::stores::permissions::{create_like, create_private, folder_of, open_no_link};
 use crate::stores::restore_marker::Witness;
 use crate::terms::StorageFault;
 
@@ -70,7 +70,11 @@ pub(crate) fn make<R, E: From<StorageFault>>(
 ) -> Result<(Unnamed, R), E> {
     let new = Unnamed::beside(beside);
     drop(create_private(new.path(), model).map_err(StorageFault::from)?);
-    let connection = Connection::open(new.path()).map_err(fault)?;
+    // Its new owner could have put a link in its place. SQLite then refuses links in the whole path.
+    let folder = folder_of(new.path()).canonicalize().map_err(StorageFault::from)?;
+    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX | OpenFlags::SQLITE_OPEN_NOFOLLOW;
+    let connection =
+        Connection::open_with_flags(folder.join(new.path().file_name().unwrap_or_default()), flags).map_err(fault)?;
     let names = format!("{SCHEMA} PRAGMA application_id = {APPLICATION}; PRAGMA user_version = 1;");
     connection.execute_batch(&names).map_err(fault)?;
     connection.execute("INSERT INTO state VALUES (?)", [State::new().encode(&[])]).map_err(fault)?;
@@ -208,7 +212,7 @@ pub(crate) fn connect_to_write(path: &Path) -> Stored<Connected> {
     let connection = connect(path)?;
     let copy = with_suffix(path, &format!("-wal.damaged-{}", Witness::commits_of(path)?));
     if commits_missing(&connection, path)? > 0 && has_log(path) && !copy.exists() {
-        io::copy(&mut File::open(log_of(path))?, &mut create_like(&copy, path)?)?;
+        io::copy(&mut open_no_link(&log_of(path), File::options().read(true))?, &mut create_like(&copy, path)?)?;
     }
     Ok(connection)
 }
@@ -235,7 +239,8 @@ impl Drop for Lock {
 
 pub(crate) fn lock(path: &Path) -> Stored<Lock> {
     let name = with_suffix(path, ".lock");
-    let file = create_like(&name, path).or_else(|_| File::create(&name)).or_else(|_| File::open(&name))?;
+    let existing = || File::options().write(true).open(&name).or_else(|_| File::open(&name));
+    let file = create_like(&name, path).or_else(|error| if name.exists() { existing() } else { Err(error) })?;
     match file.try_lock() {
         Ok(()) => Ok(Lock(file)),
         Err(TryLockError::WouldBlock) => Err(StorageFault::InUse),

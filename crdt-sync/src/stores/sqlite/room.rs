@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::file::{self, fault, with_suffix};
 use crate::stores::log::Stored;
+use crate::stores::permissions;
 use crate::terms::{StorageError, StorageFault};
 
 /// Enough for a sweep, in the log and in the file.
@@ -29,8 +30,8 @@ pub(crate) fn keep_reserve(store: &Path) {
 }
 
 fn open_reserve(store: &Path) -> io::Result<File> {
-    let _ = crate::stores::permissions::create_like(&reserve_of(store), store);
-    File::options().append(true).open(reserve_of(store))
+    let _ = permissions::create_like(&reserve_of(store), store);
+    permissions::open_no_link(&reserve_of(store), File::options().append(true))
 }
 
 fn fill(mut reserve: &File, bytes: u64) -> io::Result<()> {

@@ -6,7 +6,7 @@ use std::path::Path;
 use super::sources;
 
 /// The modules of crdt-sync that need a feature, which the page build lacks.
-const NATIVE: [&str; 3] = ["drive", "relay", "sim"];
+const NATIVE: [&str; 5] = ["drive", "platform", "relay", "sim", "stores"];
 
 /// Whether `FnOnce` is among the bounds of a trait object. Only a box can call that, whatever alias lies between.
 fn has_dyn_fn_once(code: &str) -> bool {

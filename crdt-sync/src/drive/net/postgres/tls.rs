@@ -38,6 +38,8 @@ impl Tls {
     pub(super) fn take(&mut self, key: &str, value: &str) -> Result<bool, String> {
         let file = || (!value.is_empty()).then(|| value.to_owned());
         match (key, value) {
+            // These older options never weaken a check of the certificate.
+            ("requiressl", "0" | "1") | ("ssl", "true") if matches!(self.mode, Mode::VerifyCa | Mode::VerifyFull) => {}
             ("sslmode", "disable") => self.mode = Mode::Disable,
             ("sslmode", "allow" | "prefer") | ("requiressl", "0") => self.mode = Mode::Prefer,
             ("sslmode", "require") | ("requiressl", "1") | ("ssl", "true") => self.mode = Mode::Require,

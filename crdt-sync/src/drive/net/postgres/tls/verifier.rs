@@ -86,7 +86,8 @@ fn check_name(server: &Certificate<'_>, host: &ServerName<'_>, is_constrained: b
     let names = Vec::from_iter(dns_names.chain(common).map(|name| String::from_utf8_lossy(name).into_owned()));
     let matches = |name: &String| match name.strip_prefix("*.") {
         Some(domain) => {
-            address.is_none() && text.split_once('.').is_some_and(|(_, of)| of.eq_ignore_ascii_case(domain))
+            address.is_none()
+                && text.split_once('.').is_some_and(|(_, of)| of.trim_end_matches('.').eq_ignore_ascii_case(domain))
         }
         None => name.eq_ignore_ascii_case(text.trim_end_matches('.')),
     };
