@@ -79,9 +79,9 @@ mod tests {
 
     #[test]
     fn the_summary_must_list_each_page() {
-        let (list, pages) = ("[A](../README.md)\n- [B](types/b.md)\n", ["README.md", "docs/types/b.md", "docs/c.md"]);
+        let (list, pages) = ("[A](../README.md)\n- [B](types/B.md)\n", ["README.md", "docs/types/B.md", "docs/C.md"]);
         let pages = pages.map(PathBuf::from);
-        assert!(summary(list, &pages[..2]).unwrap().starts_with("[A](README.md)\n- [B](docs/types/b.md)\n"));
+        assert!(summary(list, &pages[..2]).unwrap().starts_with("[A](README.md)\n- [B](docs/types/B.md)\n"));
         assert!(summary(list, &pages).is_err());
     }
 }

@@ -96,15 +96,15 @@ mod tests {
     fn the_first_mention_of_a_name_leads_to_the_api_of_the_language_of_the_page() {
         let text = "# `Doc`\n[`Doc`](b.md) `Doc<S>` `Doc` `createDoc()`";
         assert_eq!(
-            adapted("docs/a.md", text),
+            adapted("docs/A.md", text),
             "# `Doc`\n[`Doc`](b.md) [`Doc<S>`](../r.html) `Doc` [`createDoc()`](../c.html)"
         );
-        assert_eq!(adapted("docs/guides/web/a.md", "`Doc`"), "[`Doc`](../../j.html)");
+        assert_eq!(adapted("docs/guides/web/A.md", "`Doc`"), "[`Doc`](../../j.html)");
     }
 
     #[test]
     fn a_source_file_is_shown_as_text_and_a_folder_is_no_link() {
         let text = "[a](../xtask/Cargo.toml), [b](../xtask), [c](https://example.org/c.rs)";
-        assert_eq!(adapted("docs/a.md", text), "[a](../xtask/Cargo.toml.txt), b, [c](https://example.org/c.rs)");
+        assert_eq!(adapted("docs/A.md", text), "[a](../xtask/Cargo.toml.txt), b, [c](https://example.org/c.rs)");
     }
 }
