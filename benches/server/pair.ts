@@ -7,7 +7,9 @@ import { sleep, until } from "./wait.ts";
 
 const [system, url, document, seconds] = process.argv.slice(2);
 const end = performance.now() + 1_000 * Number(seconds);
-const [typist, colleague] = [0, 1].map(() => DEVICES[system as System](url, Socket as unknown as typeof WebSocket)(document));
+const [typist, colleague] = [0, 1].map(() =>
+  DEVICES[system as System](url, Socket as unknown as typeof WebSocket)(document),
+);
 await until(() => typist.isSynced() && colleague.isSynced(), `the pair of ${system} is synced`);
 
 const [typedAt, delays]: number[][] = [[], []];

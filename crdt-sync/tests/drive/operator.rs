@@ -271,7 +271,9 @@ async fn a_damaged_document_is_told_and_rescued_with_the_program_that_is_there()
     let config = configure(folder.path(), "");
     let writer = board("board");
     let keys: Vec<String> = (0..3_000).map(|number| format!("note {number}")).collect();
-    writer.edit(|board| keys.iter().for_each(|key| board.notes().entry(key.clone()).write("kept"))).await.unwrap();
+    // The snapshot has to fill several pieces of 64 KiB, as damage takes a whole one.
+    let fill = writer.edit(|board| keys.iter().for_each(|key| board.notes().entry(key.clone()).write(key.repeat(8))));
+    fill.await.unwrap();
     let program = Program::start(&config);
     let link = websocket::connect(&writer, program.address.clone());
     assert!(writer.spread(1, Duration::from_secs(60)).await);

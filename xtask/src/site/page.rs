@@ -99,7 +99,7 @@ mod tests {
             adapted("docs/A.md", text),
             "# `Doc`\n[`Doc`](b.md) [`Doc<S>`](../r.html) `Doc` [`createDoc()`](../c.html)"
         );
-        assert_eq!(adapted("docs/guides/web/A.md", "`Doc`"), "[`Doc`](../../j.html)");
+        assert_eq!(adapted("docs/guides/web/A.md", "`Doc`"), "[`Doc`](../../../j.html)");
     }
 
     #[test]
