@@ -106,7 +106,7 @@ mod system {
         }
         lchown(path, Some(model.uid()), Some(model.gid()))?;
         if created.is_dir() && admits_by_group(&model) {
-            let folder = super::open_no_link(path, File::options().read(true))?;
+            let folder = crate::stores::permissions::open_no_link(path, File::options().read(true))?;
             folder.set_permissions(Permissions::from_mode(created.mode() | 0o070))?;
         }
         Ok(())

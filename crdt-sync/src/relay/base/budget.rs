@@ -302,9 +302,25 @@ impl Budget {
         holding
     }
 
-    /// Takes memory for a document that is about to be opened or to grow. `size` is what it may need headroom for.
-    pub(crate) async fn hold(&self, bytes: usize, size: usize, deadline: Instant) -> Result<Holding, Shortage> {
-        self.wait(deadline, |all| all.hold(bytes, size, FOR_WORK)).await.map(|()| self.holding(bytes))
+    /// Takes memory for a document that is about to grow.
+    pub(crate) async fn hold(&self, bytes: usize, deadline: Instant) -> Result<Holding, Shortage> {
+        self.wait(deadline, |all| all.hold(bytes, 0, FOR_WORK)).await.map(|()| self.holding(bytes))
+    }
+
+    /// Takes the memory of a document and that of its load in one step. Openings that took one part each could wait for each other.
+    pub(crate) async fn hold_and_load(
+        &self,
+        bytes: usize,
+        load: usize,
+        deadline: Instant,
+    ) -> Result<(Reservation, Holding), Shortage> {
+        let take = |all: &mut Bytes| {
+            let work = all.work + load;
+            all.has_room(bytes, work).then_some(())?;
+            all.hold(bytes, bytes, FOR_WORK)?;
+            all.take_for_load(load)
+        };
+        self.wait(deadline, take).await.map(|amount| (self.reserved(amount), self.holding(bytes)))
     }
 
     pub(crate) async fn hold_for_connection(&self, bytes: usize) -> Result<Holding, Shortage> {

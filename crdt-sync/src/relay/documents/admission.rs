@@ -107,29 +107,32 @@ impl Admission {
         document: ScopeId,
         stored: usize,
         size: &mut Option<usize>,
-        since: Instant,
+        mut since: Instant,
     ) -> Result<Result<(Reservation, Holding), Shortage>, StorageError> {
         let (budget, load) = (&self.budget, stored.saturating_mul(LOAD_COPIES));
         let deadline = |since: Instant| (since + WAIT_MAX).max(Instant::now() + WAIT_MIN);
         let check = |size: usize| budget.check(size, 0).and(budget.check(0, load.saturating_add(size)));
-        let rows = async {
-            check(size.unwrap_or(0))?;
-            budget.reserve_for_load(load, deadline(since)).await
+        let known = if let Some(known) = *size {
+            known
+        } else {
+            let rows = async {
+                check(0)?;
+                budget.reserve_for_load(load, deadline(since)).await
+            };
+            let _rows = match rows.await {
+                Ok(rows) => rows,
+                Err(shortage) => return Ok(Err(shortage)),
+            };
+            let began = Instant::now();
+            let surveyed = self.read(move |repository| survey(repository, document)).await?;
+            since += began.elapsed();
+            *size.insert(surveyed)
         };
-        let rows = match rows.await {
-            Ok(rows) => rows,
-            Err(shortage) => return Ok(Err(shortage)),
-        };
-        let began = Instant::now();
-        let known = match *size {
-            Some(known) => known,
-            None => *size.insert(self.read(move |repository| survey(repository, document)).await?),
-        };
-        let (bytes, since) = (known + EMPTY_BYTES, since + began.elapsed());
+        let bytes = known + EMPTY_BYTES;
         if let Err(shortage) = check(bytes) {
             return Ok(Err(shortage));
         }
-        Ok(budget.hold(bytes, bytes, deadline(since)).await.map(|state| (rows, state)))
+        Ok(budget.hold_and_load(bytes, load, deadline(since)).await)
     }
 
     async fn read<R: Send + 'static>(

@@ -294,9 +294,14 @@ pub(crate) async fn deliver(
     mut receiver: watch::Receiver<Option<Arc<Webhook>>>,
     closing: watch::Receiver<bool>,
 ) {
-    let mut deliveries = Deliveries::default();
+    let (mut deliveries, mut last) = (Deliveries::default(), None::<Arc<Webhook>>);
     while !*closing.borrow() {
         let webhook = receiver.borrow_and_update().clone();
+        // New settings may have mended what failed.
+        if webhook.as_ref().map(Arc::as_ptr) != last.as_ref().map(Arc::as_ptr) {
+            deliveries.pauses.clear();
+            last.clone_from(&webhook);
+        }
         if let Some(webhook) = &webhook
             && let Err(error) = deliveries.round(&repository, webhook).await
         {
@@ -305,8 +310,7 @@ pub(crate) async fn deliver(
         deliveries.tell(webhook.as_deref(), &warnings);
         tokio::select! {
             () = sleep(webhook.map_or(Duration::MAX, |webhook| webhook.interval)) => {}
-            // The new settings may have mended what failed.
-            _ = receiver.changed() => deliveries.pauses.clear(),
+            _ = receiver.changed() => {}
         }
     }
 }

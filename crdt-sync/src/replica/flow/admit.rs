@@ -1,4 +1,4 @@
-//! What each rank of a link may cause. `docs/operation/security.md` has the table.
+//! What each role (`Rank`) of a link may cause. `docs/operation/security.md` has the table.
 //!
 //! Honest clients carry the edits of others, commits too. So a client may name whatever is here. But it is no source for the
 //! *reserved* ids: those of the voters and of the commits. A message that names a dot of these which is not here is withheld.

@@ -121,8 +121,8 @@ impl<S: Model> Replica<S> {
         self.journal.note_failed();
         self.links.drop_messages();
         self.with_calls(Calls::close_calls);
-        self.order.close_proposals().into_iter().for_each(|event| self.events.push_back(event));
-        self.rights.close().into_iter().for_each(|event| self.events.push_back(event));
+        self.events.extend(self.order.close_proposals());
+        self.events.extend(self.rights.close());
         self.events.push_back(Event::StoreFailed);
     }
 

@@ -241,8 +241,7 @@ impl<S: Model> Log<S> {
             self.memory_bytes -= item.len;
             // The oldest leave first, so it is near the front.
             if let Some(at) = self.in_memory.iter().position(|other| *other == own) {
-                (0..at).rev().for_each(|before| self.in_memory.swap(before, before + 1));
-                self.in_memory.pop_front();
+                self.in_memory.remove(at);
             }
         }
         dropped.push(own);

@@ -56,7 +56,7 @@ impl Guest {
                 return Err(Shortage::Limit);
             }
         }
-        budget.hold(bytes, 0, Instant::now() + WAIT_MAX).await.map(Some)
+        budget.hold(bytes, Instant::now() + WAIT_MAX).await.map(Some)
     }
 }
 
