@@ -69,7 +69,7 @@ fn summary(list: &str, pages: &[PathBuf]) -> Result<String, Failure> {
     };
     match pages.iter().find(|page| !is_listed(page)) {
         Some(page) => Err(Failure::new(format!("{SUMMARY} does not list {}", page.display()))),
-        None => Ok(list + "\n---\n\n[API documentation](api/README.md)\n"),
+        None => Ok(list + "\n---\n\n[API documentation](api/README.md)\n[Contents](docs/SUMMARY.md)\n"),
     }
 }
 
