@@ -81,7 +81,7 @@ usage: cargo xtask COMMAND
   costs                          count instructions to show that twice the input costs twice as much (needs valgrind)
   fuzz [target] [--seconds N]    look for inputs that break a target (default: every target, 60 s each)
   soak [filter] [--minutes N] [--seed N]
-                                 the long checks, from a new seed: laws, schedules, models, storms, fuzzing (about 100 minutes)
+                                 the long checks, from a new seed: laws, schedules, models, storms, fuzzing
   mutants [filter]               put in each listed fault and require its named test to fail
   wasm [--fast]                  build the npm package into crdt-wasm/npm/dist; fast: without the optimiser
   wasm --third-party             write down whose code is in it

@@ -28,7 +28,7 @@ pub(crate) trait Store: Send {
     /// Waits until all commits have ended.
     fn settled(&mut self) -> &mut dyn Storage;
 
-    /// Lets the store of a sleeping replica replace its rows and shorten its log. The replica has to load both again.
+    /// Lets the store replace its rows and shorten its log, as when it closes. A replica has to load both again before it writes.
     #[cfg(feature = "relay")]
     fn compact_idle(&mut self) {}
 }
