@@ -40,6 +40,8 @@
 //! |---|---|---|
 //! | `crdt_relay_connections`, `crdt_relay_documents_open`, `crdt_relay_documents_kept`, `crdt_relay_documents_memory_bytes`, `crdt_relay_requests_memory_bytes` | gauge | |
 //! | `crdt_relay_memory_limit_bytes`, `crdt_relay_memory_account_bytes`, `crdt_relay_memory_used_bytes` | gauge | |
+//! | `crdt_relay_documents_asleep` | gauge: the open documents whose data is only in the store | |
+//! | `crdt_relay_documents_woken` | counter | |
 //! | `crdt_relay_complete`, `crdt_relay_documents_missing`, `crdt_relay_voters_voting` | gauge, with peers | |
 //! | `crdt_relay_leases` | gauge: the relays that share the database | |
 //! | `crdt_relay_store_seconds`, `crdt_relay_request_seconds` | histogram: until a write is durable; until a request is answered | |
@@ -354,7 +356,7 @@ impl Relay {
     }
 
     /// Opens the document with this name, to read or edit it from the server's side. It stays open until the returned
-    /// guest is dropped. With peers, it may lack their edits for a while: read at a level to be sure.
+    /// guest is dropped, and does not sleep while the guest or a clone of its node exists. With peers, it may lack their edits for a while: read at a level to be sure.
     ///
     /// # Errors
     /// If too many documents are open or stored, memory is short, or the store of this one can't be opened. With a database, that includes

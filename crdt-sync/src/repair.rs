@@ -718,6 +718,27 @@ impl<S: Model> Repairs<S> {
     }
 }
 
+#[cfg(any(feature = "relay", feature = "sim"))]
+impl<S: Model> Repairs<S> {
+    /// Ends the repair of a Hello whose hashes are those of this side, without a look at the state. Returns false if such a Hello
+    /// would be declined. No repair may be open.
+    pub(crate) fn end_as_same(&mut self, peer: PeerId, hello: &Hello, received: &DotSet, now: Steady) -> bool {
+        let link = self.links.get_or_insert_with(peer, || Link::new(now));
+        let is_admitted = !link.is_over(hello.repair) && !link.is_resting(now) && link.hellos.admits(now);
+        if is_admitted {
+            link.agree(hello.received_hash, received.clone());
+            link.end(hello.repair);
+            link.succeed();
+        }
+        is_admitted
+    }
+
+    pub(crate) fn shrink(&mut self) {
+        self.open.shrink_to_fit();
+        self.links.shrink_to_fit();
+    }
+}
+
 /// What one step of one exchange works with.
 struct Work<'w, 'v, S: Model> {
     peer: PeerId,

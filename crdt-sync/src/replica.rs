@@ -28,6 +28,8 @@ mod voting;
 pub(crate) use delivery::inbox::{Inbox, missing_cause};
 #[cfg(feature = "drive")]
 pub use flow::peers::ReplicaStatus;
+#[cfg(any(feature = "relay", feature = "sim"))]
+pub(crate) use flow::sleep::Sleeping;
 pub use health::{Health, VotersHealth};
 pub use links::Transmit;
 #[cfg(feature = "relay")]
@@ -190,6 +192,8 @@ impl<S: Model> Replica<S> {
 
     /// The state, whatever the model is.
     pub(crate) fn model_state(&self) -> &S::State {
+        #[cfg(any(feature = "relay", feature = "sim"))]
+        assert!(!self.has_lost_data(), "the store failed while the document slept, so its data can't be read");
         &self.state
     }
 
@@ -199,7 +203,7 @@ impl<S: Model> Replica<S> {
     where
         S: crate::model::Holds<D>,
     {
-        S::as_state(&self.state)
+        S::as_state(self.model_state())
     }
 
     pub(crate) fn is_sequenced(&self) -> bool {

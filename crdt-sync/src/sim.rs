@@ -48,4 +48,4 @@ pub use schedule::{Counterexample, Outcome, Plan, Schedule, check, hunt, run, ru
 pub use step::{Damage, Hostile, Step};
 pub use tally::Tally;
 pub use violation::{Check, Violation};
-pub use world::{Transcript, World};
+pub use world::{Sleeps, Transcript, World};

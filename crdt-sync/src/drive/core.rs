@@ -22,6 +22,10 @@ mod meter;
 pub(crate) mod observer;
 mod pool;
 pub(crate) mod refusal;
+#[cfg(feature = "relay")]
+mod resident;
+#[cfg(feature = "relay")]
+pub(crate) mod sleep;
 pub(crate) mod store;
 #[cfg(feature = "tracing")]
 mod tell;
@@ -87,6 +91,8 @@ pub(crate) struct Driver {
     #[cfg(feature = "tcp")]
     answer_on: Watch<Option<tokio::runtime::Handle>>,
     mailbox: Watch<Mailbox>,
+    #[cfg(feature = "relay")]
+    sleep: Watch<sleep::Status>,
     machine: Mutex<Machine>,
 }
 
@@ -117,6 +123,12 @@ struct Machine {
     /// What it had done when that was last told.
     #[cfg(feature = "tracing")]
     told: crate::wire::Stats,
+    /// `None` unless it may sleep.
+    #[cfg(feature = "relay")]
+    idle: Option<sleep::Idle>,
+    #[cfg(feature = "relay")]
+    replica: resident::Resident,
+    #[cfg(not(feature = "relay"))]
     replica: AnyReplica,
 }
 
@@ -130,6 +142,11 @@ impl Driver {
             started,
             limits: replica.config().limits.clone(),
             machine: Mutex::new(Machine {
+                #[cfg(feature = "relay")]
+                idle: None,
+                #[cfg(feature = "relay")]
+                replica: replica.into(),
+                #[cfg(not(feature = "relay"))]
                 replica,
                 links: BTreeMap::new(),
                 turns,
@@ -165,12 +182,22 @@ impl Driver {
             #[cfg(feature = "tcp")]
             answer_on: Watch::default(),
             mailbox: Watch::default(),
+            #[cfg(feature = "relay")]
+            sleep: Watch::default(),
         })
     }
 
     /// One input, then everything that comes out of it.
     fn input<R>(&self, f: impl FnOnce(&mut Machine, Now) -> R) -> R {
-        let machine = &mut *self.lock();
+        self.run_input(&mut self.lock(), f)
+    }
+
+    /// The same for an input that a sleeping replica takes, too.
+    fn input_as_it_is<R>(&self, f: impl FnOnce(&mut Machine, Now) -> R) -> R {
+        self.run_input(&mut self.lock_as_it_is(), f)
+    }
+
+    fn run_input<R>(&self, machine: &mut Machine, f: impl FnOnce(&mut Machine, Now) -> R) -> R {
         let now = self.begin(machine);
         let answer = f(machine, now);
         self.drain(machine);
@@ -184,7 +211,20 @@ impl Driver {
         self.now()
     }
 
+    fn transmit(&self, machine: &mut Machine, transmit: crate::replica::Transmit) {
+        let Some(link) = machine.links.get(&transmit.peer) else { return };
+        // Twice what the machine allows itself, beside what one repair may send at once: it keeps below that
+        // for every peer that reads.
+        let waits_max = 2 * self.limits.link_bytes_max + self.limits.repair_bytes_max();
+        let waits = machine.turns.push(link, transmit.frame, waits_max);
+        machine.replica.set_backlog(transmit.peer, self.backlog(waits));
+    }
+
     fn drain(&self, machine: &mut Machine) {
+        #[cfg(feature = "relay")]
+        if machine.replica.is_asleep() && self.drain_asleep(machine) {
+            return;
+        }
         loop {
             while let Some(persist) = machine.replica.poll_persist() {
                 machine.given = persist.ticket;
@@ -196,12 +236,7 @@ impl Driver {
                 self.disk.push(Task::Fetch(fetch));
             }
             while let Some(transmit) = machine.replica.poll_transmit() {
-                let Some(link) = machine.links.get(&transmit.peer) else { continue };
-                // Twice what the machine allows itself, beside what one repair may send at once: it keeps below that
-                // for every peer that reads.
-                let waits_max = 2 * self.limits.link_bytes_max + self.limits.repair_bytes_max();
-                let waits = machine.turns.push(link, transmit.frame, waits_max);
-                machine.replica.set_backlog(transmit.peer, self.backlog(waits));
+                self.transmit(machine, transmit);
             }
             let Some(event) = machine.replica.poll_event() else { break };
             self.hear(machine, event);
@@ -222,6 +257,8 @@ impl Driver {
             machine.meter.tell(&machine.replica, machine.links.len(), self.now());
             due.into_iter().chain(machine.meter.due()).min()
         };
+        #[cfg(feature = "relay")]
+        let due = due.into_iter().chain(self.sleep_due(machine)).min();
         self.set_clock(&mut machine.clock, due);
     }
 

@@ -74,6 +74,9 @@ use crate::wire::Stats;
 pub struct Node<S: Data> {
     pub(crate) core: Arc<Shared>,
     threads: Arc<Threads>,
+    /// The handles of a relay's guests keep their document awake.
+    #[cfg(feature = "relay")]
+    pub(crate) awake: Option<crate::drive::core::sleep::Awake>,
     data: PhantomData<fn() -> S>,
 }
 
@@ -83,7 +86,13 @@ impl<S: Data> std::panic::RefUnwindSafe for Node<S> {}
 
 impl<S: Data> Clone for Node<S> {
     fn clone(&self) -> Self {
-        Self { core: Arc::clone(&self.core), threads: Arc::clone(&self.threads), data: PhantomData }
+        Self {
+            core: Arc::clone(&self.core),
+            threads: Arc::clone(&self.threads),
+            #[cfg(feature = "relay")]
+            awake: self.awake.clone(),
+            data: PhantomData,
+        }
     }
 }
 

@@ -130,8 +130,8 @@ pub struct RelayConfig {
     ///
     /// In a text that you [parse](Self::parse), it also sets the defaults of `documents_memory_bytes` and `document_bytes_max`.
     pub memory_bytes: Option<u64>,
-    /// While the open documents take more memory than this, by an estimate, those without clients are closed early. A
-    /// document with clients stays open. Default: 512 MiB, or less if the process has under 2 GiB.
+    /// While the open documents take more memory than this, by an estimate, those without clients are closed early. Then
+    /// those with clients [sleep](Self::document_sleep_ms) early. Default: 512 MiB, or less if the process has under 2 GiB.
     pub documents_memory_bytes: u64,
     /// The memory that requests, syncs and the work on versions may take together, by an estimate. Beyond it, a sync waits,
     /// and a request is refused after two seconds. Default: a quarter of the memory that the process may have, up to 1 GiB. That is
@@ -139,6 +139,9 @@ pub struct RelayConfig {
     pub requests_memory_bytes: Option<u64>,
     /// After how many seconds without clients a document is closed. Default: 60.
     pub document_idle_seconds: u64,
+    /// After how many milliseconds without an edit a document sleeps: its data leaves memory, and its clients stay connected.
+    /// With 0, it sleeps only when memory is short. Default: 30,000.
+    pub document_sleep_ms: u64,
     /// The maximum number of connections. Default: 16,384.
     pub sockets_max: usize,
     /// The maximum number of clients in one document. Readers leave a quarter of these places to writers. Servers need none.
@@ -467,6 +470,7 @@ impl Default for RelayConfig {
             documents_memory_bytes: memory.documents(),
             requests_memory_bytes: None,
             document_idle_seconds: 60,
+            document_sleep_ms: 30_000,
             sockets_max: 16_384,
             document_sockets_max: 1_024,
             document_bytes_max: memory.quota(),

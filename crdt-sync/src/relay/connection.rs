@@ -306,7 +306,7 @@ impl Connections {
         let places = settings.config.document_sockets_max;
         let place = Arc::new(self.documents.place(document, name.clone(), pass.clone(), places).await?);
         match self.documents.open.enter(document, who).await {
-            Ok(Some(guest)) => Ok((place, guest)),
+            Ok(Some(guest)) => Ok((place, guest.for_link())),
             Ok(None) if *self.closing.borrow() => Err(CloseReason::SHUTDOWN),
             Ok(None) => {
                 drop(place);

@@ -112,6 +112,7 @@ impl Documents {
 
     pub(crate) fn follow(&self, config: &RelayConfig) {
         self.repository.follow(config);
+        self.open.sleep_after(config.document_sleep_ms);
         self.budget.set_limits(MemoryLimit(config.memory_limit()), config.requests_memory_bytes);
         self.versions.settings.update(|settings| *settings = config.versions);
     }

@@ -208,6 +208,16 @@ impl Calls {
         self.asked.len() + self.waiting.len() == 0
     }
 
+    /// Whether no call waits, and none is planned. `due` may still hold the deadline of one that was answered early.
+    #[cfg(any(feature = "relay", feature = "sim"))]
+    pub(super) fn is_at_rest(&self, config: &Config) -> bool {
+        #[cfg(feature = "drive")]
+        if self.lag.due().is_some() {
+            return false;
+        }
+        self.is_empty() && config.keep_fresh.is_none() && self.confirmation_due().is_none()
+    }
+
     pub(super) fn is_waiting(&self, call: Call) -> bool {
         self.waiting.contains_key(&call)
     }

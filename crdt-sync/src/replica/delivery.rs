@@ -64,6 +64,22 @@ impl<S: Model> Delivery<S> {
     }
 }
 
+#[cfg(any(feature = "relay", feature = "sim"))]
+impl<S: Model> Delivery<S> {
+    /// Whether nothing is on its way in or out, and nothing is missing.
+    pub(super) fn is_at_rest(&self) -> bool {
+        let timers = [self.gaps.due(), self.withheld.due(), self.repairs.deadline()];
+        let waits = self.inbox.len() > 0 || self.repairs.is_awaited() || !self.withheld.links().is_empty();
+        timers.iter().all(Option::is_none) && self.outbox.is_empty() && self.fetches.is_empty() && !waits
+    }
+
+    /// Frees the queues, which are empty at rest.
+    pub(super) fn shrink(&mut self) {
+        self.inbox = Inbox::new();
+        self.repairs.shrink();
+    }
+}
+
 /// What peers are to be told of with the next batch.
 pub(super) struct Outbox<S: Model> {
     records: Vec<Outgoing<S>>,

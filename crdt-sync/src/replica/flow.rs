@@ -58,6 +58,8 @@ mod receive;
 mod screen;
 #[cfg(feature = "drive")]
 mod sequenced;
+#[cfg(any(feature = "relay", feature = "sim"))]
+pub(super) mod sleep;
 mod spread;
 mod timers;
 #[cfg(feature = "drive")]

@@ -11,6 +11,8 @@ mod feed;
 pub(super) mod log;
 mod pace;
 mod record;
+#[cfg(any(feature = "relay", feature = "sim"))]
+mod sleep;
 
 pub(super) use pace::LEAF_DELAY;
 

@@ -4,6 +4,8 @@ mod frames;
 pub(super) mod peer;
 mod progress;
 mod queue;
+#[cfg(any(feature = "relay", feature = "sim"))]
+mod sleep;
 
 use std::collections::VecDeque;
 

@@ -4,15 +4,16 @@ use crdt_core::ReplicaId;
 
 use super::disk::{Disk, Image};
 use crate::model::Model;
-use crate::replica::Replica;
+use crate::replica::{Replica, Sleeping};
 use crate::terms::{Now, PeerId, Steady, Ticket, Wall};
 
 /// The wall clock of all at the start of a run.
 const WALL_MS: u64 = 1_750_000_000_000;
 
 pub(super) struct Node<M: Model> {
-    /// None while it is stopped.
+    /// None while it is stopped, or sleeps.
     pub(super) replica: Option<Replica<M>>,
+    pub(super) sleeping: Option<Sleeping<M>>,
     pub(super) disk: Disk,
     pub(super) id: ReplicaId,
     /// Counts openings and stops: what was on its way to an earlier life does not arrive.
@@ -45,6 +46,7 @@ impl<M: Model> Node<M> {
     pub(super) fn new(number: usize, id: ReplicaId) -> Self {
         Self {
             replica: None,
+            sleeping: None,
             disk: Disk::default(),
             id,
             life: 0,
@@ -69,7 +71,10 @@ impl<M: Model> Node<M> {
 
     /// When the replica wants to be woken, in the time of the run.
     pub(super) fn alarm(&self) -> Option<u64> {
-        let Steady(alarm) = self.replica.as_ref()?.poll_timeout()?;
+        let Steady(alarm) = match &self.sleeping {
+            Some(sleeping) => sleeping.poll_timeout()?,
+            None => self.replica.as_ref()?.poll_timeout()?,
+        };
         Some(alarm.saturating_sub(self.steady_start))
     }
 }

@@ -7,6 +7,7 @@ mod impostors;
 mod loads;
 mod parcels;
 mod settle;
+mod sleep;
 mod steps;
 mod tabs;
 mod wires;
@@ -17,6 +18,7 @@ use std::collections::BinaryHeap;
 use crdt_core::laws::{Enrolled, StoreOp};
 use crdt_core::{Dot, DotSet, ReplicaId};
 
+pub use self::sleep::Sleeps;
 use super::chance::Chance;
 use super::disk::Flush;
 use super::net::Link;
@@ -56,6 +58,7 @@ pub struct World<S: Enrolled, M: Holds<S> = S> {
     expected: Vec<clients::Expected>,
     /// Commits of which somebody waits to hear.
     commits: Vec<commits::Commit>,
+    sleepers: sleep::Sleepers,
 }
 
 /// What happens at some moment.
@@ -79,6 +82,8 @@ enum Happening {
     Adopt { node: usize, life: u64 },
     /// A stopped replica is opened.
     Open { node: usize, life: u64 },
+    /// The store of a sleeper is loaded.
+    Loaded { node: usize, life: u64 },
 }
 
 /// A set of dots as its runs: the queue wants an order.
@@ -149,6 +154,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             clients,
             expected: Vec::new(),
             commits: Vec::new(),
+            sleepers: sleep::Sleepers::default(),
         };
         for node in 0..world.nodes.len() {
             world.nodes[node].disk.flush_ms = world.profile.flush_ms;
@@ -202,7 +208,10 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             at_once = if at == self.now { at_once + 1 } else { 0 };
             Check::Converges.holds(at_once <= AT_ONCE_MAX, || format!("the replicas talk without end at {at} ms"))?;
             (self.now, self.oracle.now) = (at, at);
-            self.happen(what)?;
+            if !self.happens_in_sleep(&what)? {
+                self.happen(what)?;
+            }
+            self.put_some_to_sleep()?;
         }
         (self.now, self.oracle.now) = (until, until);
         Ok(())
@@ -241,6 +250,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
     /// Gives one input to a replica, and takes all it puts out.
     pub(super) fn input(&mut self, node: usize, f: impl FnOnce(&mut Replica<M>, Now)) -> Result<(), Violation> {
+        self.wake_up(node)?;
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         f(replica, now);
@@ -459,6 +469,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
     /// Opens a stopped replica with what its disk holds.
     pub(super) fn open(&mut self, node: usize) -> Result<(), Violation> {
+        self.wake_up(node)?;
         if self.nodes[node].replica.is_some() {
             return Ok(());
         }
@@ -546,6 +557,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// # Errors
     /// A check that fails. An edit that the machine refuses is none.
     pub fn edit(&mut self, node: usize, op: StoreOp<S>) -> Result<Option<Ticket>, Violation> {
+        self.wake_up(node)?;
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(None) };
         let before = replica.data::<S>().summary();

@@ -64,6 +64,11 @@ impl<K: Ord, V> Few<K, V> {
         self.0.retain_mut(|(key, value)| keeps(key, value));
     }
 
+    #[cfg(any(feature = "relay", feature = "sim"))]
+    pub(crate) fn shrink_to_fit(&mut self) {
+        self.0.shrink_to_fit();
+    }
+
     pub(crate) fn clear(&mut self) {
         self.0.clear();
     }

@@ -24,6 +24,8 @@ mod pack;
 pub(crate) mod pieces;
 mod postmark;
 pub(super) mod sets;
+#[cfg(any(feature = "relay", feature = "sim"))]
+mod shrink;
 
 pub use check::with_check;
 pub use codec::DeltaCodec;

@@ -68,6 +68,11 @@ impl Calls {
         }
     }
 
+    #[cfg(feature = "relay")]
+    pub(super) fn is_empty(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
     /// A call that has no answer, and for which nobody waits any more.
     pub(super) fn next_dropped(&mut self) -> Option<Call> {
         let waiting = &mut self.waiting;

@@ -44,13 +44,15 @@ impl Driver {
     }
 
     fn wake(&self) {
-        self.input(|machine, now| {
+        self.input_as_it_is(|machine, now| {
             self.set_clock(&mut machine.clock, None);
             if machine.stalls_at.take_if(|at| *at <= now.steady).is_some() {
                 self.durable.update(|durable| durable.is_stalled = true);
             }
             machine.replica.handle_timeout(now);
             machine.speak(now.steady);
+            #[cfg(feature = "relay")]
+            self.sleep_if_due(machine, now);
         });
     }
 

@@ -52,6 +52,8 @@ pub(crate) enum Task {
     Fetch(Fetch),
     /// Anything else that wants the store for itself, such as a backup.
     Run(Errand),
+    #[cfg(feature = "relay")]
+    CompactIdle,
 }
 
 /// What it has done.
@@ -75,6 +77,8 @@ struct Waiting {
     bytes_written: u64,
     /// The store, unless a thread has it.
     idle: Option<Box<dyn Store>>,
+    /// A sleeping replica waits for its data, and keeps the frames that come meanwhile.
+    are_links_paused: bool,
     stopped: bool,
     /// The store was dropped, so it can be opened again.
     is_released: bool,
@@ -140,7 +144,12 @@ impl Disk {
     /// Whether no more than this waits: readers of links stop above it, so a slow disk slows the peers down instead of
     /// filling memory.
     fn has_room(waiting: &Waiting, bytes_max: usize) -> Option<()> {
-        (waiting.bytes <= bytes_max || waiting.stopped).then_some(())
+        (waiting.bytes <= bytes_max && !waiting.are_links_paused || waiting.stopped).then_some(())
+    }
+
+    #[cfg(feature = "relay")]
+    pub(super) fn pause_links(&self, are_paused: bool) {
+        self.waiting.update(|waiting| waiting.are_links_paused = are_paused);
     }
 
     pub(crate) async fn room(&self, bytes_max: usize) {
@@ -243,6 +252,11 @@ fn work(storage: &mut dyn Store, tasks: VecDeque<Task>, report: &Report) {
             Task::Run(run) => {
                 flush(storage, &mut batches, newest.take(), report);
                 run(storage.settled());
+            }
+            #[cfg(feature = "relay")]
+            Task::CompactIdle => {
+                flush(storage, &mut batches, newest.take(), report);
+                storage.compact_idle();
             }
         }
     }

@@ -44,6 +44,11 @@ impl Followers {
         }
     }
 
+    #[cfg(feature = "relay")]
+    pub(super) fn is_empty(&self) -> bool {
+        self.indexed == 0
+    }
+
     pub(super) fn wake_all(&self) {
         self.by_path.values().flatten().for_each(wake);
     }

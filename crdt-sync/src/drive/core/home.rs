@@ -15,7 +15,8 @@ impl Driver {
 
     fn add_homes(&self, change: isize) {
         let replica = &mut self.lock().replica;
-        replica.expect_homes(replica.homes_expected().saturating_add_signed(change));
+        let homes = replica.homes_expected().saturating_add_signed(change);
+        replica.expect_homes(homes);
     }
 }
 

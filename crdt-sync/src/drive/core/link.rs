@@ -56,6 +56,11 @@ impl Outgoing {
         }
     }
 
+    #[cfg(feature = "relay")]
+    pub(super) fn shrink(&self) {
+        self.queue.update(|queue| queue.frames.shrink_to_fit());
+    }
+
     pub(crate) fn bytes(&self) -> usize {
         self.queue.read(|queue| queue.bytes)
     }

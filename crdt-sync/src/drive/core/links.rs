@@ -28,7 +28,7 @@ impl Driver {
     }
 
     pub(crate) fn link_down(&self, peer: PeerId) {
-        self.input(|machine, now| {
+        self.input_as_it_is(|machine, now| {
             let Some(link) = machine.links.remove(&peer) else { return };
             link.cut();
             machine.replica.peer_down(peer, now);
@@ -42,12 +42,18 @@ impl Driver {
 
     /// A frame came in.
     pub(crate) fn receive(&self, peer: PeerId, frame: &[u8]) -> Result<(), FrameError> {
-        self.input(|machine, now| {
+        self.input_as_it_is(|machine, now| {
             if !machine.links.contains_key(&peer) {
                 return Err(FrameError::Closed);
             }
             machine.replica.handle_message(peer, frame, now)
         })
+    }
+
+    /// How many new records have come on a link.
+    #[cfg(feature = "tcp")]
+    pub(crate) fn records_from(&self, peer: PeerId) -> u64 {
+        self.lock_as_it_is().replica.records_from(peer)
     }
 
     /// Frames to there are kept this short, as far as single entries are.
@@ -66,7 +72,7 @@ impl Driver {
         if let Ok(mut machine) = self.machine.try_lock() {
             note(self, &mut machine);
         } else if let Some(core) = self.this.upgrade() {
-            core.post(move |core| note(core, &mut core.lock()));
+            core.post(move |core| note(core, &mut core.lock_as_it_is()));
         }
     }
 

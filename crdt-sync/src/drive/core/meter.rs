@@ -142,7 +142,30 @@ impl Meter {
 
     /// Tells what has changed since the last time.
     pub(super) fn tell(&mut self, replica: &AnyReplica, links: usize, now: Now) {
-        let stats = replica.stats();
+        self.tell_stats(replica.stats(), links);
+        self.lag_stale = now.steady < self.lag_due;
+        if !self.lag_stale {
+            self.lag_due = now.steady + self.lag_every;
+            self.lag.set(replica.behind());
+            let health = replica.health(now);
+            let is_well = health.is_well();
+            self.ready.set(u64::from(health.is_ready()));
+            // Steps that floats add up exactly, as the gauge is a sum.
+            let behind = health.behind.unwrap_or_default();
+            self.behind.set_exactly((behind.as_secs_f64() * 1_024.0).round() / 1_024.0);
+            self.lag_stale = behind > LAG_EVERY;
+            // Where nobody asks the voters, the age only says how long ago somebody did.
+            if let Some(age) = replica.config().keep_fresh.and(health.voters).and_then(|voters| voters.age) {
+                histogram!("crdt_sync_lag_seconds").record(age);
+            }
+            let [well, unwell] = &mut self.health;
+            well.set(u64::from(is_well));
+            unwell.set(u64::from(!is_well));
+        }
+    }
+
+    /// The part of that which needs no look at the replica.
+    pub(super) fn tell_stats(&mut self, stats: Stats, links: usize) {
         let told = &self.told;
         let ways = [(&self.sent, &stats.sent, &told.sent), (&self.received, &stats.received, &told.received)];
         for (ways, new, old) in ways {
@@ -173,25 +196,6 @@ impl Meter {
         self.log_bytes.set(stats.log_bytes as u64);
         self.held_bytes.set(stats.held_bytes as u64);
         self.links.set(links as u64);
-        self.lag_stale = now.steady < self.lag_due;
-        if !self.lag_stale {
-            self.lag_due = now.steady + self.lag_every;
-            self.lag.set(replica.behind());
-            let health = replica.health(now);
-            let is_well = health.is_well();
-            self.ready.set(u64::from(health.is_ready()));
-            // Steps that floats add up exactly, as the gauge is a sum.
-            let behind = health.behind.unwrap_or_default();
-            self.behind.set_exactly((behind.as_secs_f64() * 1_024.0).round() / 1_024.0);
-            self.lag_stale = behind > LAG_EVERY;
-            // Where nobody asks the voters, the age only says how long ago somebody did.
-            if let Some(age) = replica.config().keep_fresh.and(health.voters).and_then(|voters| voters.age) {
-                histogram!("crdt_sync_lag_seconds").record(age);
-            }
-            let [well, unwell] = &mut self.health;
-            well.set(u64::from(is_well));
-            unwell.set(u64::from(!is_well));
-        }
         self.told = stats;
     }
 

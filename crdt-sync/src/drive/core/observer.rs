@@ -56,6 +56,20 @@ pub(crate) trait Observer: Any + Send {
         None
     }
 
+    /// The replica is about to drop its data, which has changed so often.
+    #[cfg(feature = "relay")]
+    fn falls_asleep(&mut self, _replica: &AnyReplica, _changes: u64) {}
+
+    /// The replica sleeps, its store is compacted, and it takes about so much memory. It is awake again at the next [`settled`](Self::settled).
+    #[cfg(feature = "relay")]
+    fn fell_asleep(&mut self, _bytes: usize) {}
+
+    /// In place of [`settled`](Self::settled), while the replica sleeps.
+    #[cfg(feature = "relay")]
+    fn settled_asleep(&mut self) -> Option<Steady> {
+        None
+    }
+
     /// The node is closed, or its store has failed.
     fn stopped(&mut self) {}
 }

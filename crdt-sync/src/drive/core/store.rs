@@ -81,6 +81,11 @@ impl Driver {
 
     /// The store's answers.
     pub(crate) fn done(&self, done: Done) {
+        // A sleeping replica must not wait for a store that has failed.
+        #[cfg(feature = "relay")]
+        if let Done::Failed(error) = &done {
+            self.durable.update(|durable| _ = durable.failed.get_or_insert_with(|| error.to_string()));
+        }
         self.input(|machine, now| match done {
             Done::Durable(ticket) => machine.replica.durable(ticket, now),
             Done::Fetched(id, records) => machine.replica.fetched(id, records, now),

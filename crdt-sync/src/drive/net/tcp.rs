@@ -291,7 +291,7 @@ pub(crate) async fn run(
                 // A refused frame is a strike against the peer; the machine closes the link when there are too many.
                 let _ = core.receive(peer, &frame);
                 drop(permit);
-                core.read(|replica| replica.records_from(peer))
+                core.records_from(peer)
             });
             turn.end_frame(began).await;
             // tokio would end the turn after a fixed number of operations.

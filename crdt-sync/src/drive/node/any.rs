@@ -45,7 +45,13 @@ impl AnyNode {
 
     /// `S` must be the store that the node was started with.
     pub(crate) fn typed<S: Data>(self) -> Node<S> {
-        Node { core: self.core, threads: self.threads, data: PhantomData }
+        Node {
+            core: self.core,
+            threads: self.threads,
+            #[cfg(feature = "relay")]
+            awake: None,
+            data: PhantomData,
+        }
     }
 
     /// Closes the node, calls `closed`, and waits for the store.

@@ -227,6 +227,11 @@ impl Observer for Arc<SharedRoom> {
     fn settled(&mut self, _: &AnyReplica) -> Option<Steady> {
         Some(self.room.read(|room| room.due))
     }
+
+    #[cfg(feature = "relay")]
+    fn settled_asleep(&mut self) -> Option<Steady> {
+        Some(self.room.read(|room| room.due))
+    }
 }
 
 /// Why a [`Presence`] could not be opened or set.

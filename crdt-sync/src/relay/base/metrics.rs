@@ -22,7 +22,15 @@ pub(crate) fn report_memory(usage: &super::budget::Usage) {
 /// Starts each series at 0, as Prometheus sees no increase in one that begins at 1.
 pub(crate) fn register() {
     describe();
-    for name in ["documents_copied", "flushes", "forwarded", "leases_lost", "stores_failed", "versions_failed"] {
+    for name in [
+        "documents_copied",
+        "documents_woken",
+        "flushes",
+        "forwarded",
+        "leases_lost",
+        "stores_failed",
+        "versions_failed",
+    ] {
         counter!(format!("crdt_relay_{name}")).increment(0);
     }
     let labelled = [
@@ -34,9 +42,15 @@ pub(crate) fn register() {
     for (name, label, values) in labelled {
         values.split(' ').for_each(|value| counter!(name, label => value).increment(0));
     }
-    for name in
-        ["connections", "documents_open", "documents_kept", "documents_memory_bytes", "requests_memory_bytes", "leases"]
-    {
+    for name in [
+        "connections",
+        "documents_open",
+        "documents_asleep",
+        "documents_kept",
+        "documents_memory_bytes",
+        "requests_memory_bytes",
+        "leases",
+    ] {
         gauge!(format!("crdt_relay_{name}")).increment(0);
     }
     for name in ["backlog", "failing", "paused"] {
@@ -55,6 +69,8 @@ fn describe() {
     describe_counter!("crdt_relay_leases_lost", Unit::Count, "Leases that this relay has lost.");
     describe_gauge!("crdt_relay_connections", Unit::Count, "Open connections.");
     describe_gauge!("crdt_relay_documents_open", Unit::Count, "Open documents.");
+    describe_gauge!("crdt_relay_documents_asleep", Unit::Count, "Open documents whose data is only in the store.");
+    describe_counter!("crdt_relay_documents_woken", Unit::Count, "Times that a sleeping document was loaded.");
     describe_gauge!("crdt_relay_documents_kept", Unit::Count, "Documents on disk.");
     describe_gauge!("crdt_relay_documents_memory_bytes", Unit::Bytes, "Estimated memory of the open documents.");
     describe_gauge!("crdt_relay_requests_memory_bytes", Unit::Bytes, "Memory that requests and syncs hold.");

@@ -34,6 +34,8 @@ pub(super) struct Sizes {
     pub(super) staged: usize,
     /// The most that inputs have added since.
     pub(super) grown: usize,
+    /// What the document takes in place of `weighed`, while it sleeps.
+    pub(super) asleep: Option<usize>,
 }
 
 /// An input on its way into a document. When this is dropped, the document is charged in its place.
@@ -67,7 +69,11 @@ impl Charge {
     pub(super) fn settle(&self, weighed: usize, Amount { bytes, entries }: Amount) {
         let beyond_letters = bytes.saturating_sub(entries * LETTER_BYTES);
         let staged = bytes + (beyond_letters * (BYTES_PER_WEIGHT - 1)).min(entries * ENTRY_BYTES_MAX);
-        self.change(|sizes| *sizes = Sizes { weighed, staged, grown: 0 });
+        self.change(|sizes| *sizes = Sizes { weighed, staged, grown: 0, asleep: None });
+    }
+
+    pub(super) fn set_asleep(&self, bytes: Option<usize>) {
+        self.change(|sizes| sizes.asleep = bytes);
     }
 
     /// Announces an input that adds at most so many bytes.
@@ -84,9 +90,10 @@ impl Charge {
         self.0.state.update(|(sizes, holding)| {
             f(sizes);
             if let Some(budget) = self.budget() {
-                let Sizes { weighed, staged, grown } = *sizes;
-                let bytes = weighed + staged * UPLOAD_COPIES + grown;
-                holding.get_or_insert_with(|| budget.held(0)).set(bytes, weighed + staged);
+                let Sizes { weighed, staged, grown, asleep } = *sizes;
+                let bytes = asleep.unwrap_or(weighed) + staged * UPLOAD_COPIES + grown;
+                let size = if asleep.is_some() { 0 } else { weighed + staged };
+                holding.get_or_insert_with(|| budget.held(0)).set(bytes, size);
             }
         });
     }

@@ -1,6 +1,9 @@
 //! Which documents are open, and who is in them.
 
 pub(crate) mod memory;
+pub(crate) mod sleep;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -11,6 +14,7 @@ use crdt_core::Document;
 use futures_util::{StreamExt as _, stream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use self::sleep::Loader;
 use super::admission::Admission;
 use super::dirty::{Dirty, Marker};
 use super::presence::Presence;
@@ -20,6 +24,7 @@ use super::versions::Versions;
 use super::versions::history::VersionHistory;
 use super::{Outbox, RelayNode, Replication};
 use crate::drive::core::disk::Done;
+use crate::drive::core::sleep::SleepAfter;
 use crate::drive::core::store::reporter;
 use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::Service;
@@ -71,6 +76,7 @@ struct Table {
     dirty: Dirty,
     /// The estimated memory of the open documents.
     bytes: Arc<AtomicU64>,
+    sleep_after: SleepAfter,
     /// None once they were closed for good.
     places: Mutex<Option<BTreeMap<ScopeId, Arc<Place>>>>,
 }
@@ -95,6 +101,7 @@ struct Opened {
     links: (Option<Who>, Vec<Service>),
     outbox: Option<Box<dyn Outbox>>,
     statistics: Statistics,
+    loader: Arc<Loader>,
     history: Option<Arc<VersionHistory>>,
     replication: Arc<dyn Replication>,
     /// How many dots it had when it was opened.
@@ -139,9 +146,10 @@ impl Opened {
         document: ScopeId,
         ((node, history), statistics): (Started, Statistics),
         room: OwnedSemaphorePermit,
-        Table { replication, bytes, .. }: &Table,
+        Table { replication, bytes, admission, sleep_after, .. }: &Table,
     ) -> Self {
         Self {
+            loader: Loader::attach(document, &node.core.driver(), admission.get().cloned(), Arc::clone(sleep_after)),
             turns: Arc::new(Semaphore::new(FRAMES_WITH_MEMORY_MAX)),
             weight: Weight { sum: Arc::clone(bytes), bytes: 0 },
             dots: node.core.read(|replica| replica.received().len()),
@@ -175,6 +183,7 @@ impl Opened {
         Guest {
             node: Arc::clone(&self.node),
             statistics: self.statistics.clone(),
+            loader: Arc::clone(&self.loader),
             history: self.history.clone(),
             turns: Arc::clone(&self.turns),
             _held: held,
@@ -233,11 +242,12 @@ impl Opened {
     }
 }
 
-/// Access to an open document. The document stays open until all its guests are dropped.
+/// Access to an open document. The document stays open, and does not sleep, until all its guests are dropped.
 #[derive(Clone)]
 pub struct Guest {
     node: Arc<RelayNode>,
     statistics: Statistics,
+    loader: Arc<Loader>,
     pub(crate) history: Option<Arc<VersionHistory>>,
     turns: Arc<Semaphore>,
     /// It is not closed while somebody holds this.
@@ -255,6 +265,19 @@ impl Guest {
     #[must_use]
     pub fn node(&self) -> &RelayNode {
         &self.node
+    }
+
+    /// Waits until the document is awake, and keeps it so. Returns `None` if memory is short.
+    async fn wake(mut self) -> Result<Option<Self>, NodeError> {
+        let Some(awake) = self.loader.wake().await? else { return Ok(None) };
+        Arc::make_mut(&mut self.node).awake = Some(awake);
+        Ok(Some(self))
+    }
+
+    /// Lets the document sleep. This guest only carries frames, and must not read it.
+    pub(crate) fn for_link(mut self) -> Self {
+        Arc::make_mut(&mut self.node).awake = None;
+        self
     }
 
     /// Waits until a frame for this document may reserve memory.
@@ -328,6 +351,7 @@ impl OpenDocuments {
             replication,
             dirty: Dirty::default(),
             bytes: Arc::default(),
+            sleep_after: SleepAfter::default(),
             places: Mutex::new(Some(BTreeMap::new())),
         }))
     }
@@ -346,9 +370,14 @@ impl OpenDocuments {
         let table = Arc::clone(&self.0);
         // Whoever comes may be gone before the store is open; it is opened to its end all the same, or the next one would
         // find a store that is in use.
-        tokio::spawn(crate::drive::core::aside::task(async move { table.enter(scope, who).await }))
-            .await
-            .expect("opening a store does not panic")
+        let entered = tokio::spawn(crate::drive::core::aside::task(async move { table.enter(scope, who).await }));
+        let Some(guest) = entered.await.expect("opening a store does not panic")? else { return Ok(None) };
+        guest.wake().await
+    }
+
+    /// Sets after how many milliseconds without a change documents sleep; 0 for only when memory is short.
+    pub(super) fn sleep_after(&self, ms: u64) {
+        self.0.sleep_after.store(ms, Ordering::Relaxed);
     }
 
     /// Closes a document whoever is in it, and does blocking work before anybody can open it again.
@@ -396,7 +425,8 @@ impl OpenDocuments {
     }
 
     /// Closes documents whose store failed, those that everybody left without an edit, and those that nobody was in for
-    /// so long. While the rest takes too much memory, it also closes the one that was left first. Returns that memory.
+    /// so long. While the rest takes too much memory, it also closes the one that was left first, and then lets others
+    /// sleep. Returns that memory.
     pub(crate) async fn close_idle(&self, idle: Duration, bytes_max: u64) -> u64 {
         let (mut over, mut left) = (Vec::new(), Vec::new());
         for document in self.0.dirty.take() {
@@ -415,11 +445,11 @@ impl OpenDocuments {
                 continue;
             };
             let is_weighed = opened.statistics.refresh(&opened.node);
-            let is_saved = opened.history.as_ref().is_none_or(|history| history.tick(&opened.node));
+            let is_saved = opened.history.as_ref().is_none_or(|history| history.tick(&opened.node, &opened.loader));
             if !is_weighed || !is_saved || opened.clients_left.is_some() {
                 self.0.dirty.mark(document);
             }
-            let weight = opened.statistics.known().bytes as u64;
+            let weight = opened.statistics.known().weight();
             opened.weight.set(weight);
             left.extend(opened.left.filter(|_| !opened.has_unsent()).map(|since| (since, document, weight)));
         }
@@ -431,6 +461,7 @@ impl OpenDocuments {
                 over.push(document);
             }
         }
+        self.0.free_by_sleep(bytes.saturating_sub(bytes_max));
         // Each in a task of its own, as it may be busy, or panic.
         let close = |document| {
             let table = Arc::clone(&self.0);
@@ -467,7 +498,13 @@ impl OpenDocuments {
         for (_, place) in self.0.all() {
             if let Some(opened) = &*place.0.lock().await {
                 let (node, f) = (Arc::clone(&opened.node), f.clone());
-                opened.node.core.driver().post(move |_| f(&node));
+                let awake = opened.loader.wake_or_give_up().await;
+                if awake.is_some() {
+                    opened.node.core.driver().post(move |_| {
+                        f(&node);
+                        drop(awake);
+                    });
+                }
             }
         }
     }
@@ -594,6 +631,7 @@ impl Table {
 /// Closes a document and frees its store, whoever still holds it, and gives its room. If the store fails in this, that
 /// is no concern of who wants its place: all that was acknowledged is durable.
 async fn end(opened: Opened) -> (OwnedSemaphorePermit, Result<(), NodeError>) {
+    let awake = opened.loader.wake_or_give_up().await;
     // Frames that wait for a worker come first.
     let typed = Arc::clone(&opened.node.core);
     let closed = opened.node.core.driver().call(move |core| {
@@ -606,188 +644,10 @@ async fn end(opened: Opened) -> (OwnedSemaphorePermit, Result<(), NodeError>) {
         store_failed(opened.document, error);
     }
     if let Some(history) = &opened.history {
-        history.close(&opened.node, outcome.is_ok()).await;
+        history.close(&opened.node, outcome.is_ok() && awake.is_some()).await;
     }
     if dots != Some(opened.dots) {
         opened.replication.changed(opened.document);
     }
     (opened.room, outcome)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::sync::mpsc::channel;
-
-    use futures_util::future::BoxFuture;
-    use tokio::time::timeout;
-
-    use super::*;
-    use crate::relay::documents::Start;
-    use crate::storage::MemoryStorage;
-
-    /// A relay without peers.
-    struct Lone;
-
-    impl Replication for Lone {
-        fn may_open(&self) -> BoxFuture<'_, bool> {
-            Box::pin(async { true })
-        }
-
-        fn start(&self, document: ScopeId, start: Start<'_>) -> Result<RelayNode, NodeError> {
-            start(Config::new(document))
-        }
-
-        fn may_serve<'a>(&'a self, _: ScopeId, _: &'a (dyn Fn() -> bool + Sync)) -> BoxFuture<'a, bool> {
-            self.may_open()
-        }
-
-        fn link(&self, _: ScopeId, _: &RelayNode, _: Who) -> Vec<Service> {
-            Vec::new()
-        }
-
-        fn outbox(&self, _: &RelayNode) -> Option<Box<dyn Outbox>> {
-            None
-        }
-
-        fn changed(&self, _: ScopeId) {}
-    }
-
-    fn in_memory(scope: ScopeId) -> Result<Option<Started>, NodeError> {
-        crate::drive::node::Node::open(MemoryStorage::new(), Config::new(scope)).map(|node| Some((node, None)))
-    }
-
-    fn scope(name: &str) -> ScopeId {
-        ScopeId::named(name)
-    }
-
-    async fn soon<R>(what: impl Future<Output = R>) -> R {
-        timeout(Duration::from_secs(20), what).await.expect("nobody waits for a store of somebody else")
-    }
-
-    /// One lock was held while a store opened: a slow one stopped all documents.
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_slow_store_stops_nobody_else() {
-        let (go, gone) = channel::<()>();
-        let gone = Mutex::new(gone);
-        let opener = move |wanted| {
-            if wanted == scope("slow") {
-                gone.lock().unwrap().recv().unwrap();
-            }
-            in_memory(wanted)
-        };
-        let documents = Arc::new(OpenDocuments::new(Arc::new(opener), 3, Arc::new(Lone)));
-        let first = soon(documents.enter(scope("open"), Who::Client)).await.unwrap().unwrap();
-        let slow: Vec<_> = (0..2)
-            .map(|_| {
-                let documents = Arc::clone(&documents);
-                tokio::spawn(async move { documents.enter(scope("slow"), Who::Client).await })
-            })
-            .collect();
-        tokio::time::sleep(Duration::from_millis(50)).await;
-        let again = soon(documents.enter(scope("open"), Who::Client)).await.unwrap().unwrap();
-        assert_eq!(first.node().id(), again.node().id(), "one store, one replica");
-        let other = soon(documents.enter(scope("other"), Who::Client)).await.unwrap().unwrap();
-        // The slow one has the third place.
-        assert!(soon(documents.enter(scope("too many"), Who::Client)).await.unwrap().is_none());
-        drop(other);
-        assert!(soon(documents.enter(scope("in its place"), Who::Client)).await.unwrap().is_some());
-        go.send(()).unwrap();
-        let mut ids = Vec::new();
-        for slow in slow {
-            ids.push(soon(slow).await.unwrap().unwrap().unwrap().node().id());
-        }
-        assert_eq!(ids[0], ids[1], "both wait for one opening");
-        soon(documents.close()).await.unwrap();
-        assert!(soon(documents.enter(scope("open"), Who::Client)).await.unwrap().is_none());
-        assert!(first.node().core.is_closed());
-    }
-
-    #[tokio::test]
-    async fn what_is_not_opened_is_not_remembered() {
-        let documents = OpenDocuments::new(Arc::new(|_| Ok(None)), 3, Arc::new(Lone));
-        for number in 0..100 {
-            assert!(documents.enter(scope(&number.to_string()), Who::Client).await.unwrap().is_none());
-        }
-        assert_eq!(documents.0.places(|places| places.as_ref().map(BTreeMap::len)), Some(0));
-    }
-
-    #[tokio::test]
-    async fn a_document_that_everybody_left_is_closed_after_a_while_and_an_empty_one_at_once() {
-        let documents = OpenDocuments::new(Arc::new(in_memory), 3, Arc::new(Lone));
-        let (used, empty) =
-            (documents.enter(scope("used"), Who::Client).await, documents.enter(scope("empty"), Who::Client).await);
-        let (used, empty) = (used.unwrap().unwrap(), empty.unwrap().unwrap());
-        let _ = used.node().edit(|_| ()).await;
-        used.node().edit(|document| document.register("a").write("b")).await.unwrap();
-        documents.close_idle(Duration::ZERO, u64::MAX).await;
-        assert_eq!(documents.len(), 2, "somebody is in both");
-        drop((used, empty));
-        documents.close_idle(Duration::from_secs(3_600), u64::MAX).await;
-        assert!(documents.has(scope("used")) && !documents.has(scope("empty")));
-        documents.close_idle(Duration::ZERO, u64::MAX).await;
-        assert_eq!(documents.len(), 0);
-    }
-
-    #[tokio::test]
-    async fn for_memory_the_document_that_was_left_first_is_closed_and_none_that_is_in_use() {
-        let documents = OpenDocuments::new(Arc::new(in_memory), 9, Arc::new(Lone));
-        let (names, hour, mut guests) = (["used", "first", "second"], Duration::from_secs(3_600), Vec::new());
-        for name in names {
-            let guest = documents.enter(scope(name), Who::Client).await.unwrap().unwrap();
-            guest.node().edit(|document| document.register("a").write("b".repeat(100_000))).await.unwrap();
-            guests.push(guest);
-        }
-        soon(async {
-            while documents.close_idle(hour, 0).await < 600_000 {
-                tokio::time::sleep(Duration::from_millis(5)).await;
-            }
-        })
-        .await;
-        guests.remove(1);
-        let all = documents.close_idle(hour, u64::MAX).await;
-        guests.remove(1);
-        documents.close_idle(hour, all - 1).await;
-        assert_eq!(names.map(|name| documents.has(scope(name))), [true, false, true]);
-        documents.close_idle(hour, 0).await;
-        assert_eq!(names.map(|name| documents.has(scope(name))), [true, false, false]);
-    }
-
-    #[tokio::test]
-    async fn tidying_passes_over_documents_in_which_nothing_happens() {
-        let documents = OpenDocuments::new(Arc::new(in_memory), 100, Arc::new(Lone));
-        let mut guests = Vec::new();
-        for number in 0..100 {
-            guests.push(documents.enter(scope(&number.to_string()), Who::Client).await.unwrap().unwrap());
-        }
-        let dirty_after_tidying = async || {
-            let bytes = documents.close_idle(Duration::from_secs(3_600), u64::MAX).await;
-            let dirty = documents.0.dirty.take();
-            dirty.iter().for_each(|document| documents.0.dirty.mark(*document));
-            tokio::time::sleep(Duration::from_millis(5)).await;
-            (Vec::from_iter(dirty), bytes)
-        };
-        let at_rest = async || loop {
-            if let (dirty, bytes) = dirty_after_tidying().await
-                && dirty.is_empty()
-            {
-                break bytes;
-            }
-        };
-        let before = soon(at_rest()).await;
-        guests[7].node().edit(|document| document.register("a").write("b".repeat(100_000))).await.unwrap();
-        assert!(soon(at_rest()).await > before + 100_000);
-        guests.remove(7);
-        assert!(dirty_after_tidying().await.0.contains(&scope("7")), "its time runs out");
-        documents.close_idle(Duration::ZERO, u64::MAX).await;
-        assert_eq!((documents.len(), soon(at_rest()).await), (99, before / 100 * 99));
-    }
-
-    #[tokio::test]
-    async fn a_document_that_was_closed_from_inside_is_opened_anew() {
-        let documents = OpenDocuments::new(Arc::new(in_memory), 1, Arc::new(Lone));
-        let guest = documents.enter(scope("a"), Who::Client).await.unwrap().unwrap();
-        RelayNode::clone(guest.node()).close().await.unwrap();
-        let anew = documents.enter(scope("a"), Who::Client).await.unwrap().unwrap();
-        assert!(!anew.node().core.is_closed());
-    }
 }

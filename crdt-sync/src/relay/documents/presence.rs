@@ -252,4 +252,8 @@ impl Observer for Presence {
     fn settled(&mut self, _: &AnyReplica) -> Option<Steady> {
         self.sweep_at
     }
+
+    fn settled_asleep(&mut self) -> Option<Steady> {
+        self.sweep_at
+    }
 }

@@ -16,6 +16,8 @@ use crate::terms::{NodeError, Steady};
 
 /// About what a node without data takes.
 pub(super) const EMPTY_BYTES: usize = 32 << 10;
+/// About what a sleeping one takes beside its replica.
+const ASLEEP_BYTES: usize = 8 << 10;
 /// Weighing walks the whole state. The pause after it is so many times as long.
 const PAUSE_FACTOR: u32 = 200;
 const PAUSE_MAX: Duration = Duration::from_secs(10);
@@ -33,12 +35,27 @@ pub(crate) struct Known {
     pub(crate) is_empty: bool,
     /// Whether this relay votes on the document, or may come to.
     pub(crate) stands: bool,
-    /// An estimate of its memory.
+    /// An estimate of its memory while it is awake.
     pub(crate) bytes: usize,
+    /// What it takes instead, while it sleeps.
+    asleep_bytes: Option<usize>,
     /// The number of changes that the estimate covers, and when the next one may begin. `None` while one is being made.
     weighed: Option<(u64, Instant)>,
     /// How much the document had written when the last estimate began.
     written: u64,
+}
+
+impl Known {
+    /// An estimate of its memory at this moment.
+    pub(crate) fn weight(&self) -> u64 {
+        self.asleep_bytes.unwrap_or(self.bytes) as u64
+    }
+
+    /// What sleep would free, and about when the document last changed. `None` while it sleeps, or is being weighed.
+    pub(crate) fn awake(&self) -> Option<(Instant, u64)> {
+        let (_, weighed_at) = self.weighed.filter(|_| self.asleep_bytes.is_none())?;
+        Some((weighed_at, self.bytes.saturating_sub(2 * ASLEEP_BYTES) as u64))
+    }
 }
 
 impl Statistics {
@@ -56,6 +73,9 @@ impl Statistics {
 
     /// Has a worker weigh the document again, if it has changed. Returns whether the estimate is up to date.
     pub(crate) fn refresh(&self, node: &RelayNode) -> bool {
+        if node.core.is_asleep() {
+            return true;
+        }
         let changes = node.core.changes.read(|count| *count);
         let (known, written) = (self.known(), node.core.disk.bytes_written());
         let has_drifted = written.saturating_sub(known.written) > known.bytes as u64 / DRIFT_PART;
@@ -64,10 +84,14 @@ impl Statistics {
         let is_due = |(covered, next): &mut (u64, Instant)| {
             (*covered != changes || is_provisional) && *next + pause <= Instant::now()
         };
-        if self.known.update(|known| known.weighed.take_if(is_due)).is_some() {
+        if let Some(before) = self.known.update(|known| known.weighed.take_if(is_due)) {
             self.known.update(|known| known.written = written);
-            let (statistics, core) = (self.clone(), Arc::clone(&node.core));
-            node.core.driver().post(move |_| core.read(|replica| statistics.weigh(replica, changes)));
+            let statistics = self.clone();
+            node.core.driver().post(move |core| {
+                if core.read_if_awake(|replica| statistics.weigh(replica, changes)).is_none() {
+                    statistics.known.update(|known| _ = known.weighed.get_or_insert(before));
+                }
+            });
         }
         !is_provisional && self.known().weighed.is_some_and(|(covered, _)| covered == changes)
     }
@@ -75,10 +99,14 @@ impl Statistics {
     /// Has a worker weigh the document without the usual pause, unless the estimate is up to date.
     pub(super) async fn weigh_now(&self, node: &RelayNode) {
         let changes = node.core.changes.read(|count| *count);
-        if self.charge.is_provisional() || self.known().weighed.is_none_or(|(covered, _)| covered != changes) {
-            let (statistics, core) = (self.clone(), Arc::clone(&node.core));
-            node.core.driver().call(move |_| core.read(|replica| statistics.weigh(replica, changes))).await;
+        if self.is_stale(changes) {
+            let statistics = self.clone();
+            node.core.driver().call(move |core| core.read_if_awake(|replica| statistics.weigh(replica, changes))).await;
         }
+    }
+
+    fn is_stale(&self, changes: u64) -> bool {
+        self.charge.is_provisional() || self.known().weighed.is_none_or(|(covered, _)| covered != changes)
     }
 
     fn weigh(&self, replica: &AnyReplica, changes: u64) {
@@ -107,10 +135,29 @@ struct Observing {
 
 impl Observer for Observing {
     fn settled(&mut self, replica: &AnyReplica) -> Option<Steady> {
-        self.statistics
-            .known
-            .update(|known| (known.is_empty, known.stands) = (replica.received().is_empty(), replica.stands()));
+        let has_woken = self.statistics.known.update(|known| {
+            (known.is_empty, known.stands) = (replica.received().is_empty(), replica.stands());
+            known.asleep_bytes.take().is_some()
+        });
+        if has_woken {
+            self.statistics.charge.set_asleep(None);
+            metrics::gauge!("crdt_relay_documents_asleep").decrement(1);
+            metrics::counter!("crdt_relay_documents_woken").increment(1);
+        }
         self.marker.mark();
         None
+    }
+
+    fn falls_asleep(&mut self, replica: &AnyReplica, changes: u64) {
+        if self.statistics.is_stale(changes) {
+            self.statistics.weigh(replica, changes);
+        }
+    }
+
+    fn fell_asleep(&mut self, bytes: usize) {
+        self.statistics.known.update(|known| known.asleep_bytes = Some(ASLEEP_BYTES + bytes));
+        self.statistics.charge.set_asleep(Some(ASLEEP_BYTES + bytes));
+        metrics::gauge!("crdt_relay_documents_asleep").increment(1);
+        self.marker.mark();
     }
 }

@@ -43,6 +43,11 @@ impl<S: Model> Fetches<S> {
         self.wanted.insert(id, Wanted { peer, dots, then });
     }
 
+    #[cfg(any(feature = "relay", feature = "sim"))]
+    pub(super) fn is_empty(&self) -> bool {
+        self.wanted.len() == 0
+    }
+
     pub(crate) fn poll(&mut self) -> Option<Fetch> {
         self.asked.pop_front()
     }

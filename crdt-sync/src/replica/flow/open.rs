@@ -212,7 +212,7 @@ impl Loaded {
         self.state_as(data_type::<S, S>(), seed).map(|state| *state)
     }
 
-    fn state_as<S: Model>(&self, data: DataType<S>, seed: u64) -> Result<Box<S::State>, OpenError> {
+    pub(super) fn state_as<S: Model>(&self, data: DataType<S>, seed: u64) -> Result<Box<S::State>, OpenError> {
         let mut state = data.state_with_seed(seed);
         let mut entries = 0;
         for (dot, row) in &self.rows {

@@ -82,9 +82,23 @@ impl<S: Model> Replica<S> {
         if link == LinkKind::Hint && !matches!(message, Message::Push(_)) {
             return Err(self.strike(from, kind, FrameError::OutOfTurn(kind)));
         }
+        self.journal.count_frame(crate::wire::frame::plain_len(frame));
+        self.take_read(from, message, postmark, bytes, now)
+    }
+
+    /// Handles the message of a frame with so many bytes.
+    #[inline]
+    pub(super) fn take_read(
+        &mut self,
+        from: PeerId,
+        message: Message<S>,
+        postmark: Option<crate::terms::Opening>,
+        bytes: usize,
+        now: Now,
+    ) -> Result<(), FrameError> {
+        let kind = message.kind();
         self.rescue.remember_postmark(&view!(self), from, postmark);
         self.hear(from, now);
-        self.journal.count_frame(crate::wire::frame::plain_len(frame));
         let result = self.take_message(from, kind, message, bytes, now);
         self.check_postmark(from, postmark, now);
         self.peek_for_watch(from, now);

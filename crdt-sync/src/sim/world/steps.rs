@@ -19,6 +19,15 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// The first check that fails.
     pub fn take(&mut self, step: &Step<StoreOp<S>>) -> Result<(), Violation> {
         let count = self.nodes.len();
+        // The other steps take a replica that is not at hand for one that is stopped.
+        match step {
+            Step::Wait(_) | Step::Edit(..) | Step::Flush(_) | Step::Repair(..) | Step::Break(..) => {
+                self.sleepers.are_expected = true;
+            }
+            Step::Cut(..) | Step::CutOneWay(..) | Step::Heal | Step::JumpClock(..) | Step::SlowDisk(..) => {}
+            Step::Crash(at, _) | Step::Close(at) | Step::Restart(at) => self.wake_up(at % count)?,
+            _ => self.wake_all()?,
+        }
         match step {
             Step::Edit(at, op) => self.edit(at % count, op.clone()).map(|_| ())?,
             Step::FailedEdit(at, op) => self.failed_edit(at % count, op)?,
@@ -88,7 +97,10 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             }
         }
         // What has no delay belongs to the step.
+        self.sleepers.are_expected = true;
         self.run(0)?;
+        self.put_some_to_sleep()?;
+        self.sleepers.are_expected = false;
         self.look_closely()
     }
 

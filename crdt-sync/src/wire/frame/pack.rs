@@ -89,6 +89,16 @@ pub(super) struct Past {
 }
 
 impl Past {
+    #[cfg(any(feature = "relay", feature = "sim"))]
+    pub(super) fn shrink(&mut self) {
+        self.bytes.shrink_to_fit();
+    }
+
+    #[cfg(feature = "relay")]
+    pub(super) fn len(&self) -> usize {
+        self.bytes.len()
+    }
+
     /// Ends a frame whose bytes were appended.
     fn settle(&mut self) {
         let old = self.bytes.len().saturating_sub(WINDOW);
@@ -164,11 +174,19 @@ impl Packer {
         Self { past: Past::default(), table: vec![0; 1 << TABLE_BITS], offset: 0, last_len: 0 }
     }
 
+    /// Frees its memory. The next frames refer to no earlier one.
+    #[cfg(any(feature = "relay", feature = "sim"))]
+    pub(super) fn forget(&mut self) {
+        (self.past.bytes, self.table) = (Vec::new(), Vec::new());
+    }
+
     /// Packs a frame. It stays as it is if it is too long for that, or would grow beyond `bytes_max`.
     pub(super) fn pack(&mut self, plain: Vec<u8>, bytes_max: usize) -> Vec<u8> {
         if plain.len() > PLAIN_MAX {
             return plain;
         }
+        #[cfg(any(feature = "relay", feature = "sim"))]
+        self.table.resize(1 << TABLE_BITS, 0);
         let no_ids = Ids::default();
         let mut to = Encoder::new(&no_ids);
         to.raw(&[plain[0], plain[1], plain[2] | PACKED, self.past.number]);

@@ -85,15 +85,28 @@ test("an upload that does not fit is refused with the reason, and arrives once t
   assert.equal(Object.keys((await relay.get("album")).data.photos).length, 70);
 });
 
-test("documents with clients fill the account, and a further one waits for one of them to be left", async (context) => {
+test("more documents with clients than fit sleep in turn, and only busy ones keep a further one waiting", async (context) => {
   const relay = await startApi(context, settings(LARGE));
   const names = range(10).map((at) => `album ${at}`);
   for (const name of names) await fill(relay, name, 16);
   await setLimit(relay, SMALL);
   await relay.restart();
   const clients = names.map((name) => relay.client(name, SCHEMA));
-  await until(() => clients.some(({ doc }) => /memory_bytes/.test(doc.status.snapshot().reason)), "a client is refused");
-  await Promise.all(clients.map(({ doc, link }) => until(() => doc.root.photos.size === 16, "each gets its turn").then(() => link.close())));
+  const docs = clients.map(({ doc }) => doc);
+  const type = () => docs.filter((doc) => doc.root.photos.size >= 16).forEach((doc) => doc.root.photos.set("title", `${Date.now()}`));
+  const typing = setInterval(type, 20);
+  context.after(() => clearInterval(typing));
+  await until(() => docs.some((doc) => /memory_bytes/.test(doc.status.snapshot().reason)), "a client is refused");
+  clearInterval(typing);
+  await until(() => docs.every((doc) => doc.root.photos.size >= 16), "each gets its turn, although nobody leaves");
+  // All wake at once, and would overdraw the account if they did not reserve first.
+  for (const doc of docs) doc.root.photos.set("title", "last");
+  await until(async () => {
+    const { resident_bytes: resident, account_bytes: account } = await memory(relay);
+    assert.ok(resident <= account * 0.75, `${resident} of ${account}`);
+    return docs.every((doc) => doc.status.snapshot().unacked === 0);
+  }, "all edits are stored");
+  for (const name of names) assert.equal((await patiently(() => relay.get(name))).data.photos.title, "last");
 });
 
 test("a stored document that is too large is refused, and can be listed, exported, backed up and deleted", async (context) => {

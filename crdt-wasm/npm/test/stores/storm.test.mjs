@@ -4,6 +4,8 @@ import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 
+import { sleep } from "../wait.mjs";
+import { serveMetrics } from "./metrics.mjs";
 import { startPostgres } from "./postgres.mjs";
 import { History } from "./storm/clients.mjs";
 import { judge } from "./storm/judge.mjs";
@@ -13,16 +15,42 @@ const postgres = await startPostgres();
 after(postgres.stop);
 const hosted = await postgres.hosted();
 
+/** Documents fall asleep in every pause. So many times at least, one has to wake in a storm. */
+const WOKEN_MIN = 5;
+
 async function start(context, server) {
   const cluster = await makeCluster(context, server);
-  for (const relay of cluster.relays) relay.configure("[api]\n");
+  for (const relay of cluster.relays) {
+    relay.configure("[api]\n");
+    relay.env.CRDT_RELAY__DOCUMENT_SLEEP_MS = "1";
+  }
+  const metrics = await Promise.all(cluster.relays.map(serveMetrics));
   await Promise.all(cluster.relays.map((relay) => relay.start()));
-  return [{ ...cluster, hasApi: true }, new History()];
+  return [{ ...cluster, hasApi: true, metrics }, new History()];
 }
 
-test("a relay with a folder keeps its promises", async (context) => context.diagnostic(await storm(...(await start(context)))));
+async function stormWithSleep(context, server) {
+  const [cluster, history] = await start(context, server);
+  let [isOver, woken] = [false, 0];
+  const count = async (metric) => {
+    for (let before = 0; ; await sleep(50)) {
+      if (isOver) return;
+      const now = (await metric("crdt_relay_documents_woken_total")) ?? before;
+      // It begins at 0 after each start.
+      woken += now >= before ? now - before : now;
+      before = now;
+    }
+  };
+  const counted = Promise.all(cluster.metrics.map(count));
+  const summary = await storm(cluster, history).finally(() => (isOver = true));
+  await counted;
+  context.diagnostic(`${summary}; documents woke ${woken} times`);
+  assert.ok(woken >= WOKEN_MIN, `documents woke only ${woken} times`);
+}
+
+test("a relay with a folder keeps its promises", (context) => stormWithSleep(context));
 for (const [name, server] of Object.entries({ "hosted PostgreSQL": hosted, ...(!process.env.SHORT && { PostgreSQL: postgres }) })) {
-  test(`three relays on ${name} keep their promises`, async (context) => context.diagnostic(await storm(...(await start(context, server)))));
+  test(`three relays on ${name} keep their promises`, (context) => stormWithSleep(context, server));
 }
 
 test("control: a folder that goes back in time is caught", async (context) => {

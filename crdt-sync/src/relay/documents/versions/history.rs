@@ -14,6 +14,7 @@ use crate::relay::base::blocking::Blocking;
 use crate::relay::base::budget::{Budget, Holding, Reservation};
 use crate::relay::documents::RelayNode;
 use crate::relay::documents::existence::exists;
+use crate::relay::documents::open::sleep::Loader;
 use crate::relay::documents::statistics::state_bytes;
 use crate::relay::storage::Tenure;
 use crate::relay::storage::repository::Repository;
@@ -126,13 +127,17 @@ impl VersionHistory {
     }
 
     /// Starts to save a version if one is due. It waits for nothing. Returns whether the newest version has all changes.
-    pub(crate) fn tick(self: &Arc<Self>, node: &RelayNode) -> bool {
+    pub(crate) fn tick(self: &Arc<Self>, node: &RelayNode, loader: &Arc<Loader>) -> bool {
         let Some(pause) = self.all.pause() else { return true };
         let changes = node.core.changes.read(|count| *count);
         if self.activity.update(|activity| activity.begin_if_due(changes, pause, Instant::now())) {
-            let history = Arc::clone(self);
+            let (history, loader) = (Arc::clone(self), Arc::clone(loader));
             tokio::spawn(async move {
-                let saved = history.with_store(|store| store.save(&store.present()?, None).map(drop)).await;
+                let save = async {
+                    let _awake = loader.wake().await.map_err(Trouble::Node)?.ok_or(Trouble::Busy)?;
+                    history.with_store(|store| store.save(&store.present()?, None).map(drop)).await
+                };
+                let saved = save.await;
                 history
                     .activity
                     .update(|activity| activity.end(matches!(saved, Err(Trouble::Node(_) | Trouble::Busy))));

@@ -1,0 +1,100 @@
+//! The replica of a node, awake or asleep.
+
+use std::ops::{Deref, DerefMut};
+
+use crdt_core::ReplicaId;
+
+use super::any::AnyReplica;
+use crate::model::Erased;
+use crate::replica::Sleeping;
+use crate::terms::{FrameError, Now, PeerId};
+
+/// `Driver::lock` wakes it, so its callers can treat it as a replica. After `Driver::lock_as_it_is`, only the methods here may be
+/// called.
+pub(super) enum Resident {
+    Awake(Box<AnyReplica>),
+    Asleep(Box<Sleeping<Erased>>),
+    /// For the moment in which its parts move from one to the other.
+    Moving,
+}
+
+const NOT_AWAKE: &str = "whoever needs the data takes the lock that wakes it";
+
+impl From<AnyReplica> for Resident {
+    fn from(replica: AnyReplica) -> Self {
+        Self::Awake(Box::new(replica))
+    }
+}
+
+impl Deref for Resident {
+    type Target = AnyReplica;
+
+    #[inline]
+    fn deref(&self) -> &AnyReplica {
+        let Self::Awake(replica) = self else { unreachable!("{NOT_AWAKE}") };
+        replica
+    }
+}
+
+impl DerefMut for Resident {
+    #[inline]
+    fn deref_mut(&mut self) -> &mut AnyReplica {
+        let Self::Awake(replica) = self else { unreachable!("{NOT_AWAKE}") };
+        replica
+    }
+}
+
+impl Resident {
+    #[inline]
+    pub(super) fn is_asleep(&self) -> bool {
+        matches!(self, Self::Asleep(_))
+    }
+
+    pub(super) fn id(&self) -> ReplicaId {
+        match self {
+            Self::Asleep(sleeping) => sleeping.id(),
+            awake => AnyReplica::id(awake),
+        }
+    }
+
+    pub(super) fn records_from(&self, peer: PeerId) -> u64 {
+        match self {
+            Self::Asleep(sleeping) => sleeping.records_from(peer),
+            awake => AnyReplica::records_from(awake, peer),
+        }
+    }
+
+    pub(super) fn handle_message(&mut self, from: PeerId, frame: &[u8], now: Now) -> Result<(), FrameError> {
+        let Self::Asleep(sleeping) = self else { return AnyReplica::handle_message(self, from, frame, now) };
+        sleeping.handle_message(from, frame, now);
+        Ok(())
+    }
+
+    pub(super) fn handle_timeout(&mut self, now: Now) {
+        match self {
+            Self::Asleep(sleeping) => sleeping.handle_timeout(now),
+            awake => AnyReplica::handle_timeout(awake, now),
+        }
+    }
+
+    pub(super) fn peer_down(&mut self, peer: PeerId, now: Now) {
+        match self {
+            Self::Asleep(sleeping) => sleeping.peer_down(peer),
+            awake => AnyReplica::peer_down(awake, peer, now),
+        }
+    }
+
+    pub(super) fn gossip(&mut self, peer: PeerId, bytes: Vec<u8>) {
+        match self {
+            Self::Asleep(sleeping) => sleeping.gossip(peer, bytes),
+            awake => AnyReplica::gossip(awake, peer, bytes),
+        }
+    }
+
+    pub(super) fn set_backlog(&mut self, peer: PeerId, bytes: usize) {
+        match self {
+            Self::Asleep(sleeping) => sleeping.set_backlog(peer, bytes),
+            awake => AnyReplica::set_backlog(awake, peer, bytes),
+        }
+    }
+}

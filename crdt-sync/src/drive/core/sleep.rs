@@ -1,0 +1,324 @@
+//! When the replica of a relay's document falls asleep, and how it wakes.
+//!
+//! ```text
+//!   awake ── idle, and nobody holds it ──► asleep ── an input needs the data ──► the store's thread loads ──► awake
+//! ```
+//! Frames that need the data wait inside the replica, the links stop reading, and the owner is [told](OnNeed). A task that needs
+//! the data awaits [`keep_awake`](Driver::keep_awake). Any other caller blocks in `lock`.
+
+#[cfg(test)]
+mod tests;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use super::any::AnyReplica;
+use super::disk::Task;
+use super::lock::Locked;
+use super::resident::Resident;
+use super::{Driver, Machine, aside};
+use crate::storage::Loaded;
+use crate::terms::{NodeError, Now, Steady};
+
+/// A document that is asked to sleep does so in the first pause of this length.
+const SHORT_PAUSE: Duration = Duration::from_millis(250);
+/// The shortest time between two attempts to fall asleep.
+const RETRY_MIN: Duration = Duration::from_millis(10);
+
+/// After how many milliseconds without a change documents sleep; 0 for only when they are asked to.
+pub(crate) type SleepAfter = Arc<AtomicU64>;
+
+/// Is called under the node's lock, once in a sleep, if a frame or a timer needs the data. It has to wake the replica later.
+pub(crate) type OnNeed = Box<dyn Fn(&Arc<Driver>) + Send>;
+
+/// The replica does not fall asleep while one of these exists.
+#[derive(Clone, Default)]
+pub(crate) struct Awake(Arc<()>);
+
+/// What can be seen without the node's lock. `is_asleep` and `is_loading` change only under that lock.
+#[derive(Default)]
+pub(super) struct Status {
+    awake: Awake,
+    /// When the last of those was handed out.
+    held_at: Steady,
+    /// When it was asked to sleep, if it has not slept since.
+    asked_at: Option<Steady>,
+    is_asleep: bool,
+    is_needed: bool,
+    is_loading: bool,
+    loaded: Option<Result<Box<Loaded>, String>>,
+}
+
+/// When to try to fall asleep.
+pub(super) struct Idle {
+    after: SleepAfter,
+    on_need: OnNeed,
+    /// How often it has fallen asleep.
+    sleeps: u64,
+    is_asked: bool,
+    /// When the data last changed, or was needed.
+    since: Steady,
+    changes: u64,
+    retry_at: Steady,
+}
+
+impl Idle {
+    fn pause(&self) -> Option<Duration> {
+        let after = Some(self.after.load(Ordering::Relaxed)).filter(|ms| *ms > 0).map(Duration::from_millis);
+        after.into_iter().chain(self.is_asked.then_some(SHORT_PAUSE)).min()
+    }
+
+    fn due(&self) -> Option<Steady> {
+        Some(self.retry_at.max(self.since + self.pause()?))
+    }
+}
+
+/// Hands the result of a load to its node. If the store stops first, that is the result.
+struct Loading {
+    core: Weak<Driver>,
+    loaded: Option<Result<Box<Loaded>, String>>,
+}
+
+impl Drop for Loading {
+    fn drop(&mut self) {
+        let Some(core) = self.core.upgrade() else { return };
+        let loaded = self.loaded.take().unwrap_or_else(|| Err("the store has stopped".to_owned()));
+        core.sleep.update(|status| status.loaded = status.is_loading.then_some(loaded));
+        core.post(|core| core.input_as_it_is(|_, _| ()));
+    }
+}
+
+impl Driver {
+    /// Lets the replica sleep from now on.
+    pub(crate) fn allow_sleep(&self, after: SleepAfter, on_need: OnNeed) {
+        self.input(|machine, now| {
+            let (since, retry_at) = (now.steady, now.steady);
+            machine.idle = Some(Idle { after, on_need, sleeps: 0, is_asked: false, since, changes: 0, retry_at });
+        });
+    }
+
+    /// Has the replica sleep as soon as it can. Returns false if it was asked a while ago, and could not.
+    pub(crate) fn fall_asleep(self: &Arc<Self>) -> bool {
+        let now = self.now().steady;
+        let (is_new, asked_at) = self.sleep.update(|status| {
+            let is_new = !status.is_asleep && status.asked_at.is_none();
+            status.asked_at = status.asked_at.or(is_new.then_some(now));
+            (is_new, status.asked_at)
+        });
+        if is_new {
+            self.post(|core| {
+                core.input_as_it_is(|machine, now| {
+                    let is_asked = core.sleep.read(|status| status.asked_at.is_some());
+                    machine.idle.iter_mut().for_each(|idle| (idle.is_asked, idle.retry_at) = (is_asked, now.steady));
+                });
+            });
+        }
+        asked_at.is_none_or(|at| now < at + 2 * SHORT_PAUSE)
+    }
+
+    pub(crate) fn is_asleep(&self) -> bool {
+        self.sleep.read(|status| status.is_asleep)
+    }
+
+    /// Reads the replica, unless that would wake it.
+    pub(crate) fn read_if_awake<R>(&self, f: impl FnOnce(&AnyReplica) -> R) -> Option<R> {
+        let machine = self.lock_as_it_is();
+        (!machine.replica.is_asleep()).then(|| f(&machine.replica))
+    }
+
+    /// Keeps the replica from falling asleep, but does not wake it.
+    pub(crate) fn hold_awake(&self) -> Awake {
+        let now = self.now().steady;
+        self.sleep.update(|status| {
+            status.held_at = now;
+            status.awake.clone()
+        })
+    }
+
+    /// Wakes the replica without blocking a thread.
+    ///
+    /// # Errors
+    /// If it slept, and its store can't be loaded.
+    pub(crate) async fn keep_awake(self: &Arc<Self>) -> Result<Awake, NodeError> {
+        let awake = self.hold_awake();
+        if self.is_asleep() {
+            self.post(|core| core.input_as_it_is(|machine, _| core.begin_load(machine)));
+            self.sleep.when(|status| (!status.is_asleep).then_some(())).await;
+        }
+        if self.has_failed() { Err(self.end()) } else { Ok(awake) }
+    }
+
+    /// Blocks until the replica is awake. The lock is free meanwhile.
+    #[cold]
+    pub(super) fn wait_awake<'c>(&'c self, mut machine: Locked<'c>) -> Locked<'c> {
+        loop {
+            self.begin_load(&machine);
+            self.drain(&mut machine);
+            if !machine.replica.is_asleep() {
+                return machine;
+            }
+            drop(machine);
+            let has_answer = |status: &mut Status| (status.loaded.is_some() || !status.is_loading).then_some(());
+            aside::run(|| self.sleep.wait(None, has_answer));
+            machine = self.lock_as_it_is();
+        }
+    }
+
+    fn ask_for_data(&self, machine: &Machine) {
+        if !self.sleep.update(|status| std::mem::replace(&mut status.is_needed, true)) {
+            self.disk.pause_links(true);
+            machine.idle.iter().zip(self.this.upgrade()).for_each(|(idle, core)| (idle.on_need)(&core));
+        }
+    }
+
+    fn begin_load(&self, machine: &Machine) {
+        let is_needed = machine.replica.is_asleep() && !self.has_failed();
+        if is_needed && !self.sleep.update(|status| std::mem::replace(&mut status.is_loading, true)) {
+            self.disk.pause_links(true);
+            let loading = Loading { core: self.this.clone(), loaded: None };
+            self.disk.run(Box::new(move |storage| {
+                let mut loading = loading;
+                loading.loaded = Some(storage.load().map(Box::new).map_err(|error| error.to_string()));
+            }));
+        }
+    }
+
+    /// Hands on the outputs of a sleeping replica, or wakes it if its data has come. Returns whether it sleeps on.
+    pub(super) fn drain_asleep(&self, machine: &mut Machine) -> bool {
+        let failed = self.durable.read(|durable| durable.failed.clone());
+        if let Some(loaded) = failed.map(Err).or_else(|| self.sleep.update(|status| status.loaded.take())) {
+            self.wake_with(machine, loaded);
+            return false;
+        }
+        while let Resident::Asleep(sleeping) = &mut machine.replica {
+            if let Some(transmit) = sleeping.poll_transmit() {
+                self.transmit(machine, transmit);
+            } else if let Some(event) = sleeping.poll_event() {
+                self.hear(machine, event);
+            } else {
+                let (needs_data, due) = (sleeping.needs_data(), sleeping.poll_timeout());
+                machine.meter.tell_stats(sleeping.stats(), machine.links.len());
+                let beat = machine.observers.iter_mut().filter_map(|observer| observer.settled_asleep()).min();
+                let gossip_due = self.end_turn(machine);
+                self.set_clock(&mut machine.clock, due.into_iter().chain(beat).chain(gossip_due).min());
+                if needs_data {
+                    self.ask_for_data(machine);
+                }
+                break;
+            }
+        }
+        true
+    }
+
+    fn wake_with(&self, machine: &mut Machine, loaded: Result<Box<Loaded>, String>) {
+        let Resident::Asleep(sleeping) = std::mem::replace(&mut machine.replica, Resident::Moving) else {
+            unreachable!("only a sleeping replica wakes")
+        };
+        let restore = || sleeping.restore(*loaded?).map_err(|error| error.to_string());
+        let restored = catch_unwind(AssertUnwindSafe(restore)).unwrap_or_else(|_| Err("a load panicked".to_owned()));
+        let deferred = match restored {
+            Ok(restored) => {
+                let (replica, deferred) = sleeping.wake(restored);
+                machine.replica = replica.into();
+                Some(deferred)
+            }
+            Err(reason) => {
+                if !self.has_failed() {
+                    tracing::error!(me = %sleeping.id(), %reason, "a sleeping document could not be loaded");
+                }
+                machine.replica = sleeping.give_up().into();
+                self.fail(machine, reason);
+                None
+            }
+        };
+        self.sleep.update(|status| {
+            (status.is_asleep, status.is_needed, status.is_loading, status.loaded) = (false, false, false, None);
+        });
+        self.disk.pause_links(false);
+        let now = self.now();
+        machine.idle.iter_mut().for_each(|idle| idle.since = now.steady);
+        deferred.into_iter().for_each(|deferred| machine.replica.resume(deferred, now));
+    }
+
+    /// When the replica, which is awake, tries to fall asleep.
+    pub(super) fn sleep_due(&self, machine: &mut Machine) -> Option<Steady> {
+        let idle = machine.idle.as_mut().filter(|_| !self.was_closed())?;
+        let changes = self.changes.read(|count| *count);
+        if std::mem::replace(&mut idle.changes, changes) != changes {
+            idle.since = self.now().steady;
+            idle.retry_at = idle.since;
+        }
+        idle.due()
+    }
+
+    pub(super) fn sleep_if_due(&self, machine: &mut Machine, now: Now) {
+        let is_due = |machine: &mut Machine| self.sleep_due(machine).is_some_and(|due| due <= now.steady);
+        if machine.replica.is_asleep() || !is_due(machine) {
+            return;
+        }
+        self.drain(machine);
+        let (held_at, is_held) = self.sleep.read(|status| (status.held_at, status.is_held()));
+        machine.idle.iter_mut().for_each(|idle| idle.since = idle.since.max(held_at));
+        if !is_due(machine) || !is_held && self.try_to_sleep(machine, now) {
+            return;
+        }
+        // A document that can't sleep tries ever more seldom.
+        if let Some(idle) = &mut machine.idle {
+            idle.retry_at = now.steady + ((now.steady - idle.since) / 4).max(RETRY_MIN);
+        }
+    }
+
+    fn try_to_sleep(&self, machine: &mut Machine, now: Now) -> bool {
+        if !machine.calls.is_empty() || !machine.followers.is_empty() || self.is_closed() {
+            return false;
+        }
+        let Some(version) = machine.replica.prepare_sleep() else { return false };
+        let may_sleep = self.sleep.update(|status| {
+            // Somebody may have entered while the hashes were made.
+            status.is_asleep = !status.is_held();
+            status.asked_at = status.asked_at.filter(|_| !status.is_asleep);
+            status.is_asleep
+        });
+        if !may_sleep {
+            return false;
+        }
+        let changes = self.changes.read(|count| *count);
+        machine.observers.iter_mut().for_each(|observer| observer.falls_asleep(&machine.replica, changes));
+        let Resident::Awake(replica) = std::mem::replace(&mut machine.replica, Resident::Moving) else {
+            unreachable!("it has just given its version")
+        };
+        machine.replica = Resident::Asleep(Box::new(replica.fall_asleep(version, now)));
+        machine.idle.iter_mut().for_each(|idle| (idle.is_asked, idle.sleeps) = (false, idle.sleeps + 1));
+        machine.links.values().for_each(super::link::Outgoing::shrink);
+        self.disk.push(Task::CompactIdle);
+        let (core, sleep) = (self.this.clone(), machine.sleeps());
+        self.disk.run(Box::new(move |_| {
+            if let Some(core) = core.upgrade() {
+                core.post(move |core| core.lock_as_it_is().tell_asleep(sleep));
+            }
+        }));
+        true
+    }
+}
+
+impl Machine {
+    fn sleeps(&self) -> u64 {
+        self.idle.as_ref().map_or(0, |idle| idle.sleeps)
+    }
+
+    /// The compaction after the beginning of this sleep has returned its memory.
+    fn tell_asleep(&mut self, sleep: u64) {
+        if let (Resident::Asleep(sleeping), true) = (&self.replica, self.sleeps() == sleep) {
+            let bytes = sleeping.memory_bytes();
+            self.observers.iter_mut().for_each(|observer| observer.fell_asleep(bytes));
+        }
+    }
+}
+
+impl Status {
+    fn is_held(&self) -> bool {
+        Arc::strong_count(&self.awake.0) > 1
+    }
+}

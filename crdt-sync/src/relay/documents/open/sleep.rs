@@ -1,0 +1,131 @@
+//! Sleeping documents and the account: sleep returns memory as closing does, and waking is admitted as opening is.
+
+use std::sync::{Arc, Weak};
+use std::time::Instant;
+
+use tokio::runtime::Handle;
+use tokio::sync::Mutex;
+
+use super::{Place, Table};
+use crate::drive::core::Driver;
+use crate::drive::core::disk::Done;
+use crate::drive::core::sleep::{Awake, SleepAfter};
+use crate::relay::base::close_reason::CloseReason;
+use crate::relay::documents::admission::Admission;
+use crate::terms::{NodeError, ScopeId};
+
+/// The relay's own work waits so many times for the memory to wake a document.
+const ATTEMPTS_MAX: usize = 5;
+
+/// Loads one sleeping document, once the account has room for it.
+pub(crate) struct Loader {
+    document: ScopeId,
+    core: Weak<Driver>,
+    admission: Option<Arc<Admission>>,
+    /// Of all who need the document, one reserves for it.
+    turn: Mutex<()>,
+}
+
+impl Loader {
+    /// Lets the document sleep from now on.
+    pub(super) fn attach(
+        document: ScopeId,
+        core: &Arc<Driver>,
+        admission: Option<Arc<Admission>>,
+        after: SleepAfter,
+    ) -> Arc<Self> {
+        let loader = Arc::new(Self { document, core: Arc::downgrade(core), admission, turn: Mutex::default() });
+        let (for_links, runtime) = (Arc::clone(&loader), Handle::current());
+        core.allow_sleep(after, Box::new(move |_| drop(runtime.spawn(Arc::clone(&for_links).wake_for_links()))));
+        loader
+    }
+
+    /// Keeps the document awake. Returns `None` if it sleeps and memory is short; the admission then says why.
+    pub(crate) async fn wake(&self) -> Result<Option<Awake>, NodeError> {
+        let core = self.core.upgrade().ok_or(NodeError::Closed)?;
+        let _awake = core.hold_awake();
+        match self.admission.as_ref().filter(|_| core.is_asleep()) {
+            // In a box, as each connection would else keep room for it.
+            Some(admission) => Box::pin(self.admit_and_wake(&core, admission)).await,
+            None => core.keep_awake().await.map(Some),
+        }
+    }
+
+    async fn admit_and_wake(&self, core: &Arc<Driver>, admission: &Admission) -> Result<Option<Awake>, NodeError> {
+        let since = Instant::now();
+        let _turn = self.turn.lock().await;
+        let mut loading = None;
+        if core.is_asleep() {
+            loading = admission.admit(self.document, since).await?;
+            if loading.is_none() {
+                return Ok(None);
+            }
+        }
+        let awake = core.keep_awake().await;
+        drop(loading);
+        awake.map(Some)
+    }
+
+    /// A link can't be told to come again with its frame, so this waits as long as the document can fit at all.
+    async fn wake_for_links(self: Arc<Self>) {
+        loop {
+            match self.wake().await {
+                Ok(Some(_)) => return,
+                Ok(None) if self.refusal() == CloseReason::MEMORY_SHORT => {}
+                Ok(None) => return self.give_up(&self.refusal()),
+                Err(error) => return self.give_up(&error),
+            }
+        }
+    }
+
+    /// For the relay's own work, such as a clean close. Without the memory for it, the document ends as in a crash: all of it is stored.
+    pub(super) async fn wake_or_give_up(&self) -> Option<Awake> {
+        for _ in 0..ATTEMPTS_MAX {
+            match self.wake().await {
+                Ok(None) => {}
+                Ok(awake) => return awake,
+                Err(error) => {
+                    self.give_up(&error);
+                    return None;
+                }
+            }
+        }
+        self.give_up(&self.refusal());
+        None
+    }
+
+    fn refusal(&self) -> CloseReason {
+        let refusal = self.admission.as_ref().and_then(|admission| admission.refusal(self.document));
+        refusal.unwrap_or(CloseReason::MEMORY_SHORT)
+    }
+
+    /// Ends the document as a failure of its store does. Its clients connect again, and then hear the reason.
+    fn give_up(&self, why: &dyn ToString) {
+        if let Some(core) = self.core.upgrade().filter(|core| !core.is_closed()) {
+            let error = std::io::Error::other(why.to_string());
+            core.post(move |core| core.done(Done::Failed(error.into())));
+        }
+    }
+}
+
+impl Table {
+    /// Asks the documents that were idle longest to sleep, as many as take so much memory. Returns what that leaves of it.
+    pub(super) fn free_by_sleep(&self, mut bytes: u64) -> u64 {
+        if bytes == 0 {
+            return 0;
+        }
+        let awake = |(_, place): (ScopeId, Arc<Place>)| {
+            let place = place.0.try_lock().ok()?;
+            let opened = place.as_ref()?;
+            Some((opened.statistics.known().awake()?, opened.node.core.driver()))
+        };
+        let mut awake: Vec<_> = self.all().into_iter().filter_map(awake).collect();
+        awake.sort_unstable_by_key(|((since, _), _)| *since);
+        for ((_, freed), core) in awake {
+            if bytes > 0 && core.fall_asleep() {
+                bytes = bytes.saturating_sub(freed);
+            }
+        }
+        bytes
+    }
+}

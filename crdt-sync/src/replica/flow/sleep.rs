@@ -1,0 +1,270 @@
+//! A replica that sleeps: it keeps its links and its version, and leaves its data to the store.
+//!
+//! [`Sleeping`] has no state to read. It answers what the version can answer (`sleep/inputs.rs`), and keeps every other input
+//! until the driver has loaded the store.
+
+mod inputs;
+
+use std::collections::VecDeque;
+
+use crdt_core::DotSet;
+
+use self::inputs::Input;
+use crate::model::{DataType, Model, StateOps as _};
+use crate::replica::Replica;
+use crate::replica::calls::Calls;
+use crate::replica::delivery::Delivery;
+use crate::replica::identity::Identity;
+use crate::replica::journal::Journal;
+use crate::replica::links::Links;
+use crate::replica::links::peer::{Peer, Rank};
+use crate::replica::order::Order;
+use crate::replica::quota::Quota;
+use crate::replica::rescue::Rescue;
+use crate::replica::rights::Rights;
+use crate::replica::roster::Roster;
+use crate::replica::voting::Voting;
+use crate::sketch::LiveSketch;
+use crate::storage::Loaded;
+use crate::storage::rows::Stored;
+use crate::terms::schedule::Draw;
+use crate::terms::{Config, Event, LinkKind, Now, OpenError, PeerId, Steady};
+use crate::wire::Stats;
+
+/// What a sleeping replica knows of its state.
+pub(crate) struct Version {
+    seen: DotSet,
+    /// The hashes of a Hello.
+    received_hash: u64,
+    state_hash: u64,
+    content_hash: u128,
+}
+
+impl Version {
+    fn seen(&self) -> &DotSet {
+        &self.seen
+    }
+}
+
+/// A replica without its data, its log and its index of rows. Its other parts are those of the [`Replica`].
+pub(crate) struct Sleeping<S: Model> {
+    data: DataType<S>,
+    state: Version,
+    /// What only the data can answer, in the order in which it came.
+    deferred: Vec<Input<S>>,
+    needs_data: bool,
+    /// The links that may not have heard yet what the other replicas have, and when the next one does.
+    untold: VecDeque<PeerId>,
+    known_due: Steady,
+    config: Config,
+    roster: Roster,
+    identity: Identity,
+    journal: Journal<S>,
+    links: Links<S>,
+    voting: Voting,
+    delivery: Delivery<S>,
+    rescue: Rescue<S>,
+    order: Order<S>,
+    calls: Calls,
+    rights: Rights<S>,
+    quota: Quota,
+    outline: crdt_core::Outline,
+    draw: Draw,
+    events: VecDeque<Event>,
+    stats: Stats,
+}
+
+/// The data of a store, which was found to be that of the version.
+pub(crate) struct Restored<S: Model> {
+    state: Box<S::State>,
+    stored: Stored,
+    log: Vec<crate::storage::LogEntry>,
+}
+
+/// The inputs that a replica has not handled in its sleep. Pass them to [`Replica::resume`] before any other.
+#[must_use]
+pub(crate) struct Deferred<S: Model>(Vec<Input<S>>);
+
+impl<S: Model> Replica<S> {
+    /// Returns the version to [sleep](Self::fall_asleep) with, if the store has everything and nothing is under way.
+    /// Take all outputs first.
+    pub(crate) fn prepare_sleep(&mut self) -> Option<Version> {
+        if !self.is_at_rest() {
+            return None;
+        }
+        self.journal.wake_sketch(&self.state);
+        let sketch = self.journal.sketch();
+        Some(Version {
+            seen: self.state.seen().clone(),
+            received_hash: sketch.key().set(self.journal.received()),
+            state_hash: sketch.sum(),
+            content_hash: self.state.content_digest(),
+        })
+    }
+
+    fn is_at_rest(&self) -> bool {
+        let timers = [self.links.due(), self.order.due(), self.rights.due(), self.quota.due()];
+        let has_other_voters =
+            self.config.voters.as_ref().is_some_and(|voters| voters.ids().iter().any(|id| *id != self.id()));
+        self.journal.is_stored()
+            && timers.iter().all(Option::is_none)
+            && self.delivery.is_at_rest()
+            && self.calls.is_at_rest(&self.config)
+            && self.conflicts.is_none()
+            && !(has_other_voters || self.voting.is_sequenced() || self.identity.is_frozen())
+            && self.links.peers().iter().all(|(link, peer)| self.needs_no_repair(*link, peer))
+            && self.rescue.peeks_at().is_none()
+            && self.rescue.first_unshown(&self.view()).is_empty()
+            && self.rescue.reissuable(&self.state).is_empty()
+    }
+
+    /// A sleeping replica opens no repairs. Clients do, but another server may sleep, too, so it must have everything.
+    fn needs_no_repair(&self, link: PeerId, peer: &Peer) -> bool {
+        let has_retirements = peer.retirements_heard == Some(self.roster.retired_digest().1)
+            || peer.retirements_told == self.roster.newest_change();
+        let will_catch_up = peer.rank != Rank::Server || has_retirements && peer.acked == *self.journal.received();
+        peer.kind == LinkKind::Stream
+            && peer.is_open()
+            && (peer.only_reads() || peer.is_in_step() && will_catch_up && !self.quota.holds(link))
+    }
+
+    /// Drops the data. No input may come between [`prepare_sleep`](Self::prepare_sleep) and this.
+    pub(crate) fn fall_asleep(self, version: Version, now: Now) -> Sleeping<S> {
+        let Self {
+            config,
+            state,
+            roster,
+            identity,
+            mut journal,
+            mut links,
+            voting,
+            mut delivery,
+            rescue,
+            order,
+            calls,
+            rights,
+            quota,
+            conflicts: _,
+            outline,
+            #[cfg(feature = "drive")]
+                touched: _,
+            draw,
+            mut events,
+            stats,
+        } = self;
+        journal.unload();
+        links.shrink();
+        delivery.shrink();
+        events.shrink_to_fit();
+        let mut sleeping = Sleeping {
+            data: state.data_type(),
+            state: version,
+            deferred: Vec::new(),
+            needs_data: false,
+            untold: VecDeque::new(),
+            known_due: now.steady + config.timing.known_every,
+            config,
+            roster,
+            identity,
+            journal,
+            links,
+            voting,
+            delivery,
+            rescue,
+            order,
+            calls,
+            rights,
+            quota,
+            outline,
+            draw,
+            events,
+            stats,
+        };
+        sleeping.plan_known();
+        sleeping
+    }
+
+    /// Handles what came while the replica slept.
+    pub(crate) fn resume(&mut self, Deferred(inputs): Deferred<S>, now: Now) {
+        inputs.into_iter().for_each(|input| self.take_deferred(input, now));
+        self.commit_received(now);
+    }
+
+    /// Whether the store failed while the replica slept, so that it has no data to show.
+    pub(in crate::replica) fn has_lost_data(&self) -> bool {
+        self.journal.has_failed() && !self.journal.received().is_subset(self.state.seen())
+    }
+}
+
+impl<S: Model> Sleeping<S> {
+    /// Whether the driver should load the store now.
+    pub(crate) fn needs_data(&self) -> bool {
+        self.needs_data
+    }
+
+    /// Reads the data from what the store holds.
+    ///
+    /// # Errors
+    /// If that is damaged, or is not what the replica had when it fell asleep.
+    pub(crate) fn restore(&self, loaded: Loaded) -> Result<Restored<S>, OpenError> {
+        let state = loaded.state_as(self.data, self.links.seed())?;
+        let mut sketch = LiveSketch::asleep(self.journal.sketch().key());
+        sketch.wake(|| state.live());
+        if *state.seen() != self.state.seen || sketch.sum() != self.state.state_hash {
+            return Err(OpenError::Inconsistent("the store has changed while its replica slept"));
+        }
+        Ok(Restored { stored: Stored::load::<S>(&loaded.rows, &state), state, log: loaded.log })
+    }
+
+    pub(crate) fn wake(mut self, Restored { state, stored, log }: Restored<S>) -> (Replica<S>, Deferred<S>) {
+        self.journal.reload(stored, &log);
+        self.into_replica(state)
+    }
+
+    /// The store has failed. The replica that this returns takes no input, and panics if its data is read.
+    #[cfg(feature = "relay")]
+    pub(crate) fn give_up(self) -> Replica<S> {
+        let state = self.data.state_with_seed(0);
+        let (mut replica, _) = self.into_replica(state);
+        replica.persist_failed(replica.journal.last_ticket());
+        replica
+    }
+
+    fn into_replica(self, state: Box<S::State>) -> (Replica<S>, Deferred<S>) {
+        let replica = Replica {
+            config: self.config,
+            state,
+            roster: self.roster,
+            identity: self.identity,
+            journal: self.journal,
+            links: self.links,
+            voting: self.voting,
+            delivery: self.delivery,
+            rescue: self.rescue,
+            order: self.order,
+            calls: self.calls,
+            rights: self.rights,
+            quota: self.quota,
+            conflicts: None,
+            outline: self.outline,
+            #[cfg(feature = "drive")]
+            touched: None,
+            draw: self.draw,
+            events: self.events,
+            stats: self.stats,
+        };
+        (replica, Deferred(self.deferred))
+    }
+
+    /// An estimate.
+    #[cfg(feature = "relay")]
+    pub(crate) fn memory_bytes(&self) -> usize {
+        /// A run of dots in a set.
+        const RUN_BYTES: usize = 40;
+        /// The version, the received and the durable dots, the stable ones, and the newest of a repair.
+        const SETS: usize = 5;
+        let of_link = |peer: &Peer| size_of::<Peer>() + peer.reader.past_bytes() + RUN_BYTES * peer.acked.run_count();
+        let links: usize = self.links.peers().values().map(of_link).sum();
+        size_of::<Self>() + SETS * RUN_BYTES * self.state.seen.run_count() + links
+    }
+}

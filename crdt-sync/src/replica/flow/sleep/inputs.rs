@@ -1,0 +1,268 @@
+//! The inputs and outputs of a sleeping replica. Each method stands for the one of its name in [`Replica`].
+
+use crdt_core::{DotSet, ReplicaId};
+
+use super::Sleeping;
+use crate::model::Model;
+use crate::replica::flow::connect::HELLO;
+use crate::replica::links::peer::{Peer, Rank};
+use crate::replica::roster::{Known, MANY_WRITERS};
+use crate::replica::{Replica, Transmit};
+use crate::terms::{Event, FrameError, Now, Opening, PeerId, Plan, RepairTier, Steady};
+use crate::wire::{Hello, Message};
+
+// The other kinds of frames that the version may answer.
+const HAVE: u8 = 3;
+const KNOWN: u8 = 18;
+const GOSSIP: u8 = 25;
+
+/// What waits for the data.
+pub(super) enum Input<S: Model> {
+    Frame(PeerId, Vec<u8>),
+    /// A frame that was read already. A link's reader takes each frame only once.
+    Message {
+        from: PeerId,
+        message: Box<Message<S>>,
+        postmark: Option<Opening>,
+        bytes: usize,
+    },
+    BadFrame(PeerId, u8, FrameError),
+    Down(PeerId),
+}
+
+impl<S: Model> Replica<S> {
+    /// A refused frame is reported as an event.
+    pub(super) fn take_deferred(&mut self, input: Input<S>, now: Now) {
+        match input {
+            Input::Frame(from, frame) => drop(self.handle_message(from, &frame, now)),
+            Input::Message { from, message, postmark, bytes } => {
+                drop(self.take_read(from, *message, postmark, bytes, now));
+            }
+            Input::BadFrame(from, kind, error) => drop(self.strike(from, kind, error)),
+            Input::Down(link) => self.peer_down(link, now),
+        }
+    }
+}
+
+impl<S: Model> Sleeping<S> {
+    pub(crate) fn id(&self) -> ReplicaId {
+        self.identity.id()
+    }
+
+    /// Once one frame waits for the data, all later ones do. The driver has to stop reading its links until then.
+    pub(crate) fn handle_message(&mut self, from: PeerId, frame: &[u8], now: Now) {
+        if !self.links.get(from).is_some_and(Peer::is_open) {
+            return;
+        }
+        let kind = frame.get(1).copied().unwrap_or_default();
+        if self.needs_data || !matches!(kind, HAVE | HELLO | KNOWN | GOSSIP) {
+            return self.defer(Input::Frame(from, frame.to_vec()));
+        }
+        let (message, postmark, bytes) = match self.links.read(self.data, &mut self.stats, from, frame) {
+            Ok(Some(read)) => read,
+            Ok(None) => return,
+            Err(error) => return self.defer(Input::BadFrame(from, kind, error)),
+        };
+        #[cfg(feature = "drive")]
+        self.calls.note_heard(from, now);
+        self.note_alive(from, &DotSet::new(), now);
+        let is_here = |dots: &DotSet| dots.is_subset(self.journal.received());
+        match message {
+            _ if postmark.is_some() => {}
+            Message::Gossip(bytes) => return self.events.push_back(Event::Gossip { peer: from, bytes }),
+            Message::Have(ref dots) if is_here(dots) => return self.note_peer_has(from, dots, now),
+            Message::Known(ref rows) if rows.iter().all(|(_, has)| is_here(has)) => {
+                return self.take_known(from, rows, now);
+            }
+            Message::Hello(ref hello) if self.is_same(hello) => {
+                if self.answer_same(from, hello, bytes, now) {
+                    return;
+                }
+            }
+            _ => {}
+        }
+        self.defer(Input::Message { from, message: Box::new(message), postmark, bytes });
+    }
+
+    fn defer(&mut self, input: Input<S>) {
+        self.deferred.push(input);
+        self.needs_data = true;
+    }
+
+    /// This wakes nothing. The link's frames that wait are lost, as if they had still been on their way.
+    pub(crate) fn peer_down(&mut self, link: PeerId) {
+        self.deferred.retain(|input| match input {
+            Input::Frame(from, _) | Input::Message { from, .. } | Input::BadFrame(from, ..) => *from != link,
+            Input::Down(_) => true,
+        });
+        if self.links.abandon(link) {
+            self.deferred.push(Input::Down(link));
+        }
+    }
+
+    fn note_alive(&mut self, from: PeerId, has: &DotSet, now: Now) {
+        if let Some(member) = self.links.get(from).and_then(Peer::member) {
+            self.roster.heard(member, has, now.steady, &self.config.limits);
+        }
+    }
+
+    /// The dots are all here.
+    fn note_peer_has(&mut self, from: PeerId, dots: &DotSet, now: Now) {
+        if self.links.get(from).is_some_and(|peer| !dots.is_subset(&peer.acked)) {
+            self.plan_known();
+        }
+        self.rescue.note_taken(dots);
+        self.links.note_has(&self.config, self.journal.received(), from, dots);
+        self.note_alive(from, dots, now);
+        self.advance_stable();
+    }
+
+    fn take_known(&mut self, from: PeerId, rows: &[(ReplicaId, DotSet)], now: Now) {
+        let rank = view!(self).rank(from);
+        for (replica, has) in rows {
+            let may_tell = rank == Rank::Server || rank == Rank::Writer && !view!(self).is_reserved(*replica);
+            if may_tell && *replica != self.id() {
+                self.roster.hearsay(*replica, has, now.steady, &self.config.limits);
+            }
+        }
+        self.plan_known();
+        self.advance_stable();
+    }
+
+    fn is_same(&self, hello: &Hello) -> bool {
+        let summary = hello.summary.as_deref();
+        (hello.received_hash, hello.state_hash) == (self.state.received_hash, self.state.state_hash)
+            && hello.content_hash.is_none_or(|theirs| theirs == self.state.content_hash)
+            && summary.is_none_or(|theirs| theirs.plan != Plan::Whole && theirs.retired == self.roster.retired_digest())
+    }
+
+    /// Returns false if the Hello is to be declined, which the woken replica does.
+    fn answer_same(&mut self, from: PeerId, hello: &Hello, bytes: usize, now: Now) -> bool {
+        let received = self.journal.received().clone();
+        if !self.delivery.repairs.end_as_same(from, hello, &received, now.steady) {
+            return false;
+        }
+        self.send(from, Message::Same(hello.repair));
+        if let Some(summary) = &hello.summary {
+            self.links.note_retirements(from, summary.retired.1);
+        }
+        self.links.count_repair_bytes(from, bytes);
+        let bytes = self.links.end_repair(&mut self.events, from, true);
+        self.stats.repaired(RepairTier::Same);
+        self.events.push_back(Event::Repaired { peer: from, by: RepairTier::Same, bytes });
+        if let Some(member) = self.links.get(from).and_then(Peer::member) {
+            self.roster.caught_up(member, now.steady);
+        }
+        self.note_peer_has(from, &received, now);
+        true
+    }
+
+    fn advance_stable(&mut self) {
+        if !self.roster.is_due(self.links.peers().len()) {
+            return;
+        }
+        if self.roster.advance(self.journal.durably_received(), &self.config.limits) {
+            self.events.push_back(Event::Stable(self.roster.share_stable()));
+        }
+        if self.roster.admit() {
+            self.save_meta();
+        }
+        for replica in self.roster.settle() {
+            self.events.push_back(Event::Retired(replica));
+            self.save_meta();
+        }
+    }
+
+    /// Nothing is written during the sleep, as the store may compact itself.
+    fn save_meta(&mut self) {
+        self.journal.save_meta();
+        self.needs_data = true;
+    }
+
+    /// Has each peer told what the others have. A single one has nobody to hear of.
+    pub(super) fn plan_known(&mut self) {
+        if self.roster.known().nth(1).is_some() {
+            self.untold = view!(self).partners(|_, peer| peer.member().is_some()).into();
+        }
+    }
+
+    /// Tells the next peer for which there is news.
+    fn tell_what_is_known(&mut self) {
+        let own = Some(self.journal.durably_received()).filter(|dots| dots.replica_count() <= MANY_WRITERS);
+        let (me, own) = (self.id(), own.cloned().map(Known::of));
+        let rows: Vec<_> = self.roster.active().chain(own.iter().map(|own| (me, own))).collect();
+        let mut news = None;
+        while news.is_none()
+            && let Some(link) = self.untold.pop_front()
+        {
+            let full = view!(self).frame_bytes_max(link) / 2;
+            let untold = self.links.take_untold(link, &rows, &self.roster, full);
+            news = (!untold.is_empty()).then_some((link, untold));
+        }
+        if let Some((link, rows)) = news {
+            // There may be more than fits a frame.
+            self.untold.push_back(link);
+            self.send(link, Message::Known(rows));
+        }
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Steady> {
+        let known = (!self.untold.is_empty()).then_some(self.known_due);
+        let timers = [self.roster.deadline(self.config.timing.dormant_after), self.identity.due(&self.config), known];
+        timers.into_iter().flatten().min().filter(|_| !self.needs_data)
+    }
+
+    pub(crate) fn handle_timeout(&mut self, now: Now) {
+        if self.needs_data {
+            return;
+        }
+        self.needs_data = self.identity.due(&self.config).is_some_and(|due| due <= now.steady);
+        if self.known_due <= now.steady {
+            self.known_due = now.steady + self.config.timing.known_every;
+            self.tell_what_is_known();
+        }
+        for replica in self.roster.fall_dormant(now.steady, self.config.timing.dormant_after) {
+            self.events.push_back(Event::Dormant(replica));
+            self.save_meta();
+        }
+        self.advance_stable();
+    }
+
+    fn send(&mut self, to: PeerId, message: Message<S>) {
+        if self.links.get(to).is_some_and(Peer::is_open) {
+            self.links.enqueue(&self.config, &self.journal, self.identity.id(), to, message);
+        }
+    }
+
+    pub(crate) fn poll_transmit(&mut self) -> Option<Transmit> {
+        while self.links.next_message().is_some() {
+            // Streams have no postmarks.
+            let on_disk = self.journal.durably_received();
+            self.links.encode_next(&self.config, &mut self.events, &mut self.stats, None, on_disk);
+        }
+        self.links.poll_transmit()
+    }
+
+    pub(crate) fn poll_event(&mut self) -> Option<Event> {
+        self.events.pop_front()
+    }
+}
+
+#[cfg(feature = "relay")]
+impl<S: Model> Sleeping<S> {
+    pub(crate) fn gossip(&mut self, peer: PeerId, bytes: Vec<u8>) {
+        self.send(peer, Message::Gossip(bytes));
+    }
+
+    pub(crate) fn set_backlog(&mut self, peer: PeerId, bytes: usize) {
+        self.links.set_backlog(peer, bytes);
+    }
+
+    pub(crate) fn records_from(&self, peer: PeerId) -> u64 {
+        self.links.get(peer).map_or(0, |peer| peer.records_fresh)
+    }
+
+    pub(crate) fn stats(&self) -> crate::wire::Stats {
+        self.stats.clone()
+    }
+}

@@ -1,0 +1,27 @@
+//! The links of a sleeping replica.
+
+use super::Links;
+use crate::model::Model;
+use crate::terms::PeerId;
+
+impl<S: Model> Links<S> {
+    /// Frees the buffers that only edits need.
+    pub(crate) fn shrink(&mut self) {
+        self.peers.shrink_to_fit();
+        self.held.shrink_to_fit();
+        self.ready.shrink_to_fit();
+        self.pieces.shrink_to_fit();
+        for peer in self.peers.values_mut() {
+            peer.writer.shrink();
+            peer.reader.shrink();
+        }
+    }
+
+    /// A link is down, and is removed later. Its user's place in the document is free at once. Returns whether the link was known.
+    pub(crate) fn abandon(&mut self, link: PeerId) -> bool {
+        self.change(link, |peer| {
+            (peer.closed, peer.owners) = (true, None);
+            true
+        })
+    }
+}

@@ -1,0 +1,23 @@
+//! Frees the buffers of a link on which no edits travel. The peer notices nothing.
+
+use super::pack::Packer;
+use super::{FrameReader, FrameWriter};
+
+impl FrameWriter {
+    pub(crate) fn shrink(&mut self) {
+        self.packer.iter_mut().for_each(Packer::forget);
+    }
+}
+
+impl FrameReader {
+    /// The peer may still refer to the bytes that it has packed last, so those stay.
+    pub(crate) fn shrink(&mut self) {
+        self.past.shrink();
+        self.parts.shrink_to_fit();
+    }
+
+    #[cfg(feature = "relay")]
+    pub(crate) fn past_bytes(&self) -> usize {
+        self.past.len()
+    }
+}

@@ -1,0 +1,72 @@
+// Documents that sleep while their clients stay connected.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { makeRelay } from "../browser/relay.mjs";
+import { sleep, until } from "../wait.mjs";
+import { crdt, enter, newest, put, visit } from "./help.mjs";
+import { serveMetrics } from "./metrics.mjs";
+
+const LONG_TEXT = "a".repeat(50_000);
+
+async function start(context, settings) {
+  const relay = await makeRelay(`log.level = "error"\n${settings}\n[api]\n`);
+  context.after(relay.stop);
+  const metric = await serveMetrics(relay);
+  await relay.start();
+  const asleep = (count) => until(async () => (await metric("crdt_relay_documents_asleep")) === count, `${count} documents sleep`);
+  const ask = (path, options) => fetch(`${relay.url.replace("ws", "http")}/v1/documents/${path}`, options).then((answer) => answer.json());
+  return { relay, metric, asleep, ask };
+}
+
+test("presence passes through a sleeping document without waking it", async (context) => {
+  const { relay, metric, asleep } = await start(context, "document_sleep_ms = 1_000");
+  const [one, other] = [enter(context, relay, "a"), enter(context, relay, "a")];
+  const [mine, theirs] = [one, other].map((doc) => crdt.openPresence(doc));
+  await put(one, "text", LONG_TEXT);
+  await until(() => other.root.map.get("text") === LONG_TEXT);
+  await asleep(1);
+  const woken = await metric("crdt_relay_documents_woken_total");
+  for (const at of [1, 2, 3]) {
+    mine.set({ at });
+    await until(() => JSON.stringify(theirs.snapshot()).includes(`"at":${at}`));
+  }
+  await sleep(200);
+  assert.deepEqual([await metric("crdt_relay_documents_asleep"), await metric("crdt_relay_documents_woken_total")], [1, woken]);
+  await until(async () => (await metric("crdt_relay_documents_memory_bytes")) < 25_000, "it weighs less than its data");
+});
+
+test("whoever needs the data of a sleeping document gets all of it, also after a shutdown", async (context) => {
+  const { relay, asleep, ask } = await start(context, "document_sleep_ms = 50\n[versions]");
+  const [one, other] = [enter(context, relay, "a"), enter(context, relay, "a")];
+  const data = { text: LONG_TEXT };
+  await put(one, "text", LONG_TEXT);
+  const patch = (key) => ({ method: "PATCH", headers: { "content-type": "application/json" }, body: JSON.stringify({ schema: { map: "lwwMap" }, ops: [{ op: "set", path: ["map", key], value: key }] }) });
+  const needs = {
+    edit: (key) => put(one, key, (data[key] = key)),
+    patch: (key) => ask("a", patch((data[key] = key))),
+    read: async () => assert.deepEqual((await ask("a")).data.map, data),
+    level: async () => assert.deepEqual(await newest(other), data),
+    newcomer: async () => assert.deepEqual(await visit(relay, "a"), data),
+  };
+  for (const [name, need] of Object.entries(needs)) {
+    await asleep(1);
+    await need(name);
+    await until(() => [one, other].every((doc) => doc.root.map.size === Object.keys(data).length), `all have the data after: ${name}`);
+  }
+  await asleep(1);
+  await Promise.all([one.dispose(), other.dispose()]);
+  await relay.kill("SIGTERM");
+  await relay.start();
+  assert.deepEqual(await visit(relay, "a"), data);
+});
+
+test("above the bound on memory, documents with clients sleep early, as many as it takes", async (context) => {
+  const { relay, metric } = await start(context, "document_sleep_ms = 0\ndocuments_memory_bytes = 1_000_000");
+  const docs = Array.from({ length: 6 }, (_, at) => enter(context, relay, `document ${at}`));
+  for (const doc of docs) await put(doc, "text", LONG_TEXT.repeat(3));
+  const isWithin = async () => (await metric("crdt_relay_documents_asleep")) > 0 && (await metric("crdt_relay_documents_memory_bytes")) <= 1_000_000;
+  await until(isWithin, "the documents fit the bound");
+  assert.ok((await metric("crdt_relay_documents_asleep")) < docs.length);
+  await Promise.all(docs.map((doc) => put(doc, "more", 1)));
+});
