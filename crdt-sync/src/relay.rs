@@ -43,6 +43,7 @@
 //! | `crdt_relay_complete`, `crdt_relay_documents_missing`, `crdt_relay_voters_voting` | gauge, with peers | |
 //! | `crdt_relay_leases` | gauge: the relays that share the database | |
 //! | `crdt_relay_store_seconds`, `crdt_relay_request_seconds` | histogram: until a write is durable; until a request is answered | |
+//! | `crdt_relay_store_duration_seconds`, `crdt_relay_request_duration_seconds` | histogram: the same times. `crdt-relay` exports these with buckets, and all others as summaries | |
 //! | `crdt_relay_documents_copied`, `crdt_relay_leases_lost` | counter | |
 //! | `crdt_relay_entered` | counter | `access`: read, write |
 //! | `crdt_relay_refused` | counter | `reason` |

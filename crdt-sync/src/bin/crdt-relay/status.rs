@@ -14,7 +14,7 @@ use axum::Router;
 use axum::http::{StatusCode, Uri, header};
 use axum::routing::get;
 use crdt_sync::relay::{ClusterHealth, Relay};
-use metrics_exporter_prometheus::{BuildError, PrometheusBuilder, PrometheusHandle};
+use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
 use tokio::net::TcpListener;
 use tokio::time::interval;
 
@@ -22,14 +22,17 @@ use tokio::time::interval;
 /// opened.
 const UPKEEP_EVERY: Duration = Duration::from_secs(5);
 
-/// The upper bounds of all histograms. Without any, the recorder would write summaries, which can't be added across relays.
+/// Metrics whose names end so get buckets, which can be added across relays. Other times are summaries with quantiles.
+const WITH_BUCKETS: &str = "_duration_seconds";
 const BUCKETS_SECONDS: [f64; 16] =
     [0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0];
 
 /// Records all numbers from now on.
 pub(crate) fn record() -> Result<PrometheusHandle, BuildError> {
-    let numbers =
-        PrometheusBuilder::new().with_recommended_naming(true).set_buckets(&BUCKETS_SECONDS)?.install_recorder()?;
+    let numbers = PrometheusBuilder::new()
+        .with_recommended_naming(true)
+        .set_buckets_for_metric(Matcher::Suffix(WITH_BUCKETS.to_owned()), &BUCKETS_SECONDS)?
+        .install_recorder()?;
     let kept = numbers.clone();
     tokio::spawn(async move {
         let mut tick = interval(UPKEEP_EVERY);

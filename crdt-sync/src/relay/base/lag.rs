@@ -32,7 +32,7 @@ impl Lag {
     pub(crate) fn of(&self, done: Done<()>) -> Done<()> {
         let (timer, start) = (self.start(), Instant::now());
         Box::new(move |outcome| {
-            metrics::histogram!("crdt_relay_store_seconds").record(start.elapsed());
+            super::metrics::record_store(start.elapsed());
             drop(timer);
             done(outcome);
         })

@@ -1,5 +1,7 @@
 //! The metrics of the relay.
 
+use std::time::Duration;
+
 use metrics::{Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge, histogram};
 
 /// Each reason for a refusal, as its label.
@@ -10,6 +12,17 @@ const STATUSES: &str = "200 204 304 400 401 403 404 405 408 409 410 412 413 415 
 
 pub(crate) fn count_refused(reason: &'static str) {
     counter!("crdt_relay_refused", "reason" => reason).increment(1);
+}
+
+/// Each latency has two names, as Prometheus gives a name one type. The program exports one as a summary, and one with buckets.
+pub(crate) fn record_store(time: Duration) {
+    histogram!("crdt_relay_store_seconds").record(time);
+    histogram!("crdt_relay_store_duration_seconds").record(time);
+}
+
+pub(crate) fn record_request(time: Duration) {
+    histogram!("crdt_relay_request_seconds").record(time);
+    histogram!("crdt_relay_request_duration_seconds").record(time);
 }
 
 pub(crate) fn report_memory(usage: &super::budget::Usage) {
@@ -45,12 +58,18 @@ pub(crate) fn register() {
     for name in ["limit", "account", "used"] {
         gauge!(format!("crdt_relay_memory_{name}_bytes")).increment(0);
     }
-    let _ = (histogram!("crdt_relay_store_seconds"), histogram!("crdt_relay_request_seconds"));
+    for name in ["store", "store_duration", "request", "request_duration"] {
+        let _ = histogram!(format!("crdt_relay_{name}_seconds"));
+    }
 }
 
 fn describe() {
-    describe_histogram!("crdt_relay_store_seconds", Unit::Seconds, "The time until a write is durable.");
-    describe_histogram!("crdt_relay_request_seconds", Unit::Seconds, "The time until an HTTP request is answered.");
+    for name in ["crdt_relay_store_seconds", "crdt_relay_store_duration_seconds"] {
+        describe_histogram!(name, Unit::Seconds, "The time until a write is durable.");
+    }
+    for name in ["crdt_relay_request_seconds", "crdt_relay_request_duration_seconds"] {
+        describe_histogram!(name, Unit::Seconds, "The time until an HTTP request is answered.");
+    }
     describe_gauge!("crdt_relay_leases", Unit::Count, "Relays that have a lease in the database.");
     describe_counter!("crdt_relay_leases_lost", Unit::Count, "Leases that this relay has lost.");
     describe_gauge!("crdt_relay_connections", Unit::Count, "Open connections.");

@@ -66,7 +66,7 @@ impl Api {
                 return pending().boxed();
             }
             let start = Instant::now();
-            let answered = move |_: &_| metrics::histogram!("crdt_relay_request_seconds").record(start.elapsed());
+            let answered = move |_: &_| crate::relay::base::metrics::record_request(start.elapsed());
             self.respond(request, permit, peer).inspect(answered).map(Ok::<_, Infallible>).boxed()
         });
         let mut connection = http1::Builder::new()

@@ -101,11 +101,17 @@ test("a body may begin with a byte order mark", async (context) => {
   assert.equal((await relay.get("a")).data.n, 2);
 });
 
-test("latencies have buckets, which can be added across relays", async (context) => {
+test("latencies have quantiles, and buckets that can be added across relays", async (context) => {
   const port = await freePort();
   const relay = await startApi(context, `status = "127.0.0.1:${port}"\n${API}`);
   await relay.count("a");
   const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
-  for (const name of ["store", "request"]) assert.match(metrics, new RegExp(`^crdt_relay_${name}_seconds_bucket{le="60"} [1-9]`, "m"));
-  assert.doesNotMatch(metrics, /^# TYPE .* summary$/m);
+  for (const name of ["crdt_relay_store", "crdt_relay_request"]) {
+    const lines = [`# TYPE ${name}_seconds summary`, `${name}_seconds{quantile="0.99"} [.0]*[1-9]`, `${name}_seconds_count [1-9]`];
+    lines.push(`# TYPE ${name}_duration_seconds histogram`, `${name}_duration_seconds_bucket{le="60"} [1-9]`);
+    for (const line of lines) assert.match(metrics, new RegExp(`^${line}`, "m"));
+  }
+  // Prometheus allows one type for each name.
+  const typed = metrics.match(/^# TYPE \w+/gm);
+  assert.equal(new Set(typed).size, typed.length);
 });
