@@ -10,7 +10,7 @@ use super::claims::Claims;
 use super::content::Content;
 use super::direct::{Added, Moved, Reading};
 use super::files::{self, Files};
-use super::folder::{at, look};
+use super::folder::{Moment, at, look};
 use super::identity::{add_former_stores, all_stores};
 use super::sqlite::file;
 use super::sqlite::tables::Tables;
@@ -132,7 +132,7 @@ impl RelayConfig {
     fn copy_beside(&self, to: &Path) -> Result<(Unnamed, BackedUp), StorageError> {
         let store = self.store();
         if to.exists() {
-            return Err(at(to)(io::Error::from(io::ErrorKind::AlreadyExists)));
+            return Err(at(to)(io::Error::new(io::ErrorKind::AlreadyExists, "a backup overwrites no file")));
         }
         let made = file::make(to, &self.data, |connection| {
             let (mut backup, mut unread, mut damaged_versions) =
@@ -183,7 +183,7 @@ impl RelayConfig {
     /// If the backup is damaged or lacks that document, or the store can't be written. Each document is restored whole or not at
     /// all, so you can call this again. A damaged one does not stop the others.
     pub fn restore(&self, from: impl AsRef<Path>, only: Option<&str>) -> Result<Restored, StorageError> {
-        look(from.as_ref(), |backup| {
+        read_backup(from.as_ref(), |backup| {
             let read = |document| Moved::read(backup, document);
             if let Some(called) = only {
                 return self.add_documents(&[find(backup, called)?], &[], read);
@@ -205,7 +205,7 @@ impl RelayConfig {
     /// # Errors
     /// If the backup is damaged, the store can't be written, or a relay has such a document open. You can call this again.
     pub fn restore_deletions(&self, from: impl AsRef<Path>) -> Result<usize, StorageError> {
-        let tombstones = look(from.as_ref(), |backup| Ok(backup.tombstones()?))?;
+        let tombstones = read_backup(from.as_ref(), |backup| Ok(backup.tombstones()?))?;
         let deleted = BTreeSet::from_iter(&tombstones);
         let revived = || {
             let kept = self.kept().map_err(at(&self.data))?;
@@ -229,7 +229,7 @@ impl RelayConfig {
     /// under its own id: it would take those edits in the copy for a sign that it has lost its store.
     pub fn restore_as(&self, from: impl AsRef<Path>, document: &str, name: &str) -> Result<Restored, StorageError> {
         let refuse = |why: &str| Err(io::Error::new(io::ErrorKind::InvalidInput, why).into());
-        look(from.as_ref(), |backup| {
+        read_backup(from.as_ref(), |backup| {
             let (original, copy) = (find(backup, document)?, ScopeId::named(name));
             if name.is_empty() || copy == original {
                 return refuse("the copy needs a name of its own");
@@ -300,6 +300,19 @@ impl RelayConfig {
         let path = file::path_in(&self.data);
         rebuild(&path).map(Some).map_err(at(&path))
     }
+}
+
+/// Reads a backup. A rebuild can't mend one, so its damage gets other advice than that of a store.
+fn read_backup<R>(path: &Path, f: impl FnOnce(&Moment<'_>) -> Result<R, StorageError>) -> Result<R, StorageError> {
+    look(path, f).map_err(|error| {
+        let what = match error.fault() {
+            StorageFault::Damaged(text) if error.path() == Some(path) => text.strip_suffix(file::REBUILD_ADVICE),
+            _ => None,
+        };
+        let text =
+            what.map(|what| format!("{what}; this backup is cut short or damaged: copy it again, or use another one"));
+        text.map_or(error, |text| at(path)(StorageFault::Damaged(text)))
+    })
 }
 
 /// The document with this name or id.

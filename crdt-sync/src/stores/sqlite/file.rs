@@ -248,9 +248,12 @@ pub(crate) fn lock(path: &Path) -> Stored<Lock> {
     }
 }
 
+/// Ends the text of a [`broken`] store.
+pub(crate) const REBUILD_ADVICE: &str = "; stop the relay, and run `crdt-relay documents rebuild`";
+
 /// Damage that is not of one document.
 pub(super) fn broken(what: impl std::fmt::Display) -> StorageFault {
-    StorageFault::Damaged(format!("{what}; stop the relay, and run `crdt-relay documents rebuild`"))
+    StorageFault::Damaged(format!("{what}{REBUILD_ADVICE}"))
 }
 
 /// This is no `From`, which would make the version of rusqlite a part of the public API.

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { appendFileSync, chmodSync, chownSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { appendFileSync, chmodSync, chownSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { t } from "crdt-wasm";
@@ -103,6 +103,19 @@ test("other users can read neither the data folder, nor a backup or an export", 
   const files = [...filesIn(relay.file("data")), relay.file("backup"), relay.file("export")];
   assert.ok(files.length > 8);
   assert.deepEqual(files.filter((file) => statSync(file).mode & 0o077), []);
+});
+
+test("a backup overwrites no file, and one that was cut short is named as the trouble", async (context) => {
+  const relay = await startApi(context, API, EMBEDDED);
+  const backup = relay.file("backup");
+  await relay.count("a");
+  done(relay.documents("backup", backup));
+  assert.match(relay.documents("backup", backup).stderr, /backup exists already.*choose another name/);
+  truncateSync(backup, statSync(backup).size / 2);
+  for (const more of [[], ["a", "--as", "b"], ["--deletions"]]) {
+    const { status, stderr } = relay.documents("restore", backup, ...more);
+    assert.deepEqual([status, /this backup is cut short/.test(stderr), /rebuild/.test(stderr)], [1, true, false], stderr);
+  }
 });
 
 test("what root makes for a data folder belongs to the owner of that", { skip: process.getuid() !== 0 }, async (context) => {
