@@ -335,11 +335,11 @@ impl Relay {
         self.cluster.ready().await
     }
 
-    /// What has stopped until an operator acts, although the relay may be [ready](Self::ready): commits, webhooks, or the way
-    /// from other relays to this one.
+    /// What has stopped until an operator acts, although the relay may be [ready](Self::ready): commits, webhooks, the way
+    /// from other relays to this one, the exchange through NATS, or work that lacks memory.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        self.cluster.raised.all()
+        self.cluster.outages()
     }
 
     /// Whether this relay is complete, and has a quorum. `None` unless it [serves](Self::serve) with peers.

@@ -126,13 +126,18 @@ impl Cluster {
         (abstention::reason(mandate), mandate == Some(Mandate::Free))
     }
 
-    /// What does not stop this relay, but needs its operator.
+    /// What has stopped or is refused, although this relay may be ready. It does not wait for the store.
+    pub(crate) fn outages(&self) -> Vec<String> {
+        self.engine.warning().into_iter().chain(self.raised.all()).chain(self.documents.admission.warnings()).collect()
+    }
+
+    /// What needs this relay's operator, beside its [outages](Self::outages).
     pub(crate) async fn warnings(&self) -> Vec<String> {
         let is_full = self.documents.repository.run(Repository::is_full).await.unwrap_or(false);
         let full = is_full.then(|| CloseReason::STORE_FULL.to_string());
         let unreachable =
             self.peers.failed_lately().into_iter().map(|address| format!("the relay at {address} was out of reach"));
-        full.into_iter().chain(unreachable).chain(self.engine.warning()).chain(self.raised.all()).collect()
+        full.into_iter().chain(unreachable).collect()
     }
 
     /// Why this relay can't serve clients.

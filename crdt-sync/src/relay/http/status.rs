@@ -85,7 +85,7 @@ impl Api {
             asked.unwrap_or_else(|_| (Some("the store does not answer".to_owned()), None, Vec::new()));
         json!({
             "problem": problem,
-            "warnings": ([warnings, self.documents.admission.warnings()].concat()),
+            "warnings": ([warnings, self.cluster.outages()].concat()),
             "memory": self.documents.budget.usage(),
             "refused": self.clients.refusals(),
             "connections": self.cluster.clients_among(self.clients.connections()),

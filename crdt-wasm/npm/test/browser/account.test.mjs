@@ -8,6 +8,7 @@ import { createDoc, t } from "crdt-wasm";
 
 import { until } from "../wait.mjs";
 import { API, makeApi, startApi } from "./http.mjs";
+import { freePort } from "./relay.mjs";
 
 const [SMALL, LARGE] = [96 << 20, 2 ** 31];
 const SCHEMA = { photos: t.lwwMap() };
@@ -97,7 +98,8 @@ test("documents with clients fill the account, and a further one waits for one o
 });
 
 test("a stored document that is too large is refused, and can be listed, exported, backed up and deleted", async (context) => {
-  const relay = await startApi(context, settings(LARGE), { embedded: true });
+  const address = `127.0.0.1:${await freePort()}`;
+  const relay = await startApi(context, settings(LARGE, `status = "${address}"`), { embedded: true });
   await fill(relay, "album", 80);
   await relay.count("other");
   await setLimit(relay, SMALL);
@@ -109,6 +111,7 @@ test("a stored document that is too large is refused, and can be listed, exporte
   await until(() => /too large/.test(doc.status.snapshot().reason), "a client is told why");
   assert.notEqual(doc.status.snapshot().server, "synced");
   assert.match((await relay.call("GET", "status")).warnings.join(), /too large/);
+  assert.match(await (await fetch(`http://${address}/readyz`)).text(), /^ready\nwarning: .*too large/);
   assert.deepEqual([(await relay.get("other")).status, await relay.names()], [200, ["album", "other"]]);
 
   writeFileSync(relay.file("backup"), (await relay.call("GET", "backup")).bytes);
