@@ -544,7 +544,11 @@ impl Table {
             // Its store failed, or somebody who was in it has closed it. What was durable is opened anew.
             drop(end(gone).await);
         }
-        let Some(room) = self.room().await else { return Ok(None) };
+        let Some(room) = self.room().await else {
+            // An earlier lack of memory is not the reason for this refusal.
+            self.admission.get().iter().for_each(|admission| admission.forget(scope));
+            return Ok(None);
+        };
         let _loading = match self.admission.get() {
             Some(admission) => match admission.admit(scope, since).await? {
                 None => return Ok(None),

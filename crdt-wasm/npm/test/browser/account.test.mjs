@@ -115,7 +115,7 @@ test("a stored document that is too large is refused, and can be listed, exporte
   assert.deepEqual([(await relay.get("other")).status, await relay.names()], [200, ["album", "other"]]);
 
   writeFileSync(relay.file("backup"), (await relay.call("GET", "backup")).bytes);
-  const restored = await makeApi(context, API, { embedded: true });
+  const restored = await makeApi(context, settings(SMALL, "documents_open_max = 1"), { embedded: true });
   assert.equal(restored.documents("restore", relay.file("backup")).status, 0);
   for (const source of [relay, restored]) {
     assert.equal(source.documents("export", "album", source.file("export")).status, 0);
@@ -125,6 +125,13 @@ test("a stored document that is too large is refused, and can be listed, exporte
     copy.dispose();
   }
   assert.deepEqual([(await relay.delete("album")).status, (await relay.call("GET", "status")).warnings], [204, []]);
+
+  // Each refusal names its own reason.
+  await restored.start();
+  assert.equal((await restored.get("album")).code, "memory_limit");
+  const other = restored.client("other", { n: t.counter() });
+  await until(() => other.doc.status.snapshot().server === "synced", "a client takes the only place");
+  assert.equal((await restored.get("album")).code, "full");
 });
 
 test("work on versions is done if it fits, and is refused with the reason if it never can", async (context) => {
