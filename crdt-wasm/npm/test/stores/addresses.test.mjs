@@ -97,7 +97,7 @@ const verify = (mode, root, host = "db.test") => `hostaddr=127.0.0.1 port=${serv
 
 // The certificate, who is trusted, and whether `verify-ca` and `verify-full` take it. Further hosts follow with their verdicts.
 for (const [at, [title, made, root, isSigned, isNamed, hosts = {}]] of [
-  ["version 3", { by: "root", extensions: NAMED }, "root", true, true, { "DB.test": true, "other.test": false, "127.0.0.1": false }],
+  ["version 3", { by: "middle", extensions: `${NAMED}\nkeyUsage = digitalSignature` }, "root", true, true, { "DB.test": true, "other.test": false, "127.0.0.1": false }],
   ["version 1, self-signed", { key: "rsa:2048" }, "itself", true, true, { "other.test": false }],
   ["version 1, by an authority", { by: "root" }, "root", true, true],
   ["version 1, by an intermediate", { by: "middle" }, "root", true, true],
@@ -115,6 +115,8 @@ for (const [at, [title, made, root, isSigned, isNamed, hosts = {}]] of [
   ["version 1, below too many intermediates", { by: "too-deep" }, "root", false, false],
   ["version 1, by an intermediate that may not sign", { by: "mute" }, "root", false, false],
   ["version 1, by an expired intermediate", { by: "stale" }, "root", false, false],
+  ["version 3, by an intermediate that may not sign", { by: "mute", extensions: NAMED }, "root", false, false],
+  ["a key that only signs certificates", { extensions: `${AUTHORITY}\nkeyUsage = keyCertSign` }, "itself", false, false],
   ["expired", { by: "root", days: -1 }, "root", false, false],
   ["an authority for clients", { extensions: `${AUTHORITY}\nextendedKeyUsage = clientAuth` }, "itself", false, false],
   ["an authority with an unknown critical extension", { extensions: `${AUTHORITY}\n1.2.3.4 = critical,ASN1:NULL` }, "itself", false, false],

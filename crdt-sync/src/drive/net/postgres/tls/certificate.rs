@@ -19,8 +19,10 @@ const BASIC_CONSTRAINTS: &[u8] = &[0x55, 29, 19];
 const NAME_CONSTRAINTS: &[u8] = &[0x55, 29, 30];
 const EXTENDED_KEY_USAGE: &[u8] = &[0x55, 29, 37];
 const SERVER_AUTH: &[u8] = &[0x2b, 6, 1, 5, 5, 7, 3, 1];
-/// The bit of `keyUsage`.
+/// The bit of `keyUsage` that an issuer needs.
 const SIGNS_CERTIFICATES: u8 = 0x04;
+/// A server needs one of `digitalSignature`, `keyEncipherment` and `keyAgreement`.
+const MAKES_HANDSHAKES: u8 = 0x80 | 0x20 | 0x08;
 
 #[derive(Default)]
 pub(super) struct Certificate<'a> {
@@ -43,6 +45,7 @@ pub(super) struct Certificate<'a> {
     /// How many other authorities may stand between this one and a server.
     pub(super) path_length_max: Option<u8>,
     pub(super) is_not_for_signing: bool,
+    pub(super) is_not_for_handshakes: bool,
     pub(super) is_not_for_servers: bool,
     pub(super) has_name_constraints: bool,
     pub(super) has_unknown_critical_extension: bool,
@@ -87,7 +90,11 @@ impl<'a> Certificate<'a> {
         let (id, is_critical) = (extension.take(OBJECT_ID)?, is_set(extension.take(BOOLEAN)));
         let mut value = extension.enter(OCTET_STRING)?;
         match id {
-            KEY_USAGE => self.is_not_for_signing = value.take(BIT_STRING)?.get(1)? & SIGNS_CERTIFICATES == 0,
+            KEY_USAGE => {
+                let usages = *value.take(BIT_STRING)?.get(1)?;
+                self.is_not_for_signing = usages & SIGNS_CERTIFICATES == 0;
+                self.is_not_for_handshakes = usages & MAKES_HANDSHAKES == 0;
+            }
             ALTERNATIVE_NAMES => {
                 let mut names = value.enter(SEQUENCE)?;
                 while !names.0.is_empty() {

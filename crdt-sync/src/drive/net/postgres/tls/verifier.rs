@@ -108,9 +108,15 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<ServerCertVerified, Error> {
         let Some(roots) = &self.roots else { return Ok(ServerCertVerified::assertion()) };
         let (server, chain) = (parse(certificate)?, Vec::from_iter(intermediates.iter().flat_map(parse)));
+        // webpki does not read `keyUsage`, neither of a server nor of an issuer.
+        if server.is_not_for_handshakes {
+            return Err(CertificateError::InvalidPurpose.into());
+        }
         if server.is_version_3 && !server.is_authority {
             let (parsed, known) = (certificate.try_into()?, self.algorithms.all);
-            verify_server_cert_signed_by_trust_anchor(&parsed, roots, intermediates, now, known)?;
+            let mut issuers = intermediates.to_vec();
+            issuers.retain(|issuer| parse(issuer).is_ok_and(|issuer| !issuer.is_not_for_signing));
+            verify_server_cert_signed_by_trust_anchor(&parsed, roots, &issuers, now, known)?;
         } else {
             self.check_chain(&server, &chain, roots, now)?;
         }
