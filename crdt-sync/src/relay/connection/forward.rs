@@ -1,6 +1,5 @@
 //! Clients whose document another relay owns.
 
-use std::future::ready;
 use std::net::IpAddr;
 
 use futures_util::{SinkExt as _, StreamExt as _};
@@ -8,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::Message;
 
+use super::intake::LINK_BYTES;
 use super::throttle::Backlog;
 use super::{Connection, Connections};
 use crate::drive::net::websocket::Link;
@@ -15,7 +15,7 @@ use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN};
 use crate::relay::auth::access::{Access, Pass};
 use crate::relay::auth::clients::ConnectionPermit;
 use crate::relay::auth::settings::Settings;
-use crate::relay::base::budget::Budget;
+use crate::relay::base::budget::{Budget, guarded};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::cluster::owner::{ToOwner, read_json, send_json};
 use crate::relay::documents::open::Who;
@@ -106,6 +106,10 @@ pub(super) async fn carry(
     budget: &Budget,
     client: &mut Link,
 ) -> Option<CloseReason> {
+    let _link = match budget.hold_for_connection(LINK_BYTES).await {
+        Ok(holding) => holding,
+        Err(shortage) => return Some(shortage.into()),
+    };
     let Connection { ref pass, address, .. } = *connection;
     let introduction = Introduction {
         address,
@@ -123,11 +127,25 @@ pub(super) async fn carry(
     metrics::counter!("crdt_relay_forwarded").increment(1);
     info!(owner = owner.member.address, "client forwarded");
     send_json(&mut owner.channel, &introduction).await;
-    let ((mut to_client, from_client), (to_owner, mut from_owner)) = (client.split(), owner.channel.split());
-    // The end of this stream closes the channel, after the client's last edits.
-    let frames = from_client
-        .take_while(|message| ready(message.as_ref().is_ok_and(|message| !message.is_close())))
-        .filter(|message| ready(matches!(message, Ok(Message::Binary(_) | Message::Text(_)))));
+    let ((mut to_client, mut from_client), (mut to_owner, mut from_owner)) = (client.split(), owner.channel.split());
+    let up = async {
+        while let Some(Ok(message)) = from_client.next().await {
+            let message = match message {
+                // It must not take the memory for work: two relays could each fill theirs with frames that the other can't read.
+                Message::Binary(frame) => match budget.hold_for_connection(frame.len()).await {
+                    Ok(holding) => Message::Binary(guarded(frame, holding)),
+                    Err(shortage) => return Some(CloseReason::from(shortage)),
+                },
+                text @ Message::Text(_) => text,
+                Message::Close(_) => break,
+                _ => continue,
+            };
+            to_owner.send(message).await.ok()?;
+        }
+        // The channel closes after the client's last edits.
+        let _ = to_owner.close().await;
+        None
+    };
     let backlog = Backlog::new(budget);
     let down = async {
         while let Some(Ok(message)) = from_owner.next().await {
@@ -143,7 +161,7 @@ pub(super) async fn carry(
         Some(CloseReason::MOVED)
     };
     tokio::select! {
-        _ = frames.forward(to_owner) => None,
+        reason = up => reason,
         reason = down => reason,
         reason = backlog.evicted() => Some(reason),
         () = owner.member.gone() => Some(CloseReason::MOVED),

@@ -16,7 +16,7 @@ use crate::relay::documents::open::memory::Input;
 use crate::wire::frame::{ENTRIES, may_bring_data, plain_len};
 
 /// About what an idle link takes, with its socket.
-const LINK_BYTES: usize = 28 << 10;
+pub(super) const LINK_BYTES: usize = 28 << 10;
 /// A link asks for room after so many bytes of data. So typing hardly touches the account, and small deletions always pass.
 const UNCOUNTED_BYTES_MAX: usize = 8 << 10;
 /// Data takes so many times its bytes on the network at most.

@@ -49,6 +49,12 @@ test("HTTP requests reach the owner through any relay, and a key counts once aft
   for (const key of ["one", "two", "three"]) await put(doc, key, long);
   assert.equal((await other.count("a", keyed("once"))).replayed, false);
   assert.deepEqual((await other.get("a", { query: { level: "linearizable" } })).data, { n: 1, map: { one: long, two: long, three: long } });
+  const resident = async () => (await other.call("GET", "status")).memory.resident_bytes;
+  const forwarded = enter(context, other, "a");
+  await put(forwarded, "one", long);
+  assert.ok((await resident()) > 0, "a forwarded link counts in the account");
+  await forwarded.dispose();
+  await until(async () => (await resident()) === 0, "the link's memory has come back");
   await owner.kill();
   await until(async () => (await other.count("a", keyed("once"))).replayed);
   assert.equal((await other.get("a")).data.n, 1);
