@@ -1,0 +1,91 @@
+//! Reserves memory for each page of a log before its document merges it.
+//!
+//! While the account has no room, the document reads no further. The log keeps the rest.
+
+use futures_util::{StreamExt as _, stream};
+
+use crate::drive::engine::{Engine, Pages, Reply};
+use crate::relay::base::budget::{Budget, Reservation};
+use crate::terms::ScopeId;
+
+/// Merging a message takes so many times its bytes at most, as for a frame.
+const BYTES_PER_MESSAGE_BYTE: usize = 64;
+
+/// An engine whose pages count in the account.
+pub(super) struct Accounted<E> {
+    pub(super) engine: E,
+    pub(super) budget: Budget,
+}
+
+impl<E: Engine> Engine for Accounted<E> {
+    fn message_bytes_max(&self) -> usize {
+        self.engine.message_bytes_max()
+    }
+
+    fn append(&self, scope: ScopeId, message: Vec<u8>) -> Reply<'_> {
+        self.engine.append(scope, message)
+    }
+
+    fn follow(&self, scope: ScopeId, from: u64) -> Pages<'_> {
+        let start = (self.engine.follow(scope, from), None::<Reservation>);
+        Box::pin(stream::unfold(start, move |(mut pages, merged)| async move {
+            // A ride asks for the next page when it has merged the last one.
+            drop(merged);
+            let page = pages.next().await?;
+            let bytes: usize = page.as_ref().map_or(0, |page| page.messages.iter().map(|(_, bytes)| bytes.len()).sum());
+            let memory =
+                if bytes == 0 { None } else { Some(self.budget.reserve_in_turn(bytes * BYTES_PER_MESSAGE_BYTE).await) };
+            Some((page, (pages, memory)))
+        }))
+    }
+
+    fn trim(&self, scope: ScopeId, through: u64) -> Reply<'_> {
+        self.engine.trim(scope, through)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+
+    use super::*;
+    use crate::drive::engine::Page;
+    use crate::relay::base::memory_limit::MemoryLimit;
+
+    const MESSAGE_BYTES: usize = 1_000;
+
+    struct OnePage;
+
+    impl Engine for OnePage {
+        fn message_bytes_max(&self) -> usize {
+            1_024
+        }
+
+        fn append(&self, _: ScopeId, _: Vec<u8>) -> Reply<'_> {
+            unreachable!("the test only reads")
+        }
+
+        fn follow(&self, _: ScopeId, _: u64) -> Pages<'_> {
+            Box::pin(stream::iter([Ok(Page { messages: vec![(1, vec![0; MESSAGE_BYTES])], is_end: true })]))
+        }
+
+        fn trim(&self, _: ScopeId, _: u64) -> Reply<'_> {
+            unreachable!("the test only reads")
+        }
+    }
+
+    #[tokio::test]
+    async fn a_page_waits_for_room_and_counts_until_the_next_is_asked_for() {
+        let budget = Budget::default();
+        budget.set_limits(MemoryLimit(Some(256 << 20)), None);
+        let engine = Accounted { engine: OnePage, budget: budget.clone() };
+        let mut pages = engine.follow(ScopeId::named("a"), 1);
+        let documents = budget.held(budget.max());
+        assert!(pages.next().now_or_never().is_none());
+        drop(documents);
+        assert!(matches!(pages.next().await, Some(Ok(_))));
+        assert_eq!(budget.usage().used_bytes, MESSAGE_BYTES * BYTES_PER_MESSAGE_BYTE);
+        assert!(pages.next().await.is_none());
+        assert_eq!(budget.usage().used_bytes, 0);
+    }
+}
