@@ -82,10 +82,11 @@ for (const [cause, setting, act] of [
 }
 
 test("a passing 404 of the hook sends nobody away, but a verdict or a lasting one does", async (context) => {
-  let [isDeploying, asked] = [false, 0];
+  let [isDeploying, asked, failsAt] = [false, 0, 0];
   const url = await serve(context, ({ token }, response) => {
     asked += token === "omar";
     if (!isDeploying) return response.end('{"access":"write"}');
+    if (token === "omar" && asked === failsAt) return response.writeHead(503).end();
     response.writeHead(404).end(token === "ines" ? '{"access":"none"}' : "404 page not found");
   });
   const relay = await startApi(context, `${API}[hook]\nurl = "${url}"\n`);
@@ -102,7 +103,13 @@ test("a passing 404 of the hook sends nobody away, but a verdict or a lasting on
   assert.equal((await relay.get("board", { token: "newcomer" })).status, 401);
   omar.doc.root.n.increment(1);
   await until(async () => (await relay.get("board")).data?.n === 1, "the edit of the connected user");
+  // A verdict starts the count anew. Another failure neither does that, nor counts.
+  isDeploying = false;
+  await recheck();
+  const start = asked;
+  [isDeploying, failsAt] = [true, start + 15];
   await until(async () => (await recheck(), state(omar) === "refused"), "a lasting 404 refuses");
+  assert.equal(asked - start, 30 + 3, "30 that pass, the 503, the one that ends the link, and the one that refuses the next");
 });
 
 test("the admin's call and the status reach the other relays, and name one that is silent", async (context) => {
