@@ -44,8 +44,12 @@ pub(crate) fn export(config: &RelayConfig, called: &str, to: &str) -> Outcome {
     // The bytes have no place for it. This is the line that `sha256sum -c` reads.
     let sum: String = digest(&SHA256, &bytes).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
     let name = Path::new(to).file_name().unwrap_or_default().display();
-    std::fs::write(format!("{to}.sha256"), format!("{sum}  {name}\n"))
-        .map_err(|error| format!("{to}.sha256: {error}"))?;
+    let sum_path = format!("{to}.sha256");
+    // An old one could be a link to any file of the system.
+    let _ = std::fs::remove_file(&sum_path);
+    std::fs::File::create_new(&sum_path)
+        .and_then(|mut file| writeln!(file, "{sum}  {name}"))
+        .map_err(|error| format!("{sum_path}: {error}"))?;
     say!("{} bytes written to {to}", bytes.len())?;
     Ok(())
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { appendFileSync, chmodSync, chownSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { appendFileSync, chmodSync, chownSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { t } from "crdt-wasm";
@@ -142,6 +142,31 @@ test("what root makes for a data folder belongs to the owner of that", { skip: p
     assert.ok(filesIn(data).length > 7);
     assert.deepEqual(filesIn(data).filter((file) => !isUsable(statSync(file))), []);
   }
+});
+
+test("neither a command nor a start writes through a link in the data folder", async (context) => {
+  const relay = await startApi(context, API, EMBEDDED);
+  const [foreign, missing, backup] = ["foreign", "missing", "backup"].map(relay.file);
+  await relay.count("a");
+  await relay.kill("SIGTERM");
+  done(relay.documents("backup", backup));
+  writeFileSync(foreign, "not the relay's");
+  const about = () => [readFileSync(foreign, "utf8").slice(0, 100), statSync(foreign).uid, statSync(foreign).mode, existsSync(missing)];
+  const before = about();
+  symlinkSync(foreign, relay.file("data/export.sha256"));
+  done(relay.documents("export", "a", relay.file("data/export")));
+  if (process.getuid() === 0) for (const file of filesIn(relay.file("data"))) chownSync(file, SERVICE, SERVICE);
+  for (const target of [missing, foreign]) {
+    for (const name of ["lock", "reserve", "marker"].map((suffix) => relay.file(`data/documents.sqlite.${suffix}`))) {
+      rmSync(name, { force: true });
+      symlinkSync(target, name);
+    }
+    for (const words of [["delete", "a"], ["restore", backup], ["check"]]) relay.documents(...words);
+    assert.deepEqual(about(), before);
+  }
+  await relay.start();
+  assert.equal((await relay.count("a")).status, 200);
+  assert.deepEqual(about(), before);
 });
 
 test("a full disk is freed by HTTP and by command, again and again", async (context) => {
