@@ -442,7 +442,7 @@ mod tests {
     use crate::replica::Replica;
     use crate::storage::{Loaded, MemoryStorage, Storage};
     use crate::terms::{Config, Now, ScopeId};
-    use crdt_core::{Causal, Counter, DotStore, OrMap, OrSet, Text, Value};
+    use crdt_core::{Causal, Counter, DotStore, List, MvRegister, OrMap, OrSet, Text, Value};
 
     const NOW: Now = Now { steady: crate::terms::Steady(0), wall: crate::terms::Wall(1_780_000_000_000) };
 
@@ -542,6 +542,28 @@ mod tests {
             assert!(copied.get() <= 2 * 64_000 + 100, "{} entries were copied", copied.get());
             assert!(rows.put.len() >= 16, "{} rows", rows.put.len());
         }
+    }
+
+    /// Cutting in halves would take eleven levels, and copy all items twice at each.
+    #[test]
+    fn a_long_list_of_numbers_is_cut_into_rows_in_few_passes() {
+        type Numbers = List<MvRegister<u64>>;
+        let mut state = Causal::<Numbers>::new();
+        let mut writer = crdt_core::Writer::new(ReplicaId::from_u128(1));
+        let (delta, ()) = state.edit(&mut writer, |list| {
+            for number in 0..22_000_u64 {
+                list.push().write(number);
+            }
+        });
+        let copied = core::cell::Cell::new(0);
+        let copy = |dots: &DotSet| {
+            copied.set(copied.get() + dots.len());
+            state.restrict(dots)
+        };
+        let rows = Rows::of::<Numbers>(&copy, delta.own());
+        assert_eq!(dots_of(&rows.put), *delta.own());
+        let passes = copied.get() / delta.own().len();
+        assert!(passes < 16, "{passes} passes");
     }
 
     /// Each level of the cutting tried a row for each letter.
