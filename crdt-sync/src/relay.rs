@@ -45,6 +45,7 @@
 //! | `crdt_relay_complete`, `crdt_relay_documents_missing`, `crdt_relay_voters_voting` | gauge, with peers | |
 //! | `crdt_relay_leases` | gauge: the relays that share the database | |
 //! | `crdt_relay_store_seconds`, `crdt_relay_request_seconds` | histogram: until a write is durable; until a request is answered | |
+//! | `crdt_relay_store_duration_seconds`, `crdt_relay_request_duration_seconds` | histogram: the same times. `crdt-relay` exports these with buckets, and all others as summaries | |
 //! | `crdt_relay_documents_copied`, `crdt_relay_leases_lost` | counter | |
 //! | `crdt_relay_entered` | counter | `access`: read, write |
 //! | `crdt_relay_refused` | counter | `reason` |
@@ -336,11 +337,11 @@ impl Relay {
         self.cluster.ready().await
     }
 
-    /// What has stopped until an operator acts, although the relay may be [ready](Self::ready): commits, webhooks, or the way
-    /// from other relays to this one.
+    /// What has stopped until an operator acts, although the relay may be [ready](Self::ready): commits, webhooks, the way
+    /// from other relays to this one, the exchange through NATS, or work that lacks memory.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        self.cluster.raised.all()
+        self.cluster.outages()
     }
 
     /// Whether this relay is complete, and has a quorum. `None` unless it [serves](Self::serve) with peers.

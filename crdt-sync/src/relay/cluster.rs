@@ -26,7 +26,7 @@ mod replication;
 mod seats;
 mod voters;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use crdt_core::ReplicaId;
 use tokio::sync::watch;
@@ -74,14 +74,16 @@ impl Cluster {
         let raised = Arc::<Warnings>::default();
         let electorate = Arc::new(Electorate::new(config, shared, Arc::clone(&raised))?);
         let engine = Arc::new(Engine::new(config.engine.as_ref())?);
-        let replicator = Replicator {
+        let replicator = Arc::new(Replicator {
             repository: Arc::clone(&repository),
             peers: Arc::clone(&peers),
             electorate: Arc::clone(&electorate),
             engine: Arc::clone(&engine),
-        };
-        let documents = Documents::new(config, repository, rooms, Arc::new(replicator))
+            budget: OnceLock::new(),
+        });
+        let documents = Documents::new(config, repository, rooms, replicator.clone())
             .map_err(|error| RelayConfigError::File(config.data.clone(), error))?;
+        replicator.budget.get_or_init(|| documents.budget.clone());
         let (to_owners, reachability) = Default::default();
         Ok(Arc::new(Self { documents, peers, engine, raised, electorate, to_owners, reachability, settings, closing }))
     }
@@ -126,13 +128,18 @@ impl Cluster {
         (abstention::reason(mandate), mandate == Some(Mandate::Free))
     }
 
-    /// What does not stop this relay, but needs its operator.
+    /// What has stopped or is refused, although this relay may be ready. It does not wait for the store.
+    pub(crate) fn outages(&self) -> Vec<String> {
+        self.engine.warning().into_iter().chain(self.raised.all()).chain(self.documents.admission.warnings()).collect()
+    }
+
+    /// What needs this relay's operator, beside its [outages](Self::outages).
     pub(crate) async fn warnings(&self) -> Vec<String> {
         let is_full = self.documents.repository.run(Repository::is_full).await.unwrap_or(false);
         let full = is_full.then(|| CloseReason::STORE_FULL.to_string());
         let unreachable =
             self.peers.failed_lately().into_iter().map(|address| format!("the relay at {address} was out of reach"));
-        full.into_iter().chain(unreachable).chain(self.engine.warning()).chain(self.raised.all()).collect()
+        full.into_iter().chain(unreachable).collect()
     }
 
     /// Why this relay can't serve clients.

@@ -8,6 +8,7 @@ import { createDoc, t } from "crdt-wasm";
 
 import { until } from "../wait.mjs";
 import { API, makeApi, startApi } from "./http.mjs";
+import { freePort } from "./relay.mjs";
 
 const [SMALL, LARGE] = [96 << 20, 2 ** 31];
 const SCHEMA = { photos: t.lwwMap() };
@@ -110,7 +111,8 @@ test("more documents with clients than fit sleep in turn, and only busy ones kee
 });
 
 test("a stored document that is too large is refused, and can be listed, exported, backed up and deleted", async (context) => {
-  const relay = await startApi(context, settings(LARGE), { embedded: true });
+  const address = `127.0.0.1:${await freePort()}`;
+  const relay = await startApi(context, settings(LARGE, `status = "${address}"`), { embedded: true });
   await fill(relay, "album", 80);
   await relay.count("other");
   await setLimit(relay, SMALL);
@@ -122,10 +124,11 @@ test("a stored document that is too large is refused, and can be listed, exporte
   await until(() => /too large/.test(doc.status.snapshot().reason), "a client is told why");
   assert.notEqual(doc.status.snapshot().server, "synced");
   assert.match((await relay.call("GET", "status")).warnings.join(), /too large/);
+  assert.match(await (await fetch(`http://${address}/readyz`)).text(), /^ready\nwarning: .*too large/);
   assert.deepEqual([(await relay.get("other")).status, await relay.names()], [200, ["album", "other"]]);
 
   writeFileSync(relay.file("backup"), (await relay.call("GET", "backup")).bytes);
-  const restored = await makeApi(context, API, { embedded: true });
+  const restored = await makeApi(context, settings(SMALL, "documents_open_max = 1"), { embedded: true });
   assert.equal(restored.documents("restore", relay.file("backup")).status, 0);
   for (const source of [relay, restored]) {
     assert.equal(source.documents("export", "album", source.file("export")).status, 0);
@@ -135,6 +138,13 @@ test("a stored document that is too large is refused, and can be listed, exporte
     copy.dispose();
   }
   assert.deepEqual([(await relay.delete("album")).status, (await relay.call("GET", "status")).warnings], [204, []]);
+
+  // Each refusal names its own reason.
+  await restored.start();
+  assert.equal((await restored.get("album")).code, "memory_limit");
+  const other = restored.client("other", { n: t.counter() });
+  await until(() => other.doc.status.snapshot().server === "synced", "a client takes the only place");
+  assert.equal((await restored.get("album")).code, "full");
 });
 
 test("work on versions is done if it fits, and is refused with the reason if it never can", async (context) => {
