@@ -26,7 +26,7 @@ mod replication;
 mod seats;
 mod voters;
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use crdt_core::ReplicaId;
 use tokio::sync::watch;
@@ -74,16 +74,14 @@ impl Cluster {
         let raised = Arc::<Warnings>::default();
         let electorate = Arc::new(Electorate::new(config, shared, Arc::clone(&raised))?);
         let engine = Arc::new(Engine::new(config.engine.as_ref())?);
-        let replicator = Arc::new(Replicator {
+        let replicator = Replicator {
             repository: Arc::clone(&repository),
             peers: Arc::clone(&peers),
             electorate: Arc::clone(&electorate),
             engine: Arc::clone(&engine),
-            budget: OnceLock::new(),
-        });
-        let documents = Documents::new(config, repository, rooms, replicator.clone())
+        };
+        let documents = Documents::new(config, repository, rooms, Arc::new(replicator))
             .map_err(|error| RelayConfigError::File(config.data.clone(), error))?;
-        replicator.budget.get_or_init(|| documents.budget.clone());
         let (to_owners, reachability) = Default::default();
         Ok(Arc::new(Self { documents, peers, engine, raised, electorate, to_owners, reachability, settings, closing }))
     }

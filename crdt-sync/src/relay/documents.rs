@@ -55,8 +55,8 @@ pub(crate) trait Replication: Send + Sync {
     /// Links a document with the same one at each peer, where this relay comes as `who`.
     fn link(&self, document: ScopeId, node: &RelayNode, who: Who) -> Vec<Service>;
 
-    /// Has a document send its edits to an engine, until the result is dropped.
-    fn outbox(&self, node: &RelayNode) -> Option<Box<dyn Outbox>>;
+    /// Has a document send its edits to an engine, and read those of others within its charge, until the result is dropped.
+    fn outbox(&self, node: &RelayNode, charge: &charge::Charge) -> Option<Box<dyn Outbox>>;
 
     /// The store has more of a document that is closed now, or has lost it.
     fn changed(&self, document: ScopeId);

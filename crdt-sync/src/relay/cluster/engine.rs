@@ -15,8 +15,8 @@ use self::accounted::Accounted;
 use crate::drive::core::watch::Watch;
 #[cfg(feature = "engine-nats")]
 use crate::drive::engine::{Nats, Ride, Riding, Status, ride};
-use crate::relay::base::budget::Budget;
 use crate::relay::config::{RelayConfigError, RelayEngine};
+use crate::relay::documents::charge::Charge;
 use crate::relay::documents::{Outbox, RelayNode};
 use crate::terms::ScopeId;
 
@@ -62,9 +62,9 @@ impl Engine {
     }
 
     /// A node that was just opened has no links, so this fails only if its store has. The relay closes such a document.
-    pub(crate) fn ride(&self, node: &RelayNode, budget: &Budget) -> Option<Box<dyn Outbox>> {
+    pub(crate) fn ride(&self, node: &RelayNode, charge: &Charge) -> Option<Box<dyn Outbox>> {
         let (nats, settings) = self.nats.clone()?;
-        let nats = Accounted { engine: nats, budget: budget.clone() };
+        let nats = Accounted { engine: nats, charge: charge.clone() };
         let (document, riding) = (node.core.read(|replica| replica.config().scope), ride(node, nats, settings).ok()?);
         let open = OpenRide { document, riding: Arc::new(riding), rides: Arc::clone(&self.rides) };
         self.rides.update(|all| all.insert(document, Arc::clone(&open.riding)));
@@ -127,7 +127,7 @@ impl Engine {
         Ok(Self::default())
     }
 
-    pub(crate) fn ride(&self, _: &RelayNode, _: &Budget) -> Option<Box<dyn Outbox>> {
+    pub(crate) fn ride(&self, _: &RelayNode, _: &Charge) -> Option<Box<dyn Outbox>> {
         None
     }
 

@@ -1,6 +1,6 @@
 //! What peers, voters and an engine do when a document opens or closes.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 
@@ -8,7 +8,7 @@ use super::engine::Engine;
 use super::peers::{FOR_CLIENTS, FOR_VOTE, Peers};
 use super::voters::Electorate;
 use crate::drive::net::tcp::Service;
-use crate::relay::base::budget::Budget;
+use crate::relay::documents::charge::Charge;
 use crate::relay::documents::open::Who;
 use crate::relay::documents::{Outbox, RelayNode, Replication, Start};
 use crate::relay::storage::repository::Repository;
@@ -19,8 +19,6 @@ pub(super) struct Replicator {
     pub(super) peers: Arc<Peers>,
     pub(super) electorate: Arc<Electorate>,
     pub(super) engine: Arc<Engine>,
-    /// The account of the documents. It is set before the first one opens.
-    pub(super) budget: OnceLock<Budget>,
 }
 
 impl Replication for Replicator {
@@ -42,8 +40,8 @@ impl Replication for Replicator {
         self.peers.link(document, node, if who == Who::Voter { FOR_VOTE } else { FOR_CLIENTS })
     }
 
-    fn outbox(&self, node: &RelayNode) -> Option<Box<dyn Outbox>> {
-        self.engine.ride(node, self.budget.get()?)
+    fn outbox(&self, node: &RelayNode, charge: &Charge) -> Option<Box<dyn Outbox>> {
+        self.engine.ride(node, charge)
     }
 
     fn changed(&self, document: ScopeId) {

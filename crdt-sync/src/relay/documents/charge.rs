@@ -46,12 +46,12 @@ pub(crate) struct Growth {
 }
 
 impl Charge {
-    pub(super) fn attach(&self, budget: &Budget) {
+    pub(crate) fn attach(&self, budget: &Budget) {
         self.0.budget.get_or_init(|| budget.clone());
         self.change(|_| ());
     }
 
-    pub(super) fn budget(&self) -> Option<&Budget> {
+    pub(crate) fn budget(&self) -> Option<&Budget> {
         self.0.budget.get()
     }
 
@@ -66,7 +66,7 @@ impl Charge {
     }
 
     /// Takes the result of a weighing.
-    pub(super) fn settle(&self, weighed: usize, Amount { bytes, entries }: Amount) {
+    pub(crate) fn settle(&self, weighed: usize, Amount { bytes, entries }: Amount) {
         let beyond_letters = bytes.saturating_sub(entries * LETTER_BYTES);
         let staged = bytes + (beyond_letters * (BYTES_PER_WEIGHT - 1)).min(entries * ENTRY_BYTES_MAX);
         self.change(|sizes| *sizes = Sizes { weighed, staged, grown: 0, asleep: None });

@@ -148,12 +148,13 @@ impl Opened {
         room: OwnedSemaphorePermit,
         Table { replication, bytes, admission, sleep_after, .. }: &Table,
     ) -> Self {
+        admission.get().iter().for_each(|admission| statistics.charge.attach(&admission.budget));
         Self {
             loader: Loader::attach(document, &node.core.driver(), admission.get().cloned(), Arc::clone(sleep_after)),
             turns: Arc::new(Semaphore::new(FRAMES_WITH_MEMORY_MAX)),
             weight: Weight { sum: Arc::clone(bytes), bytes: 0 },
             dots: node.core.read(|replica| replica.received().len()),
-            outbox: replication.outbox(&node),
+            outbox: replication.outbox(&node, &statistics.charge),
             document,
             node: Arc::new(node),
             room,
@@ -599,7 +600,6 @@ impl Table {
         let opened = self.opening.run(open).await.map_err(|panic| NodeError::StoreFailed(panic.to_string()))??;
         let Some(node) = opened else { return Ok(None) };
         let opened = place.insert(Opened::new(scope, node, room, self));
-        self.admission.get().iter().for_each(|admission| opened.statistics.charge.attach(&admission.budget));
         Ok(Some(opened.welcome(who, &self.dirty)))
     }
 

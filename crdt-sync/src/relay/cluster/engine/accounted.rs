@@ -1,20 +1,39 @@
 //! Reserves memory for each page of a log before its document merges it.
 //!
-//! While the account has no room, the document reads no further. The log keeps the rest.
+//! While the account has no room, or the document is at its limit, the document reads no further. The log keeps the rest.
+
+use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
 
 use crate::drive::engine::{Engine, Pages, Reply};
-use crate::relay::base::budget::{Budget, Reservation};
+use crate::relay::base::close_reason::CloseReason;
+use crate::relay::documents::charge::{Charge, Growth};
+use crate::relay::documents::open::memory::Input;
 use crate::terms::ScopeId;
 
 /// Merging a message takes so many times its bytes at most, as for a frame.
 const BYTES_PER_MESSAGE_BYTE: usize = 64;
+/// A document at its limit looks so often whether it has shrunk, or the limit was raised.
+const RETRY_EVERY: Duration = Duration::from_secs(1);
 
 /// An engine whose pages count in the account.
 pub(super) struct Accounted<E> {
     pub(super) engine: E,
-    pub(super) budget: Budget,
+    pub(super) charge: Charge,
+}
+
+impl<E> Accounted<E> {
+    async fn room(&self, document: ScopeId, bytes: usize) -> Option<Growth> {
+        let budget = self.charge.budget().filter(|_| bytes > 0)?;
+        if !self.charge.may_grow(Input::FromServer) {
+            warn!(%document, "its edits stay in NATS: {}", CloseReason::MEMORY_LIMIT);
+        }
+        while !self.charge.may_grow(Input::FromServer) {
+            tokio::time::sleep(RETRY_EVERY).await;
+        }
+        Some(self.charge.growth_within(budget.reserve_in_turn(bytes * BYTES_PER_MESSAGE_BYTE).await))
+    }
 }
 
 impl<E: Engine> Engine for Accounted<E> {
@@ -27,15 +46,13 @@ impl<E: Engine> Engine for Accounted<E> {
     }
 
     fn follow(&self, scope: ScopeId, from: u64) -> Pages<'_> {
-        let start = (self.engine.follow(scope, from), None::<Reservation>);
+        let start = (self.engine.follow(scope, from), None::<Growth>);
         Box::pin(stream::unfold(start, move |(mut pages, merged)| async move {
             // A ride asks for the next page when it has merged the last one.
             drop(merged);
             let page = pages.next().await?;
             let bytes: usize = page.as_ref().map_or(0, |page| page.messages.iter().map(|(_, bytes)| bytes.len()).sum());
-            let memory =
-                if bytes == 0 { None } else { Some(self.budget.reserve_in_turn(bytes * BYTES_PER_MESSAGE_BYTE).await) };
-            Some((page, (pages, memory)))
+            Some((page, (pages, self.room(scope, bytes).await)))
         }))
     }
 
@@ -50,7 +67,9 @@ mod tests {
 
     use super::*;
     use crate::drive::engine::Page;
+    use crate::relay::base::budget::Budget;
     use crate::relay::base::memory_limit::MemoryLimit;
+    use crate::repair::Amount;
 
     const MESSAGE_BYTES: usize = 1_000;
 
@@ -75,10 +94,11 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_page_waits_for_room_and_counts_until_the_next_is_asked_for() {
+    async fn a_page_waits_for_room_in_the_account_and_in_its_document_and_is_charged_to_that() {
         let budget = Budget::default();
         budget.set_limits(MemoryLimit(Some(256 << 20)), None);
-        let engine = Accounted { engine: OnePage, budget: budget.clone() };
+        let engine = Accounted { engine: OnePage, charge: Charge::default() };
+        engine.charge.attach(&budget);
         let mut pages = engine.follow(ScopeId::named("a"), 1);
         let documents = budget.held(budget.max());
         assert!(pages.next().now_or_never().is_none());
@@ -86,6 +106,12 @@ mod tests {
         assert!(matches!(pages.next().await, Some(Ok(_))));
         assert_eq!(budget.usage().used_bytes, MESSAGE_BYTES * BYTES_PER_MESSAGE_BYTE);
         assert!(pages.next().await.is_none());
-        assert_eq!(budget.usage().used_bytes, 0);
+        assert_eq!(budget.usage().resident_bytes, MESSAGE_BYTES * BYTES_PER_MESSAGE_BYTE);
+
+        engine.charge.settle(budget.document_max() / 10 * 17, Amount::default());
+        let mut pages = engine.follow(ScopeId::named("a"), 1);
+        assert!(pages.next().now_or_never().is_none());
+        engine.charge.settle(0, Amount::default());
+        assert!(matches!(pages.next().await, Some(Ok(_))));
     }
 }

@@ -48,6 +48,13 @@ impl Input {
     }
 }
 
+impl Charge {
+    /// Whether the document, as it was weighed last, may grow by this.
+    pub(crate) fn may_grow(&self, input: Input) -> bool {
+        self.budget().is_none_or(|budget| input.fits(Sizes { grown: 0, ..self.sizes() }, budget.document_max()))
+    }
+}
+
 impl Guest {
     pub(crate) fn charge(&self) -> &Charge {
         &self.statistics.charge
@@ -59,7 +66,7 @@ impl Guest {
         if !input.fits(self.charge().sizes(), budget.document_max()) {
             self.statistics.weigh_now(&self.node).await;
             // What others have added meanwhile is only an upper bound.
-            if !input.fits(Sizes { grown: 0, ..self.charge().sizes() }, budget.document_max()) {
+            if !self.charge().may_grow(input) {
                 return Err(Shortage::Limit);
             }
         }

@@ -27,7 +27,7 @@ impl Replication for Lone {
         Vec::new()
     }
 
-    fn outbox(&self, _: &RelayNode) -> Option<Box<dyn Outbox>> {
+    fn outbox(&self, _: &RelayNode, _: &crate::relay::documents::charge::Charge) -> Option<Box<dyn Outbox>> {
         None
     }
 
