@@ -67,6 +67,11 @@ const shares = { skip: !["docs", "docs/operation"].some((folder) => existsSync(j
 test(`relays of ${RELEASE} and of today share a database during a rolling upgrade, and keep their promises`, shares, async (context) => {
   const cluster = await makeCluster(context, postgres);
   await Promise.all(cluster.relays.map((relay) => relay.start(old.relay)));
-  const upgrades = cluster.relays.map((relay) => () => relay.kill("SIGTERM").then(() => relay.start(CRDT_RELAY)));
+  const upgrades = cluster.relays.map((relay) => async () => {
+    await relay.kill("SIGTERM");
+    // Today's relays then compact in every pause, and the others take those stores over.
+    relay.env.CRDT_RELAY__DOCUMENT_SLEEP_MS = "1";
+    await relay.start(CRDT_RELAY);
+  });
   context.diagnostic(await storm({ ...cluster, upgrades }, new History(), old));
 });
