@@ -288,10 +288,7 @@ impl Relay {
                 document_idle_seconds: idle, documents_memory_bytes: bytes_max, document_bytes_max, ..
             } = self.settings.borrow().config;
             if std::mem::replace(&mut quota, document_bytes_max) != quota {
-                self.documents
-                    .open
-                    .each(move |node| drop(node.core.ask(|replica, _, _| replica.set_quota(quota))))
-                    .await;
+                self.documents.open.set_quota(quota).await;
             }
             let bytes = self.documents.open.close_idle(Duration::from_secs(idle), bytes_max).await;
             gauge!("crdt_relay_documents_memory_bytes").set(bytes as f64);

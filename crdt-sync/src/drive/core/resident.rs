@@ -91,6 +91,13 @@ impl Resident {
         }
     }
 
+    pub(super) fn set_quota(&mut self, bytes_max: u64) {
+        match self {
+            Self::Asleep(sleeping) => sleeping.set_quota(bytes_max),
+            awake => AnyReplica::set_quota(awake, bytes_max),
+        }
+    }
+
     pub(super) fn set_backlog(&mut self, peer: PeerId, bytes: usize) {
         match self {
             Self::Asleep(sleeping) => sleeping.set_backlog(peer, bytes),

@@ -47,6 +47,8 @@ pub(super) struct Status {
     asked_at: Option<Steady>,
     is_asleep: bool,
     is_needed: bool,
+    /// The memory of the frames that wait for the data.
+    permits: Vec<Box<dyn Send>>,
     is_loading: bool,
     loaded: Option<Result<Box<Loaded>, String>>,
 }
@@ -118,6 +120,35 @@ impl Driver {
         asked_at.is_none_or(|at| now < at + 2 * SHORT_PAUSE)
     }
 
+    /// Sets the timer anew, after [`SleepAfter`] has changed.
+    pub(crate) fn plan_sleep(self: &Arc<Self>) {
+        self.post(|core| core.input_as_it_is(|_, _| ()));
+    }
+
+    pub(crate) fn set_quota(&self, bytes_max: u64) {
+        self.input_as_it_is(|machine, _| machine.replica.set_quota(bytes_max));
+    }
+
+    /// Keeps the memory that was reserved for a frame for as long as frames wait for the data.
+    pub(crate) fn keep_while_deferred(&self, permit: impl Send + 'static) {
+        let mut permit = Some(permit);
+        if self.sleep.read(|status| status.is_needed) {
+            self.sleep.update(|status| {
+                status.permits.extend(permit.take_if(|_| status.is_needed).map(|it| Box::new(it) as Box<dyn Send>));
+            });
+        }
+    }
+
+    /// Has the owner wake the replica, as for a frame, and waits for that. If the owner gives up, the node has failed.
+    pub(crate) async fn wake_for_link(self: &Arc<Self>) -> Awake {
+        let awake = self.hold_awake();
+        if self.is_asleep() {
+            self.post(|core| core.ask_for_data(&core.lock_as_it_is()));
+            self.sleep.when(|status| (!status.is_asleep).then_some(())).await;
+        }
+        awake
+    }
+
     pub(crate) fn is_asleep(&self) -> bool {
         self.sleep.read(|status| status.is_asleep)
     }
@@ -167,7 +198,7 @@ impl Driver {
     }
 
     fn ask_for_data(&self, machine: &Machine) {
-        if !self.sleep.update(|status| std::mem::replace(&mut status.is_needed, true)) {
+        if self.sleep.update(|status| status.is_asleep && !std::mem::replace(&mut status.is_needed, true)) {
             self.disk.pause_links(true);
             machine.idle.iter().zip(self.this.upgrade()).for_each(|(idle, core)| (idle.on_need)(&core));
         }
@@ -233,8 +264,9 @@ impl Driver {
                 None
             }
         };
-        self.sleep.update(|status| {
+        let _permits = self.sleep.update(|status| {
             (status.is_asleep, status.is_needed, status.is_loading, status.loaded) = (false, false, false, None);
+            std::mem::take(&mut status.permits)
         });
         self.disk.pause_links(false);
         let now = self.now();

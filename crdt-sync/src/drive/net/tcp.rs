@@ -274,8 +274,12 @@ pub(crate) async fn run(
     prepare: Prepare,
     throttle: &impl Throttle,
 ) -> io::Result<()> {
+    #[cfg(feature = "relay")]
+    let awake = core.wake_for_link().await;
     let up = core.call(|core| core.link_up(prepare).map(|(peer, link)| (Up { core: Arc::clone(core), peer }, link)));
     let Some((up, link)) = up.await.flatten() else { return Ok(()) };
+    #[cfg(feature = "relay")]
+    drop(awake);
     let peer = up.peer;
     throttle.link_up(&link);
     let read = async {
@@ -290,6 +294,9 @@ pub(crate) async fn run(
             let taken = core.call_or_run(is_cheap || is_notice(&frame), move |core| {
                 // A refused frame is a strike against the peer; the machine closes the link when there are too many.
                 let _ = core.receive(peer, &frame);
+                #[cfg(feature = "relay")]
+                core.keep_while_deferred(permit);
+                #[cfg(not(feature = "relay"))]
                 drop(permit);
                 core.records_from(peer)
             });

@@ -23,8 +23,9 @@ use super::statistics::Statistics;
 use super::versions::Versions;
 use super::versions::history::VersionHistory;
 use super::{Outbox, RelayNode, Replication};
+use crate::drive::core::Driver;
 use crate::drive::core::disk::Done;
-use crate::drive::core::sleep::SleepAfter;
+use crate::drive::core::sleep::{Awake, SleepAfter};
 use crate::drive::core::store::reporter;
 use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::Service;
@@ -91,6 +92,8 @@ struct Opened {
     room: OwnedSemaphorePermit,
     /// When nobody was found in it first, since somebody was.
     left: Option<Instant>,
+    /// One that was left does not fall asleep, as closing it would load it again.
+    awake_while_left: Option<Awake>,
     /// Each client holds it, too.
     clients: Arc<()>,
     /// Each relay that is here for its clients holds it, too.
@@ -162,6 +165,7 @@ impl Opened {
             history,
             replication: Arc::clone(replication),
             left: None,
+            awake_while_left: None,
             clients: Arc::default(),
             relays: Arc::default(),
             clients_left: None,
@@ -234,9 +238,10 @@ impl Opened {
             return true;
         }
         if !self.is_left() {
-            self.left = None;
+            (self.left, self.awake_while_left) = (None, None);
             return false;
         }
+        self.awake_while_left.get_or_insert_with(|| self.node.core.hold_awake());
         let left = *self.left.get_or_insert_with(Instant::now);
         // Other relays would get unsent edits only when the next client opens the document here.
         left.elapsed() >= idle && !self.has_unsent() || self.statistics.known().is_empty
@@ -378,7 +383,18 @@ impl OpenDocuments {
 
     /// Sets after how many milliseconds without a change documents sleep; 0 for only when memory is short.
     pub(super) fn sleep_after(&self, ms: u64) {
-        self.0.sleep_after.store(ms, Ordering::Relaxed);
+        if self.0.sleep_after.swap(ms, Ordering::Relaxed) != ms {
+            self.sample(ScopeId::from_bytes([0; 16]), usize::MAX).iter().for_each(Driver::plan_sleep);
+        }
+    }
+
+    /// Tells all open documents their quota. This wakes none.
+    pub(crate) async fn set_quota(&self, bytes_max: u64) {
+        for (_, place) in self.0.all() {
+            if let Some(opened) = &*place.0.lock().await {
+                opened.node.core.driver().post(move |core| core.set_quota(bytes_max));
+            }
+        }
     }
 
     /// Closes a document whoever is in it, and does blocking work before anybody can open it again.
@@ -405,7 +421,7 @@ impl OpenDocuments {
     }
 
     /// Some of the open nodes, from this id on and around.
-    pub(crate) fn sample(&self, from: ScopeId, count: usize) -> Vec<Arc<crate::drive::core::Driver>> {
+    pub(crate) fn sample(&self, from: ScopeId, count: usize) -> Vec<Arc<Driver>> {
         self.0.places(|places| {
             let around = places.iter().flat_map(|places| places.range(from..).chain(places.range(..from)));
             around

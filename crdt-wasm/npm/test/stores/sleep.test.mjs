@@ -1,5 +1,6 @@
 // Documents that sleep while their clients stay connected.
 import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { makeRelay } from "../browser/relay.mjs";
@@ -59,6 +60,24 @@ test("whoever needs the data of a sleeping document gets all of it, also after a
   await relay.kill("SIGTERM");
   await relay.start();
   assert.deepEqual(await visit(relay, "a"), data);
+});
+
+test("a reload lets quiet documents sleep, and gives them a new quota without waking them", async (context) => {
+  const { relay, metric, asleep } = await start(context, "document_sleep_ms = 0\ndocument_bytes_max = 10_000_000");
+  const reload = (from, to) => {
+    writeFileSync(relay.config, readFileSync(relay.config, "utf8").replace(from, to));
+    relay.signal("SIGHUP");
+  };
+  const doc = enter(context, relay, "a");
+  await put(doc, "text", LONG_TEXT);
+  reload("document_sleep_ms = 0", "document_sleep_ms = 300");
+  await asleep(1);
+  const woken = await metric("crdt_relay_documents_woken_total");
+  reload("10_000_000", "100_000");
+  await sleep(2_200);
+  assert.equal(await metric("crdt_relay_documents_woken_total"), woken);
+  doc.root.map.set("more", LONG_TEXT.repeat(2));
+  await until(() => doc.status.snapshot().overQuota, "the new quota holds");
 });
 
 test("above the bound on memory, documents with clients sleep early, as many as it takes", async (context) => {

@@ -20,13 +20,6 @@ const BUSY_AWAITED: Duration = Duration::from_millis(500);
 /// Closing a document compacts it, which takes memory first.
 const CLOSING_MAX: usize = 4;
 
-/// Closing a sleeping document loads it, and frees little, so those come last.
-#[derive(Clone, Copy)]
-enum Which {
-    Awake,
-    Asleep,
-}
-
 /// What is about to make a document larger.
 #[derive(Clone, Copy)]
 pub(crate) enum Input {
@@ -85,9 +78,8 @@ impl OpenDocuments {
         loop {
             let target = budget.shortage().await;
             self.0.weigh_grown().await;
-            self.0.close_left(budget.excess(target), Which::Awake).await;
-            let rest = self.0.free_by_sleep(budget.excess(target) as u64);
-            self.0.close_left(rest as usize, Which::Asleep).await;
+            self.0.close_left(budget.excess(target)).await;
+            self.0.free_by_sleep(budget.excess(target) as u64);
             sleep(PAUSE).await;
         }
     }
@@ -108,7 +100,7 @@ impl Table {
     }
 
     /// Closes documents that nobody is in, the one that was left first before the others, until they make up so many bytes.
-    async fn close_left(self: &Arc<Self>, mut bytes: usize, which: Which) {
+    async fn close_left(self: &Arc<Self>, mut bytes: usize) {
         if bytes == 0 {
             return;
         }
@@ -116,9 +108,10 @@ impl Table {
         for (document, place) in self.all() {
             let Ok(locked) = place.0.try_lock() else { continue };
             if let Some(opened) = locked.as_ref().filter(|opened| opened.is_left() && !opened.has_unsent()) {
-                let Sizes { weighed, staged, asleep, .. } = opened.statistics.charge.sizes();
-                if asleep.is_some() == matches!(which, Which::Asleep) {
-                    left.push((opened.left.unwrap_or(now), document, asleep.unwrap_or(weighed + staged)));
+                let Sizes { weighed, staged, .. } = opened.statistics.charge.sizes();
+                // Closing a sleeping one would load it, and free little.
+                if !opened.node.core.is_asleep() {
+                    left.push((opened.left.unwrap_or(now), document, weighed + staged));
                 }
             }
         }

@@ -14,7 +14,7 @@ use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::admission::Admission;
 use crate::terms::{NodeError, ScopeId};
 
-/// The relay's own work waits so many times for the memory to wake a document.
+/// A link, or a clean close, waits so many times for the memory to wake its document.
 const ATTEMPTS_MAX: usize = 5;
 
 /// Loads one sleeping document, once the account has room for it.
@@ -36,7 +36,11 @@ impl Loader {
     ) -> Arc<Self> {
         let loader = Arc::new(Self { document, core: Arc::downgrade(core), admission, turn: Mutex::default() });
         let (for_links, runtime) = (Arc::clone(&loader), Handle::current());
-        core.allow_sleep(after, Box::new(move |_| drop(runtime.spawn(Arc::clone(&for_links).wake_for_links()))));
+        let on_need = move |_: &Arc<Driver>| {
+            let loader = Arc::clone(&for_links);
+            runtime.spawn(async move { drop(loader.wake_or_give_up().await) });
+        };
+        core.allow_sleep(after, Box::new(on_need));
         loader
     }
 
@@ -66,19 +70,7 @@ impl Loader {
         awake.map(Some)
     }
 
-    /// A link can't be told to come again with its frame, so this waits as long as the document can fit at all.
-    async fn wake_for_links(self: Arc<Self>) {
-        loop {
-            match self.wake().await {
-                Ok(Some(_)) => return,
-                Ok(None) if self.refusal() == CloseReason::MEMORY_SHORT => {}
-                Ok(None) => return self.give_up(&self.refusal()),
-                Err(error) => return self.give_up(&error),
-            }
-        }
-    }
-
-    /// For the relay's own work, such as a clean close. Without the memory for it, the document ends as in a crash: all of it is stored.
+    /// For those who can't be told to come again, such as a link with a frame. Without the memory for it, the document ends as in a crash: all of it is stored.
     pub(super) async fn wake_or_give_up(&self) -> Option<Awake> {
         for _ in 0..ATTEMPTS_MAX {
             match self.wake().await {
@@ -109,10 +101,10 @@ impl Loader {
 }
 
 impl Table {
-    /// Asks the documents that were idle longest to sleep, as many as take so much memory. Returns what that leaves of it.
-    pub(super) fn free_by_sleep(&self, mut bytes: u64) -> u64 {
+    /// Asks the documents that were idle longest to sleep, as many as take so much memory.
+    pub(super) fn free_by_sleep(&self, mut bytes: u64) {
         if bytes == 0 {
-            return 0;
+            return;
         }
         let awake = |(_, place): (ScopeId, Arc<Place>)| {
             let place = place.0.try_lock().ok()?;
@@ -126,6 +118,5 @@ impl Table {
                 bytes = bytes.saturating_sub(freed);
             }
         }
-        bytes
     }
 }

@@ -254,6 +254,10 @@ impl<S: Model> Sleeping<S> {
         self.send(peer, Message::Gossip(bytes));
     }
 
+    pub(crate) fn set_quota(&mut self, bytes_max: u64) {
+        self.quota.set(bytes_max);
+    }
+
     pub(crate) fn set_backlog(&mut self, peer: PeerId, bytes: usize) {
         self.links.set_backlog(peer, bytes);
     }
