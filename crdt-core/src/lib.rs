@@ -34,17 +34,17 @@
 //!
 //! # Where to begin
 //!
-//! | you need | take |
+//! | you need | use |
 //! |---|---|
 //! | the usual names | the [`prelude`] |
-//! | vector clocks, counters, sets and registers as the literature has them | the module [`textbook`] |
+//! | vector clocks, counters, sets and registers as in the literature | the module [`textbook`] |
 //! | a field of your own type that has [`Merge`] | `Merged` (feature `serde`) |
 //! | text, a list, a map, a tree, any JSON | [`Text`], [`RichText`], [`WholeList`], [`WholeMap`], [`Tree`], [`WholeJson`] |
 //! | one value, a flag, a set, a sum | [`LwwRegister`], [`EwFlag`], [`OrSet`], [`Counter`]; see all [types] |
 //! | keys that expire, such as sessions | [`ExpiringMap`] |
 //! | a struct of those | [`fields!`], or `#[derive(Crdt)]` (feature `derive`) |
 //! | your data as JSON, or as a serde struct | [`plain`] |
-//! | undo; saved versions; edits that have lost | [`History`]; [`Archive`]; [`Conflict`] |
+//! | undo; saved versions; edits that a merge has hidden | [`History`]; [`Archive`]; [`Conflict`] |
 //! | to store it, and to sync with browsers | the crate `crdt-sync` |
 //! | a type of your own, and tests of its merge | [`DotStore`], and `laws` (feature `laws`) |
 //!

@@ -48,7 +48,7 @@ pub enum Value {
     Record(Fields),
 }
 
-/// `2` and `2.0` hash alike, so a page, which cannot tell them apart, finds either in one step.
+/// `2` and `2.0` hash alike, so a browser client, which cannot tell them apart, finds either in one lookup.
 impl Hash for Value {
     fn hash<H: Hasher>(&self, state: &mut H) {
         if let Some(int) = convert::integer(self) {

@@ -25,7 +25,7 @@
 //!
 //! # Where to begin
 //!
-//! | you build | take | feature |
+//! | you build | use | feature |
 //! |---|---|---|
 //! | an application whose users have documents | `Documents` of the `prelude`; `docs/guides/rust/documents.md` is its guide | `documents` |
 //! | servers or devices that sync with each other | `drive::Node`; see the `README.md` in this crate's folder | `drive`, `redb` |
@@ -35,15 +35,15 @@
 //! sleep until [`Replica::poll_timeout`]. To use your own store with a `Node`, implement [`Storage`]. To test your own
 //! data type with simulated network and disk faults, use `sim` (feature `sim`).
 //!
-//! | you need | take |
+//! | you need | use |
 //! |---|---|
 //! | an answer at any time, offline too | plain edits and reads |
-//! | that a user finds their own edits at every server | a [`Session`] |
-//! | data of a known age, or all that was acknowledged | [`Level::bounded`], [`Level::quorum`] |
-//! | that an edit survives the loss of its server | [`Ack::Majority`] |
-//! | a transaction, or one order | a [commit](Replica::propose), and [`Level::linearizable`] |
+//! | users to read their own writes at every server | a [`Session`] |
+//! | bounded staleness, or every acknowledged edit | [`Level::bounded`], [`Level::quorum`] |
+//! | an edit to survive the loss of its server | [`Ack::Majority`] |
+//! | a transaction, or a total order of edits | a [commit](Replica::propose), and [`Level::linearizable`] |
 //!
-//! `docs/concepts/choosing.md` in the repository goes by the kind of data.
+//! `docs/concepts/choosing.md` in the repository recommends a level for each kind of data.
 //!
 //! # Terms
 //!

@@ -495,8 +495,9 @@ impl<S: DotStore> Causal<S> {
 
     /// Forgets where removed text and list items stood, and frees that memory. The value and its bytes stay as they are.
     ///
-    /// These places keep what is typed here apart from what others type there before they hear of the removal. So call this
-    /// when all replicas have all edits; crdt-sync does. It takes one pass over the keys and the runs of text.
+    /// A replica remembers these positions so that text typed here does not interleave with text from replicas that
+    /// have not seen the removal yet. So call this only when all replicas have all edits, as crdt-sync does. It takes
+    /// one pass over the keys and the runs of text.
     pub fn forget_removed(&mut self) {
         self.held.store.forget_removed();
     }

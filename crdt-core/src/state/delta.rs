@@ -9,8 +9,8 @@ use crate::state::entries::Entries;
 use crate::state::equivocation::outranked;
 use crate::{Dot, DotRun, DotSet, DotStore, Merge};
 
-/// What is new in a state: added entries, and the dots that were removed or overwritten (Almeida, Shoker, Baquero
-/// 2018).
+/// A change to a state, which other replicas can merge. It holds the added entries, and the dots that were removed or
+/// overwritten (Almeida, Shoker, Baquero 2018).
 ///
 /// [`Causal::edit`](crate::Causal::edit) returns the delta of one edit,
 /// [`Causal::delta_since`](crate::Causal::delta_since) that of all edits a peer lacks. Send it to the other replicas,

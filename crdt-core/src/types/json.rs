@@ -31,8 +31,9 @@ use crate::state::store::store_around;
 use crate::types::view::{Stored, View};
 use crate::{DocumentMap, DotStore, Edit, EditError, Parent, Path, Removable, Step, Timestamp, Value};
 
-/// A JSON object of any shape, in which each object and array is one thing. Objects merge by key, and arrays by item. Places are
-/// named by JSON Pointers (RFC 6901).
+/// A JSON object of any shape, for data without a fixed schema. Objects merge by key, and arrays by item. Of two
+/// objects or arrays that are created concurrently at one place, one wins whole. Values are addressed by JSON Pointers
+/// (RFC 6901).
 ///
 /// | concurrent | result |
 /// |---|---|
@@ -53,12 +54,13 @@ use crate::{DocumentMap, DotStore, Edit, EditError, Parent, Path, Removable, Ste
 /// # Ok::<(), EditError>(())
 /// ```
 ///
-/// **Changes.** A [`Change`](crate::Change) names a stored place. [`place_of`](Self::place_of) says what to read again.
+/// **Changes.** The path of a [`Change`](crate::Change) follows the stored layout. [`place_of`](Self::place_of)
+/// converts it to the path that you should read again.
 ///
-/// **Cost.** Each value is an [`LwwRegister`](crate::LwwRegister), but a new array of up to 1,000 numbers is one, nested arrays
-/// too. A call takes time in the size of the value that it names.
+/// **Cost.** Each value is an [`LwwRegister`](crate::LwwRegister). A new array of up to 1,000 numbers, even a nested
+/// one, shares a single register. A call takes time in the size of the value that it names.
 ///
-/// **Source** and **limit.** Those of [`WholeMap`](crate::WholeMap).
+/// **Source** and **limit.** They are the same as for [`WholeMap`](crate::WholeMap).
 ///
 /// **Choose** [`fields!`](crate::fields) if you know the shape: it is smaller, and has texts and counters.
 #[derive(Clone, Default)]
@@ -143,7 +145,8 @@ macro_rules! json_types {
             /// after the last one, or `-`, appends.
             ///
             /// # Errors
-            /// [`EditError::NoSuchNode`] if its object or array is not there, [`EditError::NotJson`] and [`EditError::TooLarge`].
+            /// [`EditError::NoSuchNode`] if the enclosing object or array does not exist, [`EditError::NotJson`] if the
+            /// value is not JSON, and [`EditError::TooLarge`] if it exceeds a limit.
             pub fn set(&mut self, stamp: Timestamp, pointer: &str, value: impl Into<Value>) -> Result<(), EditError> {
                 self.apply(stamp, pointer, Act::Set(value.into()), Sweep::Witnessed)
             }

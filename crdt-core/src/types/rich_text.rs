@@ -62,9 +62,10 @@ pub const EMBED: char = '\u{fffc}';
 
 /// Formatted text that several replicas edit at the same time.
 ///
-/// It is flat: a [`Text`](crate::Text) in which each `\n` starts a *block*, and each [`EMBED`] stands for an image, a mention or a
-/// table. Blocks and embeds have *attributes*, and ranges have *marks*. So to split, join or indent a paragraph copies no text,
-/// and what others type there stays in its place. Each cell of a table is such a text, too. All are called [flows](Flow).
+/// Its structure is flat: a [`Text`](crate::Text) in which each `\n` starts a *block*, and each [`EMBED`] stands for an
+/// image, a mention or a table. Blocks and embeds have *attributes*, and ranges have *marks*, such as bold. So
+/// splitting, joining or indenting a paragraph copies no text, and concurrent typing stays in its place. Each cell of a
+/// table is such a text, too. The main text and the cells are called [flows](Flow).
 ///
 /// | concurrent | result |
 /// |---|---|
@@ -99,8 +100,8 @@ pub const EMBED: char = '\u{fffc}';
 /// **Changes.** A [`Change`](crate::Change) has the id of the flow as the last key of its path, the splices of the flow's
 /// text, and the [revisions](Self::revision) before and after. [`changed_since`](Self::changed_since) says which blocks to draw again.
 ///
-/// **Cost.** That of a `Text`, and one entry for each mark and attribute. An edit also reads the marks at its place, and
-/// removes those that show nowhere any more.
+/// **Cost.** It costs as much as a `Text`, plus one entry for each mark and attribute. An edit also reads the marks at
+/// its position, and removes those that no longer cover any text.
 ///
 /// **Source.** Litt, Lim, Kleppmann, van Hardenberg, *Peritext*, 2022. Marks here name places, so they need no tombstones.
 #[derive(Clone, Default)]

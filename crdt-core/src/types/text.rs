@@ -69,7 +69,7 @@ use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, Undoing};
 /// after two thousand. Inserts at `len() / 2` stop growing: below 1 kB for the words of one writer, and at about 3 kB
 /// if writers take turns. `benches/results/text.md` in the repository has times and sizes of recorded editing.
 ///
-/// A character that several writers have put back by an undo takes 72 more bytes of memory for each further writer.
+/// If several writers restore the same character by an undo, it takes 72 more bytes of memory for each further writer.
 ///
 /// After about 7,000 words or 3,500 lines, each in the middle of the one before, names have no room to grow. Then an edit
 /// replaces a part of the text around it by a copy. If another replica changes that part at the same time, its change applies
@@ -150,8 +150,8 @@ impl Text {
         self.sequence.as_ref().map_or(0, |sequence| sequence.utf16_at(index))
     }
 
-    /// Returns the position at which so many UTF-16 code units stand before it. If that is in the middle of a character, it
-    /// returns the position before that character. If the text is shorter, it returns the end.
+    /// Converts an offset in UTF-16 code units to a position. If the offset is in the middle of a character, it returns
+    /// the position before that character. If the text is shorter, it returns the end.
     #[must_use]
     pub fn index_at_utf16(&self, utf16: usize) -> usize {
         self.sequence.as_ref().map_or(0, |sequence| sequence.index_at_utf16(utf16))

@@ -28,7 +28,8 @@ pub use crate::data::parent::Parent;
 pub use entry::{TreeEntry, TreePlace};
 pub use forest::Forest;
 
-/// Nodes that hold a data type each, and have children in order. A node keeps its id and its data when it is moved.
+/// An ordered tree with movable nodes, for outlines or folders. Each node holds a data type, and keeps its id and its
+/// data when it is moved.
 ///
 /// Each node is in exactly one place, and there is never a cycle. To delete a node with all below it, either `remove` it, or
 /// `trash` it into the [bin](Parent::Bin). Prefer `trash` for a delete button: it loses nothing until the bin is emptied.
@@ -65,10 +66,12 @@ pub use forest::Forest;
 ///
 /// **Cost.** Finding a node takes O(1), and its index O(log n). A move also looks at each ancestor of the new parent. The first
 /// read after loading, or after a very large merge, takes O(n log n).
-/// There are no tombstones and no log: a node keeps its birth and up to three moves, and concurrent ones until it moves again.
+/// There are no tombstones and no log. A node stores its creation and up to three moves, and keeps concurrent moves
+/// until it moves again.
 ///
-/// **Limits.** That of [`WholeList`](crate::WholeList). If concurrent moves close more than 256 cycles through one node, a node of the
-/// last cycle is a stray until the shape is next edited. Releases without this type ask for an update when they meet it.
+/// **Limits.** The limit of [`WholeList`](crate::WholeList) applies. If concurrent moves close more than 256 cycles
+/// through one node, a node of the last cycle is a stray (an orphan) until the tree's structure is next edited.
+/// Releases without this type ask for an update when they meet it.
 ///
 /// **Source.** The problem is that of Kleppmann, Mulligan, Gomes, Beresford, *A Highly-Available Move Operation for Replicated
 /// Trees*, 2021. They replay a log of moves. Here a reader chooses among the live edges of each node, so no log is needed.

@@ -43,12 +43,12 @@ use crate::drive::net::websocket::Endpoint;
 use crate::drive::node::error::Error;
 use crate::terms::{ErrorKind, ScopeId};
 
-/// What most calls here return. The work begins at once; `.await` the result, or block with `.wait()`.
+/// The result of an asynchronous call. The work begins at once; `.await` the result, or block with `.wait()`.
 pub type Promise<T> = Later<'static, Result<T, Error>>;
 
 const NAME_BYTES_MAX: usize = 1_024;
 
-/// The documents of one user on this device. Clones share them.
+/// Stores the documents of one user on this device, and syncs them with a relay. Clones share the documents.
 ///
 /// It has its own threads, so it works with any async runtime, or with none. The edits of closed documents are sent in the
 /// background, also after a restart. The folder is free again when all clones and all its [`Doc`]s are dropped.
@@ -72,10 +72,11 @@ pub enum Removal {
 }
 
 impl Documents {
-    /// Opens or makes the store in a folder. `server` is the relay, or `None` for data that stays here. It does not wait for the network.
+    /// Opens or creates the store in a folder. `server` is the relay, or `None` for local data. It does not wait for
+    /// the network.
     ///
     /// # Errors
-    /// [`Busy`](ErrorKind::Busy) if another `Documents` has the folder, and else those of the store.
+    /// [`Busy`](ErrorKind::Busy) if another `Documents` is using the folder. It also fails if the store does.
     pub fn new(folder: impl AsRef<Path>, server: impl Into<Option<Endpoint>>) -> Result<Self, Error> {
         Self::start(folder.as_ref(), server.into())
     }
@@ -104,7 +105,7 @@ impl Documents {
     /// its replica and its undo history.
     ///
     /// # Errors
-    /// [`Busy`](ErrorKind::Busy) if it is open as another type, and those of the store.
+    /// [`Busy`](ErrorKind::Busy) if the document is already open as another type. It also fails if the store does.
     pub fn open<S: Schema>(&self, name: &str) -> Promise<Doc<S>> {
         const { assert!(matches!(S::KIND, Kind::Record), "the type of a document is a struct, or `Document`") };
         if name.is_empty() || name.len() > NAME_BYTES_MAX {
@@ -117,7 +118,7 @@ impl Documents {
     /// Returns the names of the documents on this device, ascending.
     ///
     /// # Errors
-    /// Those of the store.
+    /// If the store fails.
     pub fn list(&self) -> Result<Vec<String>, Error> {
         self.registry().store.names()
     }
@@ -135,7 +136,7 @@ impl Documents {
         self.registry().state.read(State::worst)
     }
 
-    /// Waits until the [status](Self::status) is another one, and returns that.
+    /// Waits until the [status](Self::status) differs from `known`, and returns the new one.
     pub fn status_after(&self, known: Status) -> Later<'_, Status> {
         Later::new(self.registry().state.when(move |state| Some(state.worst()).filter(|status| *status != known)))
     }
@@ -148,12 +149,12 @@ impl Documents {
         self.when_synced(within, State::worst)
     }
 
-    /// Ends all links, until [`resume`](Self::resume).
+    /// Disconnects from the server until you call [`resume`](Self::resume).
     pub fn pause(&self) {
         self.registry().set_paused(true);
     }
 
-    /// Tries the server again at once: after a pause, a new sign-in, or when the network is back.
+    /// Reconnects to the server at once. Call it after a pause, after a new sign-in, or when the network is back.
     pub fn resume(&self) {
         self.registry().set_paused(false);
     }
@@ -161,7 +162,7 @@ impl Documents {
     /// Closes a document and deletes it from this device, unless it has unsent edits. The server keeps it.
     ///
     /// # Errors
-    /// Here and below: those of the store.
+    /// If the store fails. The same holds for `force_delete`, `logout` and `force_logout`.
     pub fn delete(&self, name: &str) -> Promise<Removal> {
         let name = name.to_owned();
         self.spawn(move |documents| documents.remove(Some(name), false))

@@ -27,13 +27,13 @@ impl Call {
     }
 }
 
-/// Who must have an edit on disk before it counts as acknowledged.
+/// The write concern of an edit: which replicas must have it on disk before it counts as acknowledged.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum Ack {
-    /// More than half of the [voters](crate::Config::voters). Every later [`quorum`](crate::Level::quorum) read shows the
-    /// edit, and it survives the loss of any minority of the voters. [`Voters`](crate::Voters) has a known limit: two disks
-    /// that are put back from old copies at the same time.
+    /// More than half of the [voters](crate::Config::voters). Every later [`quorum`](crate::Level::quorum) read shows
+    /// the edit, and it survives the loss of any minority of the voters. [`Voters`](crate::Voters) describes a known
+    /// exception: two disks that are restored from old backups at the same time.
     Majority,
     /// All voters.
     All,

@@ -49,7 +49,7 @@ impl Guarantees {
 /// The consistency level that a read requires. A level is made of parts that are independent of each other; combine
 /// them with [`and`](Self::and).
 ///
-/// | level | a read shows | messages | cut off from most voters |
+/// | level | a read shows | messages | partitioned from most voters |
 /// |---|---|---|---|
 /// | [`eventual`](Self::eventual) | what is here | none | works |
 /// | [`session`](Self::session) and its parts | also what this client has read and written | none, unless the client has moved | works where the data is |
@@ -77,8 +77,8 @@ pub struct Level {
 }
 
 impl Level {
-    /// What is here at the moment. In [`Mode::Causal`](crate::Mode::Causal) it is always a consistent prefix of the
-    /// history: no edit is missing that another one was based on.
+    /// A read shows the data that this replica has now. In [`Mode::Causal`](crate::Mode::Causal) that is always a
+    /// consistent prefix of the history: no edit is missing that another one was based on.
     #[doc(alias("weak", "consistent_prefix", "read_uncommitted"))]
     #[must_use]
     pub fn eventual() -> Self {
@@ -97,25 +97,25 @@ impl Level {
         Self::session()
     }
 
-    /// These guarantees for one client.
+    /// A read has the given session guarantees for its client.
     #[must_use]
     pub fn of(guarantees: Guarantees) -> Self {
         Self { guarantees, ..Self::default() }
     }
 
-    /// The client's own writes are there.
+    /// A read shows the client's own writes.
     #[must_use]
     pub fn read_your_writes() -> Self {
         Self::of(Guarantees { read_your_writes: true, ..Guarantees::NONE })
     }
 
-    /// What the client has read is still there.
+    /// A read shows everything that the client has read before.
     #[must_use]
     pub fn monotonic_reads() -> Self {
         Self::of(Guarantees { monotonic_reads: true, ..Guarantees::NONE })
     }
 
-    /// All [`Guarantees`]: causal consistency for one client, wherever it goes.
+    /// A read has all session [`Guarantees`]: causal consistency for one client, even if it moves between replicas.
     #[must_use]
     pub fn session() -> Self {
         Self::of(Guarantees::ALL)
@@ -178,7 +178,7 @@ impl Level {
         }
     }
 
-    /// What it promises to one client.
+    /// Returns the session guarantees that this level includes.
     #[must_use]
     pub fn guarantees(&self) -> Guarantees {
         self.guarantees
@@ -190,7 +190,7 @@ impl Level {
         self.age
     }
 
-    /// Whether it asks a majority of the voters.
+    /// Returns whether a read asks a majority of the voters.
     #[must_use]
     pub fn asks_quorum(&self) -> bool {
         self.quorum

@@ -12,7 +12,7 @@ use crate::state::store::store_around;
 use crate::types::sequence::Name;
 use crate::{DotStore, Edit, Removable};
 
-/// A [`List`] in which removing an item wins over editing it. So no part of an item is ever left alone.
+/// A remove-wins [`List`]: removing an item wins over a concurrent edit of it, so no partial item is left behind.
 ///
 /// | concurrent | result |
 /// |---|---|
@@ -38,14 +38,14 @@ use crate::{DotStore, Edit, Removable};
 /// assert!(a.is_empty() && b.is_empty());      // a `List` would have a card without a title
 /// ```
 ///
-/// It is read as a [`List`] is. A field can change from `List` to `WholeList` once all programs that edit it have a
-/// release with this type. The items that it has keep their rule, and new ones are whole.
+/// You read it like a [`List`]. A field can change from `List` to `WholeList` once all programs that edit it have a
+/// release with this type. Existing items keep the old rule, and only new ones are remove-wins.
 ///
 /// **Cost.** That of a [`List`], with no tombstones. Edits that a removal had not seen stay stored until a replica next inserts,
 /// moves or removes an item.
 ///
-/// **Limit.** With [undo](crate::History), merge deltas after their causes, as crdt-sync does. A replica that gets an edit of a
-/// restored item before the undo takes the item for removed, and may drop that edit.
+/// **Limit.** If you use [undo](crate::History), merge deltas in causal order, as crdt-sync does. A replica that
+/// receives an edit of a restored item before the undo treats the item as removed, and may drop that edit.
 ///
 /// **Source.** That of [`List`]. An insertion that was seen and is not live says that its item was removed.
 ///

@@ -15,8 +15,8 @@ use crate::types::list::{ItemEntry, Remains};
 use crate::types::sequence::Name;
 use crate::{Dot, DotRun, DotStore, Edit, Element, List, Removable, Undoing};
 
-/// A map whose values are data types, in which removing a key wins over editing its value. A key is there from its insertion
-/// to its removal, even if its value is empty.
+/// A remove-wins map whose values are data types: removing a key wins over a concurrent edit of its value. A key exists
+/// from its insertion to its removal, even if its value is empty.
 ///
 /// | concurrent | result |
 /// |---|---|
@@ -47,9 +47,10 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, List, Removable, Undoing};
 /// that a removal had not seen stay stored until a replica next inserts or removes any key. A value that lost against a
 /// concurrent one stays stored until its own key is inserted or removed.
 ///
-/// **Source** and **limit.** Those of [`WholeList`](crate::WholeList).
+/// **Source** and **limit.** They are the same as for [`WholeList`](crate::WholeList).
 ///
-/// **Choose** [`OrMap`](crate::OrMap) if replicas that begin the same key should share its value, as with counts by word.
+/// **Choose** [`OrMap`](crate::OrMap) if replicas that create the same key concurrently should share its value, as with
+/// word counts.
 #[derive(Clone)]
 pub struct WholeMap<K: Element, V: Removable> {
     keys: Keys<K, V>,

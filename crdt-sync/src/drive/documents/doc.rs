@@ -31,9 +31,11 @@ pub trait Schema: Data + for<'a> DotStore<Cursor<'a>: AsMut<Edit<'a, Self>>> {}
 
 impl<S: Data + for<'a> DotStore<Cursor<'a>: AsMut<Edit<'a, S>>>> Schema for S {}
 
-/// An open document of [`Documents`]. Clones share it. Dropping the last one closes it, and blocks until its edits are on disk.
+/// A handle for reading and editing an open document of [`Documents`].
 ///
-/// A closure that it runs must not call the same document: that panics.
+/// Clones share the document. Dropping the last one closes it, and blocks until its edits are on disk.
+///
+/// A closure that you pass to one of its methods must not call the same document: that panics.
 pub struct Doc<S: Schema>(pub(super) Arc<Inner<S>>);
 
 pub(super) struct Inner<S: Schema> {
@@ -81,13 +83,14 @@ impl<S: Schema> Doc<S> {
         Ok(Self(inner))
     }
 
-    /// Returns its name.
+    /// Returns the name of the document.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.0.running.name
     }
 
-    /// Returns its node, for commits, levels and sessions. Plain edits through it are sent, but not reported or undone.
+    /// Returns the underlying node, for commits, consistency levels and sessions. Plain edits made through the node are
+    /// synced, but they cause no events and cannot be undone.
     #[must_use]
     pub fn node(&self) -> &Node<S> {
         &self.0.node
@@ -98,16 +101,17 @@ impl<S: Schema> Doc<S> {
         self.node().read(f)
     }
 
-    /// Makes one edit, which is one step of undo. The closure runs at once, and gets the time for registers. The result comes when
-    /// the edit is on disk.
+    /// Makes one edit, which is one undo step. The closure runs at once, and gets a timestamp for writing registers.
+    /// The promise resolves when the edit is on disk.
     ///
     /// # Errors
-    /// If the edit is refused, as for a position beyond the end; then nothing has changed. If the store fails.
+    /// If the edit is refused, for example because a position is out of bounds; then nothing has changed. It also fails
+    /// if the store does.
     pub fn edit<R: Send + 'static>(&self, f: impl FnOnce(&mut S::Cursor<'_>, Timestamp) -> R) -> Promise<R> {
         self.record(Step::New, |root, now| Ok(f(root, now)))
     }
 
-    /// Like [`edit`](Self::edit), with a closure that may fail. Then nothing has changed.
+    /// Like [`edit`](Self::edit), with a closure that may fail. If it fails, nothing has changed.
     pub fn try_edit<R: Send + 'static>(
         &self,
         f: impl FnOnce(&mut S::Cursor<'_>, Timestamp) -> Result<R, Error>,
@@ -115,12 +119,13 @@ impl<S: Schema> Doc<S> {
         self.record(Step::New, f)
     }
 
-    /// Like [`edit`](Self::edit), but it is undone together with the edit before it, as the letters of a word are.
+    /// Like [`edit`](Self::edit), but joins the undo step of the previous edit. Use it for the keystrokes of one word.
     pub fn continue_edit<R: Send + 'static>(&self, f: impl FnOnce(&mut S::Cursor<'_>, Timestamp) -> R) -> Promise<R> {
         self.record(Step::Joined, |root, now| Ok(f(root, now)))
     }
 
-    /// Undoes the last of up to 200 own edits since it was opened. The edits of others stay. Returns whether there was one.
+    /// Undoes the latest local edit, and returns whether there was one. The edits of others stay. The history holds up
+    /// to 200 edits made since the document was opened.
     pub fn undo(&self) -> Promise<bool> {
         self.change(Step::Undo, &mut |_, _| Ok(()))
     }
@@ -142,14 +147,14 @@ impl<S: Schema> Doc<S> {
         self.read(|_| self.history().can_redo())
     }
 
-    /// Adds a [`seed`](super::seed), unless the document has ever been edited, as far as this device knows. Call it when you
-    /// create the document, or after the first sync. Returns whether it was added.
+    /// Adds initial content made by [`seed`](super::seed), and returns whether it was added. It does nothing if this
+    /// device knows of any edit to the document. Call it when you create the document, or after the first sync.
     pub fn plant(&self, seed: &Causal<S>) -> Promise<bool> {
         let planted = self.node().pending(plant(&self.node().core, &|| Erased::from_delta(seed.to_delta())));
         Later::new(async { Ok(planted.await?) })
     }
 
-    /// Returns how it stands with the server and the store.
+    /// Returns whether the document is stored and synced.
     #[must_use]
     pub fn status(&self) -> Status {
         self.0.running.tracker.read(|tracker| tracker.status)
@@ -158,7 +163,8 @@ impl<S: Schema> Doc<S> {
     /// Waits until it is [synced](Status::Synced). Only then is an empty document known to be empty.
     ///
     /// # Errors
-    /// [`Offline`](ErrorKind::Offline) after this time. At once, if the status says that waiting will not help.
+    /// [`Offline`](ErrorKind::Offline) if `within` passes first. It fails at once if the status shows that waiting will
+    /// not help.
     pub fn synced(&self, within: Duration) -> Promise<()> {
         let running = Arc::clone(&self.0.running);
         self.0.documents.when_synced(within, move |state| {
@@ -170,13 +176,13 @@ impl<S: Schema> Doc<S> {
         })
     }
 
-    /// Subscribes to its events. They begin with its present status.
+    /// Subscribes to the events of the document. The first event is its current status.
     #[must_use]
     pub fn subscribe(&self) -> DocEvents {
         self.read_and_subscribe(|_| ()).1
     }
 
-    /// Reads the data, and subscribes to the changes after exactly that.
+    /// Reads the data and subscribes in one step, so the events report exactly the changes after this read.
     pub fn read_and_subscribe<R>(&self, f: impl FnOnce(&S) -> R) -> (R, DocEvents) {
         self.node().core.with_replica(|replica, _| {
             replica.report_changes(true);
@@ -184,7 +190,7 @@ impl<S: Schema> Doc<S> {
         })
     }
 
-    /// Follows one key or path, with own edits and undo; see [`Node::follow`].
+    /// Watches one key or path for changes, including local edits and undo; see [`Node::follow`].
     ///
     /// # Errors
     /// [`InvalidData`](ErrorKind::InvalidData) if the type has no such place.
@@ -220,21 +226,21 @@ impl<S: Schema> Doc<S> {
         })
     }
 
-    /// Returns the values of other programs that do not fit their fields.
+    /// Returns the values that other programs wrote and that do not fit the types of their fields.
     #[must_use]
     pub fn mismatches(&self) -> Vec<Mismatch> {
         self.node().read_causal(Causal::mismatches)
     }
 
-    /// Opens its presence: who else is in the document, with a state such as a name and a cursor.
+    /// Opens the presence of the document, which shows who else is connected, with a state such as a name and a cursor.
     ///
     /// # Errors
-    /// [`Busy`](ErrorKind::Busy) if that is open already.
+    /// [`Busy`](ErrorKind::Busy) if the presence is already open.
     pub fn presence<P: Element>(&self) -> Result<Presence<P>, Error> {
         Ok(self.node().presence(PRESENCE_TIMEOUT)?)
     }
 
-    /// Drops this handle without blocking. If it is the last one, the result comes when the document is closed.
+    /// Drops this handle without blocking. If it is the last one, the promise resolves when the document is closed.
     ///
     /// # Errors
     /// If the store has failed before all was written.

@@ -15,11 +15,11 @@ const WAITING_MAX: usize = 1_024;
 /// The fields in which the library keeps its own facts.
 pub(super) const INTERNAL: [&str; 3] = [Document::VOTERS, Migration::FIELD, "$authors"];
 
-/// What has happened to a [`Doc`](super::Doc).
+/// An event that a [`Doc`](super::Doc) reports to its subscribers.
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub enum DocEvent {
-    /// The data looks different. These events come in the order of the changes, whoever made them.
+    /// The visible data has changed. These events come in the order of the changes, whoever made them.
     #[non_exhaustive]
     Changed {
         /// What is different.
@@ -27,15 +27,15 @@ pub enum DocEvent {
         /// Where that came from.
         origin: Origin,
     },
-    /// It has another status.
+    /// The status of the document has changed.
     Status(Status),
     /// Edits were hidden by concurrent ones; see [`Doc::watch_conflicts`](super::Doc::watch_conflicts).
     Conflicts(Vec<Conflict>),
     /// Values have arrived that do not fit their fields.
     Mismatches(Vec<Mismatch>),
-    /// The store was put back from a copy, or replicas disagree. `docs/internals/restores.md` explains these events.
+    /// The store was restored from a backup, or replicas disagree. `docs/internals/restores.md` explains these events.
     Notice(Event),
-    /// Over 1,024 events waited, and were dropped. Read the document again.
+    /// More than 1,024 events were queued, so they were dropped. Read the document again.
     Missed,
 }
 

@@ -13,10 +13,10 @@ const LOW_BYTES: usize = 5;
 /// A document remembers each writer for ever, so a larger map is one part. Maps inside a map divide this number among them.
 const KEYS_MAX: usize = 64;
 
-/// Makes starter content for [`Doc::plant`](super::Doc::plant). It counts once, however many devices plant it.
+/// Makes initial content for [`Doc::plant`](super::Doc::plant). The content appears once, however many devices add it.
 ///
-/// Within one release, equal data gives the same seed here and in a page, except for rich text and whole floats. To be sure, make
-/// the bytes once and ship them: [`Causal::decode`] reads those of `createSeed`.
+/// Within one release, equal data gives the same seed here and in a browser client, except for rich text and floats
+/// without a fraction. To be sure, make the bytes once and ship them: [`Causal::decode`] reads those of `createSeed`.
 ///
 /// # Errors
 /// If the data does not fit the type.

@@ -5,13 +5,14 @@ use std::fmt;
 use crate::drive::node::error::Error;
 use crate::terms::ErrorKind;
 
-/// How a document stands with the server and the store, from good to bad. Up to `UpdateNeeded`, edits work and are stored.
+/// The sync and storage status of a document, ordered from best to worst. In every status up to and including
+/// `UpdateNeeded`, edits work and are stored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub enum Status {
     /// The server has all edits, and this device has the server's.
     Synced,
-    /// Edits are under way.
+    /// Edits are being sent or received.
     Syncing,
     /// The first attempt to connect is under way.
     Connecting,

@@ -18,7 +18,7 @@ use crate::terms::{ErrorKind, NodeError, ScopeId};
 /// So long a call waits for edits to reach the relay, or this device.
 const SYNC_WITHIN: Duration = Duration::from_secs(5);
 
-/// What is known of a version without its data.
+/// The metadata of a saved version.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct SavedVersion {
@@ -30,7 +30,7 @@ pub struct SavedVersion {
     pub time: SystemTime,
 }
 
-/// The saved versions of one document. It keeps the document open.
+/// Saves, lists and restores the versions of one document. It keeps the document open.
 pub struct Versions<S: Schema> {
     doc: Doc<S>,
     is_at_relay: bool,
@@ -43,7 +43,8 @@ impl<S: Schema> Doc<S> {
         Versions { doc: self.clone(), is_at_relay: false }
     }
 
-    /// Returns the versions that the relay keeps for all users. It needs the tables `[api]` and `[versions]`.
+    /// Returns the versions that the relay keeps for all users. The relay's configuration needs the tables `[api]` and
+    /// `[versions]`.
     #[must_use]
     pub fn relay_versions(&self) -> Versions<S> {
         Versions { doc: self.clone(), is_at_relay: true }

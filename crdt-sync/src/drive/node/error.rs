@@ -28,19 +28,19 @@ impl Error {
         Self { kind, cause: cause.into() }
     }
 
-    /// Tells why a link has ended, from what `Endpoint::on_error` gets.
+    /// Converts the error that `Endpoint::on_error` gets into one whose kind says why the link ended.
     #[must_use]
     pub fn of_link(error: &io::Error) -> Self {
         Self::new(kind_of_link(error), error.to_string())
     }
 
-    /// Returns what to match on.
+    /// Returns the kind of the error, which you can match on.
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         self.kind
     }
 
-    /// Returns the error that it was made from, such as one with the path of refused data.
+    /// Returns the underlying error if it has the type `E`, for example to get the path of refused data.
     #[must_use]
     pub fn downcast_ref<E: std::error::Error + 'static>(&self) -> Option<&E> {
         self.cause.downcast_ref()

@@ -26,14 +26,15 @@ use crate::terms::{NodeError, PeerId, Steady};
 /// The most that somebody may show.
 const STATE_BYTES_MAX: usize = 4_096;
 
-/// Shows a small state, such as a name and a cursor, to all who are linked at the moment. Get it from
-/// [`Node::presence`]. Dropping it tells the others that this node has left, so do not drop it inside a closure that
-/// its node runs.
+/// Shares short-lived state, such as a name and a cursor, with everyone who is connected.
 ///
-/// **Promise.** This is weak consistency: nothing is stored, and a state may be skipped. Everybody repeats their state, so
-/// the newest one arrives. Somebody is gone when they leave, when their link to this node or to a relay ends, or after
-/// a silence. Relays pass states on, and so do nodes whose presence is open. A relay also gives a newcomer the current
-/// states. Nobody checks who a sender claims to be.
+/// Get it from [`Node::presence`]. Dropping it tells the others that this node has left, so do not drop it inside a
+/// closure that its node runs.
+///
+/// **Promise.** Presence is weakly consistent: nothing is stored, and an update may be skipped. Every participant
+/// repeats its state as a heartbeat, so the newest one arrives. A participant is gone when it leaves, when its link to
+/// this node or to a relay ends, or after a timeout. Relays forward states, and so do nodes whose presence is open. A
+/// relay also sends the current states to a newcomer. Senders are not authenticated.
 ///
 /// The bytes are those of `openPresence(doc)` in the npm package. The node forwards states that do not decode as `P`,
 /// but does not list them.
@@ -74,8 +75,9 @@ struct SharedRoom {
 }
 
 impl<S: Data> Node<S> {
-    /// Opens the [`Presence`] of this node. Others count as gone after a silence of `timeout`, and the own state is repeated
-    /// three times in it. Give everybody the same time: pages take 30 seconds by default.
+    /// Opens the [`Presence`] of this node. Others count as gone after `timeout` without a message, and this node
+    /// repeats its own state three times in that period. Use the same timeout everywhere: browser clients default to 30
+    /// seconds.
     ///
     /// # Errors
     /// [`PresenceError::InUse`] or [`PresenceError::Node`].
@@ -104,26 +106,26 @@ impl<P: Element> Presence<P> {
         Ok(())
     }
 
-    /// Shows nothing any more. Others are still listed here.
+    /// Hides this node's state from others. This node still sees theirs.
     pub fn hide(&self) {
         self.shared.room.update(|room| room.show(None));
         self.host.speak();
     }
 
-    /// All others who show a state, ordered by their ids.
+    /// Returns the ids and states of all others who show a state, ordered by id.
     #[must_use]
     pub fn others(&self) -> Vec<(ReplicaId, P)> {
         self.shared.others()
     }
 
-    /// Follows the others, for example from another thread or task.
+    /// Subscribes to changes of the others, for example from another thread or task.
     #[must_use]
     pub fn subscribe(&self) -> PresenceChanges<P> {
         PresenceChanges { shared: Arc::clone(&self.shared), seen: 0, state: PhantomData }
     }
 
-    /// Waits until the closure returns something for the [`others`](Self::others). It resolves to that, or to `None` when
-    /// the time is over.
+    /// Waits until the closure returns `Some` for the [`others`](Self::others), and resolves to that value. Resolves to
+    /// `None` on a timeout.
     pub fn until<'a, R: Send + 'a>(
         &'a self,
         within: Duration,

@@ -59,13 +59,13 @@ impl From<StorageError> for NodeError {
     }
 }
 
-/// What went wrong, as far as an application can act on it.
+/// The category of an error, by which an application can decide what to do.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum ErrorKind {
-    /// The server, or enough of the voters, did not answer in time. Try again later.
+    /// The server, or enough of the voters, did not answer in time. Retry later.
     Offline,
-    /// The server wants another token.
+    /// The server refused the token. Get a new one.
     Unauthorized,
     /// The token does not permit this.
     Forbidden,
@@ -73,7 +73,7 @@ pub enum ErrorKind {
     Deleted,
     /// This program or the server needs an update.
     Incompatible,
-    /// The document, or the room for its versions, is full.
+    /// The document, or the storage for its versions, has reached its quota.
     OverQuota,
     /// The store has failed, or is damaged.
     Storage,
@@ -81,7 +81,7 @@ pub enum ErrorKind {
     InvalidData,
     /// There is no such version.
     NotFound,
-    /// Something else holds the folder, the document or the lease, or too much is under way.
+    /// The folder, the document or the lease is in use, or too many operations are pending.
     Busy,
     /// An edit or a commit may have taken effect, but that was not confirmed in time.
     Unconfirmed,

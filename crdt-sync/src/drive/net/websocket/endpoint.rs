@@ -10,7 +10,7 @@ use super::route::Route;
 use super::{Greeting, SharedSocket};
 use crate::terms::PeerId;
 
-/// Where a server is, and how to get in: for [`connect_to`](super::connect_to).
+/// The URL and credentials of a WebSocket server, such as a relay. Pass it to [`connect_to`](super::connect_to).
 ///
 /// ```no_run
 /// use crdt_sync::drive::websocket::Endpoint;
@@ -38,11 +38,11 @@ pub(crate) type OnLink = dyn Fn(PeerId) + Send + Sync;
 pub(super) type GetToken = dyn Fn() -> BoxFuture<'static, io::Result<String>> + Send + Sync;
 
 impl Endpoint {
-    /// The server at a `ws://` URL or, with the feature `tls`, at a `wss://` URL. End the path with the percent-encoded name
-    /// of the document, so that a relay knows that name, or call [`document`](Self::document).
+    /// Makes an endpoint from a `ws://` URL or, with the feature `tls`, a `wss://` URL. To tell a relay the name of the
+    /// document, end the path with the percent-encoded name, or call [`document`](Self::document).
     ///
     /// # Errors
-    /// If this is no such URL, or it names a user.
+    /// If the URL is not of this form, or contains a user name.
     pub fn new(url: &str) -> io::Result<Self> {
         let route = Route::from(url.to_owned());
         route.address()?;
@@ -56,12 +56,14 @@ impl Endpoint {
         })
     }
 
-    /// The endpoint of one document at this relay. All documents of an endpoint and its clones share one socket, on which
-    /// a large transfer does not hold up the others. Each can have its own token, and is let in or refused by itself. If the
-    /// server can't share a socket, each gets its own.
+    /// Returns the endpoint of one document at this relay.
     ///
-    /// `name` is what the node's scope was [named](crate::ScopeId::named) after; a relay ignores any other. The socket runs
-    /// on the runtime of the link that has opened it, and closes with the last link.
+    /// All documents of an endpoint and its clones share one socket, on which a large transfer does not block the
+    /// others. Each document can have its own token, and is authorised separately. If the server can't share a socket,
+    /// each document gets its own.
+    ///
+    /// `name` must be the name that the node's scope was [named](crate::ScopeId::named) after; a relay ignores any
+    /// other. The socket runs on the runtime of the link that opened it, and closes with the last link.
     #[must_use]
     pub fn document(&self, name: impl Into<String>) -> Self {
         Self { document: Some(name.into()), ..self.clone() }
@@ -82,8 +84,10 @@ impl Endpoint {
         Ok(self)
     }
 
-    /// Gets a token for each new connection, so the link outlasts a token that expires. If the function fails or takes ten
-    /// seconds, so does the attempt. If the server refuses the token, the pause grows from a second to a minute.
+    /// Sets a callback that gets a token for each new connection, so the link outlasts a token that expires.
+    ///
+    /// If the callback fails or takes ten seconds, the connection attempt fails. If the server refuses the token, the
+    /// delay between retries grows from a second to a minute.
     #[must_use]
     pub fn token<F>(self, get: impl Fn() -> F + Send + Sync + 'static) -> Self
     where
@@ -92,7 +96,8 @@ impl Endpoint {
         Self { token: Some(Arc::new(move || Box::pin(get()))), ..self }
     }
 
-    /// Hears why an attempt has failed or a link has broken. Another attempt follows. The function must not block.
+    /// Sets a callback that gets the error when a connection attempt fails or a link breaks. The link then retries. The
+    /// callback must not block.
     #[must_use]
     pub fn on_error(self, hear: impl Fn(&io::Error) + Send + Sync + 'static) -> Self {
         Self { on_error: Arc::new(hear), ..self }
