@@ -14,14 +14,14 @@ export { cursors } from "./editors/codemirror/cursors.js";
 export type { User } from "./editors/selections.js";
 
 /**
- * An extension for CodeMirror 6 that keeps an editor and a text the same. What others type appears at once, and the selection stays
- * where the user left it. CodeMirror's own undo takes back what was typed in this editor, and nothing of others.
+ * A CodeMirror 6 extension that binds an editor to a text field. What others type appears at once, and the selection stays where the
+ * user left it. CodeMirror's own undo reverts only what was typed in this editor.
  *
  * ```ts
  * new EditorView({ parent: document.body, extensions: [basicSetup, collab(doc.root.body)] });
  * ```
  *
- * Filters judge only what is done in this editor.
+ * Filters apply only to changes that are made in this editor.
  *
  * The editor shows the text, whatever it was created with. If the text refuses an edit, for example because the store has failed, the
  * editor takes the edit back, and the error is reported as an uncaught one.

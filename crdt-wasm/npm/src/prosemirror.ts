@@ -28,8 +28,8 @@ interface Cause {
 const FROM_TEXT = "crdt-wasm/fromText";
 
 /**
- * A plugin for ProseMirror and TipTap that keeps an editor and a text the same. **It shares paragraphs of plain text, and nothing
- * else.** Each paragraph is a line of the text. The editor's own undo takes back what was typed there, and nothing of others.
+ * A plugin for ProseMirror and TipTap that binds an editor to a text field. **It shares paragraphs of plain text, and nothing else.**
+ * Each paragraph is a line of the text. The editor's own undo reverts only what was typed in this editor.
  *
  * ```ts
  * new EditorView(document.body, { state: EditorState.create({ schema, plugins: [collab(doc.root.body)] }) });
@@ -37,7 +37,7 @@ const FROM_TEXT = "crdt-wasm/fromText";
  *
  * Creating the state throws `SCHEMA` if its schema has marks, attributes or other nodes. So nobody can type what others would not see.
  *
- * The `filterTransaction` of other plugins judges only what is done in this editor.
+ * The `filterTransaction` of other plugins applies only to changes that are made in this editor.
  *
  * The editor shows the text, whatever it was created with. If the text refuses an edit, the editor takes the edit back, and the error
  * is reported as an uncaught one. While the view is not editable, plugins write nothing by themselves.

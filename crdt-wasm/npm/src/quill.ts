@@ -34,7 +34,7 @@ export interface QuillEditor {
 }
 
 /**
- * Keeps a Quill editor and a rich text the same. Its undo then takes back what was done there, and nothing of others.
+ * Binds a Quill editor to a rich text field. Quill's undo then reverts only what was done in this editor.
  *
  * ```ts
  * const unbind = bindQuill(doc.root.body, new Quill("#editor"));

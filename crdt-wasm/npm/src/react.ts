@@ -81,14 +81,14 @@ export function useStatus<V>({ status }: HasStatus<V>): V {
   return useSyncExternalStore(status.subscribe, status.snapshot, startOf(status));
 }
 
-/** What {@link useDocument} gives. Both are missing while the document is being opened. */
+/** The result of {@link useDocument}. Both properties are missing while the document is being opened. */
 export interface Opened<S extends Schema> {
   readonly doc?: StoredDoc<S>;
   /** Why it could not be opened. Its code is `DISPOSED` once the document was deleted or the user has logged out. */
   readonly error?: unknown;
 }
 
-/** What {@link useDocument} gives with `initial`. The document is in memory until the stored one is open. */
+/** The result of {@link useDocument} with `initial`. The document is in memory until the stored one is open. */
 export interface OpenedOrInitial<S extends Schema> extends Omit<Opened<S>, "doc"> {
   readonly doc?: StoredDoc<S> | MemoryDoc<S>;
 }
@@ -190,12 +190,12 @@ export interface HasReads<V> extends Watched<V> {
   readAt<R>(level: Level | readonly Level[], options: ReadOptions, f: () => R): Promise<Answer<R>>;
 }
 
-/** What a component shows, and what you can rely on. */
+/** The value for a component to show, with the guarantees that its read achieved. */
 export interface Shown<R> {
   readonly value: R;
   /** Whether the read got the level that you asked for. */
   readonly met: boolean;
-  /** What the read got. */
+  /** The guarantees that the read achieved. */
   readonly achieved: readonly Achieved[];
   /** How old the data was at most when it was read; see {@link Answer.ageMs}. */
   readonly ageMs: number | null;
@@ -275,15 +275,15 @@ class Reads<V> {
 }
 
 /**
- * Reads a document at a {@link Level}, and returns what the read got. First that is what is here. The component renders again when
- * the answer comes, and reads again after each change, when the data is older than `ms`, and while the level is not reached.
+ * Reads a document at a consistency {@link Level}. The first render shows the local data, and the component renders again when the
+ * answer arrives. The hook reads again after each change, when the data is older than `ms`, and while the level is not reached.
  *
  * ```tsx
  * const likes = useRead(doc, "bounded", { ms: 5_000, within: 300 }, (all) => all.likes.length);
  * return <p className={likes.met ? "" : "old"}>{likes.value}</p>;
  * ```
  *
- * What the user types belongs into {@link useField}, which shows it at once.
+ * For text that the user types, use {@link useField}, which shows each keystroke at once.
  *
  * @param select as for {@link useField}.
  * @throws in the component, what {@link Doc.readAt} throws if the level can never be reached.

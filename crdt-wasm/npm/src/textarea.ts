@@ -9,7 +9,7 @@ import { UndoHistory } from "./fields/undo.js";
 import { later } from "./base/host.js";
 import { spliced } from "./fields/splice.js";
 
-/** What a `<textarea>` has, and an `<input>` that holds text. */
+/** The parts of a `<textarea>` or a text `<input>` that the binding uses. */
 export interface TextArea {
   readonly tagName: string;
   readonly value: string;
@@ -26,14 +26,15 @@ export interface TextArea {
 }
 
 /**
- * Shows a text in a `<textarea>` or `<input>`, and puts into the text what is typed there. What others type appears at once, and the
- * selection stays where the user left it.
+ * Binds a text field to a `<textarea>` or `<input>`, in both directions. What others type appears at once, and the selection stays
+ * where the user left it.
  *
  * ```ts
  * const unbind = bindTextarea(doc.root.body, document.querySelector("textarea"));
  * ```
  *
- * A program that changes the value has to send an `input` event, or the area goes back to the text. So it does when its form is reset.
+ * Code that sets the element's value must dispatch an `input` event, or the element reverts to the field's text. It also reverts when
+ * its form is reset.
  * @returns a function that ends the binding.
  */
 export function bindTextarea(text: TextField, area: TextArea): () => void {

@@ -37,7 +37,7 @@ const chained = (command: Command) => () => ({ tr, editor, dispatch }: CommandPr
 };
 
 /**
- * An extension that keeps an editor and a rich text the same, with undo and cursors; see `richCollab`.
+ * A TipTap extension that binds an editor to a rich text field, with undo and remote cursors; see `richCollab`.
  *
  * ```ts
  * new Editor({ extensions: [StarterKit.configure({ undoRedo: false }), Collaboration.configure({ field: doc.root.body })] });

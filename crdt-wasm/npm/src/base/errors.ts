@@ -18,11 +18,11 @@ import { isError } from "./foreign.js";
  * | `SCHEMA` | an invalid schema, or an edit that it forbids, such as one of a red field outside `commit` |
  * | `WRONG_DOCUMENT` | the bytes or the link belong to another document |
  * | `ASYNC_EDIT` | the function given to `edit`, `commit`, a read or `until` returned a promise, or made a call that is not possible there |
- * | `NOT_YET` | the time is over: a read did not get its level, a commit was not made, rights did not come, or something did not become true. Nothing was changed. See `best` |
+ * | `NOT_YET` | the call timed out: a read did not reach its level, a commit was not made, rights did not arrive, or the condition of `until` stayed false. Nothing was changed. See `best` |
  * | `UNAVAILABLE` | the `window` is full, too many edits wait to be stored, or too many calls for an answer; or the document has no voters, or has seen two commits in one place |
- * | `UNKNOWN` | the time is over, and too few replicas have confirmed an edit. It stands. See `receipt`. Or a commit is not decided. See `outcome` |
+ * | `UNKNOWN` | the call timed out. Either too few replicas have confirmed an edit, which stays applied (see `receipt`), or a commit is not decided yet (see `outcome`) |
  * | `STORAGE` | the store failed |
- * | `STORE_STALLED` | the store has not answered for ten seconds. It may recover. An edit or commit of this call may stand: look into the data |
+ * | `STORE_STALLED` | the store has not answered for ten seconds. It may recover. An edit or commit of this call may stand: read the data to find out |
  * | `UNAUTHORIZED` | the server refused this client, or a commit is forbidden because the client may only read |
  * | `PLATFORM` | the platform lacks something, such as `WebSocket` or IndexedDB; the message says what to use instead |
  */
@@ -56,13 +56,14 @@ export type CrdtErrorCode =
  */
 export class CrdtError extends Error {
   override readonly name = "CrdtError";
-  /** After `NOT_YET`: what there was when the time was over. It is labelled with what the read got. */
+  /** After `NOT_YET`: the best answer that was available at the timeout, with the guarantees that it achieved. */
   readonly best: Answer<unknown> | undefined;
   /** After `UNKNOWN`: who has confirmed the edit. */
   readonly receipt: Acked | undefined;
   /**
    * After `UNKNOWN` of a commit: waits for the decision. `true`: the commit has taken effect. `false`: it never will.
-   * @throws `UNKNOWN` again if it is not decided in this time. If voters can be reached, nobody remembers: look into the data.
+   * @throws `UNKNOWN` again if the commit is not decided in time. If the voters are reachable, none of them remembers the decision:
+   * read the data to find out.
    */
   readonly outcome: ((options: Within) => Promise<boolean>) | undefined;
 

@@ -1,7 +1,7 @@
 import { CrdtError } from "../base/errors.js";
 
 /**
- * How much a read must be able to rely on. Several of them can be asked for at once.
+ * The consistency level that a read requires. You can ask for several at once.
  *
  * | level | the read shows | messages | without a link to most voters |
  * |---|---|---|---|
@@ -18,14 +18,14 @@ import { CrdtError } from "../base/errors.js";
 export type Level = "eventual" | "bounded" | "quorum" | "sequential" | "linearizable" | "committed" | "stable";
 
 /**
- * What a read got. `session`: everything is there that the client had read and written before, which is all that
- * `sequential` asks for. For the age of the data, see {@link Answer.ageMs}.
+ * A guarantee that a read achieved. `session` means that the read shows everything that the client had read and written before, which
+ * is all that `sequential` asks for. For the age of the data, see {@link Answer.ageMs}.
  */
 export type Achieved = Exclude<Level, "bounded" | "sequential"> | "session";
 
 /** A time limit. Every call that can wait needs one. */
 export interface Within {
-  /** For how many milliseconds to wait. */
+  /** The timeout, in milliseconds. */
   readonly within: number;
 }
 
@@ -34,36 +34,36 @@ export interface ReadOptions extends Within {
   /** For the level `bounded`: how old the data may be, in milliseconds. */
   readonly ms?: number;
   /**
-   * Weaker levels that will do when the time is over. If the best answer has one of them, the read returns it instead of throwing
-   * `NOT_YET`. Nobody is asked for them. A session still keeps its own guarantees.
+   * Weaker levels that are acceptable after a timeout. If the best answer meets one of them, the read returns it instead of throwing
+   * `NOT_YET`. They cause no further requests. A session still keeps its own guarantees.
    */
   readonly fallback?: readonly Level[];
 }
 
-/** What a read returned, and what you can rely on. */
+/** The result of a read, with the guarantees that it achieved. */
 export interface Answer<R> {
   /** What the function returned. */
   readonly value: R;
-  /** What the read got. It is measured, and may be more than was asked for. */
+  /** The guarantees that the read achieved. They are measured, and may be more than you asked for. */
   readonly achieved: readonly Achieved[];
   /**
-   * Everything is there that the voters had so many milliseconds before the read. It is never understated, whatever the clocks
-   * say. `null` if not every voter was heard.
+   * An upper bound on staleness: the read shows everything that the voters had this many milliseconds earlier. Clock skew cannot make
+   * it too low. It is `null` if not every voter has answered.
    */
   readonly ageMs: number | null;
-  /** What the client has seen now, as text: pass it to `doc.session` of another replica. */
+  /** A session token for what the client has now seen. Pass it to `doc.session` of another replica. */
   readonly token: string;
 }
 
 /**
- * Who must have an edit on disk: more than half of the voters, all voters, every server that was active in the last 24 hours, or so
- * many servers, whoever they are. Only the first two need a relay, or {@link VoterOptions.voters}.
+ * The write concern of an edit, which says who must have it on disk: a majority of the voters, all voters, every server that was active
+ * in the last 24 hours, or a number of any servers. Only the first two need a relay, or {@link VoterOptions.voters}.
  */
 export type Ack = "majority" | "all" | "active" | number;
 
 /** Who has an edit on disk. */
 export interface Acked {
-  /** The ids of the replicas that confirmed it. Nobody for `active`, where nobody is asked. */
+  /** The ids of the replicas that confirmed the edit. It is empty for `active`, which sends no requests. */
   readonly by: readonly string[];
 }
 
@@ -78,14 +78,14 @@ export interface VoterOptions {
    */
   voters?: readonly string[];
   /**
-   * Asks the voters about twice in so many milliseconds what they have. Reads at the level `bounded` with this age or a higher one
-   * then take no round trip.
+   * Polls the voters about twice in this many milliseconds. Reads at the level `bounded` with this age or a higher one then take no
+   * round trip.
    */
   keepFresh?: number;
   /**
-   * Edits throw `UNAVAILABLE` while so many writes of this replica are not known to be on disk at most voters. Without voters,
-   * each active server counts, and a replica that knows none has no limit. An `edit` that has begun is never cut, and may go beyond
-   * the window. By default there is no limit.
+   * Limits replication lag: edits throw `UNAVAILABLE` while this many local writes are not known to be on disk at a majority of the
+   * voters. By default there is no limit. Without voters, each active server counts, and a replica that knows none has no limit. An
+   * `edit` that has begun is never interrupted, and may exceed the window.
    */
   window?: number;
 }

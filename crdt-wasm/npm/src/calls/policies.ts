@@ -6,7 +6,7 @@ import { type Answer, meets, msOf, type Within } from "./level.js";
 import { asksOthers, checkRules, deciding, type Need, needOf, type PolicyLevel, type PolicyRule, type PolicyWrite } from "./rules.js";
 import type { Session } from "./session.js";
 
-/** Reads and writes of some data, as its rules say. */
+/** Reads and writes one kind of data at the consistency that a policy sets for it. */
 export interface Governed {
   /**
    * Reads at the first level that is reached in its share of the time. The function runs once for each level that is tried.
@@ -20,14 +20,14 @@ export interface Governed {
   write<R>(f: () => R, options: Within): Promise<PolicyWritten<R>>;
 }
 
-/** What a write returned, and how far it got. */
+/** The result of a write, with the guarantee that it achieved. */
 export interface PolicyWritten<R> {
   readonly value: R;
   /** What the rule wants. With `cutOff: "answer"`, it may also be `stored`. */
   readonly achieved: PolicyWrite;
 }
 
-/** What became of the calls of one rule. */
+/** Statistics of the calls that one rule has governed. */
 export interface PolicyReport {
   readonly rule: PolicyRule;
   /** The level with which reads begin under the present load. */
@@ -65,7 +65,7 @@ interface Call extends Pick<State, "rule" | "needs" | "step"> {
 const RECENT = 1_000;
 const PROBE_MS = 2_000;
 
-/** Rules that were checked. Made by {@link Doc.policy}. */
+/** A validated list of rules that choose the consistency of each call. Made by {@link Doc.policy}. */
 export class Policies {
   readonly #rules: readonly PolicyRule[];
   readonly #states: readonly State[];
@@ -84,7 +84,10 @@ export class Policies {
     this.#states = this.#rules.map((rule) => ({ rule, needs: rule.read.map(needOf), counts: { met: 0, late: 0, weaker: 0, failed: 0 }, recent: [], step: 0, since: -Infinity }));
   }
 
-  /** The calls about the data of this name, for a kind of `user`. They share one session, unless you pass that of a client. */
+  /**
+   * Returns the reads and writes for the data of this name and a kind of `user`. They share one session, unless you pass a client's
+   * own.
+   */
   of(data: string, { user, session = this.session }: { readonly user?: string; readonly session?: Session } = {}): Governed {
     if (typeof data !== "string" || !session.isOf?.(this.asks)) throw new CrdtError("BAD_VALUE", "a policy takes a name, and a session of its own document");
     const stateOf = (operation: "reads" | "writes") => this.#states[deciding(this.#rules, data, operation, user)] as State;

@@ -6,10 +6,11 @@ import { keepUnwrapped } from "../base/foreign.js";
 import type { Answer, Level, ReadOptions, Within } from "./level.js";
 
 /**
- * The reads and edits of one client, wherever it goes. It sees everything that it has written, and never older data than before.
- * Whoever sees one of its edits also sees its earlier edits, and what it had read before. Made by {@link Doc.session}.
+ * Gives one client causal consistency, even if it moves between replicas. The client sees everything that it has written, and never
+ * older data than before. Whoever sees one of its edits also sees its earlier edits, and what it had read before. Made by
+ * {@link Doc.session}.
  *
- * The client carries a token from replica to replica. A replica that does not have all of it yet waits for the rest.
+ * The client carries a token from replica to replica. A replica that lacks edits which the token names waits for them.
  */
 export class Session {
   #token: string;
@@ -132,9 +133,9 @@ export class Session {
   }
 
   /**
-   * What the client has read and written so far, as some 50 characters for a cookie, a URL or `localStorage`. Pass it to
-   * `doc.session` of another replica, also to one written in Rust. It names only what is stored here, so a crash can't take
-   * anything of it back.
+   * Returns a token for what the client has read and written so far: some 50 characters, for a cookie, a URL or `localStorage`. Pass it
+   * to `doc.session` of another replica, in JavaScript or Rust. It names only edits that are stored here, so it stays valid after a
+   * crash.
    *
    * A token is not a proof of identity, and grants no access.
    * @throws `STORE_STALLED` if an edit of this client waits for a store that hangs.

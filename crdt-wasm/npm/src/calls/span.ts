@@ -13,7 +13,7 @@ export interface Span {
   readonly outcome: "ok" | "thrown" | CrdtErrorCode;
   /** The levels that a read asked for. Empty for other calls. */
   readonly asked: readonly Level[];
-  /** What a read got, also if that was too little. Empty for other calls. */
+  /** The guarantees that a read achieved, even if they were too weak. Empty for other calls. */
   readonly achieved: readonly Achieved[];
 }
 

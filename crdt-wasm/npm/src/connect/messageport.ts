@@ -1,7 +1,7 @@
 import { isBytes } from "../base/bytes.js";
 import type { Port } from "../document/port.js";
 
-/** The part of `MessagePort` that is used. It can be the port of a page, a worker or Node, or a worker itself. */
+/** The part of `MessagePort` that is used. It can be a port in a window, a worker or Node, or a worker itself. */
 export interface MessagePortLike {
   postMessage(message: unknown): void;
   addEventListener(type: string, listener: (event: any) => void): void;

@@ -64,10 +64,10 @@ const [FRAME_BYTES, FRAME_BYTES_MIN] = [32 << 10, 4 << 10];
  *
  * All documents at one relay share a socket. Each has its own token and status, and a large one does not hold up the others.
  *
- * If the connection breaks, it is opened again after a random pause. The longest pause grows from a quarter of a second to 5
- * seconds, or to 30 if the client is at fault or over a limit. A server that leaves an edit unanswered is given up after 13 seconds. A socket
- * is opened at once when the browser is online again or the page becomes visible. When the browser goes offline, the
- * socket is closed, and a new one finds out whether the server can still be reached.
+ * If the connection breaks, it retries after a random delay. The longest delay grows from a quarter of a second to 5 seconds, or to 30
+ * if the client is at fault or over a limit. If the server leaves an edit unanswered for 13 seconds, the connection counts as broken.
+ * It retries at once when the browser is online again or the tab becomes visible. When the browser goes offline, the socket is closed,
+ * and a new one finds out whether the server can still be reached.
  *
  * If the server closes with code 4001, it refuses this client: the link is `refused` with `UNAUTHORIZED`. If `token` is a function,
  * it is asked again after a pause that grows from a second to a minute; otherwise the link stays down until `doc.reconnect()`.

@@ -29,21 +29,21 @@ import { UndoHistory, type UndoOptions } from "../fields/undo.js";
 import type { Value } from "../base/values.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 
-/** What {@link Doc.edit} returns. */
+/** The result of {@link Doc.edit}. Use it to wait until the edit is stored or acknowledged. */
 export interface Receipt<R> {
   /** What the function returned. */
   readonly value: R;
   /**
-   * The names of the edits, as `replica:number`. Empty if nothing changed. For an `edit` inside another `edit` it is empty, too:
-   * the outer receipt has the names.
+   * The ids of the writes, as `replica:number`. It is empty if nothing changed, and for a nested `edit`, whose ids are in the outer
+   * receipt.
    */
   readonly dots: readonly string[];
   /**
    * Resolves when all edits made or received so far would survive a crash. No other replica gets own edits before that. Without a
    * store it resolves at once. Rejects with `STORAGE` if the store fails, and with `POISONED` if the package crashes first.
    *
-   * Rejects with `STORE_STALLED` if the store is silent for ten seconds. The edits stand then, and are stored when it answers. To
-   * wait for that again, use `doc.edit(() => {}).stored`.
+   * Rejects with `STORE_STALLED` if the store does not answer for ten seconds. The edits stay applied, and are stored when it answers.
+   * To wait again, use `doc.edit(() => {}).stored`.
    */
   readonly stored: Promise<void>;
   /**
@@ -52,8 +52,8 @@ export interface Receipt<R> {
    * ```ts
    * await doc.edit(() => doc.root.orders.add("tea")).acked("majority", { within: 2_000 });
    * ```
-   * @throws `UNKNOWN` if too few of them have confirmed it in time. The edits stand and go on to spread, so do not make them again.
-   * To find out more, call `acked` again.
+   * @throws `UNKNOWN` if too few replicas have confirmed in time. The edits stay applied and keep replicating, so do not repeat them.
+   * To keep waiting, call `acked` again.
    */
   acked(by: Ack, options: Within): Promise<Acked>;
 }
@@ -72,7 +72,7 @@ export interface Inspection {
   readonly entries: number;
 }
 
-/** What documents with and without a store have in common. */
+/** A replica of a shared document, which you read, edit and sync. This is the base class of documents with and without a store. */
 export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   /** @internal */
   readonly inside: DocRuntime;
@@ -105,8 +105,8 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   }
 
   /**
-   * The id under which this replica writes now. It changes if another replica turns out to use the same id, and if a server lends
-   * one or confirms an earlier one.
+   * The id under which this replica currently writes. It changes if another replica turns out to use the same id, or if a server lends
+   * an id or confirms an earlier one.
    */
   get replicaId(): string {
     return this.inside.machine.replica;
@@ -148,7 +148,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   }
 
   /**
-   * Starts to record the edits that are made here, so that they can be undone. If several histories want an edit, the newest gets it.
+   * Starts an undo history, which records local edits from now on. If several histories match an edit, the newest one records it.
    *
    * ```ts
    * const history = doc.undo({ fields: [doc.root.body] });
@@ -161,8 +161,8 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   }
 
   /**
-   * Edits only if no other commit comes first. So what the function has checked still holds when its edits take effect, on all
-   * replicas. Declare the data as `t.red`, so that nothing else edits it.
+   * Runs a function as a serializable transaction, which takes effect only if no other commit comes first. So what the function has
+   * checked still holds when its edits take effect, on all replicas. Declare the data as `t.red`, so that only commits can edit it.
    *
    * ```ts
    * await doc.commit(() => {
@@ -174,12 +174,14 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * edit fields. Its edits take effect together or not at all, and listeners get them like edits from elsewhere. Takes two round
    * trips to the server, which asks the voters each time.
    *
-   * @returns what the function returned, once most voters and this replica have stored the commit.
-   * @throws what the function throws, and `NOT_YET` if most voters can't be reached or other commits came first until the time was
-   * over: nothing has changed, and nothing will. `UNKNOWN` if the commit may still take effect: do not repeat it, ask the error for its
-   * {@link CrdtError.outcome}. `UNAVAILABLE` without the option `voters`, or after two commits were seen in one place.
-   * `UNAUTHORIZED` if the server has refused this client, or lets it only read. After
-   * `DISPOSED`, `STORAGE`, `STORE_STALLED` and `POISONED`, look into the data.
+   * @returns what the function returned, once a majority of the voters and this replica have stored the commit.
+   * @throws what the function throws.
+   * @throws `NOT_YET` if no majority of the voters can be reached, or other commits kept winning until the timeout. Nothing has
+   * changed, so you can retry.
+   * @throws `UNKNOWN` if the commit may still take effect. Do not retry; wait for the error's {@link CrdtError.outcome}.
+   * @throws `UNAVAILABLE` if the document has no voters, or after two commits were seen at the same position in the order.
+   * @throws `UNAUTHORIZED` if the server has refused this client, or lets it only read.
+   * @throws `DISPOSED`, `STORAGE`, `STORE_STALLED` or `POISONED`. Read the data to find out whether the commit took effect.
    */
   commit<R>(f: () => R, options: Within): Promise<R> {
     const { asks, commits } = this.inside.calls;
@@ -187,14 +189,14 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   }
 
   /**
-   * Fetches rights from the servers that have them, until this replica can count down by `amount`. Needs no voters. Spend them at
-   * once: nobody can fetch rights back from a page.
+   * Fetches rights (this replica's share of a bounded counter) from the servers that have them, until this replica can count down by
+   * `amount`. It needs no voters. Spend the rights at once, because nobody can fetch them back from a browser client.
    *
    * ```ts
    * const sold = (await doc.rights(seats, 2, { within: 2_000 })) && seats.tryDecrement(2);
    * ```
-   * @returns `false` if fewer exist anywhere, as far as this replica knows. One that has never synced knows of none.
-   * @throws `NOT_YET` if there are enough, but they did not come in time. Those that come stay here.
+   * @returns `false` if too few rights exist anywhere, as far as this replica knows. A replica that has never synced knows of none.
+   * @throws `NOT_YET` if enough rights exist, but did not arrive in time. Those that arrive stay here.
    */
   rights(counter: BoundedCounter, amount: number, options: Within): Promise<boolean> {
     this.inside.identity.isPinned = true;
@@ -203,15 +205,15 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   }
 
   /**
-   * Reads once the data is as good as this level asks for. The function is called once, and must not be async. The answer says what
-   * the read got, and a crash of this replica can't take back what it shows.
+   * Reads at a consistency level: waits until the data meets the level, and then calls the function once. The function must not be
+   * async. The answer says which guarantees the read achieved, and what it shows survives a crash of this replica.
    *
    * ```ts
    * const likes = await doc.readAt("bounded", { ms: 5_000, within: 300 }, () => doc.root.likes.size);
    * console.log(`${likes.value} likes, ${likes.ageMs} ms ago`);
    * ```
-   * @throws `NOT_YET` if the level can't be reached in time; then `best` is the answer that there was. `UNAVAILABLE` if the level
-   * needs voters, and the document has none. `STORE_STALLED` if the store hangs.
+   * @throws `NOT_YET` if the level can't be reached in time; the error's `best` has the best available answer. `UNAVAILABLE` if the
+   * level needs voters, and the document has none. `STORE_STALLED` if the store hangs.
    */
   readAt<R>(level: Level | readonly Level[], options: ReadOptions, f: () => R): Promise<Answer<R>> {
     const { asks } = this.inside.calls;
@@ -233,7 +235,10 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
     return [{ value: notAsync(f(), "a read"), achieved: ["eventual"], ageMs }, this.readAt(level, options, f)];
   }
 
-  /** Whether this replica can do its work now, for the check of a load balancer. It asks nobody. To watch a page, use {@link status}. */
+  /**
+   * Reports whether this replica can serve requests, for the health check of a load balancer. It sends no messages. In a browser
+   * client, use {@link status}.
+   */
   health(): Health {
     const { machine, keeper } = this.inside;
     return readHealth(answerOf(seam.health(machine.doc, steady(), Date.now())), keeper?.stall.isStalled ?? false);
@@ -268,10 +273,10 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   }
 
   /**
-   * Starts a session, or goes on with the one of a token, wherever that was made. Tabs of one browser that are linked with each other
-   * share what their user has seen.
+   * Starts a session, or resumes one from a token that any replica has issued. Linked tabs of one browser share what their user has
+   * seen.
    *
-   * @throws `BAD_BYTES`, `TOO_LARGE` or `WRONG_DOCUMENT` if the token can't be used here. Then go on without it.
+   * @throws `BAD_BYTES`, `TOO_LARGE` or `WRONG_DOCUMENT` if the token can't be used here. Start a session without it then.
    */
   session(token = ""): Session {
     const { inside } = this;
@@ -279,7 +284,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   }
 
   /**
-   * Says once which consistency some data needs. Calls then only name their data.
+   * Creates a policy: rules that choose the consistency for each kind of data, so that calls only need to name their data.
    *
    * ```ts
    * const policies = doc.policy([{ data: "*", read: ["quorum", "eventual"], write: "majority", cutOff: "answer" }]);
@@ -347,8 +352,8 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   }
 
   /**
-   * Calls a function with events that the people who run the application may want to know. The first listener also gets earlier
-   * notices.
+   * Calls a function with each notice: an event that is worth logging or showing, such as a failed store. The first listener also gets
+   * earlier notices.
    * @returns a function that removes the listener.
    */
   onNotice(listener: (notice: Notice) => void): () => void {
@@ -373,7 +378,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
     return linksOf(this.inside).connect(to);
   }
 
-  /** Tries at once to open the links that are offline or were refused. A `webSocket` calls its `token` function again. */
+  /** Retries the links that are offline or were refused, at once. A `webSocket` calls its `token` function again. */
   reconnect(): void {
     linksOf(this.inside).reconnect();
   }
@@ -383,7 +388,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
     return this.inside.core.root.toJSON(key) as Snapshot<S>;
   }
 
-  /** Shows state of this replica to others, as {@link openPresence} does. */
+  /** Opens a presence, which shares short-lived state such as a cursor; see {@link openPresence}. */
   presence<P extends Value>(options: PresenceOptions = {}): Presence<P> {
     return openPresence<P>(this, options);
   }
@@ -428,7 +433,7 @@ export class MemoryDoc<S extends Schema> extends Doc<S> {
 
   /**
    * Closes the document, its links and its presence. After that, reading, editing and subscribing throw `DISPOSED`. `status`,
-   * unsubscribing and the snapshots that were read last still work, so that a page can be taken down in any order.
+   * unsubscribing and the snapshots that were read last still work, so that components can unmount in any order.
    */
   dispose(): void {
     void this.inside.close();
@@ -492,7 +497,7 @@ function asBytes(bytes: unknown): Uint8Array {
   throw new CrdtError("BAD_BYTES", "not a Uint8Array");
 }
 
-/** Options of all documents. */
+/** Options that {@link createDoc} and {@link openDoc} share. */
 export interface DocOptions<S extends Schema> extends VoterOptions {
   /** The fields; see {@link t}. Fields in the data that the schema does not name are kept and passed on. */
   schema: S;
@@ -525,13 +530,13 @@ export function createDoc<const S extends Schema>({ schema, documentId = newDocu
   return doc;
 }
 
-/** What {@link createDoc} takes. */
+/** Options of {@link createDoc}. */
 export interface CreateOptions<S extends Schema> extends Omit<DocOptions<S>, "documentId"> {
   /** As for {@link openDoc}. If you leave it out, a new document is created, and others can join it by its `documentId`. */
   documentId?: string | undefined;
 }
 
-/** What {@link openDoc} takes. */
+/** Options of {@link openDoc}. */
 export interface OpenOptions<S extends Schema> extends DocOptions<S> {
   /** Where the document is stored. */
   store: Store;
@@ -543,8 +548,8 @@ export interface OpenOptions<S extends Schema> extends DocOptions<S> {
    */
   tabs?: boolean;
   /**
-   * Called with the progress now and then, and once at the end. The store is read in steps of about 8 ms, so the page can draw
-   * and respond in between. If the function throws, opening continues. For the progress of syncing, see {@link Doc.status}.
+   * Called with the progress periodically, and once at the end. The store is read in steps of about 8 ms, so the browser can render and
+   * handle input in between. If the function throws, opening continues. For the progress of syncing, see {@link Doc.status}.
    */
   onProgress?: (progress: Progress) => void;
   /**
@@ -565,8 +570,8 @@ export interface Signal {
 /**
  * Opens a document from a store. Resolves when the stored data is loaded; it does not wait for the network.
  *
- * If the store allows it, several replicas can have the document open at once, such as the tabs of a page. Tabs sync with each
- * other automatically. All other connections are given in `links`.
+ * If the store allows it, several replicas can have the document open at once, such as several browser tabs. Tabs sync with each other
+ * automatically. All other connections are given in `links`.
  * @throws `STORAGE` if the store can't be opened, `BAD_BYTES` if its data is damaged, `UNSUPPORTED_FORMAT` if a newer version
  * wrote it, the reason of `signal`, and what {@link createDoc} throws.
  */
@@ -657,7 +662,7 @@ function scopeOf(documentId: string): Uint8Array {
   return answerOf(seam.scope_of(utf8(documentId))).raw(16);
 }
 
-/** A random name for a new document. */
+/** Returns a random `documentId` for a new document. */
 export function newDocumentId(): string {
   return hex(randomBytes(16));
 }

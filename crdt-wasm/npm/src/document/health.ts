@@ -2,7 +2,10 @@ import { hex, type Reader } from "../base/bytes.js";
 
 /** Whether a replica can do its work; see {@link Doc.health}. */
 export interface Health {
-  /** It takes edits and commits, its store answers, and it reaches most voters, if it has any. Without voters, it is also well offline. */
+  /**
+   * Whether the replica accepts edits and commits, its store answers, and it reaches a majority of the voters. Without voters, it can
+   * also be `true` offline.
+   */
   readonly isWell: boolean;
   /** `false` if the window is full, the store has failed, or too much waits for the store. */
   readonly takesEdits: boolean;

@@ -3,7 +3,7 @@ import type { Link } from "./link.js";
 import type { Kind } from "../fields/schema.js";
 import type { Value } from "../base/values.js";
 
-/** An event that the people who run the application may want to know. */
+/** An event that an application may want to log or show to its user; see {@link Doc.onNotice}. */
 export type Notice =
   /** A value failed the check of the schema, so it is not shown. */
   | { readonly kind: "badValue"; readonly path: Path; readonly value: Value }
@@ -22,14 +22,15 @@ export type Notice =
   /** Another replica used the same id, for example because a browser profile was copied. This replica continues with a new id. */
   | { readonly kind: "replicaChanged"; readonly replicaId: string }
   /**
-   * Somebody else had written under this replica's id, or its store was put back. So many unsent edits have moved to a new id, and
-   * nothing is lost. Undo histories are empty now. List items that these edits made have new ids; the objects that you hold for
-   * them follow. Make anchors in the moved text again.
+   * Another writer had used this replica's id, or the store was restored from a backup. Unsent edits were reissued under a new id
+   * (`edits` says how many), and nothing is lost. Undo histories are empty now. List items that these edits created have new ids, and
+   * the item objects that you hold stay valid. Create anchors in the reissued text again.
    */
   | { readonly kind: "reissued"; readonly edits: number; readonly replicaId: string }
   /**
-   * Another replica has edits under the numbers of unconfirmed ones from here, which could not move. They may be lost, or it may
-   * have these very edits. `data` is a snapshot with only what they wrote. After the sync, offer the user what is missing.
+   * Another replica has edits with the same ids as unconfirmed local edits, which could not be reissued. The local edits may be lost,
+   * or the other replica may have exactly these. `data` is a snapshot with only what they wrote. After the sync, offer the user what is
+   * missing.
    */
   | { readonly kind: "contested"; readonly edits: number; readonly data: unknown }
   /** Two replicas wrote different edits under one id and number. All replicas settle on the same one, and the other is lost. */
@@ -57,8 +58,8 @@ export type Notice =
    */
   | { readonly kind: "tooLarge" }
   /**
-   * The server lends no id, for example because it has none left. This replica continues with an id of its own, which makes every
-   * version longer for ever: `status.identity` stays `ephemeral`. It asks again with the next link.
+   * The server did not lend an id, for example because it has none left. This replica continues with an id of its own, which
+   * permanently adds an entry to the version vector: `status.identity` stays `ephemeral`. It retries on the next link.
    */
   | { readonly kind: "notLent" }
   /**
@@ -67,14 +68,14 @@ export type Notice =
    */
   | { readonly kind: "readOnly" }
   /**
-   * The store lacks edits that it had saved: its end was damaged, or it was put back to an older state. Other replicas send back those
-   * that they have. A `fileStore` can only know this until its machine restarts.
+   * The store lacks edits that it had saved: its end was damaged, or it was restored to an older state. Other replicas send back the
+   * edits that they have. A `fileStore` can only detect this until its machine restarts.
    */
   | { readonly kind: "rolledBack" }
   /**
    * The other end of a link does not accept this client (`cause.code` is `UNAUTHORIZED`) or this document. Get a new token, and call
-   * `doc.reconnect()`; or close `link`, and connect anew. It is reported once, however often the link tries again by itself.
-   * With `status.deleted`, no token helps.
+   * `doc.reconnect()`; or close `link`, and connect again. This is reported once, however often the link retries. If `status.deleted`
+   * is set, a new token does not help.
    */
   | { readonly kind: "refused"; readonly link: Link; readonly cause: unknown }
   /** The store failed. This document accepts no more edits. */

@@ -6,7 +6,7 @@ export interface Port {
    * Whether every frame arrives exactly once and in order until the connection breaks, as on a WebSocket or a MessagePort. If
    * `false`, frames may be lost, repeated and reordered, and have at most 1,200 bytes.
    *
-   * If this is `true` and the connection does not keep it, no edits are lost, but the link breaks and has to be made again.
+   * If this is `true` and the connection loses or reorders frames anyway, no edits are lost, but the link breaks and must be reopened.
    */
   readonly ordered: boolean;
   /** Sends one frame. Must not throw: if a frame cannot be sent, drop it or close the connection. */
@@ -18,9 +18,9 @@ export interface Port {
    */
   open(receive: (frame: Uint8Array | null) => void): (refused?: boolean) => void;
   /**
-   * Whether the other end is a permanent server. A page that cannot store a replica id borrows one from it, and gives it back
-   * when it closes. The server also asks the voters for the page, and is trusted to give their answers. Such a port must deliver
-   * frames from the event loop, as a socket does.
+   * Whether the other end is a permanent server. A browser client that cannot store a replica id borrows one from it, and returns the
+   * id when it closes. The server also forwards the client's requests to the voters, and is trusted to report their answers. Such a
+   * port must deliver frames from the event loop, as a socket does.
    */
   readonly server?: boolean;
   /** Whether the other end is another tab of the same user. Sessions are shared with it, and its edits count in `status.unacked`. */
@@ -49,7 +49,7 @@ export interface Hub {
   start(documentId: string, host: HubHost): () => void;
 }
 
-/** What a {@link Hub} reports to. */
+/** The callbacks through which a {@link Hub} reports to its document. */
 export interface HubHost {
   /** Reports a new connection. */
   port(port: Port): void;
@@ -57,7 +57,7 @@ export interface HubHost {
   status(status: HubStatus): void;
 }
 
-/** The state of a medium. */
+/** The connection state of a hub. */
 export type HubStatus =
   | { readonly state: "connecting" }
   | { readonly state: "open" }

@@ -10,8 +10,8 @@ import { decodeValue, encodeValue, type Value } from "../base/values.js";
 /** Options of {@link openPresence}. */
 export interface PresenceOptions {
   /**
-   * After how many milliseconds of silence somebody counts as gone; 30,000 by default. Pages in the background get 150,000,
-   * because browsers let them speak only once a minute. Somebody who leaves properly, or whose link to this replica or to a
+   * The time without a heartbeat after which a participant counts as gone, in milliseconds; 30,000 by default. Background tabs get
+   * 150,000, because browsers run their timers only once a minute. A participant that leaves, or whose link to this replica or to a
    * relay ends, is gone at once.
    */
   timeoutMs?: number;
@@ -27,8 +27,9 @@ export interface Present<P> {
 /** Who else is connected, and the state that they show. */
 export interface Presence<P extends Value> extends Pick<Field<readonly Present<P>[]>, "snapshot" | "subscribe"> {
   /**
-   * Shows this state to others; `undefined` hides it. At most 4 KiB. @throws `TOO_LARGE`, `DISPOSED` after `close`, and
-   * `BAD_VALUE` or `OUT_OF_RANGE` for what is no {@link Value}.
+   * Shows this state to others; `undefined` hides it. The limit is 4 KiB.
+   * @throws `TOO_LARGE` above the limit, `DISPOSED` after `close`, and `BAD_VALUE` or `OUT_OF_RANGE` if the state is not a
+   * {@link Value}.
    */
   set(state: P | undefined): void;
   /** Leaves, and others see it at once. Disposing of the document does this, too. */
@@ -49,8 +50,8 @@ interface Other<P> {
 }
 
 /**
- * Shows state of this replica to others as long as it is connected, such as a cursor or a name. It is never stored, and is not
- * part of the document.
+ * Shares short-lived state, such as a cursor or a name, with others while this replica is connected. The state is never stored, and is
+ * not part of the document.
  */
 export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOptions = {}): Presence<P> {
   // Each replica repeats its state with a rising number. Receivers pass news on, so it reaches all that are linked in any way.

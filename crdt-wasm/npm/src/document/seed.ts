@@ -24,7 +24,7 @@ interface Part {
 }
 
 /**
- * Makes starter content that counts once, however many replicas add it. Pass it to {@link plantSeed}.
+ * Makes a seed: initial content that appears once, however many replicas add it. Pass it to {@link plantSeed}.
  *
  * Equal data gives equal bytes in one release of this package. To be safe across releases, make the bytes once and ship them.
  * @throws what `assign` throws.
@@ -102,9 +102,9 @@ export function plantSeed<S extends Schema>(doc: Doc<S>, seed: Uint8Array): bool
 export const forks = new WeakSet<object>();
 
 /**
- * All of a document, as `initial` for one with another name. Items keep their ids, and fields outside the schema are copied, too.
- * What no reader sees is left out, as `erase` removes it. With `hidden`, the copy is exact. That is the default for a view of a
- * version, which is a fork.
+ * Copies a document into bytes, to use as `initial` for a document with another `documentId`. Items keep their ids, and fields outside
+ * the schema are copied, too. Hidden data is left out, as `erase` would remove it. With `hidden`, the copy is exact. That is the
+ * default for a view of a version, which is a fork.
  *
  * ```ts
  * const copy = await openDoc({ schema, store, documentId: newDocumentId(), initial: await copyOf(doc) });

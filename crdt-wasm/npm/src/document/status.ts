@@ -16,18 +16,21 @@ export interface Status {
    *
    * * `none`: the document has no such link.
    * * `refused`: the server does not accept this client or this document. A notice says why, and `doc.reconnect()` tries again.
-   * * `offline`, `connecting`: it is not reached, and is tried again and again.
+   * * `offline`, `connecting`: the server is not connected, and the link keeps retrying.
    * * `syncing`: it is reached, and edits are on their way.
    * * `synced`: both had the same data, and `unacked` is 0.
    */
   readonly server: "none" | "refused" | "offline" | "connecting" | "syncing" | "synced";
-  /** `memory`: the document has no store. `saved`: all own edits are stored. The last ones from a server may not be yet. */
+  /**
+   * Whether edits are stored. `memory`: the document has no store. `saved`: all local edits are stored, though the latest ones from a
+   * server may not be yet.
+   */
   readonly storage: "memory" | "saving" | "saved" | "failed";
   /**
    * Where the id of this replica comes from.
    *
    * * `stored`: from the store. Whoever opens the document next uses it again, unless the store may be an older copy.
-   * * `home`: lent by a server. The page gives it back when it closes or the document is disposed.
+   * * `home`: lent by a server. The client returns it when its tab closes or the document is disposed.
    * * `ephemeral`: made for this object and never used again. Each such id that edits makes the version of the document longer by
    *   one entry.
    */
@@ -42,21 +45,21 @@ export interface Status {
   /** When both ends of a link last had the same data, in milliseconds since 1970; `null` if never. */
   readonly lastSyncedMs: number | null;
   /**
-   * Only there during a sync of more than 2 MiB. It counts entries: values, and characters of texts. A download shows in the document
-   * all at once, at its end.
+   * The progress of a sync of more than 2 MiB; absent otherwise. It counts entries: values, and characters of texts. A download appears
+   * in the document all at once, when it is complete.
    */
   readonly transfer?: { readonly direction: "download" | "upload"; readonly done: number; readonly total: number };
   /**
-   * Only there while a server refuses edits from here, as the document would have `bytes` or more. The edits are kept and count as
-   * `unacked`. They pass by themselves once they fit, or delete as much as they add. The edits of others still arrive.
+   * Present while a server refuses local edits because the document would have `bytes` or more. The edits are kept and count as
+   * `unacked`. They are accepted automatically once they fit, or delete as much as they add. The edits of others still arrive.
    */
   readonly overQuota?: { readonly bytes: number; readonly bytesMax: number };
   /**
-   * Only there from when a server closes the link with a text until it is reached again: that text, such as which limit was met. It is
-   * meant for people and logs, and may change between releases of the relay.
+   * The reason that a server gave for closing the link, such as which limit was reached. It is present until the server is reached
+   * again. It is meant for people and logs, and may change between releases of the relay.
    */
   readonly reason?: string;
-  /** Only there if the server has deleted the document for good. Then `server` is `refused`, and no token helps. The data here stays. */
+  /** Present if the server has deleted the document permanently. Then `server` is `refused`, whatever the token. The local data stays. */
   readonly deleted?: true;
 }
 

@@ -18,41 +18,41 @@ import { countAsUnsent, type DocHandle, hasUnsent, isSynced, Shared, SYNC_WAIT }
 import { type Obstacle, send, Sender } from "./sender.js";
 import { Turns } from "./turns.js";
 
-/** What {@link openDocuments} takes. It holds for all documents. */
+/** Options of {@link openDocuments}. They apply to all documents. */
 export interface DocumentsOptions extends VoterOptions {
   /** Where the documents are stored. It must have `delete`, as those of this package do. */
   store: Store;
   /** Whether a logout also deletes the documents that only `openDoc` has opened in the store. That needs its method `list`. */
   ownsStore?: boolean;
-  /** Such as a `webSocket`. Give a function if documents differ in their token or their server. */
+  /** The server to sync with, such as a `webSocket`. Pass a function if documents differ in their token or their server. */
   server?: Hub | ((documentId: string) => Hub);
   /**
-   * Called each time `open` has loaded a document, before anybody can edit it: the place for `signIn`. `open` waits for it, and fails
-   * with it. So it must not wait for a call about the same document.
+   * Called each time `open` has loaded a document, before anybody can edit it. Call `signIn` here. `open` waits for this callback and
+   * fails if it does, so the callback must not wait for another call about the same document.
    */
   onOpen?: (doc: StoredDoc<Schema>) => unknown;
 }
 
 /** Whether all documents are stored and synced. */
 export interface DocumentsStatus {
-  /** `loggedOut`: by this tab or another one. */
+  /** `loggedOut` means that the user has logged out, in this tab or another one. */
   readonly state: "open" | "loggedOut" | "disposed";
   /** The worst state among the open documents and those with unsent edits, except the `deleted` ones. It is `synced` if there are none. */
   readonly server: Status["server"];
-  /** Whether {@link Documents.pause} holds. Then `server` is `offline`. */
+  /** Whether syncing was paused by {@link Documents.pause}. Then `server` is `offline`. */
   readonly paused: boolean;
   readonly storage: "saving" | "saved" | "failed";
   /** The documents with edits that the server is not known to have, sorted. */
   readonly unsent: readonly string[];
-  /** Only there if the server has deleted some of the open or unsent documents: those, sorted. They stay here until you `delete` them. */
+  /** The open or unsent documents that the server has deleted, sorted; absent if there are none. They stay here until you `delete` them. */
   readonly deleted?: readonly string[];
 }
 
-/** What became of a deletion or a logout. */
+/** The result of a deletion or a logout. */
 export interface Removal {
   /** If `false`, nothing has changed, unless another tab has edited meanwhile: see {@link Documents.delete} and {@link Documents.logout}. */
   readonly done: boolean;
-  /** The documents that were in the way: they have unsent edits, or can't be read. */
+  /** The documents that prevented it, because they have unsent edits or can't be read. */
   readonly unsent: readonly string[];
 }
 
@@ -60,7 +60,8 @@ type Listen = (type: "online", f: () => void) => void;
 const page = globalThis as { addEventListener?: Listen; removeEventListener?: Listen };
 
 /**
- * Opens the documents of a store as a whole, and begins to send the edits that the server lacks. It does not wait for the network.
+ * Opens a store to manage all documents of a user, and starts sending the edits that the server lacks. It does not wait for the
+ * network.
  * @throws as `openDoc`, `NOT_READY` if nothing has imported `crdt-wasm` yet, and `STORE_STALLED` if another tab blocks the store.
  */
 export async function openDocuments(options: DocumentsOptions): Promise<Documents> {
@@ -146,7 +147,7 @@ export class Documents {
 
   /**
    * Deletes a document from this device, and closes it in all tabs. The server keeps it. Unsent edits prevent this, unless you `discard` them.
-   * If another tab makes some while the deletion begins, the document is closed, but stays: `done` is `false`.
+   * If another tab edits the document as the deletion begins, the document is closed but not deleted, and `done` is `false`.
    */
   delete(documentId: string, { discard = false }: { discard?: boolean } = {}): Promise<Removal> {
     return this.#turns.take(documentId, async () => {
@@ -184,10 +185,12 @@ export class Documents {
   }
 
   /**
-   * Deletes all documents from this device, and ends this object in all tabs. Unsent edits prevent this, unless you `discard` them.
-   * Those that only `openDoc` has opened stay, except with {@link DocumentsOptions.ownsStore}.
-   * If another tab makes some while the logout begins, this object ends, but those documents stay: `done` is `false`.
-   * @throws `STORE_STALLED` if another tab stands still for ten seconds. Call it again; the next `openDocuments` completes it, too.
+   * Deletes all documents from this device, and closes this object in all tabs. Unsent edits prevent this, unless you `discard` them.
+   *
+   * Documents that only `openDoc` has opened stay, unless {@link DocumentsOptions.ownsStore} is set. If another tab edits documents as
+   * the logout begins, this object is closed, but those documents stay, and `done` is `false`.
+   * @throws `STORE_STALLED` if another tab does not respond for ten seconds. Retry, or let the next `openDocuments` complete the
+   * logout.
    */
   logout({ discard = false }: { discard?: boolean } = {}): Promise<Removal> {
     return alone(async () => {
@@ -230,7 +233,7 @@ export class Documents {
     this.#sender.wake();
   };
 
-  /** Ends the links to the server until {@link resume}: in all tabs, and also after a reload. Tabs still sync, and HTTP calls go on. */
+  /** Disconnects from the server until {@link resume}, in all tabs and also after a reload. Tabs still sync, and HTTP calls still work. */
   pause(): void {
     this.#alive();
     this.#catalog.root.paused.set(true);

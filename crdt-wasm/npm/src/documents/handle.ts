@@ -4,9 +4,9 @@ import type { Inspection, StoredDoc } from "../document/doc.js";
 import type { Schema } from "../fields/schema.js";
 import type { Lease } from "../store/locks.js";
 
-/** One use of a document. All handles of a document share one replica, which is closed with the last of them. */
+/** A handle that keeps a document open. All handles of a document share one replica, which is closed with the last of them. */
 export interface DocHandle<S extends Schema> {
-  /** Do not dispose of it: {@link close} the handle. */
+  /** The open document. Do not dispose of it; {@link close} the handle instead. */
   readonly doc: StoredDoc<S>;
   /** Resolves when this handle has ended: it was closed, or some tab has deleted the document or logged out. */
   readonly closed: Promise<void>;
@@ -15,7 +15,10 @@ export interface DocHandle<S extends Schema> {
    * @throws `NOT_YET` if that did not happen in time, `UNAUTHORIZED` if the server refuses, and `UNAVAILABLE` without a server.
    */
   whenSynced(options?: Within): Promise<void>;
-  /** Ends this use. Edits that the server lacks are sent later. @throws `STORAGE` if edits can't be stored. Then the replica stays open. */
+  /**
+   * Releases this handle. Edits that the server lacks are sent later.
+   * @throws `STORAGE` if edits can't be stored. Then the replica stays open.
+   */
   close(): Promise<void>;
 }
 

@@ -165,7 +165,10 @@ export interface ValueOptions<T extends Value> extends FieldOptions {
   check?: (value: Value) => value is T;
 }
 
-/** It has two forms because TypeScript infers no type argument once you name one, as in `t.lwwMap<string>(…)`. */
+/**
+ * The type of `t.lwwMap`. It has two overloads because TypeScript infers no type argument once you name one, as in
+ * `t.lwwMap<string>(…)`.
+ */
 export interface LwwMapType {
   <T extends Value>(options: ValueOptions<T> & Required<Pick<LargeOptions<true>, "large">>): LwwMapOf<T, true>;
   <T extends Value>(options?: ValueOptions<T> & LargeOptions<false>): LwwMapOf<T, false>;
@@ -294,7 +297,10 @@ export const t = {
    */
   text: (options?: FieldOptions) => type<TextField, string, Removable>("text", options),
 
-  /** Text with marks, blocks, embeds and tables, for editors such as TipTap and Quill. Update the relay and all pages before you use it. */
+  /**
+   * Text with marks, blocks, embeds and tables, for editors such as TipTap and Quill. Update the relay and all browser clients before
+   * you use it.
+   */
   richText: (options?: FieldOptions) => type<RichTextField, readonly Block[], Removable>("richText", options),
 
   /**
@@ -322,8 +328,8 @@ export const t = {
     type<ListField<FieldOf<T>, SnapshotOf<T>>, readonly SnapshotOf<T>[], Removable>("list", options, { item }),
 
   /**
-   * A {@link t.list} in which removing an item wins over editing it, so no part of an item is ever left alone. A `t.list` can become a
-   * `t.wholeList` once all pages have a release with this type. The items that it has keep their rule.
+   * A remove-wins {@link t.list}: removing an item wins over a concurrent edit of it, so no partial item is left behind. A `t.list` can
+   * become a `t.wholeList` once all browser clients have a release with this type. Existing items keep the old rule.
    */
   wholeList: <T extends FieldType<any, any, Removable>>(item: T, options?: ListOptions) =>
     type<ListField<FieldOf<T>, SnapshotOf<T>>, readonly SnapshotOf<T>[], Removable>("list", options, { item, whole: true }),
@@ -343,17 +349,20 @@ export const t = {
     ),
 
   /**
-   * A tree of fields whose nodes can be moved, with a bin. Releases without this type ask for an update when they meet it, so update
-   * servers and pages before you write to one.
+   * A tree of fields with movable nodes and a bin (trash). Releases without this type ask for an update when they meet it, so update
+   * servers and browser clients before you write to one.
    */
   tree: <T extends FieldType<any, any, Removable>>(item: T, options?: FieldOptions) =>
     type<TreeField<FieldOf<T>, SnapshotOf<T>>, TreeSnapshot<SnapshotOf<T>>, Removable>("tree", options, { item }),
 
-  /** A JSON object of any shape. Objects merge by key, and arrays by item. It starts as `{}`, and nothing checks that it is a `T`. */
+  /** A JSON object of any shape. Objects merge by key, and arrays by item. It starts as `{}`, and is not validated against `T`. */
   wholeJson: <T extends object = JsonObject>(options?: ListOptions) =>
     type<JsonField<NoInfer<T>>, NoInfer<T>, Removable>("map", options, { json: "whole" }),
 
-  /** Like {@link t.wholeJson}, but two new objects or arrays under one key join, and arrays of numbers take far more room. */
+  /**
+   * Like {@link t.wholeJson}, but objects or arrays that are created concurrently under one key are merged, and arrays of numbers take
+   * far more space.
+   */
   json: <T extends object = JsonObject>(options?: ListOptions) =>
     type<JsonField<NoInfer<T>>, NoInfer<T>, Removable>("map", options, { json: "merged" }),
 

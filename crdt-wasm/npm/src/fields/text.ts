@@ -33,7 +33,10 @@ export class TextField extends Base<string> {
   /** The text as it was read last, and what changed since. */
   #mirror: { readonly text: string; readonly era: number; readonly since: (readonly Splice[])[] } | undefined;
 
-  /** The text. It is copied out of the document once. While anybody listens, or a long text is read again and again, that string is patched after each change. */
+  /**
+   * Returns the text. The string is cached, and is patched after each change while the field has listeners or a long text is read
+   * repeatedly.
+   */
   override toString(): string {
     return this.current();
   }
@@ -48,17 +51,17 @@ export class TextField extends Base<string> {
     return this.current().slice(start, end);
   }
 
-  /** Inserts text. What was at this position stands behind it then. */
+  /** Inserts text before the character at position `at`. */
   insert(at: number, text: string): void {
     this.splice(at, 0, text);
   }
 
-  /** Deletes so many characters. */
+  /** Deletes `count` characters, starting at position `at`. */
   delete(at: number, count: number): void {
     this.splice(at, count, "");
   }
 
-  /** Replaces so many characters by other text. */
+  /** Replaces `count` characters at position `at` by `text`. */
   splice(at: number, count: number, text: string): void {
     this.#replace([[at, count, text]], undefined);
   }
@@ -106,7 +109,10 @@ export class TextField extends Base<string> {
     }
   }
 
-  /** Where an {@link anchor} is now. That works on every replica, also if the text around it is gone. @throws `BAD_BYTES` for no anchor. */
+  /**
+   * Returns the current position of an {@link anchor}. This works on every replica, even if the text around the anchor was deleted.
+   * @throws `BAD_BYTES` if the bytes are not an anchor.
+   */
   resolve(anchor: Uint8Array): number {
     if (!isBytes(anchor)) throw this.refusal("BAD_BYTES", "not a Uint8Array");
     return this.ask((doc, handle) => seam.resolve(doc, handle, anchor));

@@ -7,7 +7,7 @@ import { disposable, steady } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
 import { answerOf, ok, seam } from "../ffi/wasm.js";
 
-/** What {@link Doc.undo} takes. */
+/** Options of {@link Doc.undo}. */
 export interface UndoOptions {
   /** Records only edits of these fields, and of all that is in them. The default is the whole document. */
   fields?: readonly Pick<Field<unknown>, "path">[];
@@ -25,7 +25,7 @@ const EDITS_MAX = 1_000;
 /** @internal Whether a path is another one, or leads to it. */
 export const isAbove = (outer: Path, inner: Path): boolean => outer.every((name, at) => name === inner[at]);
 
-/** Takes back edits that were made here, and leaves those of others. Made by {@link Doc.undo}. */
+/** Undoes and redoes local edits, and leaves the edits of others in place. Made by {@link Doc.undo}. */
 export class UndoHistory {
   readonly #core: Core;
   /** @internal The fields whose edits it records. */
@@ -56,12 +56,12 @@ export class UndoHistory {
     core.histories.unshift(this);
   }
 
-  /** Whether there is a step to undo. Others may have left nothing of it. */
+  /** Whether there is a step to undo. The step may have no effect if others have overwritten all of it. */
   get canUndo(): boolean {
     return (this.#can & 1) > 0;
   }
 
-  /** Whether there is a step to redo. A new step ends that. */
+  /** Whether there is a step to redo. A new step clears the redo stack. */
   get canRedo(): boolean {
     return (this.#can & 2) > 0;
   }

@@ -83,11 +83,12 @@ function reopened(before: Slot | undefined, runs: readonly (string | undefined)[
 }
 
 /**
- * Keeps documents in IndexedDB, each in its own database. All tabs of an origin can open a document at the same time. Each tab
- * writes under a replica id of its own: it takes one from a pool and locks it. Pages from plain HTTP have no locks. There, a
- * server lends an id, or each page load takes a new one.
+ * Keeps documents in IndexedDB, each in its own database. All tabs of an origin can open a document at the same time. Each tab writes
+ * under a replica id of its own: it takes one from a pool and locks it. Browsers offer no locks over plain HTTP. There, a server lends
+ * an id, or each page load takes a new one.
  *
- * A browser profile may have been restored from a backup, so an opening may take a new id: see `docs/internals/restores.md` in the manual.
+ * A browser profile may have been restored from a backup, so opening a document may take a new id: see `docs/internals/restores.md` in
+ * the manual.
  *
  * Without IndexedDB, for example on a server, you can create this store, but opening a document throws `PLATFORM`.
  *

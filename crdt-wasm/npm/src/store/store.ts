@@ -56,8 +56,8 @@ export interface Kept {
   /**
    * Adds rows, and resolves when they would survive a power failure. Adds all or none. A row replaces one with the same key. The
    * next call comes after this one is done, except with `leaving`.
-   * @param leaving the page is closing, so there is only time to start the write. The rows include those of a write that is still
-   * running, because that one may be cut off.
+   * @param leaving the tab is closing, so there is only time to start the write. The rows include those of a write that is still
+   * running, because that one may be aborted.
    */
   append(rows: Uint8Array, leaving?: boolean): Promise<void>;
   /**

@@ -7,10 +7,10 @@ import type { TextField } from "../fields/text.js";
 import { answerOf, ok, seam } from "../ffi/wasm.js";
 
 /**
- * Says whose the edits are that are made here from now on. Call it after each opening, in every client: ids are used again, so an
- * edit without it counts for the user who had the id before.
+ * Attributes this replica's edits to a user from now on. Call it in every client, each time you open the document. Replica ids are
+ * reused, so without it an edit is attributed to the user who had the id before.
  *
- * The next edit writes the name into the document, for good. So pass the id of an account. Nothing checks that it is true.
+ * The next edit writes the name into the document permanently, so pass the id of an account. The name is not verified.
  */
 export function signIn<S extends Schema>(doc: Doc<S>, user: string): void {
   if (typeof user !== "string" || user === "" || user.length > 1_024) throw new CrdtError("BAD_VALUE", "a user is a string of 1 to 1,024 characters");
@@ -30,7 +30,7 @@ export interface Passage {
   readonly author: string | undefined;
 }
 
-/** The whole text, cut wherever its author changes. Of a rich text, tables are left out. */
+/** Splits the whole text into passages by author. The tables of a rich text are left out. */
 export function authorsOf(text: TextField | RichTextField): Passage[] {
   const [from, passages] = [text.reach((handle) => answerOf(seam.authors(text.core.doc, handle))), [] as Passage[]];
   while (!from.done) {

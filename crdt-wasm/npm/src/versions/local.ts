@@ -21,7 +21,7 @@ export interface Retention {
   bytes?: number;
 }
 
-/** What {@link openVersions} takes. */
+/** Options of {@link openVersions}. */
 export interface VersionsOptions {
   /** Where they are kept. If `openDocuments` has this store, they are deleted with their document. */
   store: Store;

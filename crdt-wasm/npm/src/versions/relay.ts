@@ -6,7 +6,7 @@ import type { Base } from "../fields/base.js";
 import type { Schema } from "../fields/schema.js";
 import { type Archive, type Version, Versions } from "./versions.js";
 
-/** What {@link relayVersions} takes. */
+/** Options of {@link relayVersions}. */
 export interface RelayVersionsOptions {
   /** The relay, such as `wss://relay.example`, without the name of a document. */
   url: string;

@@ -24,7 +24,7 @@ export interface Version {
   readonly authors: readonly string[];
 }
 
-/** What `erase` answers. */
+/** The result of `erase`. */
 export interface Erased {
   /** The fields in which hidden data may stay: red ones, and those that the schema does not know. */
   readonly kept: readonly Path[];
@@ -87,7 +87,7 @@ export class Versions<S extends Schema> {
     return view;
   }
 
-  /** What `onChange` would tell on the way from one version to another, or to the present. Restored text counts as unchanged. */
+  /** Returns the changes from one version to another, or to the present, as `onChange` reports them. Restored text counts as unchanged. */
   async diff(from: number | Uint8Array, to?: number | Uint8Array): Promise<readonly Change[]> {
     const [first, second] = await Promise.all([this.#stateOf(from), to === undefined ? copyOf(this.#doc, { hidden: true }) : this.#stateOf(to)]);
     const states = answerOf(seam.successive(this.#doc.inside.core.doc, first, second));
@@ -130,8 +130,9 @@ export class Versions<S extends Schema> {
   }
 
   /**
-   * Erases from the document and all versions whatever this field, or the document, does not show. So delete a secret first, and then call
-   * this. It also clears the undo histories and the sync log here, and rewrites the document's store. Other tabs and devices are out of reach.
+   * Erases deleted and hidden data of a field, or of the whole document, from the document and all its versions. To remove a secret,
+   * delete it first, and then call this. It also clears the local undo histories and sync log, and rewrites the document's store. It
+   * does not erase the copies of other tabs and devices.
    * @throws `OUT_OF_RANGE` if versions have edits that the document lacks. `force` erases all of those, in any field.
    */
   async erase<R extends Erased | void = Erased>(field: Pick<Field<unknown>, "path">, { force = false }: { force?: boolean } = {}): Promise<R> {
