@@ -69,10 +69,10 @@ impl fmt::Display for EditError {
             EditError::OutOfBounds { at, len } => write!(f, "position {at} is out of bounds: the length is {len}"),
             EditError::Exhausted => f.write_str("writer has used all of its 2^48 dots: take a fresh replica id"),
             EditError::NoSuchNode => f.write_str("node or its parent does not exist"),
-            EditError::NotJson => f.write_str("value is no JSON, or the whole would be no object"),
+            EditError::NotJson => f.write_str("value is not JSON, or the root would not be an object"),
             EditError::Mismatch => f.write_str("the place holds a value of another type: update this program"),
             EditError::Cycle => f.write_str("node cannot be moved below itself"),
-            EditError::Red => f.write_str("red data can be written only by edits in one order"),
+            EditError::Red => f.write_str("red data is strongly consistent: write it in a commit"),
         }
     }
 }

@@ -109,7 +109,7 @@ impl Documents {
     pub fn open<S: Schema>(&self, name: &str) -> Promise<Doc<S>> {
         const { assert!(matches!(S::KIND, Kind::Record), "the type of a document is a struct, or `Document`") };
         if name.is_empty() || name.len() > NAME_BYTES_MAX {
-            return Later::ready(Err("the name of a document has 1 to 1024 bytes".into()));
+            return Later::ready(Err("the name of a document must have 1 to 1024 bytes".into()));
         }
         let name = name.to_owned();
         self.spawn(move |documents| Doc::open(documents, &name))
@@ -214,7 +214,12 @@ impl Documents {
         let registry = Arc::clone(self.registry());
         self.run(async move {
             let outcome = tokio::time::timeout(within, registry.state.when(|state| status(state).outcome())).await;
-            outcome.unwrap_or_else(|_| Err(Error::new(ErrorKind::Offline, "the server has not answered in time")))
+            outcome.unwrap_or_else(|_| {
+                Err(Error::new(
+                    ErrorKind::Offline,
+                    "the server has not answered in time: check its URL and the connection",
+                ))
+            })
         })
     }
 

@@ -552,7 +552,7 @@ impl RelayConfig {
         };
         let totals = [self.documents_max, self.documents_open_max, self.sockets_max, self.document_sockets_max];
         if totals.contains(&0) || self.document_bytes_max == 0 || clients.iter().any(none) {
-            return no("a limit must not be 0".to_owned());
+            return no("a limit must not be 0: raise it, or remove it to get the default".to_owned());
         }
         if self.memory_bytes.is_some_and(|bytes| bytes < memory::MEMORY_BYTES_MIN) {
             return no("`memory_bytes` is in bytes, and must be at least 32 MiB".to_owned());

@@ -163,7 +163,9 @@ impl fmt::Display for EditError {
                 f,
                 "commits need voters, and edits that are applied in causal order; for a relay, see `vote_alone`"
             ),
-            Self::Contradicted => write!(f, "two commits have taken one place in the order, so commits are stopped"),
+            Self::Contradicted => {
+                write!(f, "two commits have the same position in the total order, so commits are stopped")
+            }
             Self::Mismatch => crdt_core::EditError::Mismatch.fmt(f),
             Self::Forbidden => write!(f, "the commit is forbidden, as this replica may only read at its server"),
             Self::InUse => write!(f, "the id can't be retired, as voters or commits need it"),
@@ -230,7 +232,9 @@ impl fmt::Display for OpenError {
             }
             Self::Broken { what, error } => write!(f, "the stored {what} can't be decoded: {error}"),
             Self::Inconsistent(what) => write!(f, "the store contradicts itself: {what}"),
-            Self::OtherScope => write!(f, "the store belongs to another scope"),
+            Self::OtherScope => {
+                write!(f, "the store belongs to another scope: check the scope's name and the store's path")
+            }
             Self::MayNotVote => write!(f, "a voter must be a full replica with strict durability and causal order"),
         }
     }

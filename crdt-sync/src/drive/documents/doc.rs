@@ -64,10 +64,9 @@ impl<S: Schema> Doc<S> {
         let (running, node) = match documents.registry().claim(name, true)? {
             Found::Free(claim) => Running::start(claim, data_type::<S, _>())?,
             Found::Open(doc) => {
-                return doc
-                    .downcast()
-                    .map(Self)
-                    .map_err(|_| Error::new(ErrorKind::Busy, "the document is open as another type"));
+                return doc.downcast().map(Self).map_err(|_| {
+                    Error::new(ErrorKind::Busy, "the document is open as another type: drop those handles first")
+                });
             }
         };
         let history = Mutex::new(History::new(UNDO_STEPS_MAX));

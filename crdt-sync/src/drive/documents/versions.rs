@@ -201,8 +201,11 @@ async fn request(
     below: &str,
     body: String,
 ) -> Result<Vec<u8>, Error> {
-    let server =
-        documents.registry().server.as_ref().ok_or_else(|| Error::new(ErrorKind::Offline, "there is no server"))?;
+    let server = documents
+        .registry()
+        .server
+        .as_ref()
+        .ok_or_else(|| Error::new(ErrorKind::Offline, "there is no server: pass one to `Documents::new`"))?;
     let name = utf8_percent_encode(plain, NON_ALPHANUMERIC);
     // A proxy may decode these in a path. Older relays lack the parameter, so other names do without it.
     let path = if plain.contains('/') || matches!(plain, "." | "..") {

@@ -59,11 +59,15 @@ impl<E: fmt::Display> fmt::Display for CommitError<E> {
             Self::Refused(error) => error.fmt(f),
             Self::Unknown { .. } => write!(f, "the commit is not decided yet, and may still take effect"),
             Self::NoMajority => {
-                write!(f, "most voters or the sequencer could not be reached, so nothing was committed")
+                write!(f, "most voters or the sequencer could not be reached, so nothing was committed: retry later")
             }
-            Self::Contended { times } => write!(f, "other commits came first, {times} times"),
-            Self::NotYet => write!(f, "edits that the client has seen have not arrived"),
-            Self::Busy => write!(f, "too many commits wait"),
+            Self::Contended { times } => {
+                write!(f, "other commits came first {times} times, so nothing was committed: retry")
+            }
+            Self::NotYet => {
+                write!(f, "edits that the client has seen have not arrived, so nothing was committed: retry")
+            }
+            Self::Busy => write!(f, "too many commits are pending: retry later"),
             Self::Node(error) => error.fmt(f),
             Self::OverQuota(over) => over.fmt(f),
         }

@@ -146,14 +146,20 @@ impl<R> ReadError<R> {
 impl<R> fmt::Display for ReadError<R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NotYet { missing, .. } => write!(f, "edits have not arrived in time: {missing:?}"),
+            Self::NotYet { missing, .. } => {
+                write!(f, "edits that this read must show have not arrived in time: {missing:?}")
+            }
             Self::TooOld { by, best } => match best.achieved.age {
                 Some(age) => write!(f, "the data may be {age:?} old: voter {by} does not answer"),
                 None => write!(f, "the age of the data is unknown: voter {by} has never answered"),
             },
             Self::NoMajority { of: 0, .. } => write!(f, "the sequencer could not be used in time"),
             Self::NoMajority { heard, of, .. } => {
-                write!(f, "{} voters have answered in time, and {of} are needed", heard.len())
+                write!(
+                    f,
+                    "{} voters have answered in time, and {of} are needed: retry, or use a weaker level",
+                    heard.len()
+                )
             }
             Self::Unconfirmed { by, best } => {
                 write!(f, "only {} replicas have confirmed in time that they have what was read", by.len())?;

@@ -68,7 +68,8 @@ impl Variables {
     /// Our name with two underscores shows that a setting was meant. Any other variable may belong to another program.
     fn note_near_miss(&mut self, name: &str) -> Result<(), String> {
         let upper = name.trim().to_ascii_uppercase();
-        let why = || format!("{name} is no setting: those begin with {PREFIX}, and have `__` between their parts");
+        let why =
+            || format!("{name} is not a setting: settings begin with {PREFIX}, and have `__` between their parts");
         let is_near = upper.replace(['_', '-'], "").starts_with("CRDTRELAY")
             || upper.split("__").next().is_some_and(has_our_letters);
         if is_near && upper.contains("__") {

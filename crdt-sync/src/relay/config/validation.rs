@@ -16,8 +16,8 @@ const KEY_FILES: [&str; 6] = ["pem", "key", "crt", "pub", "json", "creds"];
 pub(crate) fn find(config: &RelayConfig) -> Option<String> {
     if let Some(origin) = config.origins.iter().find(|origin| as_sent(origin).is_none()) {
         return Some(format!(
-            "{origin:?} is no origin: write one such as \"https://app.example\", in ASCII and without a path or `*`; \
-             to allow all pages, leave `origins` out"
+            "{origin:?} is not an origin: write one such as \"https://app.example\", in ASCII and without a path or \
+             `*`; to allow all pages, leave `origins` out"
         ));
     }
     if let Some(peer) = config.peers.iter().find(|peer| !is_host_and_port(&peer.address) && !is_url(&peer.address)) {
@@ -43,7 +43,7 @@ pub(crate) fn find(config: &RelayConfig) -> Option<String> {
             );
         }
         if api.body_bytes_max == 0 || api.idle_seconds == 0 {
-            return Some("a limit must not be 0".to_owned());
+            return Some("a limit must not be 0: raise `body_bytes_max` or `idle_seconds` of [api]".to_owned());
         }
     }
     if config.signed_tokens.as_ref().is_some_and(|signed| signed.key.as_os_str().is_empty() == signed.secret.is_empty())

@@ -113,7 +113,9 @@ impl fmt::Display for StorageFault {
                  file, or remove the marker to start with an empty replica and get the data from peers"
             ),
             Self::Poisoned => write!(f, "an earlier commit failed, so the store must be opened again"),
-            Self::InUse => write!(f, "the store is already open, here or in another process"),
+            Self::InUse => {
+                write!(f, "the store is already open, here or in another process: close it there, or use another path")
+            }
             Self::Unsupported => write!(f, "this kind of store does not support the operation"),
         }
     }

@@ -20,9 +20,9 @@ interface Ended {
 }
 
 const WHY = {
-  [End.NotYet]: "edits that have to be shown have not arrived in time",
-  [End.TooOld]: "a voter did not answer in time, so the data may be older",
-  [End.NoMajority]: "most voters did not answer in time",
+  [End.NotYet]: "edits that this read must show have not arrived in time",
+  [End.TooOld]: "a voter did not answer in time, so the data may be stale",
+  [End.NoMajority]: "most voters did not answer in time: check the connection, and retry",
 } as Readonly<Record<End, string | undefined>>;
 
 const ACKS = { active: -Acker.Active, majority: -Acker.Majority, all: -Acker.All };
@@ -104,7 +104,7 @@ export class Asks {
       return answerOf(seam.join(this.core.doc, bytes, utf8(second))).restText();
     } catch (error) {
       if (!CrdtError.is(error) || error.code !== "BAD_BYTES") throw error;
-      throw new CrdtError("BAD_BYTES", "this is no token, or one of a newer version: go on without it");
+      throw new CrdtError("BAD_BYTES", "the session token is invalid or from a newer version: start a session without it");
     }
   }
 
@@ -300,7 +300,7 @@ export class Asks {
     const receipt = Object.freeze({ by });
     if (end === End.Acked) return receipt;
     this.needsVoters(ack);
-    throw new CrdtError("UNKNOWN", `${by.length} replicas have confirmed the edit in time, which is too few; it stands`, { receipt });
+    throw new CrdtError("UNKNOWN", `${by.length} replicas have confirmed the edit in time, which is too few; it stays applied, so do not repeat it`, { receipt });
   }
 
   /** A status has changed. Conditions are looked at later, when the fields know of all that has arrived with it. */
@@ -333,7 +333,7 @@ export class Asks {
         status.subscribe(() => this.lookAgain()),
         later(() => {
           stop();
-          reject(new CrdtError("NOT_YET", "it did not become true in time"));
+          reject(new CrdtError("NOT_YET", "the condition of until did not become true in time"));
         }, ms, true),
         this.#ends.add(() => stop()),
       ];

@@ -6,7 +6,7 @@ import { currentInstance, ok, seam } from "../ffi/wasm.js";
 import { End } from "../ffi/tables.js";
 
 const NO_MAJORITY = "most voters did not answer in time";
-const CONTENDED = "other commits came first until the time was over";
+const CONTENDED = "other commits came first until the timeout";
 
 const notYet = (why: string) => new CrdtError("NOT_YET", `${why}, so nothing was committed`);
 

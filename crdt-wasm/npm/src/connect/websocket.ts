@@ -121,7 +121,7 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
               pauseMax = Math.min(4 * pauseMax, RETRY_MS_MAX);
               cancel = later(dial, (1 + Math.random()) * pauseMax);
             }
-            const refusal = new CrdtError("UNAUTHORIZED", `${url} refused this client`, { cause });
+            const refusal = new CrdtError("UNAUTHORIZED", `${url} refused this client: check its token and documentId`, { cause });
             return host.status({ state: "refused", cause: Object.assign(refusal, { reason }) });
           }
           if (code === 1009) frameMax = Math.max(frameMax / 4, FRAME_BYTES_MIN);

@@ -658,7 +658,7 @@ async function wrapped<T>(call: () => Promise<T>): Promise<T> {
 }
 
 function scopeOf(documentId: string): Uint8Array {
-  if (typeof documentId !== "string" || documentId === "") throw new CrdtError("BAD_VALUE", "documentId must be a string");
+  if (typeof documentId !== "string" || documentId === "") throw new CrdtError("BAD_VALUE", "documentId must be a string that is not empty, such as newDocumentId() returns");
   return answerOf(seam.scope_of(utf8(documentId))).raw(16);
 }
 

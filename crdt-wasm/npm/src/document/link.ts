@@ -376,7 +376,7 @@ export class Links {
         const wire = this.#wires.get(number);
         // A stray frame may come on any medium; in order, it is what the other end speaks of.
         if (from.byte() !== Code.WrongDocument || !wire?.port.ordered) return false;
-        this.#gone(number, new CrdtError("WRONG_DOCUMENT", "the other end has another document"));
+        this.#gone(number, new CrdtError("WRONG_DOCUMENT", "the other end has another document: use the same documentId at both ends"));
         return true;
       }
       case Happened.Close:

@@ -131,7 +131,7 @@ export class Documents {
       const handle = shared.handle();
       try {
         this.#alive();
-        if (shared.doc.inside.definition.schema !== schema) throw new CrdtError("SCHEMA", `"${id}" is open with another schema`);
+        if (shared.doc.inside.definition.schema !== schema) throw new CrdtError("SCHEMA", `"${id}" is open with another schema: pass the same schema object each time`);
         if (!wasOpen) await this.#options.onOpen?.(shared.doc);
         this.#alive();
         if (initial) shared.doc.merge(initial);

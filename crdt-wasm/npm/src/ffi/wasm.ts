@@ -29,7 +29,7 @@ const MESSAGES: Partial<Record<CrdtErrorCode, string>> = {
   BAD_BYTES: "the bytes are damaged or not from crdt-wasm",
   UNSUPPORTED_FORMAT: "these bytes were written by a newer version: keep them, and update crdt-wasm",
   TOO_LARGE: "too large to be sent",
-  BAD_VALUE: "a document cannot hold this",
+  BAD_VALUE: "a document cannot hold this value",
   OUT_OF_RANGE: "a number is negative, too large, or not an integer",
   SCHEMA: "field type not allowed here",
   UNAUTHORIZED: "the commit is forbidden: this client may only read at its server",

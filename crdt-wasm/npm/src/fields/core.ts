@@ -493,7 +493,7 @@ export class Core {
 
   /** @throws within an edit, whose end nobody can foresee. */
   notInEdit(what: string): void {
-    if (this.isEditing) throw new CrdtError("ASYNC_EDIT", `${what} is not possible inside ${this.#group ? "commit" : "edit"}`);
+    if (this.isEditing) throw new CrdtError("ASYNC_EDIT", `${what} is not possible inside ${this.#group ? "commit" : "edit"}: do it before or after`);
   }
 }
 

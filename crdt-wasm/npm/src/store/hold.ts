@@ -152,7 +152,7 @@ async function outlast(sign: string, [, machine, pid]: readonly string[], here: 
     if (now === before) continue;
     // It was closed just now.
     if (now === undefined) return;
-    throw new CrdtError("STORAGE", `${sign} says that process ${pid} has it open${machine === here ? "" : " on another machine"}`);
+    throw new CrdtError("STORAGE", `${sign} says that process ${pid} has it open${machine === here ? "" : " on another machine"}: close the document there, or use another folder`);
   }
 }
 
