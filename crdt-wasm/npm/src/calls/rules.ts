@@ -14,17 +14,17 @@ export type PolicyWrite = "stored" | Ack | "commit";
 
 /** How some data is read and written. The first rule that matches a call decides. */
 export interface PolicyRule {
-  /** Your own name for the data. A `*` at the end stands for any rest. */
+  /** Your own name for the data. A trailing `*` matches any suffix. */
   readonly data: string;
   /** Limits the rule to these calls. */
   readonly only?: "reads" | "writes";
   /** Limits the rule to this kind of user. */
   readonly user?: string;
-  /** The level that is wanted, then up to 7 fallbacks. Those that ask others share the time of a read. */
+  /** The preferred level, followed by up to 7 fallbacks. The levels that send requests share the timeout of a read. */
   readonly read: readonly PolicyLevel[];
-  /** What each of these levels must include. */
+  /** The minimum level, which each entry of `read` must include. */
   readonly floor?: PolicyLevel;
-  /** The default is `stored`. */
+  /** When a write counts as done. The default is `stored`. */
   readonly write?: PolicyWrite;
   /**
    * What calls do while most voters can't be reached. By default they `wait`. To `answer`, reads take a fallback at once, and writes

@@ -67,7 +67,7 @@ keepUnwrapped(DeltaCodec.prototype, "DeltaCodec");
 disposable(DeltaCodec.prototype, DeltaCodec.prototype.dispose);
 
 /**
- * Shortens the deltas that you send over a connection of your own, as links do: each leaves out what earlier ones have said.
+ * Creates a codec that compresses the deltas on a connection of your own, as links do: each message omits what earlier ones contained.
  *
  * ```ts
  * const codec = createDeltaCodec();

@@ -55,7 +55,7 @@ export type Change = { readonly path: Path } & (
     }
 );
 
-/** The changes of one edit, or of one batch of edits from elsewhere. A text, counter, flag or register may stand in it several times, in order. */
+/** The changes of one edit, or of one batch of remote edits. A text, counter, flag or register may appear in it several times, in order. */
 export interface Batch {
   readonly changes: readonly Change[];
   /** The `origin` that was passed to `edit` or `merge`, or the link that the edits came from. */

@@ -19,7 +19,7 @@ export function bindingOf(state: EditorState, view?: EditorView): Binding | unde
 }
 
 /**
- * A plugin for ProseMirror that keeps an editor and a rich text the same. It handles the keys for undo and redo, so leave
+ * A ProseMirror plugin that binds an editor to a rich text field. It handles the shortcuts for undo and redo, so leave
  * `prosemirror-history` out.
  *
  * ```ts
@@ -108,8 +108,8 @@ const command =
     return can;
   };
 
-/** A command that takes back the user's latest step, and nothing of others. It dispatches through the view. */
+/** A command that undoes the user's latest step, and leaves the edits of others. It dispatches through the view. */
 export const undo: Command = command("undo");
 
-/** A command that takes back the latest {@link undo}. */
+/** A command that reverts the latest {@link undo}. */
 export const redo: Command = command("redo");

@@ -8,7 +8,7 @@ import { Spot } from "../spot.js";
 import { JsonMirror } from "./mirror.js";
 import { Wish } from "../../ffi/tables.js";
 
-/** What `JSON.parse` gives. */
+/** Any value that `JSON.parse` can return. */
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 
 /** An object in JSON. */

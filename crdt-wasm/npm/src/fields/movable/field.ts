@@ -14,7 +14,7 @@ import { Outline, TOPS, type TreeSnapshot, type TreeTop } from "./outline.js";
 import type { TreeData } from "./data.js";
 import { Top, TreeAction, TreeQuestion } from "../../ffi/tables.js";
 
-/** The id of a node, or one of the parents that are none. */
+/** The parent of a tree node: the id of another node, `"root"`, `"bin"` (the trash) or `"strays"` (the orphans). */
 export type TreeParent = TreeTop | (string & {});
 
 const isId = (id: string) => /^[0-9a-f]{32}:[1-9]\d*$/.test(id) && counterOf(id) <= 2 ** 48;
@@ -26,7 +26,7 @@ function readParent(from: Reader): string {
 }
 
 /**
- * Nodes that hold a field each, and have children in order. `F` is the object that edits a node, `S` its snapshot.
+ * An ordered tree with movable nodes, each of which holds a field. `F` is the object that edits a node, `S` its snapshot.
  *
  * A node keeps its id and its data when it is moved. Whatever replicas do at the same time, each node is in one place, and never
  * below itself. For a delete button, use {@link trash}: it loses nothing that others do meanwhile.
@@ -56,7 +56,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
     return ids;
   }
 
-  /** What a node is a child of, if it exists. */
+  /** Returns the parent of a node, or `undefined` if the node does not exist. */
   parentOf(id: string): TreeParent | undefined {
     return this.#placeOf(id)?.parent;
   }
@@ -66,7 +66,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
     return this.#placeOf(id)?.index ?? -1;
   }
 
-  /** Where the ancestors of a node end, if it exists. */
+  /** Returns whether a node is under the root, the bin or the strays, or `undefined` if the node does not exist. */
   topOf(id: string): TreeTop | undefined {
     return this.has(id) ? (readParent(this.#read(TreeQuestion.Top, id)) as TreeTop) : undefined;
   }
@@ -101,7 +101,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
     });
   }
 
-  /** Whether {@link move} takes these: both exist, and the parent is not the node or below it. */
+  /** Whether {@link move} would accept this move: both exist, and the parent is not the node or a descendant of it. */
   canMove(id: string, parent: TreeParent): boolean {
     let above: string | undefined = parent;
     while (above !== undefined && above !== id && !TOPS.includes(above as TreeTop)) above = this.parentOf(above);
@@ -123,7 +123,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   }
 
   /**
-   * Brings a node back from the bin or the strays: to where it was trashed if that is below the root, and else to the end of the root.
+   * Restores a node from the bin or the strays: to where it was trashed if that is below the root, and else to the end of the root.
    * @returns whether anything changed.
    */
   restore(id: string): boolean {

@@ -49,18 +49,18 @@ export class RichTextField extends Base<readonly Block[]> {
     });
   }
 
-  /** Deletes so many characters, with their embeds and tables. To delete a `"\n"` joins two blocks. */
+  /** Deletes `count` characters, with their embeds and tables. Deleting a `"\n"` joins two blocks. */
   delete(at: number, count: number): void {
     this.splice(at, count, "");
   }
 
-  /** Replaces so many characters by other text. Each `"\n"` in that starts a block without attributes. */
+  /** Replaces `count` characters by `text`. Each `"\n"` in the new text starts a block without attributes. */
   splice(at: number, count: number, text: string): void {
     this.#stored.edit(RichAction.Splice, this.#flow, position(this, at), position(this, count), utf8(checkedText(this.#spot, text)));
   }
 
   /**
-   * Gives a range a value under a key. Marks that may overlap need a key each, such as `comment:7`.
+   * Formats a range by setting the mark `key` to `value`. Marks that may overlap need a key each, such as `comment:7`.
    *
    * `expand` says whether the mark covers what is typed at its end. By default it does, unless its key is `link` or has a colon.
    */
@@ -116,7 +116,7 @@ export class RichTextField extends Base<readonly Block[]> {
     return from.raw(from.left);
   }
 
-  /** Where an {@link anchor} is now. @throws `BAD_BYTES` for no anchor. */
+  /** Returns the current position of an {@link anchor}. @throws `BAD_BYTES` if the bytes are not an anchor. */
   resolve(anchor: Uint8Array): number {
     if (!isBytes(anchor) || anchor.length > ANCHOR_BYTES_MAX) throw this.refusal("BAD_BYTES", "not the Uint8Array of an anchor");
     return this.#stored.ask(RichQuestion.Resolve, this.#flow, 0, 0, anchor).u32();
@@ -238,7 +238,7 @@ export class RichTable {
     this.#edit(RichAction.RemoveRows, at, count);
   }
 
-  /** Deletes columns, in the same way. */
+  /** Deletes columns. A column stays if somebody types in it at the same time, with that text alone. */
   deleteColumns(at: number, count = 1): void {
     this.#edit(RichAction.RemoveColumns, at, count);
   }
