@@ -51,7 +51,7 @@ export function table(figures: Figures, names: Name[]): string {
   for (const [row, [words, isBytes]] of Object.entries(ROWS).filter(([name]) => name in figures)) {
     const cells = names.map((name) => {
       const figure = figures[row][name];
-      return figure ? cell(figure, isBytes) + (figure.share ? ` (${100 * figure.share} % of it)` : "") : "–";
+      return figure ? cell(figure, isBytes) + (figure.share ? ` (ran only ${100 * figure.share} %)` : "") : "–";
     });
     lines.push(line([words, ...cells, (figures[row].ours.value / figures[row].yjs.value).toFixed(2)]));
   }
