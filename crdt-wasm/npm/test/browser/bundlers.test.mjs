@@ -8,6 +8,7 @@ import { after, before, test } from "node:test";
 import { build, createServer, preview } from "vite";
 import webpack from "webpack";
 
+import { blockOf } from "../manual.mjs";
 import { newProject } from "../packed.mjs";
 import { startBrowser } from "./site.mjs";
 
@@ -49,7 +50,7 @@ function write(slim, script) {
 const vite = (root) => ({ root, logLevel: "error", configFile: false });
 const writeForVite = () =>
   write(
-    `import { createDoc, init, t } from "crdt-wasm/slim"; import url from "crdt-wasm/crdt.wasm?url"; init(url).then(() => { ${PROGRAM} });`,
+    `${blockOf("guides/web/runtimes.md", "crdt.wasm?url").code} { ${PROGRAM} }`,
     (name) => `type="module" src="/${name}.js"`,
   );
 

@@ -1,4 +1,4 @@
-// The first lines of each guide, alone in a minified bundle with tree shaking.
+// The first lines of each guide, alone in a minified bundle with tree shaking. Then the later blocks, in one page.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readdirSync } from "node:fs";
@@ -6,9 +6,11 @@ import { after, before, test } from "node:test";
 
 import { build } from "esbuild";
 
-import { guide } from "../manual.mjs";
+import { blocks, guide } from "../manual.mjs";
+import { API } from "./http.mjs";
 import { POLICY } from "./recipes.mjs";
 import { startRelay } from "./relay.mjs";
+import { bundledSamples, RUN_ELSEWHERE, SAMPLES } from "./samples.mjs";
 import { startBrowser, startSite } from "./site.mjs";
 
 const blocksOf = (name) => Array.from(guide(name).matchAll(/```(\w+)\n([^]*?)```/g), ([, language, code]) => ({ name, language, code }));
@@ -22,9 +24,11 @@ const AROUND = {
   "rich-text.md": (code) => `import { doc } from "./doc"; ${code}`,
 };
 
+const SETTINGS = `${API}[versions]\n[log]\nlevel = "warn"\n`;
+
 let site, browser, relay;
 const programs = {};
-before(async () => ([site, browser, relay] = await Promise.all([startSite(POLICY, programs), startBrowser(), startRelay('[log]\nlevel = "warn"\n')])));
+before(async () => ([site, browser, relay] = await Promise.all([startSite(POLICY, programs), startBrowser(), startRelay(SETTINGS)])));
 after(() => Promise.all([browser?.stop(), site?.stop(), relay?.stop()]));
 
 async function bundled({ name, code }) {
@@ -85,4 +89,30 @@ test("the manual's logout asks nothing right after an edit, unless the edit cann
     }, isOnline);
   assert.deepEqual(await logOut(false), ["open", ["Lose the changes in 1 documents?"]]);
   assert.deepEqual(await logOut(true), ["loggedOut", []]);
+});
+
+test("the later samples do what their pages say", async (context) => {
+  Object.assign(programs, await bundledSamples(relay.url));
+  const page = await browser.context.newPage();
+  context.after(() => page.close());
+  await page.goto(`${site.url}dist/all.d.ts`);
+  for (const [nth, { block, result }] of SAMPLES.entries()) {
+    await context.test(`${block.page}: ${block.words}`, async () => {
+      const actual = await page.evaluate(async ([program, url]) => {
+        const [element, { fetch }] = [document.createElement("div"), window];
+        document.body.replaceChildren(element);
+        Object.assign(window, { url, element, result: undefined });
+        await import(program).finally(() => Object.assign(window, { fetch }));
+        return window.result;
+      }, [`/samples/${nth}.js`, relay.url]);
+      assert.deepEqual([actual, browser.errors.splice(0)], [result, []]);
+    });
+  }
+});
+
+test("every sample for a browser is run by some test", () => {
+  const runHere = new Set([...firsts, ...SAMPLES.map(({ block }) => block)].map(({ code }) => code));
+  const isRun = ({ code }) => runHere.has(code) || Object.values(RUN_ELSEWHERE).some((picks) => picks.test(code));
+  const forBrowsers = blocks.filter(({ language }) => /^(javascript|typescript|ts|tsx|jsx|vue|svelte|html)$/.test(language));
+  assert.deepEqual(forBrowsers.filter((block) => !isRun(block)), [], "add these to test/browser/samples.mjs");
 });
