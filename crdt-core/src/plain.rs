@@ -204,6 +204,7 @@ impl Shape {
         plan: &dyn Fn(&mut Planner, View<'_>) -> Result<(), PlainError>,
     ) -> Result<Planner, PlainError> {
         let mut planner = Planner::new(edit.is_in_order());
+        planner.writer = edit.next_dot(1).map(crate::Dot::replica);
         let planned = view::with(self, edit.view(), |view| plan(&mut planner, view));
         planned.unwrap_or(Err(PlainErrorKind::Schema.because("a store in it has no plain form")))?;
         Ok(planner)

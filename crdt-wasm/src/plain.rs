@@ -75,6 +75,7 @@ impl Doc {
         let base = if base.is_empty() { None } else { Some(from.data(0)?) };
         let (mut planner, next) = (Planner::new(self.trial.is_some()), In::new(next).data(0)?);
         planner.knows_absent = true;
+        planner.writer = Some(self.replica.id());
         let now =
             if wish == Wish::NewItem { now.empty_below(&Step::Key(Value::Null)).ok_or(Code::Schema)? } else { now };
         let planned = match (wish, &base) {

@@ -25,7 +25,7 @@ use super::{Op, Patch, PlainError, Snapshot, Stored, Type, View};
 use crate::codec::DEPTH_MAX;
 use crate::data::snapshot::{ABSENT, name_of};
 use crate::types::view::item;
-use crate::{Dot, Kind, Parent, Path, Step, Value};
+use crate::{Dot, Kind, Parent, Path, ReplicaId, Step, Value};
 
 type Planned<T = ()> = Result<T, PlainError>;
 
@@ -38,6 +38,8 @@ pub struct Planner {
     pub knows_absent: bool,
     /// The edits since the base that a [save](Self::save) takes away.
     pub losses: Vec<Loss>,
+    /// The replica that saves, unless it writes for many users. A row that it has created is not somebody else's.
+    pub writer: Option<ReplicaId>,
     /// Whether several values for an `MvRegister` stand for the last one. A report may hold such data.
     takes_last_value: bool,
     is_save: bool,

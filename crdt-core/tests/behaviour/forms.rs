@@ -135,6 +135,26 @@ fn a_base_without_ids_edits_no_other_row() {
 }
 
 #[test]
+fn a_change_of_a_row_that_is_matched_by_a_guess_is_reported() {
+    let rows = |fields: Value| list([fields]);
+    let mut form = Form::<WholeList<Part>>::open(rows(record([("name", "bolt".into())])), |all| {
+        all.remove(0..);
+        plain::assign(all, NOW, rows(record([("name", "bolt".into()), ("unit", "kg".into())]))).unwrap();
+    });
+    form.base = form.base.to_value().into();
+    form.take_away(rows(record([("name", "nut".into())])), ConflictKind::Overruled);
+}
+
+#[test]
+fn a_removed_item_with_edits_of_two_writers_names_neither() {
+    let part = record([("name", "bolt".into()), ("unit", "kg".into())]);
+    let mut form = Form::<WholeList<Part>>::open(list([part]), |all| all.at(0).name().write(NOW, "screw"));
+    let _ = form.ann.edit(|all| all.at(0).unit().write(NOW, "box"));
+    let lost = form.take_away(Value::List(Vec::new()), ConflictKind::Removed);
+    assert!(![1, 2].map(ReplicaId::from_u128).contains(&lost.dot.replica()));
+}
+
+#[test]
 fn a_report_brings_back_the_item_that_was_removed_after_the_save() {
     let part = |name: &str| record([("name", name.into()), ("unit", "kg".into())]);
     for is_watched in [true, false] {

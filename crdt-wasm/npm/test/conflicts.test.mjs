@@ -35,6 +35,8 @@ test("each edit is shown, was replaced by somebody who had seen it, or is report
     const [{ shape, schema }, isLinked] = [make.root(), seed % 4 === 0];
     await withPeople(["Ann", "Bob", "Cem"].slice(0, 2 + make.below(2)), { ...schema, rich: t.richText() }, isLinked, async (people, meet) => {
       const [written, replaced, writers, forms, settled] = [[], [], new Map(), new Map(), new Set()];
+      /** The report of a form has a whole item or value, and names the writer of what its base lacked. */
+      const bases = new Map();
       /** Runs an act, and notes what it has brought into its author's view and taken out of it. */
       const act = (person, run, { isNew = () => true, wasSeen = () => true } = {}) => {
         const before = factsOf(person.doc);
@@ -57,13 +59,16 @@ test("each edit is shown, was replaced by somebody who had seen it, or is report
           act(person, () => rich.mark(from, from + 2 + 2 * make.below((rich.length - from) / 2), "link", mark));
         },
         (person) => act(person, () => reached.add("undo", Number(make.below(3) ? person.history.undo() : person.history.redo())), { isNew: (fact) => fact.length === 2 }),
-        (person) => {
+        async (person) => {
           const base = forms.get(person);
           if (!base) return forms.set(person, dataOf(person.doc));
           const form = make.vary(shape, base);
           forms.delete(person);
           const typed = without(tokensOf(form), tokensOf(base));
+          const known = person.reports.length;
           act(person, (doc) => doc.assign(form, { base }), { wasSeen: (fact) => tokensOf(base).includes(fact) });
+          await undefined;
+          for (const report of person.reports.slice(known)) if (report.edit.length === 0) bases.set(report, base);
           written.push(...typed);
           return reached.add("form");
         },
@@ -120,9 +125,10 @@ test("each edit is shown, was replaced by somebody who had seen it, or is report
       // Of marks with different ranks, only a replica that gets one after the other knows that they were concurrent.
       const isKnown = (fact) => fact.length === 2 || people.length === 2;
       assert.deepEqual(hidden.filter((fact) => isKnown(fact) && !reported.includes(fact.slice(0, 2))), [], "lost without a report");
-      for (const { kind, author, written: lost } of reports) {
+      for (const report of reports) {
+        const [{ kind, author }, lost] = [report, without(tokensOf(report.written), tokensOf(bases.get(report)))];
         reached.add(kind);
-        if (author) assert.deepEqual(tokensOf(lost).filter((token) => writers.get(token)?.includes(author) === false), [], `not written by ${author}`);
+        if (author) assert.deepEqual(lost.filter((token) => writers.get(token)?.includes(author) === false), [], `not written by ${author}`);
       }
       for (const token of hidden.filter((fact) => fact.length === 2)) {
         const isHeard = people.some((person) => person.reports.some((it) => it.local && tokensOf(it.written).includes(token)));

@@ -50,6 +50,7 @@ test("each value that arrived after the base is shown or reported, and can be wr
     ann.assign(make.data(shape));
     const [seen, others] = [ann.snapshot(), [open(schema, ann), open(schema, ann)].slice(make.below(2))];
     for (const other of others) other.assign(make.vary(shape, seen, { count: 4 }));
+    const tokensBy = new Map(others.map((other) => [other.replicaId, tokensOf(other)]));
     for (const other of others) meet(ann, other);
     const [base, form] = [make.below(3) ? seen : throughJson(seen), make.vary(shape, seen, { count: 5 })];
     const [arrived, typed] = [ann, form].map((data) => without(tokensOf(data), tokensOf(seen)));
@@ -61,6 +62,7 @@ test("each value that arrived after the base is shown or reported, and can be wr
       counts.named += Number(conflict.replica !== "");
       const lost = without(tokensOf(conflict.written), tokensOf(seen));
       assert.notEqual(conflict.replica, ann.replicaId);
+      if (conflict.replica) assert.deepEqual(without(lost, tokensBy.get(conflict.replica)), [], "not written by the replica that is named");
       ann.writeAgain(structuredClone(conflict));
       // Only one of a register's concurrent values comes back with its item.
       if (others.length === 1 || !/mvRegister/.test(JSON.stringify(shape))) assert.deepEqual(without(lost, tokensOf(ann)), []);
@@ -120,9 +122,10 @@ test("a save reports a move if a merge would have hidden it, and that move can b
     const stands = ({ path: [, id], written }) => x.indexOf(id) === written.index && (kind !== "tree" || x.parentOf(id) === written.parent);
     const isHidden = (it) => !it.local && (it.kind === "removed" || (it.kind === "moved" && kind === "tree" && !stands(it) && x.parentOf(it.path[1]) !== it.written.parent));
     if (merged.some(isHidden)) assert.notDeepEqual(told, []);
+    // Writing one move again shifts other items, so all reports are judged before that.
+    assert.deepEqual(told.filter((it) => it.kind === "moved" && stands(it)), []);
     for (const conflict of told.filter((it) => it.kind === "moved" && (kind !== "tree" || x.canMove(it.path[1], it.written.parent)))) {
       moves++;
-      assert.ok(!stands(conflict));
       ann.writeAgain(conflict);
       const siblings = kind === "tree" ? x.children(conflict.written.parent).length : x.length;
       assert.ok(stands({ ...conflict, written: { ...conflict.written, index: Math.min(conflict.written.index, siblings - 1) } }));
@@ -130,6 +133,86 @@ test("a save reports a move if a merge would have hidden it, and that move can b
     disposeAll();
   });
   assert.ok(moves > 3, `${moves} moves`);
+});
+
+test("of two neighbours that have changed places, both are reported, as an undo moves one without leaving an entry", async () => {
+  for (const isUndo of [false, true]) {
+    const ann = open({ x: t.wholeList(t.text()) });
+    ann.assign({ x: isUndo ? [..."abdce"] : [..."abcde"] });
+    const [bob, { x }] = [open({ x: t.wholeList(t.text()) }, ann), ann.root];
+    const history = bob.undo();
+    if (isUndo) bob.root.x.move(2, 3);
+    meet(ann, bob);
+    const base = x.snapshot();
+    if (isUndo) history.undo();
+    else bob.root.x.move(2, 3);
+    meet(ann, bob);
+    const told = await reportsOf(ann, () => x.assign([..."ecadb"], { base }));
+    assert.deepEqual(told.map(({ written, shown }) => [written.index, shown.index]), [[3, 1], [2, 3]]);
+    for (const conflict of told) {
+      ann.writeAgain(conflict);
+      assert.equal(x.snapshot().join(""), "eadcb");
+    }
+  }
+});
+
+test("a report names a writer only if that one has written all that the base lacks", async () => {
+  const card = t.struct({ title: t.lwwRegister(), note: t.text(), tags: t.orSet(), body: t.richText(), steps: t.wholeList(t.text()), data: t.wholeJson() });
+  const title = (it) => it.title.set("new");
+  for (const [first, second, isKnown = true] of [
+    [title, (it) => it.tags.add("b")],
+    [(it) => it.tags.add("a"), (it) => it.tags.add("b")],
+    [(it) => it.note.insert(0, "Do "), (it) => it.note.insert(it.note.length, " today")],
+    [(it) => it.steps.push("boil"), (it) => it.steps.at(0).insert(4, " water")],
+    [(it) => it.data.setIn(["a"], { b: "new" }), (it) => it.data.setIn(["a", "c"], "new")],
+    [title, (it) => it.body.insert(0, "Hot "), false],
+  ]) {
+    for (const isOneWriter of [true, false]) {
+      const schema = { x: t.wholeMap(card) };
+      const ann = open(schema);
+      ann.assign({ x: { k: { title: "old", note: "buy green tea", body: "tea" } } });
+      const [base, bob] = [ann.snapshot(), open(schema, ann)];
+      first(bob.root.x.get("k"));
+      const last = isOneWriter ? bob : open(schema, bob);
+      second(last.root.x.get("k"));
+      meet(ann, last);
+      const told = await reportsOf(ann, () => ann.assign({ x: {} }, { base }));
+      assert.deepEqual(told.map(({ replica }) => replica), [isOneWriter && isKnown ? bob.replicaId : ""], String(second));
+    }
+  }
+});
+
+test("a save never silently changes, moves or removes a similar row that somebody has put in place of one of its base", async () => {
+  const counts = { left: 0, overruled: 0, moved: 0, removed: 0 };
+  await forSeeds(400, async (make) => {
+    const [names, kind] = [[..."abcd"], make.of(["wholeList", "list", "wholeJson", "json"])];
+    const fields = { ...Object.fromEntries([...names, "extra", "note"].map((name) => [name, make.of([t.text(), t.lwwRegister()])])), done: t.ewFlag() };
+    const schema = { x: /json/i.test(kind) ? t[kind]() : t.struct({ rows: t[kind](t.struct(fields)) }) };
+    const ann = open(schema);
+    ann.assign({ x: { rows: make.some(() => ({ ...Object.fromEntries(names.map((name) => [name, make.token() + make.token()])), extra: "", note: "", done: false }), 3) } });
+    const [base, bob] = [throughJson(ann.snapshot()), open(schema, ann)];
+    const [{ rows }, name] = [base.x, make.of(names)];
+    const at = make.below(rows.length);
+    const splice = (doc, count, ...added) => doc.assign({ x: { rows: doc.snapshot().x.rows.toSpliced(at, count, ...added) } });
+    // The new row differs from the start, or Bob or a third one changes it afterwards.
+    const change = make.of([{ [name]: make.token() }, { [name]: rows[at][name].slice(2) }, { extra: make.token() }, { done: true }]);
+    splice(bob, 1);
+    splice(bob, 0, { ...rows[at], ...make.of([change, {}]) });
+    const last = make.below(2) ? bob : open(schema, bob);
+    splice(last, 1, { ...last.snapshot().x.rows[at], ...change });
+    meet(ann, last);
+
+    const [before, others] = [ann.snapshot(), rows.toSpliced(at, 1)];
+    const edited = (field) => rows.with(at, { ...rows[at], [field]: make.token() });
+    const form = make.of([edited("note"), edited(make.of(names)), others, ...(at === 0 ? [[...others, rows[0]]] : [])]);
+    const told = (await reportsOf(ann, () => ann.assign({ x: { rows: form } }, { base }))).filter(({ local }) => !local);
+    counts[told.at(-1)?.kind ?? "left"]++;
+    for (const conflict of told) ann.writeAgain(structuredClone(conflict));
+    const expected = told.at(-1)?.kind === "removed" ? [...others, before.x.rows[at]] : before.x.rows;
+    assert.deepEqual(ann.snapshot().x.rows, expected);
+    disposeAll();
+  });
+  assert.ok(Object.values(counts).every((count) => count > 0), JSON.stringify(counts));
 });
 
 test("a base that went through JSON never edits a row that came later", () =>

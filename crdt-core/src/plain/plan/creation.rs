@@ -9,7 +9,22 @@ use crate::collections::nested::Nested as _;
 use crate::data::matching::print;
 use crate::plain::{Snapshot, Stored, View};
 use crate::types::record::Slot;
-use crate::{Dot, DotSet, DotStore as _, Kind, Node, Value};
+use crate::types::view::item;
+use crate::{Dot, DotSet, Kind, Node, Step, Value};
+
+/// Returns the dots of all that is stored one step below a place, hidden or not.
+pub(super) fn dots_below(now: View<'_>, step: &Step) -> DotSet {
+    let slot = match (now.container(), step) {
+        (Some(object), Step::Key(key)) => Some(Slot::under(object.map, key)),
+        (Some(array), Step::Item { id, .. }) => array.list.and_then(|list| list.data_of(*id)).map(Slot::Item),
+        _ => now.slot(step),
+    };
+    let mut dots = DotSet::new();
+    if let Some(slot) = slot {
+        slot.nodes().for_each(|node| node.visit(&mut |run, _| _ = dots.insert_dots(run)));
+    }
+    dots
+}
 
 /// The evidence of the dots in one item.
 pub(super) struct Creation<'a> {
@@ -26,11 +41,7 @@ pub(super) struct Creation<'a> {
 
 impl<'a> Creation<'a> {
     pub(super) fn new(list: View<'_>, (id, row): (Dot, View<'a>), base: &'a Snapshot) -> Self {
-        let list = if let Stored::List(it) = list.stored { Some(it) } else { list.container().and_then(|it| it.list) };
-        let (mut dots, mut gapless_end) = (DotSet::new(), id.counter());
-        if let Some(data) = list.and_then(|list| list.data_of(id)) {
-            data.visit(&mut |run, _| _ = dots.insert_dots(run));
-        }
+        let (dots, mut gapless_end) = (dots_below(list, &item(id)), id.counter());
         while Dot::new(id.replica(), gapless_end + 1).is_some_and(|next| dots.contains(next)) {
             gapless_end += 1;
         }

@@ -22,6 +22,7 @@ impl Planner {
             |item: &Snapshot| !matches!(item, Snapshot::Scalar(_)) || now.shape.item().kind() == Some(Kind::Text);
         let present = present(now, &items, base);
         let is_moved = if self.is_save { displaced(&present) } else { vec![false; old.len()] };
+        let may_guess = self.is_save && !matches!(base, Snapshot::List(_, ids) if ids.len() == old.len());
         let left_out = |was: usize| present[was].map(|is| items[is].1.read()).unwrap_or_default();
         let is_at_stake =
             |was: usize| present[was].is_some_and(|is| has_unknown(&read_all(items[is].1), &old[was], &mut Vec::new()));
@@ -43,7 +44,8 @@ impl Planner {
                 row.take_out(is);
                 #[cfg(feature = "serde")]
                 self.note_removed(now, &item(items[is].0), &old[was]);
-                self.note_removal(now, &item(items[is].0), &old[was], is_moved[was]);
+                let is_lost = is_moved[was] || may_guess && self.is_guess(now, items[is], &old[was]);
+                self.note_removal(now, &item(items[is].0), &old[was], is_lost);
                 self.push(now, Op::Remove(item(items[is].0)))?;
             }
         }
@@ -60,16 +62,23 @@ impl Planner {
                 }
                 Some((was, base, Some(is))) => {
                     let (id, there) = items[is];
+                    let is_changed = may_guess && *base != new[index];
+                    let is_guess = (is_changed || may_guess && !stays) && self.is_guess(now, items[is], base);
                     if stays {
                         row.pass(is);
                     } else {
-                        if is_moved[was] {
+                        if is_moved[was] || is_guess {
                             self.lose(ConflictKind::Moved, Some(&item(id)), None);
                         }
                         row.take_out(is);
                         self.push(now, Op::Move(id, Parent::Root, row.put_in()))?;
                     }
-                    self.below(now, item(id), Some(there), base, &new[index])
+                    let planned = self.below(now, item(id), Some(there), base, &new[index]);
+                    // After the losses within the row, so that writing all again in order adds nothing twice.
+                    if is_guess && is_changed {
+                        self.lose(ConflictKind::Overruled, Some(&item(id)), None);
+                    }
+                    planned
                 }
             };
             planned.map_err(|error| error.under(index.into()))?;

@@ -3,7 +3,8 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::creation::Creation;
+use super::Planner;
+use super::creation::{Creation, dots_below};
 use super::list::indexes_of;
 use crate::collections::align::{Index, Token, rising};
 use crate::collections::array::MapEach as _;
@@ -11,6 +12,7 @@ use crate::collections::hash;
 use crate::collections::nested::Nested as _;
 use crate::data::matching::{Matching, TUPLE_MAX, id_of, is_numeric, is_telling, mix, print, votes_of};
 use crate::plain::{Shape, Snapshot, View};
+use crate::types::view::item;
 use crate::{Dot, Kind, Step, Value};
 
 /// Returns the present index of each item of a base, unless that item is gone or cannot be recognised.
@@ -37,6 +39,35 @@ pub(super) fn displaced(present: &[Option<usize>]) -> Vec<bool> {
     is_moved
 }
 
+impl Planner {
+    /// Whether the item that was recognised as a row of a base without ids may be somebody else's new row instead. A row that was
+    /// edited, and a similar one that took its place and was then edited, can leave the same entries.
+    pub(super) fn is_guess(&self, now: View<'_>, (id, row): (Dot, View<'_>), base: &Snapshot) -> bool {
+        let (stored, step) = (row.read(), item(id));
+        // Only the numbers of a tuple are paired although they differ.
+        if matches!(base, Snapshot::Scalar(_)) || is_certain(now, base, &stored) {
+            return false;
+        }
+        let is_own = |replica| Some(replica) == self.writer;
+        if is_own(id.replica()) && dots_below(now, &step).runs().any(|(replica, ..)| !is_own(replica)) {
+            return false;
+        }
+        leaves(now, base, 0) != leaves(now, &stored, 0) || self.has_unseen(now, &step, base)
+    }
+}
+
+/// Whether two rows of a list have the same content or the same id.
+fn is_certain(list: View<'_>, old: &Snapshot, stored: &Snapshot) -> bool {
+    let key = list.shape.id_key.as_deref().unwrap_or("id");
+    print(old) == print(stored) || id_of(old, key).is_some_and(|id| id_of(stored, key) == Some(id))
+}
+
+fn leaves(list: View<'_>, row: &Snapshot, index: usize) -> Vec<Token> {
+    let mut leaves = Vec::new();
+    add_leaves(list.shape.item(), row, (0, index), &mut leaves);
+    leaves
+}
+
 /// Pairs the rows of a base without ids. A wrong pair would edit somebody else's row, and a missing one only causes a report. So
 /// [`Matching`] merely proposes pairs, and each needs evidence.
 fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<Option<usize>> {
@@ -48,16 +79,9 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
     if now.shape.is_json() && old.len() == stored.len() && old.len() <= TUPLE_MAX && old.iter().all(is_number) {
         return by_position;
     }
-    let leaves = |row: &Snapshot, index: usize| {
-        let mut leaves = Vec::new();
-        add_leaves(now.shape.item(), row, (0, index), &mut leaves);
-        leaves
-    };
+    let leaves = |row: &Snapshot, index: usize| leaves(now, row, index);
     let (mut owners, mut present, mut is_taken) = (None, vec![None; old.len()], vec![false; stored.len()]);
-    let is_certain = |was: usize, is: usize| {
-        let has_same = |key| id_of(&old[was], key).is_some_and(|id| id_of(&stored[is], key) == Some(id));
-        print(&old[was]) == print(&stored[is]) || has_same(id_key.unwrap_or("id"))
-    };
+    let is_certain = |was: usize, is: usize| is_certain(now, &old[was], &stored[is]);
     let mut is_same_row = |was: usize, is: usize| {
         if is_certain(was, is) {
             return true;
@@ -122,7 +146,7 @@ fn add_leaves(shape: &Shape, data: &Snapshot, (path, row): Token, leaves: &mut V
 }
 
 /// Sums the hashes of a rich text's letters. That is equal for its blocks, and for the digest that a page reads in their place.
-fn letters(data: &Snapshot) -> u64 {
+pub(super) fn letters(data: &Snapshot) -> u64 {
     let mut sum = 0_u64;
     let mut add = |more: u64| sum = sum.wrapping_add(more);
     match data {

@@ -4,8 +4,9 @@ use alloc::borrow::Cow;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use super::creation::dots_below;
 use super::json::container_of;
-use super::present::{displaced, present};
+use super::present::{displaced, letters, present};
 use super::{Planned, Planner, items_of, tree, with_stored_keys};
 use crate::collections::nested::Nested as _;
 use crate::data::diff::splices_between;
@@ -15,7 +16,7 @@ use crate::plain::{Snapshot, Stored, Type, View};
 use crate::types::json::array::packed_index;
 use crate::types::record::{NodeEntry, Slot};
 use crate::types::view::item;
-use crate::{ConflictKind, Dot, Kind, Node, Path, Step, Value};
+use crate::{ConflictKind, Dot, DotSet, Kind, Node, Path, Step, Value};
 
 /// A place where a patch takes away an edit that came after the base. Whoever applies the patch reads that place before and
 /// after, and reports it.
@@ -26,7 +27,7 @@ pub struct Loss {
     pub kind: ConflictKind,
     /// The place.
     pub path: Path,
-    /// A dot of the edit, if the stored data tells which one it is.
+    /// A dot of the edit, if the stored data tells that one replica has written all that the base lacks there.
     pub dot: Option<Dot>,
     /// What to report as written, if not all that is there: one of a register's concurrent values.
     pub written: Option<Snapshot>,
@@ -61,10 +62,11 @@ impl Planner {
         &mut self.losses[at]
     }
 
-    /// Notes a loss if a place that is about to go holds more than the base. A move of it since the base counts, too.
-    pub(super) fn note_removal(&mut self, now: View<'_>, step: &Step, base: &Snapshot, is_moved: bool) {
+    /// Notes a loss if a place that is about to go holds more than the base. If it `is_lost`, as after a move since the base,
+    /// that is a loss anyway.
+    pub(super) fn note_removal(&mut self, now: View<'_>, step: &Step, base: &Snapshot, is_lost: bool) {
         let mut search = self.search();
-        if self.is_save && (search.below(now, step, base) || is_moved) {
+        if self.is_save && (search.below(now, step, base) || is_lost) {
             self.lose(ConflictKind::Removed, Some(step), search.dot);
         } else if !search.rich_texts.is_empty() {
             self.lose(ConflictKind::Removed, Some(step), None).rich_texts = search.rich_texts;
@@ -95,7 +97,7 @@ impl Planner {
         let (were, are) = (items_of(base).unwrap_or_default(), items_of(&stored).unwrap_or_default());
         for value in are.iter().filter(|value| !were.contains(value)) {
             let written = Snapshot::List(vec![value.clone()], Vec::new());
-            self.lose(ConflictKind::Overruled, None, sole_writer(now, value)).written = Some(written);
+            self.lose(ConflictKind::Overruled, None, sole_writer(now, &|it| it == value)).written = Some(written);
         }
         if are.is_empty() && !were.is_empty() && self.was_stored(base) {
             self.lose(ConflictKind::Overruled, None, None);
@@ -129,6 +131,11 @@ impl Planner {
         Ok(())
     }
 
+    /// Whether a place one step below holds more than the base.
+    pub(super) fn has_unseen(&self, now: View<'_>, step: &Step, base: &Snapshot) -> bool {
+        self.search().below(now, step, base)
+    }
+
     /// The base for a serde type also has defaults, which nobody has written.
     fn was_stored(&self, base: &Snapshot) -> bool {
         #[cfg(feature = "serde")]
@@ -139,7 +146,8 @@ impl Planner {
     }
 
     fn search(&self) -> Search {
-        Search { path: if self.is_save { self.path.clone() } else { Path::new() }, dot: None, rich_texts: Vec::new() }
+        let path = if self.is_save { self.path.clone() } else { Path::new() };
+        Search { path, dot: None, has_writer: false, rich_texts: Vec::new() }
     }
 }
 
@@ -148,10 +156,25 @@ struct Search {
     path: Path,
     /// As in a [`Loss`].
     dot: Option<Dot>,
+    /// Whether any writer was noted, even an unknown one.
+    has_writer: bool,
     rich_texts: Vec<(Path, Option<usize>)>,
 }
 
 impl Search {
+    /// Notes the writer of some data that was found. `None` is an unknown one.
+    fn note(&mut self, dot: Option<Dot>) {
+        let is_first = !core::mem::replace(&mut self.has_writer, true);
+        self.dot = dot.filter(|dot| is_first || self.dot.is_some_and(|last| last.replica() == dot.replica()));
+    }
+
+    fn note_all(&mut self, dots: &DotSet) {
+        if dots.is_empty() {
+            self.note(None);
+        }
+        dots.runs().for_each(|(replica, _, last)| self.note(Dot::new(replica, last)));
+    }
+
     fn below(&mut self, now: View<'_>, step: &Step, base: &Snapshot) -> bool {
         // A flag that was switched off stores nothing.
         let empty = || now.empty_below(step).filter(|_| matches!(step, Step::Field(_)));
@@ -160,15 +183,17 @@ impl Search {
         let is_other_value = now.shape.is_json() && container_of(base) != there.kind();
         let is_found = is_other_value || self.within(there, base);
         self.path.pop();
-        if let Step::Key(key) = step {
-            if is_other_value || is_found && there.kind().is_none() {
+        match (step, there.kind()) {
+            (Step::Key(key), None) if is_found => {
                 let register = now.container().and_then(|object| Slot::under(object.map, key).register()?.winner());
-                self.dot = register.map(|(dot, _)| dot).or_else(|| sole_writer(now, &key.into()));
+                let name = Snapshot::from(key);
+                self.note(register.map(|(dot, _)| dot).or_else(|| sole_writer(now, &|it| *it == name)));
             }
-            // A new key counts even if its value is empty.
-            return is_found || now.shape.of == Type::WholeMap && base.is_absent() && !there.read().is_absent();
+            (_, kind) if is_other_value || is_found && kind.is_none() => self.note_all(&dots_below(now, step)),
+            _ => {}
         }
-        is_found
+        // A new key counts even if its value is empty.
+        is_found || now.shape.of == Type::WholeMap && base.is_absent() && !there.read().is_absent()
     }
 
     fn within(&mut self, there: View<'_>, base: &Snapshot) -> bool {
@@ -176,7 +201,7 @@ impl Search {
             Some(Kind::Record | Kind::OrMap | Kind::GMap | Kind::LwwMap) => {
                 let base = with_stored_keys(there, base).unwrap_or(Cow::Borrowed(&ABSENT));
                 let seen = |step: &Step| base.under(&step.clone().into_value()).unwrap_or(&ABSENT);
-                there.steps().iter().any(|step| self.below(there, step, seen(step)))
+                there.steps().iter().fold(false, |is_found, step| is_found | self.below(there, step, seen(step)))
             }
             Some(Kind::List) => {
                 let (items, old) = (there.items(), items_of(base).unwrap_or_default());
@@ -197,13 +222,16 @@ impl Search {
 
     /// `seen` has the data of each item in the base.
     fn items(&mut self, now: View<'_>, items: &[(Dot, View<'_>)], seen: &[Option<&Snapshot>]) -> bool {
-        items.iter().zip(seen).any(|((id, _), base)| match base {
-            Some(base) => self.below(now, &item(*id), base),
-            None => {
-                self.dot = Some(*id).filter(|id| packed_index(*id).is_none());
-                true
+        let mut is_found = false;
+        for ((id, _), base) in items.iter().zip(seen) {
+            is_found |= base.is_none_or(|base| self.below(now, &item(*id), base));
+            if base.is_none() {
+                let mut dots = dots_below(now, &item(*id));
+                dots.extend(Some(*id).filter(|id| packed_index(*id).is_none()));
+                self.note_all(&dots);
             }
-        })
+        }
+        is_found
     }
 
     fn leaf(&mut self, there: View<'_>, base: &Snapshot) -> bool {
@@ -211,6 +239,9 @@ impl Search {
         if cfg!(crdt_small) && kind == Kind::RichText {
             let number = if let Snapshot::Foreign(number, _) = base { Some(*number) } else { None };
             self.rich_texts.push((self.path.clone(), number));
+            if letters(&there.read()) != letters(base) {
+                self.note(sole_writer(there, &|_| true));
+            }
             return false;
         }
         let (stored, empty) = (there.read(), View { stored: Stored::Empty, ..there }.read());
@@ -221,7 +252,7 @@ impl Search {
             _ if stored == *base || stored.is_absent() => None,
             #[cfg(not(crdt_small))]
             (Kind::RichText, Snapshot::List(..), base) => {
-                crate::plain::parts::has_additions(&stored, base).then(|| sole_writer(there, &ABSENT))
+                crate::plain::parts::has_additions(&stored, base).then(|| sole_writer(there, &|_| true))
             }
             (Kind::Text, Snapshot::Scalar(Value::Text(text)), Snapshot::Scalar(Value::Text(base))) => {
                 let mut rest = base.chars();
@@ -229,18 +260,21 @@ impl Search {
             }
             (Kind::GSet | Kind::OrSet | Kind::RwSet | Kind::MvRegister, Snapshot::List(are, _), base) => {
                 let were = Members::new(items_of(base).unwrap_or_default());
-                are.iter().find(|value| !were.has(value)).map(|value| sole_writer(there, value))
+                are.iter().any(|value| !were.has(value)).then(|| sole_writer(there, &|value| !were.has(value)))
             }
             (Kind::GCounter, Snapshot::Scalar(count), Snapshot::Scalar(base)) if count < base => None,
-            _ => Some(sole_writer(there, &ABSENT)),
+            _ => Some(sole_writer(there, &|_| true)),
         };
-        self.dot = found.flatten();
+        if let Some(dot) = found {
+            self.note(dot);
+        }
         found.is_some()
     }
 }
 
-/// Returns a dot of what a leaf shows, if one replica has written all of that. In a set or a map, only this element or key counts.
-fn sole_writer(leaf: View<'_>, name: &Snapshot) -> Option<Dot> {
+/// Returns a dot of what a leaf shows, if one replica has written all of that. In a set or a map, only the elements or keys count that
+/// are meant.
+fn sole_writer(leaf: View<'_>, is_meant: &dyn Fn(&Snapshot) -> bool) -> Option<Dot> {
     let Stored::Leaf(node) = leaf.stored else { return None };
     if let Node::LwwRegister(register) = node {
         return register.winner().map(|(dot, _)| dot);
@@ -248,20 +282,22 @@ fn sole_writer(leaf: View<'_>, name: &Snapshot) -> Option<Dot> {
     let mut dots = Vec::new();
     node.visit(&mut |run, place| match node.entry(run.first(), &place) {
         NodeEntry::OrSet(it) | NodeEntry::MvRegister(it) | NodeEntry::RwSet((it, _)) | NodeEntry::LwwMap((it, ..))
-            if Snapshot::from(&it) != *name => {}
+            if !is_meant(&Snapshot::from(&it)) => {}
         _ => dots.push(run.first()),
     });
     of_one_replica(&dots)
 }
 
-/// Returns a dot of the first insertion that a text has beyond its base, if one replica has typed all of it.
+/// Returns a dot of the insertions that a text has beyond its base, if one replica has typed them all.
 fn typist(leaf: View<'_>, base: &str, text: &str) -> Option<Dot> {
     let Stored::Leaf(Node::Text(stored)) = leaf.stored else { return None };
-    let splice = splices_between(base, text).into_iter().find(|splice| splice.inserted.len > 0)?;
-    let (start, mut at) = (splice.at.len as u64, 0);
+    let (splices, mut next, mut at) = (splices_between(base, text), 0, 0);
     let within = stored.origins().filter(|run| {
-        at += run.len();
-        at > start && at - run.len() < start + splice.inserted.len as u64
+        while splices.get(next).is_some_and(|it| it.inserted.len == 0 || it.at.len + it.inserted.len <= at) {
+            next += 1;
+        }
+        at += run.len() as usize;
+        splices.get(next).is_some_and(|splice| splice.at.len < at)
     });
     of_one_replica(&within.map(|run| run.last()).into_vec())
 }
