@@ -121,7 +121,10 @@ test("each edit is shown, was replaced by somebody who had seen it, or is report
 
       const reports = people.flatMap((person) => person.reports);
       const reported = tokensOf(reports.map((report) => report.written));
-      const hidden = without(written, shown, replaced);
+      // Two people may each replace a part of a mark that they see. Then neither has taken its value out of view.
+      const partsOf = (fact) => written.filter((part) => part !== fact && part.startsWith(fact));
+      const isReplacedInParts = (fact) => partsOf(fact).length > 0 && without(partsOf(fact), replaced).length === 0;
+      const hidden = without(written, shown, replaced).filter((fact) => !isReplacedInParts(fact));
       // Of marks with different ranks, only a replica that gets one after the other knows that they were concurrent.
       const isKnown = (fact) => fact.length === 2 || people.length === 2;
       assert.deepEqual(hidden.filter((fact) => isKnown(fact) && !reported.includes(fact.slice(0, 2))), [], "lost without a report");
