@@ -4,6 +4,7 @@
 //! record.rs     what a result has seen of the old fields
 //! results.rs    which result stays
 //! edits.rs      what users have done in a result, and what of that goes with it
+//! reports.rs    the conflicts of a replaced result
 //! migrator.rs   runs a migration, and finds what its result has missed
 //! fields.rs     which entries are old, and which fields a version lacks
 //! ```
@@ -24,6 +25,7 @@ mod edits;
 mod fields;
 mod migrator;
 mod record;
+mod reports;
 mod results;
 
 pub(crate) use fields::LackedFields;
@@ -97,7 +99,8 @@ impl Migration {
     }
 
     /// Returns what to merge into a state, as [`Migrator::run`] does. All data outside the new fields counts as old, and an
-    /// edited item of a replaced [`List`](crate::List) stays with its edited fields.
+    /// edited item of a replaced [`List`](crate::List) stays with its edited fields, as this call could not report their removal. To
+    /// remove such items, use [`Migrator::reading`].
     ///
     /// # Errors
     /// That of `fill`.
@@ -161,6 +164,15 @@ impl Migration {
         (upper >> (NAME_BITS - 1) & 1 == 1).then_some((Self { name: upper & ((1 << NAME_BITS) - 1) }, part))
     }
 
+    fn is_result(writer: ReplicaId) -> bool {
+        matches!(Self::of(writer), Some((_, Part::Result)))
+    }
+
+    /// Returns the dot that removes all that a writer has written up to `last`, if that is a result.
+    pub(crate) fn remover_of_result(writer: ReplicaId, last: u64) -> Option<Dot> {
+        Self::is_result(writer).then(|| remover_up_to(writer, last))
+    }
+
     fn live_results(self, seen: &DotSet) -> Vec<ReplicaId> {
         let mut results = self.writers(Part::Result, seen);
         results.retain(|result| !is_removed(*result, seen));
@@ -188,6 +200,10 @@ fn is_removed(writer: ReplicaId, seen: &DotSet) -> bool {
 
 /// A removal takes a dot. All replicas take the same one.
 fn remover_of(writer: ReplicaId, seen: &DotSet) -> Dot {
-    let remover = xxh3_128(&[&writer.to_bytes()[..], &seen.last(writer).to_le_bytes()].concat());
+    remover_up_to(writer, seen.last(writer))
+}
+
+fn remover_up_to(writer: ReplicaId, last: u64) -> Dot {
+    let remover = xxh3_128(&[&writer.to_bytes()[..], &last.to_le_bytes()].concat());
     Dot::known(ReplicaId::from_u128(remover), 1)
 }

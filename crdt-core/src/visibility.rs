@@ -22,6 +22,7 @@ mod rewrite;
 pub use cleared::Sender;
 pub use conflicts::{Conflict, ConflictKind, ConflictWatch};
 pub(crate) use fit::Located;
+pub(crate) use rewrite::encode_replacement;
 
 use crate::state::indexed::Indexed;
 use crate::state::indexed::{first_entry, runs_among};
@@ -69,7 +70,7 @@ fn part_of<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Causal<S> {
 }
 
 /// Copies entries under their own dots, even if the state has seen them go.
-fn add_part<S: DotStore>(to: &mut Causal<S>, from: &Indexed<S>, dots: &DotSet) {
+pub(crate) fn add_part<S: DotStore>(to: &mut Causal<S>, from: &Indexed<S>, dots: &DotSet) {
     from.live.among(&dots.difference(&to.live_within(dots)), |dots, place| {
         to.held.copy_in(dots, &from.store, place);
         to.seen.insert_dots(dots);

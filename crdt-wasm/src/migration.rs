@@ -13,14 +13,22 @@ fn read_migration(from: &mut In<'_>) -> Result<Migration, Code> {
     Ok(Migration::named(str::from_utf8(from.bytes()?).map_err(|_| Code::BadValue)?))
 }
 
-/// Answers a query about a migration. `about` is its name, its old shape, that of the schema, and for a restore what the restoring replica has seen.
+/// Answers a query about a migration. `about` is its name, its old shape, that of the schema, what the replica had seen before
+/// the latest merges if that is known, and for a restore what the restoring replica has seen.
 #[wasm_bindgen]
 pub fn migration(doc: u32, query: u32, about: &[u8], data: &[u8], wall: f64) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
             let (mut from, state) = (In::new(about), doc.replica.state());
             let migrator = Migrator::new(read_migration(&mut from)?).reading(from.shape(0)?);
-            let migrator = migrator.keeping(&from.shape(0)?).at(wall as u64);
+            let mut migrator = migrator.keeping(&from.shape(0)?).at(wall as u64);
+            if let earlier @ [_, ..] = from.bytes()? {
+                let (mut earlier, own) = (dots(earlier)?, doc.replica.id());
+                if let last @ 1.. = state.seen().last(own) {
+                    earlier.insert_run(own, 1, last);
+                }
+                migrator = migrator.after(earlier);
+            }
             let migrator = match (from.rest(), doc.replica.readable()) {
                 ([], None) => migrator,
                 ([], Some(at_server)) => migrator.read_only(at_server),

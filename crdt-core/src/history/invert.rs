@@ -11,7 +11,7 @@ use crate::state::indexed::{first_entry, runs_among, set_of};
 use crate::state::query::Tag;
 use crate::state::query::{Label, Removal, Restore, Total};
 use crate::visibility::Located;
-use crate::{Dot, DotRun, DotSet, DotStore, EditError};
+use crate::{Dot, DotRun, DotSet, DotStore, EditError, Migration};
 
 impl<S: DotStore> Recorder<'_, S> {
     /// Undoes an edit, and ends the record of that. The record does not know of the `earlier` copies yet.
@@ -23,6 +23,13 @@ impl<S: DotStore> Recorder<'_, S> {
         copies: &mut Copies,
     ) {
         let mut outdated = DotSet::new();
+        // A replaced result of a migration stays away, as the remaining one has the same data.
+        for (writer, _) in record.removed.rows() {
+            let last = self.last_seen(writer);
+            if Migration::remover_of_result(writer, last).is_some_and(|remover| self.has_seen(remover)) {
+                outdated.insert_run(writer, 1, last);
+            }
+        }
         let look = |dots| self.context(first_entry(removed, dots));
         for (dots, left) in &record.homes {
             // What a step wrote and removed again is forgotten.

@@ -252,6 +252,10 @@ impl<S: DotStore> Ledger for Recorder<'_, S> {
         self.root.ledger().has_seen(dot)
     }
 
+    fn last_seen(&mut self, writer: ReplicaId) -> u64 {
+        self.root.ledger().last_seen(writer)
+    }
+
     fn retire_run(&mut self, dots: DotRun) {
         self.retire_set(&set_of(dots));
     }

@@ -3,16 +3,19 @@
 //! Removing the entries of a result is not enough. A copy that an undo or a restore has written keeps its item beside that of the
 //! remaining result, and an edit keeps a part of a plain item. These *leftovers* are swept.
 //!
-//! A user may also bring an item of a removed result back on purpose. So whole leftovers are swept only with the removal, and once
-//! for each restore that has not seen the removal. For that, a restore leaves a marker: a dot whose writer names the result.
+//! A user may also bring an item of a removed result back on purpose. So whole leftovers are swept only with the removal, by a
+//! replica that had them before the removal arrived, and once for each restore that has not seen the removal. For that, a restore
+//! leaves a marker: a dot whose writer names the result.
 
 use alloc::vec::Vec;
 
 use super::{Migration, Part, insert_all_of, is_removed, lower_half, remover_of};
 use crate::data::shape::ANY;
-use crate::state::query::{Basis, Bond};
+use crate::state::query::{Basis, Bond, Detail, Hidden};
 use crate::visibility::Located;
 use crate::{Causal, Dot, DotSet, DotStore, ReplicaId};
+
+type Filter<'a, S> = &'a dyn Fn(&Located<S>, ReplicaId, Bond) -> bool;
 
 const TAG_MASK: u64 = 0xff_ffff;
 
@@ -27,11 +30,11 @@ pub(super) fn marker(migration: Migration, live: Option<ReplicaId>, source: Repl
 }
 
 /// Returns those of some dots whose entries rest on a writer in a certain way.
-fn resting<S: DotStore>(state: &Causal<S>, dots: &DotSet, is_meant: &dyn Fn(ReplicaId, Bond) -> bool) -> DotSet {
+pub(super) fn resting<S: DotStore>(state: &Causal<S>, dots: &DotSet, is_meant: Filter<'_, S>) -> DotSet {
     let mut found = DotSet::new();
     Located::each(&state.held, &dots.difference(&Migration::dots_among(dots)), &ANY, &mut |mut at| {
         let Basis(basis) = Basis::default().ask(&mut at.entry, Some(&state.held.store), None);
-        if basis.iter().any(|(writer, bond)| is_meant(*writer, *bond)) {
+        if basis.iter().any(|(writer, bond)| is_meant(&at, *writer, *bond)) {
             found.insert_dots(at.dots);
         }
     });
@@ -43,7 +46,16 @@ pub(super) fn count_edits<S: DotStore>(state: &Causal<S>, result: ReplicaId, old
     let mut own = DotSet::new();
     insert_all_of(result, &state.seen, &mut own);
     let removed = own.len() - state.live_within(&own).len();
-    removed + resting(state, &state.live_outside(older), &|writer, _| writer == result).len()
+    removed + resting(state, &state.live_outside(older), &|_, writer, _| writer == result).len()
+}
+
+/// Returns those of some dots whose entries are hidden in a result that is removed in `seen`.
+pub(super) fn stranded<S: DotStore>(state: &Causal<S>, dots: &DotSet, seen: &DotSet) -> DotSet {
+    resting(state, dots, &|at, writer, _| {
+        Migration::is_result(writer)
+            && is_removed(writer, seen)
+            && at.hidden(&state.held.store, Detail::Entry) == Some(Hidden::Removed)
+    })
 }
 
 #[derive(Default)]
@@ -55,10 +67,11 @@ pub(super) struct Leftovers {
 
 impl Leftovers {
     /// Looks at the entries outside `known`. `losers` are about to be removed, and `has_result` tells whether one is live then.
+    /// `earlier` has dots that were made without knowledge of the removals outside it.
     pub(super) fn new<S: DotStore>(
         migration: Migration,
         state: &Causal<S>,
-        known: &DotSet,
+        [known, earlier]: [&DotSet; 2],
         losers: &[ReplicaId],
         has_result: bool,
     ) -> Self {
@@ -88,10 +101,12 @@ impl Leftovers {
             }
         }
         if !gone.is_empty() {
-            leftovers.dots = resting(state, &state.live_within(&seen.difference(known)), &|writer, bond| {
+            leftovers.dots = resting(state, &state.live_within(&seen.difference(known)), &|at, writer, bond| {
                 let is_unused =
                     Migration::of(writer).is_some_and(|of| of.0 == migration) && !used.contains(&tag(writer));
-                let going = if bond == Bond::KeepsPart { &gone } else { &swept };
+                let is_concurrent =
+                    earlier.contains(at.dots.last()) && Migration::is_result(writer) && !is_removed(writer, earlier);
+                let going = if bond == Bond::KeepsPart || is_concurrent { &gone } else { &swept };
                 is_unused && bond != Bond::Refers && going.contains(&tag(writer))
             });
         }

@@ -14,7 +14,7 @@ use crate::{Causal, Document, DotSet, DotStore, Kind, Node, Path, Step};
 const OWN_FIELDS: [&str; 3] = ["$authors", Migration::FIELD, Document::VOTERS];
 
 /// Returns the key of the field that an entry lies in, and its path.
-fn field_of<S: DotStore>(entry: &S::Entry) -> (u64, Path) {
+pub(super) fn field_of<S: DotStore>(entry: &S::Entry) -> (u64, Path) {
     let (mut path, mut kinds, mut key) = (Path::new(), Vec::new(), Vec::new());
     S::default().observe(entry, &mut path);
     S::kinds_of(entry, &mut kinds);
@@ -39,6 +39,17 @@ pub(super) fn fields_of<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<u6
         }
     }
     fields
+}
+
+/// Returns those of some dots that are live in a field.
+pub(super) fn in_field<S: DotStore>(held: &Indexed<S>, dots: &DotSet, field: u64) -> DotSet {
+    let mut found = DotSet::new();
+    for run in runs_among(held, dots) {
+        if field_of::<S>(&first_entry(held, run)).0 == field {
+            found.insert_dots(run);
+        }
+    }
+    found
 }
 
 /// Returns the keys of the fields that some migrations have filled. The records know those whose entries were all replaced.

@@ -2,10 +2,10 @@
 
 use alloc::vec::Vec;
 
-use super::edits::{Leftovers, count_edits, marker, tag};
-use super::fields::{add_dots, fields_of, old_dots, without_fields_of};
+use super::edits::{Leftovers, count_edits, marker, stranded, tag};
+use super::fields::{add_dots, fields_of, in_field, old_dots, without_fields_of};
 use super::record::Record;
-use super::results::Results;
+use super::results::{Candidate, Results};
 use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_all_of, is_removed, lower_half, remover_of};
 use crate::collections::nested::Nested as _;
 use crate::data::shape::{ANY, Shape};
@@ -36,6 +36,7 @@ pub struct Migrator {
     old: Option<Shape>,
     time_ms: u64,
     role: Role,
+    earlier: DotSet,
 }
 
 #[derive(Clone, Debug)]
@@ -75,7 +76,7 @@ impl Migrator {
     /// Makes one for a replica that may write. All data outside the new fields counts as old.
     #[must_use]
     pub fn new(migration: Migration) -> Self {
-        Self { migration, old: None, time_ms: u64::MAX, role: Role::Writer }
+        Self { migration, old: None, time_ms: u64::MAX, role: Role::Writer, earlier: DotSet::new() }
     }
 
     /// Names the old fields. Then edits elsewhere do not decide which result stays, and are not [missed](Self::missed).
@@ -105,6 +106,14 @@ impl Migrator {
     #[must_use]
     pub fn read_only(self, at_server: DotSet) -> Self {
         Self { role: Role::Reader(at_server), ..self }
+    }
+
+    /// Says what the replica had seen before the latest merges, and what it has written since without having looked at them. If
+    /// they have removed a result, the items that an undo among these edits has brought back there are removed, too.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn after(self, earlier: DotSet) -> Self {
+        Self { earlier, ..self }
     }
 
     /// Makes it migrate a version, which a replica that has seen these dots will then [restore](Causal::restore_into). Merge
@@ -152,6 +161,8 @@ impl Migrator {
 
     /// Returns the edits of the old fields that the result has not seen, if there are any. It visits all later entries. Of a result that
     /// has no record, as one of release `0dd9c20b`, it returns all old data.
+    ///
+    /// If an earlier migration has filled the old fields, the edits that are hidden in its replaced results are missed, too.
     #[must_use]
     pub fn missed<S: DotStore>(&self, state: &Causal<S>) -> Option<Missed<S>> {
         let (_, Summary { seen, live }) = self.missed_dots(state)?;
@@ -169,7 +180,8 @@ impl Migrator {
     #[must_use]
     pub fn dismiss<S: DotStore>(&self, state: &Causal<S>) -> Causal<S> {
         let Some((result, history)) = self.missed_dots(state) else { return Causal::new() };
-        Record { result, time_ms: 0, fields: Vec::new(), history }.to_state(self.migration, Part::Dismissal)
+        Record { result, time_ms: 0, fields: Vec::new(), sizes: Vec::new(), history }
+            .to_state(self.migration, Part::Dismissal)
     }
 
     /// Returns the state as it looks with each result that [`run`](Self::run) would remove, and no other one. That shows what users
@@ -314,14 +326,23 @@ impl Migrator {
     /// Returns the winner, with the entries that it has missed as live dots, and the removals as dots that are only seen.
     fn missed_dots<S: DotStore>(&self, state: &Causal<S>) -> Option<(ReplicaId, Summary)> {
         let results = self.results(state);
-        let (winner, mut live) = (results.winner()?, state.live());
-        let later = old_dots(state, &live.difference(&winner.known.seen), self.migration, self.old.as_ref());
-        live = live.intersection(&winner.known.live);
-        live.union_with(&later);
-        let present = Summary { seen: state.seen.clone(), live };
-        let (live, mut seen) = (results.unseen(&winner.known, &present), results.unremoved(&winner.known, &present));
+        let (winner, all) = (results.winner(), state.live());
+        let old = |dots: &DotSet| old_dots(state, &all.difference(dots), self.migration, self.old.as_ref());
+        let (mut live, mut seen) = (DotSet::new(), DotSet::new());
+        // A result has seen the dots of hidden edits, but not their data. An empty result is no winner.
+        let history = winner.map_or(&state.seen, |winner| &winner.history.seen);
+        if history.rows().any(|(writer, _)| Migration::is_result(writer) && is_removed(writer, history)) {
+            live = stranded(state, &old(&results.dismissed), history);
+        }
+        if let Some(Candidate { known, .. }) = winner {
+            let mut present = Summary { seen: state.seen.clone(), live: all.intersection(&known.live) };
+            present.live.union_with(&old(&known.seen));
+            live.union_with(&results.unseen(known, &present));
+            seen = results.unremoved(known, &present);
+        }
         seen.union_with(&live);
-        (!seen.is_empty()).then_some((winner.writer, Summary { seen, live }))
+        let result = winner.map_or(self.migration.id(Part::Result, 0), |winner| winner.writer);
+        (!seen.is_empty()).then_some((result, Summary { seen, live }))
     }
 
     /// A reader removes nothing that others wrote. The callers of [`Migration::run`] name no old fields, and would get no report.
@@ -335,7 +356,7 @@ impl Migrator {
         if self.old.is_none() || matches!(self.role, Role::Reader(_)) {
             return Leftovers::default();
         }
-        Leftovers::new(self.migration, state, known, losers, has_result)
+        Leftovers::new(self.migration, state, [known, &self.earlier], losers, has_result)
     }
 
     fn results<S: DotStore>(&self, state: &Causal<S>) -> Results {
@@ -374,6 +395,7 @@ impl Migrator {
         }
         insert_all_of(result, &holder.seen, &mut dots);
         let fields = fields_of(&holder.held, &dots);
-        Record { result, time_ms: self.time_ms, fields, history }.to_state(self.migration, Part::Record)
+        let sizes = fields.iter().map(|field| in_field(&holder.held, &dots, *field).len()).into_vec();
+        Record { result, time_ms: self.time_ms, fields, sizes, history }.to_state(self.migration, Part::Record)
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! record := 1 (format) · id of the result · time · bytes (keys of the filled fields, 8 bytes each) · bytes (summary)
+//!           · bytes (sizes of those fields, 8 bytes each)?
 //! ```
 //! The record of a dismissal has only the dots that were missed, and no time or fields.
 
@@ -20,6 +21,8 @@ pub(super) struct Record {
     pub(super) result: ReplicaId,
     pub(super) time_ms: u64,
     pub(super) fields: Vec<u64>,
+    /// How many dots the result has written into each of the fields. It is empty if that is unknown.
+    pub(super) sizes: Vec<u64>,
     /// All dots that its replica had seen, and those that were live in the old fields.
     pub(super) history: Summary,
 }
@@ -60,14 +63,19 @@ impl Record {
         ((lower_half(writer) >> 24) as u16 == lower_half(result) as u16).then_some(lower_half(writer) >> HASH_BITS)
     }
 
+    pub(super) fn size_of(&self, field: u64) -> u64 {
+        self.fields.iter().zip(&self.sizes).find(|(key, _)| **key == field).map_or(0, |(_, size)| *size)
+    }
+
     fn encode(&self) -> Vec<u8> {
         let no_ids = Ids::default();
         let mut to = Encoder::new(&no_ids);
         to.byte(FORMAT);
         to.raw(&self.result.to_bytes());
         to.varint(self.time_ms);
-        to.bytes(&self.fields.iter().through(|field| field.to_le_bytes()).into_vec());
+        to.bytes(&bytes_of(&self.fields));
         to.bytes(&self.history.encode());
+        to.bytes(&bytes_of(&self.sizes));
         to.into_bytes()
     }
 
@@ -77,8 +85,17 @@ impl Record {
         Some(Self {
             result: ReplicaId::from_bytes(*from.raw(16).ok()?.first_chunk()?),
             time_ms: from.varint().ok()?,
-            fields: from.bytes().ok()?.as_chunks().0.iter().map(|field| u64::from_le_bytes(*field)).into_vec(),
+            fields: numbers_of(from.bytes().ok()?),
             history: Summary::decode(from.bytes().ok()?).ok()?,
+            sizes: numbers_of(from.bytes().unwrap_or_default()),
         })
     }
+}
+
+fn bytes_of(numbers: &[u64]) -> Vec<u8> {
+    numbers.iter().through(|number| number.to_le_bytes()).into_vec()
+}
+
+fn numbers_of(bytes: &[u8]) -> Vec<u64> {
+    bytes.as_chunks().0.iter().map(|number| u64::from_le_bytes(*number)).into_vec()
 }

@@ -19,6 +19,8 @@ pub(super) struct Results {
     all: Vec<Candidate>,
     /// The dots of the removed results of all migrations. They are no old data for a migration that follows.
     void: DotSet,
+    /// The dots of all dismissals, whichever result they name.
+    pub(super) dismissed: DotSet,
 }
 
 pub(super) struct Candidate {
@@ -91,7 +93,13 @@ impl Results {
             }
             result
         };
-        Self { all: writers.into_iter().map(candidate).into_vec(), void }
+        let mut dismissed = DotSet::new();
+        for (writer, record) in records {
+            if Migration::of(*writer) == Some((migration, Part::Dismissal)) {
+                dismissed.union_with(&record.history.seen);
+            }
+        }
+        Self { all: writers.into_iter().map(candidate).into_vec(), void, dismissed }
     }
 
     pub(super) fn get(&self, writer: ReplicaId) -> Option<&Candidate> {

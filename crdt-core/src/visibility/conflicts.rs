@@ -56,7 +56,8 @@ pub struct Conflict {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum ConflictKind {
-    /// A concurrent write has won, against another write or against the removal of a value.
+    /// A concurrent write has won, against another write or against the removal of a value. A replica of crdt-sync also reports an
+    /// edited field in this way when another result of a [`Migration`](crate::Migration) has replaced it.
     Overruled,
     /// What it was written in was removed or replaced.
     Removed,
@@ -82,7 +83,7 @@ impl<S: DotStore> Causal<S> {
 /// It keeps the entries that those merges remove, up to 4 MiB, so that [an item can come back whole](Self::complete).
 #[derive(Clone, Debug)]
 pub struct ConflictWatch {
-    pub(super) shape: Shape,
+    pub(crate) shape: Shape,
     /// The hidden entries that it has met.
     pub(super) told: DotSet,
     pub(super) removals: Removals,
@@ -311,7 +312,7 @@ impl ConflictWatch {
         self.read(&part_of(&state.held, dots).in_view(&self.shape, Hidden::Removed).0, path)
     }
 
-    fn read<S: DotStore>(&self, part: &Causal<S>, path: &[Step]) -> Snapshot {
+    pub(crate) fn read<S: DotStore>(&self, part: &Causal<S>, path: &[Step]) -> Snapshot {
         let read = view::with(&self.shape, Some(&part.held.store), |root| {
             path.iter().try_fold(root, |at, step| at.below(step)).map(|at| at.read())
         });

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use spin::Once;
 
 use super::conflicts::{Lost, dots_of};
-use super::rewrite::{decode, encode};
+use super::rewrite::{decode, encode, is_replacement};
 use super::{Conflict, ConflictWatch, Located, add_part};
 use crate::types::view;
 use crate::{Causal, Dot, DotSet, DotStore, ReplicaId, Step};
@@ -80,7 +80,9 @@ impl ConflictWatch {
     /// an item went before the edit arrived, or after the report.
     #[must_use]
     pub fn complete<S: DotStore>(&self, state: &Causal<S>, edit: &[u8]) -> Vec<u8> {
-        let Some([own, mut around]) = decode::<S>(edit) else { return edit.to_vec() };
+        let Some([own, mut around]) = decode::<S>(edit).filter(|[own, _]| !is_replacement(own)) else {
+            return edit.to_vec();
+        };
         let root_in = |state: &Causal<S>| {
             let lost = self.enclosed(state, (&own.held, &own.seen)).pop()?;
             let has_inner = lost.path.iter().skip(lost.root.len()).any(|step| !matches!(step, Step::Field(_)));
@@ -181,7 +183,7 @@ impl ConflictWatch {
     pub fn recall<S: DotStore>(&mut self, state: &Causal<S>, edits: &[Vec<u8>]) -> Vec<Conflict> {
         let (mut unswept, mut conflicts) = (None::<Causal<S>>, Vec::new());
         for edit in edits {
-            let Some([own, around]) = decode::<S>(edit) else { continue };
+            let Some([own, around]) = decode::<S>(edit).filter(|[own, _]| !is_replacement(own)) else { continue };
             // The store of the document may have lost its last writes.
             if !own.seen.is_subset(&state.seen) {
                 continue;

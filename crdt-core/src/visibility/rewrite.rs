@@ -3,11 +3,11 @@
 use alloc::vec::Vec;
 
 use super::cleared::at_place_of;
-use super::{Conflict, Located, add_near};
+use super::{Conflict, Located, add_near, part_of};
 use crate::codec::DEPTH_MAX;
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
-use crate::state::indexed::runs_among;
+use crate::state::indexed::{Indexed, runs_among};
 use crate::state::query::{Detail, Hidden, Visibility};
 use crate::{Causal, DotSet, DotStore, Edit, EditError, Kind, Path, ReplicaId, Step, Timestamp, Writer};
 
@@ -17,10 +17,21 @@ const LOST_PARTS_MAX: usize = 1_024;
 /// The hidden entries and those that were removed around them: the length of the first state in four bytes, and both states.
 ///
 /// The second state has also seen a dot of the remover, if that is known. For a removal that has lost, the first state is empty, and
-/// the second has the winner.
+/// the second has the winner. For a [replacement](encode_replacement), the first state has seen dots that it does not hold.
 pub(super) fn encode<S: DotStore>([own, around]: [&Causal<S>; 2]) -> Vec<u8> {
     let own = own.encode();
     [&(own.len() as u32).to_le_bytes()[..], &own, &around.encode()].concat()
+}
+
+/// Returns an edit that removes some dots, and writes copies of those of some entries that are gone. `replaced` must not be empty.
+pub(crate) fn encode_replacement<S: DotStore>(held: &Indexed<S>, dots: &DotSet, replaced: &DotSet) -> Vec<u8> {
+    let mut own = part_of(held, dots);
+    own.seen.union_with(replaced);
+    encode([&own, &Causal::new()])
+}
+
+pub(super) fn is_replacement<S: DotStore>(own: &Causal<S>) -> bool {
+    own.seen != own.live()
 }
 
 pub(super) fn decode<S: DotStore>(bytes: &[u8]) -> Option<[Causal<S>; 2]> {
@@ -61,6 +72,10 @@ impl<S: DotStore> Edit<'_, S> {
     /// If this is not the cursor that the edit, or its history, passed to its closure.
     pub fn write_again(&mut self, shape: &Shape, edit: &[u8], stamp: Timestamp) -> Result<(), EditError> {
         let [own, around] = decode::<S>(edit).ok_or(EditError::NoSuchNode)?;
+        if is_replacement(&own) {
+            self.retire_runs(&runs_among(self.held(), &own.seen.difference(&own.live())));
+            return self.put_copies(&own.held, &own.live().difference(&self.live_among(&own.seen)), None).map(drop);
+        }
         let (mut missing, mut cleared, mut values) = (DotSet::new(), Vec::new(), Vec::<Path>::new());
         Located::each(&own.held, &own.seen, shape, &mut |at| {
             values.extend((at.kind == Kind::LwwRegister).then_some(at.path))
@@ -108,6 +123,9 @@ impl<S: DotStore> Edit<'_, S> {
     /// As [`write_again`](Self::write_again).
     pub fn dismiss(&mut self, shape: &Shape, edit: &[u8]) -> Result<(), EditError> {
         let [own, _] = decode::<S>(edit).ok_or(EditError::NoSuchNode)?;
+        if is_replacement(&own) {
+            return Ok(());
+        }
         self.drop_hidden(shape, &own.seen);
         // The rest of a mark that has lost in part stays. A later mark on each lost part ends the conflict.
         for dots in runs_among(self.held(), &own.seen) {

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use crdt_core::{
     BoundedCounter, Causal, Change, Checkpoint, Conflict, ConflictWatch, Delta, Document, Dot, DotSet, DotStore,
-    EditError, Merge as _, Moves, Outline, Path, ReplicaId, Sender, Writer,
+    EditError, Merge as _, Migration, Moves, Outline, Path, ReplicaId, Sender, Writer,
 };
 
 use super::delta::fits;
@@ -224,7 +224,7 @@ impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
     }
 
     fn conflicts_after(&self, watch: &mut ConflictWatch, before: &dyn Any, sender: Option<&Sender>) -> Vec<Conflict> {
-        watch.after_from(self, before.downcast_ref().expect("the same state has made it"), sender)
+        Migration::conflicts_after(watch, self, before.downcast_ref().expect("the same state has made it"), sender)
     }
 }
 

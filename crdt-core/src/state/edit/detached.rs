@@ -250,6 +250,10 @@ impl<S: DotStore> Ledger for Detached<S> {
         false
     }
 
+    fn last_seen(&mut self, _: ReplicaId) -> u64 {
+        0
+    }
+
     fn retire_run(&mut self, dots: DotRun) {
         let (replica, first, end) = (self.first.replica(), dots.first().counter(), dots.last().counter() + 1);
         let start = self.places.partition_point(|(run, _)| run.last().counter() < first);

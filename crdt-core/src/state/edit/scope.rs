@@ -38,6 +38,8 @@ pub(crate) trait Scope<S: DotStore> {
 pub(crate) trait Ledger {
     fn next_dot(&mut self, len: u64) -> Option<Dot>;
     fn has_seen(&mut self, dot: Dot) -> bool;
+    /// Returns the highest counter of a writer that the state has seen, or 0.
+    fn last_seen(&mut self, writer: ReplicaId) -> u64;
     fn retire_run(&mut self, dots: DotRun);
     fn refuse(&mut self, error: EditError);
     fn is_in_order(&mut self) -> bool;

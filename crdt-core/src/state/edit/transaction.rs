@@ -298,6 +298,10 @@ impl<S: DotStore> Ledger for Transaction<'_, S> {
         self.state.seen.contains(dot)
     }
 
+    fn last_seen(&mut self, writer: ReplicaId) -> u64 {
+        self.state.seen.last(writer)
+    }
+
     fn retire_run(&mut self, dots: DotRun) {
         if self.refused.is_some() {
             return;

@@ -118,6 +118,8 @@ export class Runner {
   #missed = "";
   #isUpdating = false;
   #seen: Bytes | undefined;
+  /** While an update writes, what the document had seen at the one before. Tasks run before listeners, so no edit has come between. */
+  #earlier: Bytes | undefined;
   /** Whether the last write has changed the document. */
   #grew = false;
   #shapes: [from: Schema, shapes: Bytes[]] | undefined;
@@ -135,23 +137,25 @@ export class Runner {
     const { from } = this.migration;
     if (this.#shapes?.[0] !== from) this.#shapes = [from, [from, this.doc.inside.definition.schema].map(shapeOfSchema)];
     for (const shape of this.#shapes[1]) about.raw(shape);
+    about.block(this.#earlier ?? NOTHING);
     about.raw(this.restorer);
     return seam.migration(this.doc.inside.core.doc, query, about.done(), data, Date.now());
   }
 
   /** Only a call of `migrate` makes the first result: edits that arrive may be the first part of a sync. */
   update(isCalled: boolean): boolean {
+    const earlier = this.#seen;
     if (this.#isUpdating || (!isCalled && this.#digest === this.#nextDigest())) return false;
     const [{ name, from, into }, { documentId, inside }] = [this.migration, this.doc];
     let wrote: boolean;
     const replaced: unknown[] = [];
-    this.#isUpdating = true;
+    [this.#isUpdating, this.#earlier] = [true, earlier];
     try {
       this.#removedResults ??= this.#need().removedResults;
       for (const states = answerOf(this.ask(MigrationQuery.Replaced)); !states.done; ) replaced.push(snapshotOf(into ?? inside.definition.schema, documentId, states.block()));
       wrote = this.write(isCalled);
     } finally {
-      this.#isUpdating = false;
+      [this.#isUpdating, this.#earlier] = [false, undefined];
     }
     if (inside.core.closed) return wrote;
     const [known, told, answer] = [this.#removedResults, this.#missed, this.ask(MigrationQuery.Missed)];

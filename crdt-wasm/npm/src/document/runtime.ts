@@ -164,8 +164,12 @@ export class DocRuntime implements Outputs {
 
   changed(changes: Reader): void {
     this.core.changed(changes, this.arrivals.source);
-    for (const task of this.arrivals.tasks.values()) this.deferred.add(() => this.core.closed || task());
+    this.#deferTasks();
     this.identity.takeLent();
+  }
+
+  #deferTasks(): void {
+    for (const task of this.arrivals.tasks.values()) this.deferred.add(() => this.core.closed || task());
   }
 
   polled(): void {
@@ -243,6 +247,8 @@ export class DocRuntime implements Outputs {
         this.notices.tell({ kind: "contested", edits: from.float(), data: this.#snapshotOf(from.block()) });
         break;
       case Happened.Conflicts:
+        // A migration must see the merge before a listener writes an edit again.
+        this.#deferTasks();
         for (const conflict of this.conflicts.read(from)) this.deferred.add(() => this.conflicts.tell(conflict));
         break;
       case Happened.AsksForReaders:
