@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crdt_core::laws::op::below;
 use crdt_core::{
-    Causal, DotStore, EditError, LwwRegister, Merge, Migration, Migrator, OrSet, ReplicaId, Step, Text, Timestamp,
-    Writer,
+    Causal, ConflictWatch, DotStore, EditError, LwwRegister, Merge, Migration, Migrator, OrSet, ReplicaId, Step, Text,
+    Timestamp, Writer,
 };
 use quickcheck::Gen;
 
@@ -89,6 +89,28 @@ fn an_edited_result_stays_against_a_later_one_that_has_seen_more() {
         assert_eq!(laptop.line(), "7;a week of notes");
     }
     assert!(migrator().missed(&laptop.0).unwrap().written.tags().contains(&8));
+}
+
+#[test]
+fn a_deletion_in_a_replaced_result_is_reported_with_its_field_and_comes_back() {
+    let (mut office, mut laptop) = (Device::with(&[7, 8]), Device::with(&[7, 8, 9]));
+    laptop.migrate(&migrator().at(1));
+    office.migrate(&migrator().at(2));
+    office.edit(2, |note| {
+        note.line().remove(0..2);
+    });
+    laptop.0.merge(office.0.clone());
+    laptop.migrate(&migrator().at(3));
+
+    let (mut watch, delta) = (ConflictWatch::new(Note::plain_shape()), laptop.0.into_delta());
+    let merging = ConflictWatch::before(&office.0, &delta);
+    office.0.merge(&delta);
+    let conflicts = Migration::conflicts_after(&mut watch, &office.0, &merging, None);
+    let [conflict] = &conflicts[..] else { panic!("{conflicts:?}") };
+    assert_eq!([&conflict.written, &conflict.shown].map(|it| it.to_value()), ["8;".into(), "7;8;9;".into()]);
+    office.edit(2, |note| conflict.write_again(note, Timestamp::new(4, 0)).unwrap());
+    office.migrate(&migrator().at(5));
+    assert_eq!(office.line(), "8;");
 }
 
 #[test]
