@@ -36,7 +36,7 @@ impl<S: DotStore> Located<S> {
 
     /// The same for a [`ConflictWatch`], which has seen the tags of JSON go.
     fn watch(&self, store: &S, detail: Detail) -> (Visibility, S::Entry) {
-        self.ask_with(store, Visibility { recalls_tags: true, ..self.query(detail) })
+        self.ask_with(store, Visibility { is_for_report: true, recalls_tags: true, ..self.query(detail) })
     }
 
     fn query(&self, detail: Detail) -> Visibility {

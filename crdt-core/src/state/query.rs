@@ -195,6 +195,8 @@ pub(crate) struct Visibility {
     pub(crate) covers: DotSet,
     /// Turns a mark that has lost in part into one that confirms that winner there.
     pub(crate) confirms: bool,
+    /// Asks for a report of conflicts. There, a part of a mark below a later one of the same replica has lost to nobody else.
+    pub(crate) is_for_report: bool,
     /// Without a shape, also takes a place for JSON if this replica has lately seen its tag go.
     pub(crate) recalls_tags: bool,
     pub(crate) is_in_json: bool,
@@ -219,6 +221,7 @@ impl Visibility {
             values: None,
             covers: DotSet::new(),
             confirms: false,
+            is_for_report: false,
             recalls_tags: false,
             is_in_json: false,
             is_unclear: false,

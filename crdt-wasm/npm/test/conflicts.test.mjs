@@ -292,3 +292,49 @@ test("writing an edit of JSON again brings back nothing of an earlier value at i
   });
   reached.check();
 });
+
+test("a mark below a later one of the same replica is not reported when somebody else's covers both", async () => {
+  const open = (initial) => createDoc({ schema: { x: t.richText() }, documentId: "d", initial });
+  const mark = (doc, from, ...values) => values.forEach((value) => doc.root.x.mark(from, 6, "link", value));
+  for (const [isCopy, from] of [[false, 3], [true, 3], [true, 0]]) {
+    const [ann, reports] = [open(), []];
+    ann.root.x.insert(0, "abcdef");
+    const [bob, history] = [open(ann.encode()), ann.undo({ captureMs: 0 })];
+    ann.onConflict((conflict) => reports.push(conflict));
+    const hear = async () => (ann.merge(bob.encode()), await sleep(0), reports.splice(0));
+    if (isCopy) {
+      // Ann's undo brings Bob's hidden mark back as a copy of her own.
+      mark(bob, 0, "hidden");
+      mark(bob, 4, "Bob 1", "Bob 2");
+      mark(ann, 0, "Ann 1", "Ann's");
+      ann.writeAgain((await hear()).find(({ written }) => written.link === "Ann's"));
+      history.undo();
+    } else {
+      mark(ann, 0, "hidden");
+      mark(ann, 3, "Ann's");
+    }
+    mark(bob, from, "Bob 3", "Bob 4", "Bob 5", "Bob's");
+    const lost = (await hear()).filter(({ local }) => local).map(({ written }) => written.link);
+    assert.deepEqual(lost.filter((link) => !link.startsWith("Bob")), ["Ann's"], `${isCopy} ${from}`);
+    for (const it of [ann, bob]) it.dispose();
+  }
+});
+
+test("a mark is reported for the part that its own replica has not replaced", async () => {
+  const open = (initial) => createDoc({ schema: { x: t.richText() }, documentId: "d", initial });
+  for (const [mine, ...theirs] of [[[0, 3], [0, 6]], [[3, 6], [0, 6]], [[0, 3], [0, 4]], [[3, 6], [3, 6], [0, 2]]]) {
+    const [ann, lost] = [open(), []];
+    ann.root.x.insert(0, "abcdef");
+    const bob = open(ann.encode());
+    ann.onConflict(({ written }) => lost.push(written.link));
+    ann.root.x.mark(0, 6, "link", "first");
+    ann.root.x.mark(...mine, "link", "second");
+    for (const range of theirs) {
+      for (const link of ["Bob 1", "Bob 2", "Bob's"]) bob.root.x.mark(...range, "link", link);
+      ann.merge(bob.encode());
+      await sleep(0);
+    }
+    assert.deepEqual(lost.toSorted(), ["first", "second"], JSON.stringify([mine, theirs]));
+    for (const it of [ann, bob]) it.dispose();
+  }
+});

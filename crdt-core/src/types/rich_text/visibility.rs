@@ -1,5 +1,7 @@
 //! What a rich text hides: styles that have lost, and those whose characters, rows or columns are gone. It hides no text.
 
+use core::ops::Range;
+
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -11,6 +13,22 @@ use crate::collections::nested::Nested as _;
 use crate::state::query::{Hidden, Visibility};
 use crate::types::sequence::Name;
 use crate::{Anchor, Dot, DotSet, Fields, Value};
+
+impl Window<'_> {
+    /// For a report, the winners among the marks with this key that the replica of the entry has written.
+    fn own_winners(&self, key: &str, visibility: &Visibility) -> Vec<(Range<usize>, usize)> {
+        let is_own = |held: &Held| held.dot.replica() == visibility.dot.replica() && held.style.key == key;
+        if visibility.is_for_report { self.winners(&|index| is_own(self.marks[index].held)) } else { Vec::new() }
+    }
+
+    /// One of those winners, if they have replaced a mark in all of this part.
+    fn replacer(&self, winners: &[(Range<usize>, usize)], mark: Dot, part: &Range<usize>) -> Option<Dot> {
+        let from = winners.partition_point(|(range, _)| range.end <= part.start);
+        let within = winners[from..].iter().take_while(|(range, _)| range.start < part.end);
+        let mut dots = within.map(|(_, index)| self.marks[*index].held.dot);
+        dots.next().filter(|first| *first != mark && dots.all(|dot| dot != mark))
+    }
+}
 
 impl Flow {
     fn window_at(&self, names: &[Name], margin: usize) -> Window<'_> {
@@ -55,11 +73,14 @@ impl Flow {
         visibility: &mut Visibility,
     ) {
         let Some(own) = window.marks.iter().find(|mark| mark.held.dot == visibility.dot) else { return };
-        let mut chosen = None;
+        let (mut chosen, own_winners) = (None, window.own_winners(&style.key, visibility));
         for (range, index) in window.winners(&|index| window.marks[index].held.style.key == style.key) {
             let rival = window.marks[index].held;
             let lost = window.trimmed(range.start.max(own.range.start)..range.end.min(own.range.end));
-            if lost.is_empty() || rival.style.value == style.value {
+            if lost.is_empty()
+                || rival.style.value == style.value
+                || window.replacer(&own_winners, visibility.dot, &lost).is_some()
+            {
                 continue;
             }
             visibility.covers.insert(rival.dot);
@@ -99,14 +120,15 @@ impl RichText {
             return;
         }
         let attribute = window.attributes.iter().find(|(_, held)| held.dot == dot);
-        let rivals = match (attribute, window.marks.iter().find(|mark| mark.held.dot == dot)) {
+        let own = window.marks.iter().find(|mark| mark.held.dot == dot);
+        let rivals = match attribute {
             _ if !self.has_tracks(flow) => Vec::new(),
             _ if style.shape == Shape::Flow => flow.own_styles(),
-            (Some((behind, _)), _) => window.attributes_at(*behind).into_vec(),
+            Some((behind, _)) => window.attributes_at(*behind).into_vec(),
             _ if !window.unseen(&|_| false).contains(&dot) => {
                 return flow.judge_parts(&window, (style, names), visibility);
             }
-            (_, own) => {
+            _ => {
                 let covers = |mark: &&super::window::Placed<'_>| {
                     own.is_some_and(|own| !own.range.is_empty() && mark.range.contains(&own.range.start))
                 };
@@ -134,7 +156,9 @@ impl RichText {
         if is_replaced && style.shape > Shape::Element {
             flow.judge_parts(&window, (style, names), visibility);
         } else if let Some(winner) = winner.filter(|_| !is_removal) {
-            visibility.winner = (!is_replaced).then_some(winner.dot);
+            let replacer =
+                own.and_then(|own| window.replacer(&window.own_winners(&style.key, visibility), dot, &own.range));
+            visibility.winner = replacer.or((!is_replaced).then_some(winner.dot));
             visibility.covers.insert(winner.dot);
             *style = flow.on_top(style, names);
         }
