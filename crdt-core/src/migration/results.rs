@@ -144,10 +144,16 @@ impl Results {
         other.live.difference(&one.seen).difference(&self.void)
     }
 
-    /// The entries of one history that the other has removed. Those of an earlier migration count only if nothing has replaced them.
+    /// The entries of one history that the other has removed. Those of an earlier migration count only if no other result of it
+    /// has replaced them. What users wrote into the removed result outlives it, and is no replacement.
     pub(super) fn unremoved(&self, one: &Summary, other: &Summary) -> DotSet {
-        let removed = one.live.intersection(&other.seen).difference(&other.live);
-        if other.live.is_empty() { removed } else { removed.difference(&self.void) }
+        let mut replaced = DotSet::new();
+        for (removed, _) in self.void.rows() {
+            if other.live.rows().any(|(writer, _)| Migration::of(writer) == Migration::of(removed)) {
+                insert_all_of(removed, &self.void, &mut replaced);
+            }
+        }
+        one.live.intersection(&other.seen).difference(&other.live).difference(&replaced)
     }
 
     /// A result that is known to have seen the present data outdates one that is only taken to, unless that data is erased.

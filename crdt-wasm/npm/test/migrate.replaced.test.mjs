@@ -195,6 +195,35 @@ for (const kind of ["wholeList", "tree"]) {
   });
 }
 
+const REMAINS = {
+  "a hidden edit": (doc) => LIST.edits.note(doc.root.work, "<word>"),
+  "a new item": (doc) => LIST.edits.push(doc.root.work, "<word>"),
+  "another old field": (doc) => doc.root.label.insert(0, "<word>"),
+  "the result of another migration": (doc) => migrate(doc, { name: "label", from, to: () => ({ label: "<word>" }) }),
+};
+
+for (const [remains, write] of Object.entries(REMAINS)) {
+  test(`a second migration misses the deletions of an empty result, although ${remains} remains`, async (context) => {
+    context.mock.method(Date, "now", () => 1e12);
+    const [old, into, last] = [open(from), { work: FIELDS.wholeList.type, label: t.text() }, { lines: t.text() }];
+    const first = { name: "work", from, into, to: ({ names }) => ({ work: LIST.to(names) }) };
+    const second = { name: "lines", from: into, to: ({ work }) => ({ lines: work.map(({ title }) => title).join() }) };
+    old.root.names.push("milk");
+    const team = open(into, old.encode(), first);
+    write(team);
+    const doc = open(last, team.encode(), first, second);
+    old.root.names.remove(0);
+    doc.merge(open(into, old.encode(), first).encode());
+    const again = open(last, doc.encode(), first, second);
+    dismissMissed(again, "lines");
+    const dismissed = open(last, again.encode(), first, second);
+    await sleep(0);
+    const hasRemovals = ({ notices }) => notices.some(({ name, missed }) => name === "lines" && missed?.removed > 0);
+    assert.match(doc.snapshot().lines, /milk/);
+    assert.deepEqual([doc, again, dismissed].map(hasRemovals), [true, true, false]);
+  });
+}
+
 for (const kind of ["wholeList", "list", "tree", "text"]) {
   test(`an undo of a deletion in a ${kind} doubles nothing, before or after the result is replaced`, async (context) => {
     const faults = [];
