@@ -140,7 +140,7 @@ pub struct RelayConfig {
     /// After how many seconds without clients a document is closed. Default: 60.
     pub document_idle_seconds: u64,
     /// After how many milliseconds without an edit a document sleeps: its data leaves memory, and its clients stay connected.
-    /// With 0, it sleeps only when memory is short. Default: 30,000.
+    /// With 0, it sleeps only when memory is short. Default: 10,000.
     pub document_sleep_ms: u64,
     /// The maximum number of connections. Default: 16,384.
     pub sockets_max: usize,
@@ -470,7 +470,7 @@ impl Default for RelayConfig {
             documents_memory_bytes: memory.documents(),
             requests_memory_bytes: None,
             document_idle_seconds: 60,
-            document_sleep_ms: 30_000,
+            document_sleep_ms: 10_000,
             sockets_max: 16_384,
             document_sockets_max: 1_024,
             document_bytes_max: memory.quota(),

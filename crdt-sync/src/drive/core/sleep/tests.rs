@@ -85,7 +85,8 @@ struct Room {
 impl Room {
     /// Two clients, of which one has added 1. The server sleeps only when it is asked to.
     fn asleep() -> Self {
-        let (config, store) = (Config::new(ScopeId::named("room")), Arc::<Controls>::default());
+        let (mut config, store) = (Config::new(ScopeId::named("room")), Arc::<Controls>::default());
+        config.timing.known_every = Duration::from_millis(20);
         let storage = Box::new(Controlled(MemoryStorage::new(), Arc::clone(&store)));
         let workers = Workers::with_threads(2, 2).unwrap();
         let server = AnyNode::start(data_type::<Set, _>(), &workers, storage, config.clone()).unwrap().typed::<Set>();
@@ -158,6 +159,24 @@ fn presence_an_equal_hello_and_a_lost_link_wake_nothing() {
     room.server.core.records_from(one.ends[0].0);
     assert!(room.is_asleep() && room.loads() == loads);
     assert_eq!(room.server.health().linked, [one.node.id()]);
+}
+
+#[test]
+fn hearing_of_a_further_replica_wakes_nothing() {
+    let room = Room::asleep();
+    let (loads, near) = (room.loads(), &room.clients[0].node);
+    let far = Node::<Set>::open(MemoryStorage::new(), Config::new(ScopeId::named("room"))).unwrap();
+    let [(at_near, to_far), (at_far, to_near)] = [near, &far].map(|node| node.core.link_up(|_, _, _| ()).unwrap());
+    let mut synced_at = None;
+    room.until(|| {
+        for (from, to, link) in [(&to_far, &far, at_far), (&to_near, near, at_near)] {
+            while let Some(frame) = from.wait_until(Some(Instant::now() + Duration::from_millis(1))) {
+                to.core.receive(link, &frame).unwrap();
+            }
+        }
+        far.read(|set| set.contains(&1)) && synced_at.get_or_insert_with(Instant::now).elapsed() > 4 * SHORT_PAUSE
+    });
+    assert_eq!(room.loads(), loads);
 }
 
 #[test]

@@ -74,11 +74,7 @@ impl<S: Model> Sleeping<S> {
             Message::Known(ref rows) if rows.iter().all(|(_, has)| is_here(has)) => {
                 return self.take_known(from, rows, now);
             }
-            Message::Hello(ref hello) if self.is_same(hello) => {
-                if self.answer_same(from, hello, bytes, now) {
-                    return;
-                }
-            }
+            Message::Hello(ref hello) if self.is_same(hello) && self.answer_same(from, hello, bytes, now) => return,
             _ => {}
         }
         self.defer(Input::Message { from, message: Box::new(message), postmark, bytes });
@@ -157,15 +153,13 @@ impl<S: Model> Sleeping<S> {
         true
     }
 
+    /// Members are admitted only after the sleep, as that has to be stored. Until then, they hold back what they lack all the same.
     fn advance_stable(&mut self) {
         if !self.roster.is_due(self.links.peers().len()) {
             return;
         }
         if self.roster.advance(self.journal.durably_received(), &self.config.limits) {
             self.events.push_back(Event::Stable(self.roster.share_stable()));
-        }
-        if self.roster.admit() {
-            self.save_meta();
         }
         for replica in self.roster.settle() {
             self.events.push_back(Event::Retired(replica));
