@@ -113,7 +113,7 @@ pub(crate) fn salvage(config: &RelayConfig, called: &str, damaged: &str) -> Outc
 
 pub(crate) fn backup(config: &RelayConfig, to: &str) -> Outcome {
     if Path::new(to).exists() {
-        return Err(format!("{to} exists already, and a backup overwrites no file: choose another name").into());
+        return Err(format!("{to} already exists, and a backup overwrites no file: choose another name").into());
     }
     let BackedUp { written, left_out, damaged_versions, .. } = config.backup_intact(to)?;
     say!("{written} documents written to {to}")?;

@@ -110,7 +110,7 @@ test("a backup overwrites no file, and one that was cut short is named as the tr
   const backup = relay.file("backup");
   await relay.count("a");
   done(relay.documents("backup", backup));
-  assert.match(relay.documents("backup", backup).stderr, /backup exists already.*choose another name/);
+  assert.match(relay.documents("backup", backup).stderr, /backup already exists.*choose another name/);
   truncateSync(backup, statSync(backup).size / 2);
   for (const more of [[], ["a", "--as", "b"], ["--deletions"]]) {
     const { status, stderr } = relay.documents("restore", backup, ...more);

@@ -1,5 +1,7 @@
 //! `SIM_RUNS` and `SIM_SEED` choose other schedules.
 
+use crdt_core::DotSet;
+
 use crate::sim::{Household, Plan, Profile, Schedule, Sleeps, Step, Violation, World};
 use crate::terms::LinkKind;
 
@@ -9,6 +11,14 @@ fn streams(profile: &mut Profile) {
     profile.voters = profile.voters.min(1);
 }
 
+/// What each replica has. That of a sleeper is read from its disk, as waking would start a repair.
+fn received(world: &mut World<Household>) -> Vec<DotSet> {
+    let nodes = world.nodes.iter_mut();
+    nodes
+        .map(|node| node.replica.as_ref().map_or_else(|| node.disk.load().received, |it| it.received().clone()))
+        .collect()
+}
+
 fn run(seed: u64, plan: &Plan) -> Result<Sleeps, Violation> {
     let schedule = Schedule::draw(seed, plan);
     let mut world = World::<Household>::new(schedule.profile, seed)?;
@@ -16,10 +26,10 @@ fn run(seed: u64, plan: &Plan) -> Result<Sleeps, Violation> {
     schedule.steps.iter().try_for_each(|step| world.take(step))?;
     world.calm()?;
     world.take(&Step::Wait(60_000))?;
-    world.wake_all()?;
-    // Waking takes no time, so they have become equal in spite of their sleep.
-    let received = |node| world.replica(node).map(|replica| replica.received());
-    let is_equal = (1..world.nodes.len()).all(|node| received(node) == received(0));
+    // A timer may just have made an edit, which gets the time to travel.
+    let before = received(&mut world);
+    world.take(&Step::Wait(1_000))?;
+    let is_equal = received(&mut world).iter().all(|now| before.iter().all(|any| any.is_subset(now)));
     assert!(is_equal || world.oracle.tainted, "seed {seed}: sleepers still differ a minute after the last fault");
     world.settle()?;
     Ok(world.sleeps())
