@@ -7,6 +7,7 @@
 //! removals.rs    remembers the entries that were removed lately
 //! cleared.rs     tells of removals that have lost
 //! rewrite.rs     writes edits again
+//! replacement.rs reports a whole field of a migration, and writes it again
 //! ```
 //! Each type knows what it hides, and says so in [`DotStore::undo`].
 
@@ -17,12 +18,13 @@ mod fit;
 #[cfg(not(crdt_small))]
 pub(crate) mod mismatch;
 mod removals;
+mod replacement;
 mod rewrite;
 
 pub use cleared::Sender;
 pub use conflicts::{Conflict, ConflictKind, ConflictWatch};
 pub(crate) use fit::Located;
-pub(crate) use rewrite::encode_replacement;
+pub(crate) use replacement::encode_replacement;
 
 use crate::state::indexed::Indexed;
 use crate::state::indexed::{first_entry, runs_among};

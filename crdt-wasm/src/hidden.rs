@@ -26,7 +26,11 @@ pub fn conflicts(doc: u32, watch: u32, stored: &[u8]) -> Vec<u8> {
                     conflicts.append(&mut watch.look(state));
                     conflicts
                 }
-                Some(Watch::Begin) => doc.replica.watch_conflicts_with(shape, &edits),
+                Some(Watch::Begin) => {
+                    let found = doc.replica.watch_conflicts_with(shape, &edits);
+                    doc.replica.report_all_fields();
+                    found
+                }
                 Some(Watch::Untyped) => doc.replica.watch_conflicts_with(Shape::new(Type::Any), &edits),
                 _ => doc.replica.watch_conflicts(None),
             };
@@ -40,6 +44,12 @@ pub fn conflicts(doc: u32, watch: u32, stored: &[u8]) -> Vec<u8> {
 #[wasm_bindgen]
 pub fn complete_conflict(doc: u32, edit: &[u8]) -> Vec<u8> {
     bytes(|out| with(doc, |doc| Ok(doc.replica.complete_conflict(edit))).map(|edit| out.raw(&edit)))
+}
+
+/// Answers whether the schema lacks the field of a stored edit.
+#[wasm_bindgen]
+pub fn is_outside_schema(doc: u32, edit: &[u8]) -> Vec<u8> {
+    bytes(|out| with(doc, |doc| Ok(Conflict::is_outside(&doc.shape, edit))).map(|is_outside| out.u8(is_outside.into())))
 }
 
 /// An edit that brings back the removed items around the path of a form's conflict. It is empty if the watch knows of none.
@@ -110,7 +120,9 @@ impl Doc {
                 .for_each(|dot| out.value(author(dot).unwrap_or(&Value::Null)));
             out.bytes(&conflict.edit);
             out.u8(self.replica.state().is_live(conflict.dot).into());
-            out.u8(conflict.is_whole_field::<Document>().into());
+            let is_whole = conflict.is_whole_field::<Document>();
+            out.u8(is_whole.into());
+            out.u8((is_whole && Conflict::is_outside(&self.shape, &conflict.edit)).into());
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::state::edit::{Ledger as _, Scope as _};
 use crate::state::indexed::Indexed;
 use crate::state::indexed::{first_entry, runs_among, set_of};
 use crate::state::query::Tag;
-use crate::state::query::{Label, Removal, Restore, Total};
+use crate::state::query::{Covered, Label, Removal, Restore, Total};
 use crate::visibility::Located;
 use crate::{Dot, DotRun, DotSet, DotStore, EditError, Migration};
 
@@ -56,7 +56,19 @@ impl<S: DotStore> Recorder<'_, S> {
         let mut added = copies.followed(&added);
         added.union_with(&restored);
         self.take_out(&added);
+        self.drop_covered_copies(removed);
         self.end_record();
+    }
+
+    /// An edit of a rich text also removes the marks near it that have lost before. Their copies would lose again, and be reported
+    /// as edits of the writer who undoes.
+    fn drop_covered_copies(&mut self, removed: &Indexed<S>) {
+        for dots in runs_among(whole(self.root), self.added()) {
+            let query = Covered { dot: dots.first(), is_covered: false };
+            if query.ask(&mut first_entry(whole(self.root), dots), self.store(), Some(&removed.store)).is_covered {
+                self.retire_run(dots);
+            }
+        }
     }
 
     /// Those of an edit's dots that are gone, and the copies that stand for them.

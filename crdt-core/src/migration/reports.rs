@@ -64,7 +64,7 @@ impl Migration {
         for run in runs_among(&before.held, &all) {
             let at = Located::<S>::new(run, first_entry(&before.held, run), &watch.shape);
             let (key, path) = field_of::<S>(&at.entry);
-            if at.fit.leaves_at.is_none() && !keys.contains(&key) {
+            if (watch.has_all_fields || at.fit.leaves_at.is_none()) && !keys.contains(&key) {
                 keys.push(key);
                 paths.push(path);
                 let mut sample = DotSet::new();

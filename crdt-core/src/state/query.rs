@@ -34,7 +34,7 @@ macro_rules! queries {
 }
 
 queries! {
-    Context, Restore, Label, Amount, Total, Removal, Copies, Identity,
+    Context, Restore, Label, Amount, Total, Removal, Copies, Identity, Covered,
     Sharers, Reveal, Overruled,
     Visibility, Near, Basis,
     Reissue,
@@ -151,6 +151,14 @@ pub(crate) struct Identity {
     pub(crate) dot: Dot,
     /// Equal entries with equal keys can share one copy. `None` if no entry at this place can.
     pub(crate) key: Option<[i64; 3]>,
+}
+
+/// Tells whether the entry of `dot` is a mark that shows nowhere, and would be reported as a conflict. It is not, if an undo of
+/// the removed entries can bring back some of its characters.
+#[derive(Debug)]
+pub(crate) struct Covered {
+    pub(crate) dot: Dot,
+    pub(crate) is_covered: bool,
 }
 
 /// Finds the other characters that a reader may see at the places of `dots`, before or after a merge. Only a text answers.

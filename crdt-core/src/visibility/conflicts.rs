@@ -89,6 +89,7 @@ pub struct ConflictWatch {
     /// Those of them that only a value of their own writer hides. If that loses, they join its report, as they do in a later look.
     pub(super) replaced: DotSet,
     pub(super) removals: Removals,
+    pub(crate) has_all_fields: bool,
 }
 
 /// A hidden entry, with the path of the outermost hidden thing around it.
@@ -116,7 +117,19 @@ impl ConflictWatch {
     /// Watches what this shape shows.
     #[must_use]
     pub fn new(shape: Shape) -> Self {
-        Self { shape, told: DotSet::new(), replaced: DotSet::new(), removals: Removals::default() }
+        Self {
+            shape,
+            told: DotSet::new(),
+            replaced: DotSet::new(),
+            removals: Removals::default(),
+            has_all_fields: false,
+        }
+    }
+
+    /// Also reports the [whole fields](Conflict::is_whole_field) outside its shape, to be stored for a program that has them.
+    #[doc(hidden)]
+    pub fn report_all_fields(&mut self) {
+        self.has_all_fields = true;
     }
 
     /// Returns the conflicts that it has not told of yet. It visits all entries, so call it once, after loading.

@@ -3,13 +3,14 @@
 use alloc::vec::Vec;
 
 use super::cleared::at_place_of;
-use super::{Conflict, ConflictKind, ConflictWatch, Located, add_near, part_of};
+use super::replacement::is_replacement;
+use super::{Conflict, Located, add_near};
 use crate::codec::DEPTH_MAX;
 use crate::collections::sort::Sort as _;
-use crate::data::shape::{Shape, Type};
-use crate::state::indexed::{Indexed, runs_among};
+use crate::data::shape::Shape;
+use crate::state::indexed::runs_among;
 use crate::state::query::{Detail, Hidden, Visibility};
-use crate::{Causal, Dot, DotSet, DotStore, Edit, EditError, Kind, Path, ReplicaId, Step, Timestamp, Writer};
+use crate::{Causal, Document, DotSet, DotStore, Edit, EditError, Kind, Path, ReplicaId, Step, Timestamp, Writer};
 
 /// Bounds a dismissal, as a peer's mark of the highest rank cannot be outranked.
 const LOST_PARTS_MAX: usize = 1_024;
@@ -17,29 +18,11 @@ const LOST_PARTS_MAX: usize = 1_024;
 /// The hidden entries and those that were removed around them: the length of the first state in four bytes, and both states.
 ///
 /// The second state has also seen a dot of the remover, if that is known. For a removal that has lost, the first state is empty, and
-/// the second also has the winner. For a [replacement](encode_replacement), the first state has seen dots that it does not hold,
+/// the second also has the winner. For a [replacement](super::encode_replacement), the first state has seen dots that it does not hold,
 /// and the second holds one entry that names the field.
 pub(super) fn encode<S: DotStore>([own, around]: [&Causal<S>; 2]) -> Vec<u8> {
     let own = own.encode();
     [&(own.len() as u32).to_le_bytes()[..], &own, &around.encode()].concat()
-}
-
-/// Returns an edit that removes some dots, and writes copies of those of some entries that are gone. `sample` holds any entry of their field.
-pub(crate) fn encode_replacement<S: DotStore>(
-    held: &Indexed<S>,
-    [dots, replaced]: [&DotSet; 2],
-    mut sample: Causal<S>,
-    remover: Dot,
-) -> Vec<u8> {
-    let mut own = part_of(held, dots);
-    own.seen.union_with(replaced);
-    own.seen.insert(remover);
-    sample.seen.insert(remover);
-    encode([&own, &sample])
-}
-
-pub(super) fn is_replacement<S: DotStore>(own: &Causal<S>) -> bool {
-    own.seen != own.live()
 }
 
 pub(super) fn decode<S: DotStore>(bytes: &[u8]) -> Option<[Causal<S>; 2]> {
@@ -65,54 +48,16 @@ impl Conflict {
         root.as_mut().write_again(&S::plain_shape(), &self.edit, stamp)
     }
 
-    /// Whether it is about a field of a migration's replaced result. No state holds such a conflict, so only its edit has the data.
+    /// Whether a stored edit lies wholly outside a shape. Only a program with another schema can report it.
     #[doc(hidden)]
     #[must_use]
-    pub fn is_whole_field<S: DotStore>(&self) -> bool {
-        (self.kind, self.winner) == (ConflictKind::Overruled, None)
-            && decode::<S>(&self.edit).is_some_and(|[own, _]| is_replacement(&own))
-    }
-}
-
-/// A snapshot has no marks. And without a type, a name may lead to the old field that has the same name.
-fn is_read_in_part(shape: &Shape) -> bool {
-    matches!(shape.of, Type::Any | Type::Of(Kind::RichText))
-        || shape.item.as_deref().is_some_and(is_read_in_part)
-        || shape.fields.iter().any(|(_, field)| is_read_in_part(field))
-}
-
-impl ConflictWatch {
-    /// Reports a stored [replacement](encode_replacement) again, if writing it would change what its field shows.
-    pub(super) fn recall_replacement<S: DotStore>(
-        &self,
-        state: &Causal<S>,
-        (edit, around): (&[u8], &Causal<S>),
-        dot: Dot,
-    ) -> Option<Conflict> {
-        let mut field = None;
-        Located::each(&around.held, &around.seen, &self.shape, &mut |at| {
-            field = at.fit.leaves_at.is_none().then_some(at.path);
-        });
-        let (mut path, mut again) = (field?, state.clone());
-        path.truncate(path.iter().take_while(|step| matches!(step, Step::Field(_))).count());
-        again.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
-            _ = root.write_again(&self.shape, edit, Timestamp::default());
-        });
-        self.whole_field([&again, state], path, dot, edit.to_vec())
-    }
-
-    /// Builds the report of a replacement, unless its field is known to look the same in both states.
-    pub(crate) fn whole_field<S: DotStore>(
-        &self,
-        [replaced, state]: [&Causal<S>; 2],
-        path: Path,
-        dot: Dot,
-        edit: Vec<u8>,
-    ) -> Option<Conflict> {
-        let (kind, written, shown) = (ConflictKind::Overruled, self.read(replaced, &path), self.read(state, &path));
-        let field = path.iter().try_fold(&self.shape, Shape::below);
-        let may_differ = written != shown || field.is_some_and(is_read_in_part);
-        may_differ.then_some(Conflict { kind, path, written, shown, dot, winner: None, edit })
+    pub fn is_outside(shape: &Shape, edit: &[u8]) -> bool {
+        let Some(parts) = decode::<Document>(edit) else { return false };
+        let mut is_outside = true;
+        for part in &parts {
+            Located::each(&part.held, &part.seen, shape, &mut |at| is_outside &= at.fit.leaves_at.is_some());
+        }
+        is_outside
     }
 }
 
@@ -131,8 +76,7 @@ impl<S: DotStore> Edit<'_, S> {
     pub fn write_again(&mut self, shape: &Shape, edit: &[u8], stamp: Timestamp) -> Result<(), EditError> {
         let [own, around] = decode::<S>(edit).ok_or(EditError::NoSuchNode)?;
         if is_replacement(&own) {
-            self.retire_runs(&runs_among(self.held(), &own.seen.difference(&own.live())));
-            return self.put_copies(&own.held, &own.live().difference(&self.live_among(&own.seen)), None).map(drop);
+            return self.replace_field(&own, &around);
         }
         let (mut missing, mut cleared, mut values) = (DotSet::new(), Vec::new(), Vec::<Path>::new());
         Located::each(&own.held, &own.seen, shape, &mut |at| {
@@ -206,7 +150,7 @@ impl<S: DotStore> Edit<'_, S> {
         runs_among(self.held(), &hidden).into_iter().for_each(|dots| self.retire_hidden(dots));
     }
 
-    fn live_among(&self, dots: &DotSet) -> DotSet {
+    pub(super) fn live_among(&self, dots: &DotSet) -> DotSet {
         DotSet::from_iter(runs_among(self.held(), dots))
     }
 

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crdt_core::laws::op::below;
 use crdt_core::{
-    Causal, ConflictWatch, DotStore, EditError, LwwRegister, Merge, Migration, Migrator, OrSet, ReplicaId, Step, Text,
-    Timestamp, Writer,
+    Causal, Conflict, ConflictWatch, DotStore, EditError, LwwRegister, Merge, Migration, Migrator, OrSet, ReplicaId,
+    Step, Text, Timestamp, Writer,
 };
 use quickcheck::Gen;
 
@@ -115,6 +115,33 @@ fn a_deletion_in_a_replaced_result_is_reported_with_its_field_and_comes_back() {
     office.edit(2, |note| conflict.write_again(note, Timestamp::new(4, 0)).unwrap());
     office.migrate(&migrator().at(5));
     assert_eq!((office.line().as_str(), recall(&office.0)), ("8;", Vec::new()));
+}
+
+#[test]
+fn a_replaced_result_that_comes_back_replaces_a_third_one() {
+    let [mut office, mut laptop, mut phone] = [&[7, 8][..], &[7, 8, 9], &[7, 8, 9, 10]].map(Device::with);
+    phone.migrate(&migrator().at(1));
+    laptop.migrate(&migrator().at(2));
+    office.migrate(&migrator().at(3));
+    office.edit(2, |note| {
+        note.line().remove(0..2);
+    });
+    laptop.0.merge(office.0.clone());
+    laptop.migrate(&migrator().at(4));
+    let (mut watch, delta) = (ConflictWatch::new(Note::plain_shape()), laptop.0.into_delta());
+    let merging = ConflictWatch::before(&office.0, &delta);
+    office.0.merge(&delta);
+    let conflict = Migration::conflicts_after(&mut watch, &office.0, &merging, None).remove(0);
+
+    office.0.merge(phone.0);
+    office.migrate(&migrator().at(5));
+    assert_eq!(office.line(), "7;8;9;10;");
+    office.edit(2, |note| conflict.write_again(note, Timestamp::new(6, 0)).unwrap());
+    assert_eq!(office.line(), "8;");
+    assert_eq!(
+        [Note::plain_shape(), Old::plain_shape()].map(|it| Conflict::is_outside(&it, &conflict.edit)),
+        [false, true]
+    );
 }
 
 #[test]

@@ -482,6 +482,12 @@ fn a_card_comes_back_whole_after_its_closed_document_was_sent() {
     ann.synced(LONG).wait().unwrap();
     drop(ann);
 
+    // A program whose schema lacks the field leaves its report.
+    crdt_core::fields! { struct Title { title: Text } }
+    let other = world.device("ann").open::<Title>("board").wait().unwrap();
+    assert_eq!(other.watch_conflicts(), []);
+    other.close().wait().unwrap();
+
     let hers = world.device("ann").open::<Board>("board").wait().unwrap();
     hers.write_again(&hers.watch_conflicts()[0]).wait().unwrap();
     assert_eq!(card(&hers), "Tea, green");

@@ -34,6 +34,44 @@ test("a mark whose text is gone does not keep the typed text from coming back", 
   assert.deepEqual([ann.snapshot().cards[0][0].content, ann.conflicts()], [[{ text: " Green.", marks: {} }], []]);
 });
 
+const HIDDEN_MARKS = {
+  "below another": (body) => body.mark(0, 8, "link", "/b"),
+  "whose text is gone": (body) => body.delete(2, 4),
+};
+const SWEEPS = { mark: (body) => body.mark(0, 3, "link", "/c"), deletion: (body) => body.delete(2, 1) };
+
+for (const [where, hide] of Object.entries(HIDDEN_MARKS)) {
+  for (const [name, sweep] of Object.entries(SWEEPS)) {
+    test(`the undo of a ${name} does not make a mark ${where} an edit of the one who undoes`, () => {
+      const schema = { body: t.richText() };
+      const ann = open(schema);
+      ann.root.body.insert(0, "abcdefgh");
+      const [bob, cem] = [0, 1].map(() => open(schema, ann.encode()));
+      ann.root.body.mark(2, 6, "link", "/a");
+      // So Bob's mark outranks Ann's.
+      if (where === "below another") bob.root.body.mark(0, 8, "link", "/first");
+      hide(bob.root.body);
+      for (const other of [ann, bob]) cem.merge(other.encode());
+      const [before, history] = [cem.snapshot(), cem.undo()];
+      assert.deepEqual(cem.conflicts().map(({ replica }) => replica), [ann.replicaId]);
+      sweep(cem.root.body);
+      history.undo();
+      assert.deepEqual([cem.snapshot(), cem.conflicts().filter(({ local }) => local)], [before, []]);
+    });
+  }
+}
+
+test("a mark that one undo brings back without its text shows after the next ones", () => {
+  const doc = open({ body: t.richText() });
+  const { body } = doc.root;
+  body.insert(0, "ab\ncd");
+  body.mark(0, 5, "bold");
+  const [before, history] = [doc.snapshot(), doc.undo({ captureMs: 0 })];
+  for (const [at, count] of [[3, 2], [0, 2], [0, 1]]) body.delete(at, count);
+  for (let step = 0; step < 3; step += 1) history.undo();
+  assert.deepEqual(doc.snapshot(), before);
+});
+
 test("a value that an undo brings back hidden is no edit of the one who undoes", async () => {
   const [ann, bob] = [0, 1].map(() => open({ day: t.lwwRegister() }));
   const set = async (doc, day) => (await sleep(3), doc.root.day.set(day));

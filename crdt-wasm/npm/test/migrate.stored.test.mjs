@@ -1,8 +1,10 @@
 // The report of a field whose migration result was replaced, in the documents of `openDocuments`.
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 
 import { createDoc, migrate, t } from "crdt-wasm";
+import { memoryStore } from "crdt-wasm/store";
 
 import { withPeople } from "./conflicts/people.mjs";
 import { bare } from "./plain/data.mjs";
@@ -33,6 +35,14 @@ const ARRIVALS = {
     await ann.open();
     await syncBoth(ann, bob);
   },
+  "under a schema that lacks its field": async (ann, bob) => {
+    const { schema } = ann;
+    Object.assign(ann, { schema: { other: schema.other }, isListening: true });
+    await ann.restart();
+    await syncBoth(ann, bob);
+    assert.deepEqual([ann.reports, ann.doc.conflicts()], [[], []]);
+    ann.schema = schema;
+  },
   "while the document is closed": async (ann, bob) => {
     await ann.close();
     await syncBoth(ann, bob);
@@ -41,10 +51,11 @@ const ARRIVALS = {
 };
 
 /** Runs a story after Ann's edited result was replaced. It gets both people, the field as she had left it, and `meet`. */
-const replaced = ([type, to, edit], arrival, story) =>
+const replaced = ([type, to, edit], arrival, story, prepare = () => {}) =>
   withPeople(["Ann", "Bob"], { work: type, other: t.text() }, true, async ([ann, bob], meet) => {
     await meet();
     ann.isListening = arrival === "with a listener";
+    prepare(ann);
     await ann.restart();
     const old = createDoc({ schema: from, documentId: "d" });
     const states = ["milk tea jam", "milk tea jam pay"].map((text) => (old.root.work.set(text), old.encode()));
@@ -104,4 +115,62 @@ for (const settle of ["dismiss", "writeAgain"]) {
       await sleep(0);
       assert.deepEqual([ann.doc.conflicts(), await restart(ann)], [[], []]);
     }));
+}
+
+const CLOSED = "while the document is closed";
+
+for (const arrival of ["without a listener", CLOSED]) {
+  test(`the report of a field that is larger than any value is stored ${arrival}`, () => {
+    const photos = [0, 1, 2, 3].map(() => randomBytes(300_000).toString("base64"));
+    const field = [t.wholeList(t.lwwRegister()), (text) => [...words(text), ...photos], (list) => list.remove(1)];
+    return replaced(field, arrival, async (ann, _, edited) => {
+      await restart(ann);
+      const [report, ...others] = await restart(ann);
+      assert.ok(report.edit.length > 1 << 20 && others.length === 0);
+      ann.doc.writeAgain(report);
+      assert.ok(JSON.stringify(ann.doc.snapshot().work) === JSON.stringify(edited));
+      assert.deepEqual([(await restart(ann)).length, ann.doc.inside.conflicts.stored.heard.length], [0, 0]);
+    });
+  });
+
+  test(`a report that was stored ${arrival} outlasts a listener whose schema lacks its field`, () =>
+    replaced(EDITS["a deletion"], arrival, async (ann) => {
+      const { schema } = ann;
+      ann.schema = { other: schema.other };
+      assert.deepEqual(await restart(ann), []);
+      ann.schema = schema;
+      assert.equal((await restart(ann)).length, 1);
+    }));
+
+  test(`no crash loses the report of a result that is replaced ${arrival}`, () => {
+    // The catalog is the slower one to write. Each element is what a crash before one more write would leave.
+    const [images, store, stored] = [[], memoryStore(), new Map()];
+    const open = async (id) => {
+      const kept = await store.open(id);
+      const append = async (rows) => {
+        if (id === "$documents") await sleep(20);
+        await kept.append(rows);
+        images.push(new Map(stored.set(id, await kept.load())));
+      };
+      return { ...kept, append };
+    };
+    const story = async (ann) => {
+      await ann.quit();
+      let crashes = 0;
+      for (const image of images.splice(0)) {
+        ann.store = memoryStore();
+        for (const [id, pieces] of image) {
+          const kept = await ann.store.open(id);
+          for (const rows of pieces) await kept.append(rows);
+          await kept.close();
+        }
+        ann.server = undefined;
+        const reports = await restart(ann);
+        if (ann.doc.snapshot().other.includes("pay") && ++crashes) assert.equal(reports.length, 1);
+        await ann.quit();
+      }
+      assert.ok(crashes > 0);
+    };
+    return replaced(EDITS["a deletion"], arrival, story, (ann) => (ann.store = { ...store, open }));
+  });
 }

@@ -212,6 +212,11 @@ impl DotStore for RichText {
                 (Part::Style(style, names), Query::Removal(removal)) => {
                     flow.add_copies(removal.dots.first(), style, names, &mut removal.copies);
                 }
+                (Part::Style(style, names), Query::Covered(query)) if style.shape > Shape::Element => {
+                    let removed = removed.and_then(|all| all.flow(&entry.flow));
+                    query.is_covered = all.is_covered(flow, query.dot, (style, names))
+                        && !removed.is_some_and(|removed| flow.lacks_marked(removed, style.shape, names));
+                }
                 (Part::Style(_, names), Query::Copies(copies)) => copies.rivals = Some(near(names)),
                 (Part::Style(_, names), Query::Near(query)) => _ = query.found.union_with(&near(names)),
                 (Part::Text(text), Query::Near(Near { dots, is_gone: true, found })) => {

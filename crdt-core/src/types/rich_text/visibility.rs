@@ -10,7 +10,7 @@ use super::window::{WHOLE, Window};
 use super::{Axis, Flow, FlowId, RichText};
 use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
-use crate::state::query::{Hidden, Visibility};
+use crate::state::query::{Detail, Hidden, Visibility};
 use crate::types::sequence::Name;
 use crate::{Anchor, Dot, DotSet, Fields, Value};
 
@@ -56,6 +56,19 @@ impl Flow {
                 marks.iter().for_each(|mark| _ = found.insert(mark.held.dot));
             }
         }
+    }
+
+    /// Whether another flow has a character that this one lacks, and that a mark with these places may cover.
+    pub(super) fn lacks_marked(&self, other: &Self, shape: Shape, names: &[Name]) -> bool {
+        let end = match shape {
+            Shape::Fixed => other.text.resolve(&Anchor::behind(&names[1])),
+            Shape::Bounded => other.text.resolve(&Anchor::before(&names[2])),
+            _ => other.text.len(),
+        };
+        (other.text.resolve(&Anchor::before(&names[0]))..end).filter_map(|at| other.order().point_at(at)).any(|point| {
+            let name = other.order().name(point);
+            self.text.resolve(&Anchor::before(&name)) == self.text.resolve(&Anchor::behind(&name))
+        })
     }
 
     /// The same style, with a rank that wins at these places.
@@ -162,6 +175,15 @@ impl RichText {
             visibility.covers.insert(winner.dot);
             *style = flow.on_top(style, names);
         }
+    }
+
+    /// Answers [`Covered`](crate::state::query::Covered). Most marks win somewhere, which the characters below them tell.
+    pub(super) fn is_covered(&self, flow: &Flow, dot: Dot, mark: (&mut Arc<Style>, &mut Vec<Name>)) -> bool {
+        let (window, mut visibility) = (flow.window_at(mark.1, 1), Visibility::of(dot, Detail::Entry, None));
+        if !window.winners(&|_| true).iter().any(|(_, index)| window.marks[*index].held.dot == dot) {
+            self.judge(flow, dot, mark, &mut visibility);
+        }
+        visibility.hidden.is_some_and(|hidden| hidden != Hidden::Tombstone)
     }
 
     /// Whether the row and the column of a flow are there.

@@ -1,8 +1,9 @@
 //! The conflicts that arose while a closed document was sent. They wait in its store until somebody watches it.
 
-use crdt_core::Conflict;
+use crdt_core::plain::Shape;
+use crdt_core::{Conflict, Document};
 
-/// An application that never watches would else fill the store.
+/// An application that never watches would else fill the store. Whole fields are few, and always have room.
 const EDITS_MAX: usize = 1_000;
 
 #[derive(Default)]
@@ -31,20 +32,28 @@ impl Unheard {
     }
 
     pub(super) fn add(&mut self, conflicts: &[Conflict]) {
-        let room = EDITS_MAX.saturating_sub(self.edits.len());
-        self.edits.extend(conflicts.iter().take(room).map(|conflict| conflict.edit.clone()));
-        self.is_changed |= !conflicts.is_empty();
+        for conflict in conflicts {
+            let has_room = self.edits.len() < EDITS_MAX || conflict.is_whole_field::<Document>();
+            if has_room && !self.edits.contains(&conflict.edit) {
+                self.edits.push(conflict.edit.clone());
+                self.is_changed = true;
+            }
+        }
     }
 
     /// Replaces each edit by a more complete one.
     pub(super) fn complete(&mut self, complete: impl Fn(&[u8]) -> Vec<u8>) {
-        if self.is_changed {
-            self.edits.iter_mut().for_each(|edit| *edit = complete(edit));
+        for edit in &mut self.edits {
+            let whole = complete(edit);
+            self.is_changed |= whole != *edit;
+            *edit = whole;
         }
     }
 
-    pub(super) fn take(&mut self) -> Vec<Vec<u8>> {
-        self.is_changed |= !self.edits.is_empty();
-        std::mem::take(&mut self.edits)
+    /// Leaves those whose fields the shape lacks.
+    pub(super) fn take(&mut self, shape: &Shape) -> Vec<Vec<u8>> {
+        let taken = Vec::from_iter(self.edits.extract_if(.., |edit| !Conflict::is_outside(shape, edit)));
+        self.is_changed |= !taken.is_empty();
+        taken
     }
 }

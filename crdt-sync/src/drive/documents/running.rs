@@ -88,7 +88,8 @@ impl Running {
 
     /// Begins to watch, and returns the conflicts that the document has, with those that were kept.
     pub(super) fn watch_conflicts(&self, replica: &mut AnyReplica, shape: Shape) -> Vec<Conflict> {
-        replica.watch_conflicts_with(shape, &self.tracker.read(|tracker| tracker.unheard.update(Unheard::take)))
+        let kept = self.tracker.read(|tracker| tracker.unheard.update(|unheard| unheard.take(&shape)));
+        replica.watch_conflicts_with(shape, &kept)
     }
 
     /// Is not generic, so that an application does not compile the replica's part of it.
@@ -257,7 +258,13 @@ impl Observer for Arc<Watch<Tracker>> {
     }
 
     fn storing(&mut self, replica: &AnyReplica) {
-        self.read(|tracker| tracker.sent.update(|sent| sent.catch_up(replica, &tracker.server_links)));
+        self.read(|tracker| {
+            tracker.sent.update(|sent| sent.catch_up(replica, &tracker.server_links));
+            if tracker.is_in_background {
+                // Events come after the batch of their merge, and a crash between the two must not lose a report.
+                replica.queued_conflicts().for_each(|all| tracker.unheard.update(|unheard| unheard.add(all)));
+            }
+        });
     }
 
     fn settled(&mut self, replica: &AnyReplica) -> Option<Steady> {

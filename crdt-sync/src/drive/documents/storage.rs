@@ -124,6 +124,7 @@ impl MarkingStorage {
 
     /// An edit and its mark are one transaction. What the server has supplied needs no mark.
     fn write(&mut self, batches: Vec<Batch>, done: Done<()>) {
+        self.write_unheard();
         let marks = self.sent.read(|sent| batches.iter().any(|batch| !batch.received.is_subset(&sent.dots)));
         let sent = Arc::clone(&self.sent);
         let done = move |outcome| {
@@ -133,6 +134,13 @@ impl MarkingStorage {
         self.storage.commit(batches, WriteMetadata { claims: None, due: marks.then_some(MARK) }, Box::new(done));
     }
 
+    /// Reports are stored before the merges that have made them, as the document may keep no trace of their edits.
+    fn write_unheard(&mut self) {
+        if let Some(bytes) = self.unheard.update(Unheard::take_bytes) {
+            self.storage.set_cursor(&bytes);
+        }
+    }
+
     fn store(&self) -> &Store {
         &self.claim.registry.store
     }
@@ -140,11 +148,9 @@ impl MarkingStorage {
 
 impl Drop for MarkingStorage {
     fn drop(&mut self) {
-        if let Some(bytes) = self.unheard.update(Unheard::take_bytes) {
-            self.storage.set_cursor(&bytes);
-            // If this fails, the document still has its hidden edits.
-            let _ = self.storage.settle();
-        }
+        self.write_unheard();
+        // If this fails, the document still has its hidden edits.
+        let _ = self.storage.settle();
     }
 }
 

@@ -50,6 +50,12 @@ impl<S: Model> Replica<S> {
         found
     }
 
+    /// Makes the present watch [report all fields](ConflictWatch::report_all_fields).
+    #[doc(hidden)]
+    pub fn report_all_fields(&mut self) {
+        self.conflicts.iter_mut().for_each(|conflicts| conflicts.watch_mut().report_all_fields());
+    }
+
     /// Returns whether it [watches](Self::watch_conflicts) for conflicts.
     #[must_use]
     pub fn watches_conflicts(&self) -> bool {
@@ -66,6 +72,12 @@ impl<S: Model> Replica<S> {
     #[must_use]
     pub fn removed_around(&self, path: &[Step]) -> Option<Vec<u8>> {
         self.state.removed_around(self.conflicts.as_ref()?.watch(), path)
+    }
+
+    /// The conflicts of the events that were not polled yet.
+    #[cfg(feature = "documents")]
+    pub(crate) fn queued_conflicts(&self) -> impl Iterator<Item = &[Conflict]> {
+        self.events.iter().filter_map(|event| if let Event::Conflicts(all) = event { Some(&all[..]) } else { None })
     }
 
     pub(super) fn before_watched_merge(&self, delta: &S::Delta, arrival: Arrival<'_, S>) -> Merging {

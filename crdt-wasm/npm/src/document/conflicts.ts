@@ -50,8 +50,8 @@ export interface StoredConflicts {
   add(edit: Bytes, to: "heard" | "unheard"): void;
   /** Drops one for good, as it was written again or dismissed. */
   delete(edit: Bytes): void;
-  /** If there are any, returns a function to call once a listener has got them. It replaces them by the edits that are to stay. */
-  hear(): ((edits: readonly Bytes[]) => void) | undefined;
+  /** If there are any, returns a function to call once a listener has got them. It replaces them, but for those to `keep`, by the edits that are to stay. */
+  hear(keep: (edit: Bytes) => boolean): ((edits: readonly Bytes[]) => void) | undefined;
   erase(): Promise<void>;
 }
 
@@ -59,16 +59,21 @@ export interface StoredConflicts {
 const held = new WeakSet<Conflict>();
 /** The edits of the reports about a field of a migration's replaced result. The document has no trace of them. */
 export const wholeFields = new WeakSet<Bytes>();
+/** Those of them whose field the schema lacks. They are only stored. */
+const outside = new WeakSet<Conflict>();
 const isWorthStoring = (conflict: Conflict) => wholeFields.has(conflict.edit) || (conflict.local && conflict.kind === "removed" && held.has(conflict));
 
 export class Conflicts {
   readonly listeners = new Listeners<[Conflict]>();
   stored: StoredConflicts | undefined;
   #watchesAlways = false;
+  /** Whether the listeners get the reports of all fields, whatever the schema. */
+  #isUntyped = false;
 
   constructor(readonly core: Core) {}
 
   all(watch = Watch.AsBefore): Conflict[] {
+    if (watch !== Watch.AsBefore) this.#isUntyped = watch === Watch.Untyped;
     const [{ unheard = [], heard = [] } = {}, edits] = [this.stored, new Writer(Infinity)];
     for (const edit of [...unheard, ...heard]) edits.block(edit);
     const [all, old] = [this.read(answerOf(seam.conflicts(this.core.doc, watch, edits.done()))), new Set(heard.map(hex))];
@@ -79,7 +84,7 @@ export class Conflicts {
     this.core.mayListen();
     const [found, first] = [this.all(Watch.Begin), new Listeners<[Conflict]>()];
     const ends = [first.add(listener), this.listeners.add(listener)];
-    const heard = this.stored?.hear();
+    const heard = this.stored?.hear(this.#isOutside);
     if (found.length > 0 || heard) {
       soon(() => {
         if (!first.empty) heard?.(found.filter(isWorthStoring).map(({ edit }) => edit));
@@ -92,6 +97,9 @@ export class Conflicts {
     };
   }
 
+  /** The reports of fields that this schema lacks are stored for a program that has them. */
+  readonly #isOutside = (edit: Bytes): boolean => bytesOf(seam.is_outside_schema(this.core.doc, edit))[0] === 1;
+
   /** If reports are stored, watches without a listener, too. Only the merge that replaces a migration's result can report its edits. */
   watchAlways(): void {
     if (!this.stored || this.#watchesAlways) return;
@@ -101,7 +109,7 @@ export class Conflicts {
 
   tell(conflict: Conflict): void {
     if (isWorthStoring(conflict)) this.stored?.add(conflict.edit, "heard");
-    this.listeners.emit(conflict);
+    if (this.#isUntyped || !outside.has(conflict)) this.listeners.emit(conflict);
   }
 
   /** Tells the reports that wait for the end of a stream of writes, and stores what only the watch knows. */
@@ -110,7 +118,7 @@ export class Conflicts {
     attempt(() => {
       const heard = this.stored?.heard ?? [];
       const whole = heard.map((edit) => this.complete(edit));
-      if (whole.some((edit, nth) => edit.length !== heard[nth]?.length)) this.stored?.hear()?.(whole);
+      if (whole.some((edit, nth) => edit.length !== heard[nth]?.length)) this.stored?.hear(this.#isOutside)?.(whole);
       for (const conflict of this.all(Watch.End)) this.tell(conflict);
     });
   }
@@ -134,6 +142,7 @@ export class Conflicts {
       const conflict = Object.freeze({ kind, path, written, shown, replica, local, author, by, edit: from.ownBlock() });
       if (from.byte() === 1) held.add(conflict);
       if (from.byte() === 1) wholeFields.add(conflict.edit);
+      if (from.byte() === 1) outside.add(conflict);
       return conflict;
     });
   }

@@ -16,6 +16,9 @@ declare const AbortController: new () => { readonly signal: Signal; abort(): voi
 
 export const CATALOG_ID = "$documents";
 
+/** Each item is the edit of a report that is too large for one value, in pieces. */
+const pieces = t.wholeList(t.list(t.lwwRegister<Bytes>()));
+
 const schema = {
   known: t.orSet<string>(),
   /** Documents that a tab has open, or had open when it ended. Only their own data says whether they have unsent edits. */
@@ -32,7 +35,7 @@ const schema = {
   /** Whether the logout leaves documents with unsent edits. Another tab may make some before it hears of the logout. */
   spares: t.ewFlag(),
   /** The edits of reports, by document. `isUsed` stays when they go, as the store may still have them. */
-  conflicts: t.map(t.struct({ unheard: t.orSet<Bytes>(), heard: t.orSet<Bytes>(), isUsed: t.ewFlag() })),
+  conflicts: t.map(t.struct({ unheard: t.orSet<Bytes>(), heard: t.orSet<Bytes>(), unheardLarge: pieces, heardLarge: pieces, isUsed: t.ewFlag() })),
 };
 
 export type Catalog = StoredDoc<typeof schema>;

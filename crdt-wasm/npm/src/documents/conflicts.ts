@@ -1,19 +1,52 @@
 // Keeps reports of conflicts in the catalog, as only they have the removed items around a hidden edit.
-import { type Bytes, hex } from "../base/bytes.js";
+import { type Bytes, hex, Writer } from "../base/bytes.js";
 import { attempt } from "../base/host.js";
 import { type Conflict, type StoredConflicts, wholeFields } from "../document/conflicts.js";
 import type { StoredDoc } from "../document/doc.js";
 import { Watch } from "../ffi/tables.js";
 import { bytesOf, ok, seam } from "../ffi/wasm.js";
 import type { Schema } from "../fields/schema.js";
+import type { Keeper } from "../store/keeper.js";
 import type { Catalog } from "./catalog.js";
 
 /** For each document. An application that never listens would else fill the catalog. Whole fields are few, and always have room. */
 const EDITS_MAX = 1_000;
+/** A larger edit is stored in pieces of this size, as a value has a limit. */
+const PIECE_BYTES = 256 << 10;
+
+type Entry = ReturnType<Catalog["root"]["conflicts"]["get"]>;
+const SETS = ["heard", "unheard"] as const;
+type SetName = (typeof SETS)[number];
+
+const isSame = (one: Bytes, other: Bytes) => one.length === other.length && one.every((byte, at) => byte === other[at]);
+
+function largeEdits(entry: Entry, set: SetName): Bytes[] {
+  return entry[`${set}Large`].snapshot().map((pieces) => {
+    const edit = new Writer(Infinity);
+    for (const piece of pieces) if (piece) edit.raw(piece);
+    return edit.done();
+  });
+}
+
+function insert(entry: Entry, set: SetName, edit: Bytes): void {
+  if (edit.length <= PIECE_BYTES) entry[set].add(edit);
+  else if (!largeEdits(entry, set).some((other) => isSame(other, edit))) {
+    const pieces = entry[`${set}Large`].push();
+    for (let at = 0; at < edit.length; at += PIECE_BYTES) pieces.push(edit.slice(at, at + PIECE_BYTES));
+  }
+}
+
+function remove(entry: Entry, set: SetName, edits: readonly Bytes[]): void {
+  const [going, large] = [new Set(edits.map(hex)), largeEdits(entry, set)];
+  for (const edit of entry[set].snapshot()) if (going.has(hex(edit))) entry[set].delete(edit);
+  for (const [at, edit] of [...large.entries()].reverse()) if (going.has(hex(edit))) entry[`${set}Large`].remove(at);
+}
 
 export class CatalogConflicts implements StoredConflicts {
   /** A new listener may still be about to hear these. */
   readonly #deleted = new Set<string>();
+  /** Stores the document. */
+  #keeper: Keeper | undefined;
 
   constructor(
     readonly catalog: Catalog,
@@ -28,27 +61,34 @@ export class CatalogConflicts implements StoredConflicts {
     return this.#edits("heard");
   }
 
-  add(edit: Bytes, to: "heard" | "unheard"): void {
+  add(edit: Bytes, to: SetName): void {
     if (this.#deleted.has(hex(edit))) return;
+    const isWhole = wholeFields.has(edit);
     this.#change((entry) => {
       entry.isUsed.enable();
-      if (entry[to].size < EDITS_MAX || wholeFields.has(edit)) entry[to].add(edit);
+      if (isWhole || entry[to].size + entry[`${to}Large`].length < EDITS_MAX) insert(entry, to, edit);
     });
+    // The merge leaves no trace of a whole field. If a crash loses the merge instead, the next sync reports the field again.
+    if (isWhole) attempt(() => this.#keeper?.writeAfter(this.catalog.inside.writes.stored()));
   }
 
   delete(edit: Bytes): void {
     if (this.heard.length + this.unheard.length === 0) return;
     this.#deleted.add(hex(edit));
-    this.#change(({ heard, unheard }) => [heard, unheard].forEach((set) => set.delete(edit)));
+    this.#change((entry) => SETS.forEach((set) => remove(entry, set, [edit])));
   }
 
-  hear(): ((edits: readonly Bytes[]) => void) | undefined {
-    const { heard, unheard } = this;
+  hear(keep: (edit: Bytes) => boolean): ((edits: readonly Bytes[]) => void) | undefined {
+    const [heard = [], unheard = []] = SETS.map((set) => this.#edits(set).filter((edit) => !keep(edit)));
     if (heard.length + unheard.length === 0) return undefined;
     return (edits) => {
       this.#change((entry) => {
-        for (const edit of heard) entry.heard.delete(edit);
-        for (const edit of unheard) entry.unheard.delete(edit);
+        remove(
+          entry,
+          "heard",
+          heard.filter((edit) => !edits.some((other) => isSame(other, edit))),
+        );
+        remove(entry, "unheard", unheard);
       });
       for (const edit of edits) this.add(edit, "heard");
     };
@@ -66,23 +106,27 @@ export class CatalogConflicts implements StoredConflicts {
   }
 
   /** Keeps the reports of an open document. */
-  attach({ inside: { conflicts, core } }: StoredDoc<Schema>): void {
-    conflicts.stored = this;
+  attach({ inside: { conflicts, core, keeper } }: StoredDoc<Schema>): void {
+    [conflicts.stored, this.#keeper] = [this, keeper];
     if (bytesOf(seam.is_migrated(core.doc))[0] === 1) conflicts.watchAlways();
   }
 
   /** Keeps the conflicts that arise while a document without a schema syncs. Of some edits of others, only this merge knows. */
   async watch<R>(doc: StoredDoc<Schema>, sync: () => Promise<R>): Promise<R> {
-    const [{ conflicts }, found] = [doc.inside, [] as Conflict[]];
+    const [{ conflicts, keeper }, found] = [doc.inside, [] as Conflict[]];
+    this.#keeper = keeper;
     conflicts.all(Watch.Untyped);
-    const stop = conflicts.listeners.add((conflict) => found.push(conflict));
+    const stop = conflicts.listeners.add((conflict) => {
+      if (wholeFields.has(conflict.edit)) this.add(conflict.edit, "unheard");
+      else found.push(conflict);
+    });
     try {
       return await sync();
     } finally {
       stop();
       attempt(() => {
         const all = [
-          ...found.map(({ local, edit }) => ({ local, edit: wholeFields.has(edit) ? edit : conflicts.complete(edit) })),
+          ...found.map(({ local, edit }) => ({ local, edit: conflicts.complete(edit) })),
           ...conflicts.all(Watch.End),
         ];
         // The own edits come first, as there may be no room for all.
@@ -92,15 +136,19 @@ export class CatalogConflicts implements StoredConflicts {
     }
   }
 
-  #edits(set: "heard" | "unheard"): readonly Bytes[] {
+  #edits(set: SetName): readonly Bytes[] {
     const { root, inside } = this.catalog;
-    return !inside.core.closed && root.conflicts.has(this.documentId)
-      ? root.conflicts.get(this.documentId)[set].snapshot()
-      : [];
+    if (inside.core.closed || !root.conflicts.has(this.documentId)) return [];
+    const entry = root.conflicts.get(this.documentId);
+    // Two tabs may have stored the same one.
+    const large = largeEdits(entry, set).filter(
+      (edit, at, all) => all.findIndex((other) => isSame(other, edit)) === at,
+    );
+    return [...entry[set].snapshot(), ...large];
   }
 
   /** If the catalog refuses, the document still has the hidden edit. */
-  #change(f: (entry: ReturnType<Catalog["root"]["conflicts"]["get"]>) => void): void {
+  #change(f: (entry: Entry) => void): void {
     attempt(() => this.catalog.edit(() => f(this.catalog.root.conflicts.get(this.documentId))));
   }
 }

@@ -84,6 +84,8 @@ export class Keeper {
   #moves = 0;
   #looksForReaders = false;
   #closed = false;
+  /** Another document's write that has to end before the next one here begins. */
+  #first: Promise<unknown> | undefined;
   #written = -1;
   #failure: CrdtError | undefined;
 
@@ -164,6 +166,11 @@ export class Keeper {
     this.#moves++;
   }
 
+  /** Holds back the rows that wait until this write has ended, whether it succeeds or not. */
+  writeAfter(write: Promise<unknown>): void {
+    this.#first = Promise.allSettled([this.#first, write]);
+  }
+
   /** More edits are confirmed. */
   storeAcksSoon(): void {
     if (!this.#closed) this.#cancelAcks ??= later(() => this.storeAcks(), ACKS_AFTER_MS);
@@ -211,7 +218,9 @@ export class Keeper {
       const rows = batch.length > 1 ? joinRows(batch.map((item) => item.rows)) : (batch[0] as Write).rows;
       try {
         const withdrawal = batch.find((write) => write.withdrawal)?.withdrawal;
-        this.#current = { ticket, rows, withdrawal };
+        const first = this.#first;
+        [this.#current, this.#first] = [{ ticket, rows, withdrawal }, undefined];
+        if (first) await this.stall.during(() => first);
         if (withdrawal) await this.stall.during(() => this.kept.compact((stored) => rewrite([{ rows: stored }, ...batch])));
         else if (countRows(rows) > 0) await this.stall.during(() => this.kept.append(rows));
         this.#folded += tally(rows, this.#fresh);

@@ -88,7 +88,7 @@ test("an upload that does not fit is refused with the reason, and arrives once t
 
 test("more documents with clients than fit sleep in turn, and only busy ones keep a further one waiting", async (context) => {
   const relay = await startApi(context, settings(LARGE));
-  const names = range(10).map((at) => `album ${at}`);
+  const names = range(14).map((at) => `album ${at}`);
   for (const name of names) await fill(relay, name, 16);
   await setLimit(relay, SMALL);
   await relay.restart();

@@ -15,7 +15,7 @@ class Person {
   reports = [];
   /** Whether the next opening adds a listener. */
   isListening = true;
-  #store = memoryStore();
+  store = memoryStore();
   #handle;
 
   constructor(name, schema, server) {
@@ -33,7 +33,7 @@ class Person {
       if (this.isListening) doc.onConflict((conflict) => this.reports.push(conflict));
       this.history = doc.undo({ captureMs: 0 });
     };
-    this.documents ??= await openDocuments({ store: this.#store, onOpen, ...(this.server && { server: this.server }) });
+    this.documents ??= await openDocuments({ store: this.store, onOpen, ...(this.server && { server: this.server }) });
     this.#handle ??= await this.documents.open({ schema: this.schema, documentId });
     return this.doc;
   }
