@@ -373,6 +373,8 @@ pub struct Limits {
 const STAGED_BYTES: usize = 64 << 20;
 
 impl Limits {
+    pub(crate) const FRAME_BYTES_DEFAULT: usize = 1 << 20;
+
     /// About how many bytes of entries are on their way to a peer that knows transfers.
     pub(crate) fn window_bytes(&self) -> usize {
         self.part_bytes_max.min(2 << 20)
@@ -396,7 +398,7 @@ impl Limits {
 impl Default for Limits {
     fn default() -> Self {
         Self {
-            frame_bytes_max: 1 << 20,
+            frame_bytes_max: Self::FRAME_BYTES_DEFAULT,
             datagram_bytes_max: 1_200,
             record_bytes_max: 256 << 10,
             record_dots_max: 65_536,

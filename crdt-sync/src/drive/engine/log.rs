@@ -49,13 +49,15 @@ pub struct Page {
 pub struct EngineError {
     reason: String,
     is_full: bool,
+    /// The engine works, and the node had no memory for its messages.
+    pub(crate) lacks_memory: bool,
 }
 
 impl EngineError {
     /// An error with this text. It appears in logs, so leave out passwords.
     #[must_use]
     pub fn new(reason: impl fmt::Display) -> Self {
-        Self { reason: reason.to_string(), is_full: false }
+        Self { reason: reason.to_string(), is_full: false, lacks_memory: false }
     }
 
     /// An append was refused for lack of room. If a snapshot is shorter than the log, the ride deletes the log and appends
@@ -63,6 +65,10 @@ impl EngineError {
     #[must_use]
     pub fn full(reason: impl fmt::Display) -> Self {
         Self { is_full: true, ..Self::new(reason) }
+    }
+
+    pub(crate) fn without_memory(reason: &str) -> Self {
+        Self { lacks_memory: true, ..Self::new(reason) }
     }
 
     /// Whether the engine had no room.

@@ -150,7 +150,7 @@ impl Rider {
                 if let Err(reason) = progress.count_pieces().await {
                     // To wait longer with the pieces could block other documents for ever. No stored cursor lies within a note.
                     *progress = self.start_at(Cursor::load(&self.hint.core).await);
-                    return Err(EngineError::new(reason));
+                    return Err(EngineError::without_memory(reason));
                 }
                 if page.is_end && !is_at_end {
                     self.hint.core.ask(|replica, _, _| replica.log_read(self.hint.peer)).map_err(EngineError::new)?;

@@ -60,7 +60,7 @@ async fn a_parcel_whose_pieces_find_no_memory_is_read_again_without_its_writer()
         }
     };
     tokio::time::timeout(LONG, has_ended).await.unwrap();
-    assert_eq!(riding.status().last_error, Some(EngineError::new(NO_ROOM)));
+    assert_eq!(riding.status().last_error, Some(EngineError::without_memory(NO_ROOM)));
     assert_eq!((account.used.load(SeqCst), reader.read(|set| set.len())), (0, 0));
 
     account.max.store(1 << 20, SeqCst);

@@ -14,10 +14,8 @@ use self::accounted::Accounted;
 #[cfg(feature = "engine-nats")]
 use crate::drive::core::watch::Watch;
 #[cfg(feature = "engine-nats")]
-use crate::drive::engine::{EngineError, Nats, Ride, Riding, Status, start};
+use crate::drive::engine::{Nats, Ride, Riding, Status, start};
 use crate::drive::net::buffers::Buffers;
-#[cfg(feature = "engine-nats")]
-use crate::relay::base::close_reason::CloseReason;
 use crate::relay::config::{RelayConfigError, RelayEngine};
 use crate::relay::documents::charge::Charge;
 use crate::relay::documents::{Outbox, RelayNode};
@@ -97,7 +95,7 @@ impl Engine {
 /// A lack of memory is no outage: the log has edits that a request must wait for.
 #[cfg(feature = "engine-nats")]
 fn is_down(status: &Status) -> bool {
-    !status.is_connected && status.errors > 0 && status.last_error != Some(EngineError::new(CloseReason::MEMORY_SHORT))
+    !status.is_connected && status.errors > 0 && !status.last_error.as_ref().is_some_and(|error| error.lacks_memory)
 }
 
 #[cfg(feature = "engine-nats")]

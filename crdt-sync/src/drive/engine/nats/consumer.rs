@@ -167,7 +167,9 @@ async fn pull_batch(
     while let Some(message) = batch.next().await {
         match message.map_err(|error| error.to_string()) {
             Ok(message) => {
-                memory.update(|memory| memory.resize(memory.bytes() + message.length)).map_err(EngineError::new)?;
+                memory
+                    .update(|memory| memory.resize(memory.bytes() + message.length))
+                    .map_err(EngineError::without_memory)?;
                 drop(to.send(Ok(message)));
             }
             // The next request would end in the same way.

@@ -22,11 +22,10 @@ use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
 
 use super::lengths::Lengths;
 use crate::drive::net::buffers::{Buffered, Buffers};
+use crate::terms::Limits;
 
 /// A socket's buffer grows to twice its longest message, and never shrinks.
 const BUFFER_BYTES_PER_BYTE: usize = 2;
-/// The socket of a relay refuses a longer one before it reserves memory.
-const MESSAGE_BYTES_MAX: u64 = 1 << 20;
 
 /// After how long a silence to ping, and after how long a one nobody is there.
 #[derive(Clone, Copy, Debug)]
@@ -60,7 +59,8 @@ impl<T> Ear<T> {
     /// Takes the memory for the messages that these bytes announce. The socket reserves it as soon as it sees them.
     fn count(&mut self, bytes: &[u8]) -> io::Result<()> {
         let Some((lengths, buffer)) = &mut self.buffer else { return Ok(()) };
-        let longest = lengths.follow(bytes).min(MESSAGE_BYTES_MAX) as usize;
+        // The socket of a relay refuses a longer message before it reserves memory.
+        let longest = lengths.follow(bytes).min(Limits::FRAME_BYTES_DEFAULT as u64) as usize;
         self.refusal = buffer.resize(longest * BUFFER_BYTES_PER_BYTE).err();
         self.refusal.map_or(Ok(()), |reason| Err(io::Error::new(io::ErrorKind::OutOfMemory, reason)))
     }
