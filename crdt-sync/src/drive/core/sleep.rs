@@ -14,6 +14,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use tokio::sync::OwnedSemaphorePermit;
+
 use super::any::AnyReplica;
 use super::disk::Task;
 use super::lock::Locked;
@@ -47,8 +49,8 @@ pub(super) struct Status {
     asked_at: Option<Steady>,
     is_asleep: bool,
     is_needed: bool,
-    /// The memory of the frames that wait for the data.
-    permits: Vec<Box<dyn Send>>,
+    /// The turns of the frames that wait for the data.
+    turns: Vec<OwnedSemaphorePermit>,
     is_loading: bool,
     loaded: Option<Result<Box<Loaded>, String>>,
 }
@@ -129,13 +131,10 @@ impl Driver {
         self.input_as_it_is(|machine, _| machine.replica.set_quota(bytes_max));
     }
 
-    /// Keeps the memory that was reserved for a frame for as long as frames wait for the data.
-    pub(crate) fn keep_while_deferred(&self, permit: impl Send + 'static) {
-        let mut permit = Some(permit);
-        if self.sleep.read(|status| status.is_needed) {
-            self.sleep.update(|status| {
-                status.permits.extend(permit.take_if(|_| status.is_needed).map(|it| Box::new(it) as Box<dyn Send>));
-            });
+    /// Keeps the turn of a frame for as long as frames wait for the data. So only few are answered when the replica wakes.
+    pub(crate) fn keep_while_deferred(&self, mut turn: Option<OwnedSemaphorePermit>) {
+        if turn.is_some() {
+            self.sleep.update_quietly(|status| status.turns.extend(turn.take_if(|_| status.is_needed)));
         }
     }
 
@@ -264,9 +263,9 @@ impl Driver {
                 None
             }
         };
-        let _permits = self.sleep.update(|status| {
+        let _turns = self.sleep.update(|status| {
             (status.is_asleep, status.is_needed, status.is_loading, status.loaded) = (false, false, false, None);
-            std::mem::take(&mut status.permits)
+            std::mem::take(&mut status.turns)
         });
         self.disk.pause_links(false);
         let now = self.now();

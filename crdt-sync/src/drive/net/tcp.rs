@@ -258,6 +258,13 @@ pub(crate) trait Throttle: Sync {
 
     /// Waits until a frame may be taken in. The one before it has brought so many records.
     fn admit(&self, frame: &[u8], records: u64) -> impl Future<Output = Self::Permit> + Send;
+
+    /// Returns the memory of a permit, and keeps its turn. A frame that held memory while it waits for a sleeping document could keep
+    /// that from waking.
+    #[cfg(feature = "relay")]
+    fn into_turn(_: Self::Permit) -> Option<tokio::sync::OwnedSemaphorePermit> {
+        None
+    }
 }
 
 impl Throttle for () {
@@ -267,12 +274,12 @@ impl Throttle for () {
 }
 
 /// Runs one link until it ends, over anything that carries frames.
-pub(crate) async fn run(
+pub(crate) async fn run<T: Throttle>(
     core: &Arc<Driver>,
     mut incoming: impl Stream<Item = io::Result<Bytes>> + Unpin,
     mut outgoing: impl Sink<Vec<u8>, Error = io::Error> + Unpin,
     prepare: Prepare,
-    throttle: &impl Throttle,
+    throttle: &T,
 ) -> io::Result<()> {
     #[cfg(feature = "relay")]
     let awake = core.wake_for_link().await;
@@ -295,7 +302,7 @@ pub(crate) async fn run(
                 // A refused frame is a strike against the peer; the machine closes the link when there are too many.
                 let _ = core.receive(peer, &frame);
                 #[cfg(feature = "relay")]
-                core.keep_while_deferred(permit);
+                core.keep_while_deferred(T::into_turn(permit));
                 #[cfg(not(feature = "relay"))]
                 drop(permit);
                 core.records_from(peer)

@@ -1,11 +1,18 @@
 //! Counts a link in the account, and the data that it brings in that of its document.
 //!
 //! A link whose data finds no room is closed with the reason. Nothing of that data was acknowledged, so the sender keeps it.
+//!
+//! Waking a document takes memory, and making room takes documents that may sleep. So a frame holds no memory while it waits for its
+//! document, and does not keep that awake while it waits for memory. A frame with much data is taken in once it has both. Any other
+//! may be answered in the sleep. If it is not, it returns its memory, and the reservation of the load covers its answer.
 
 use std::future::pending;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use tokio::sync::OwnedSemaphorePermit;
+
 use crate::drive::core::link::Outgoing;
+use crate::drive::core::sleep::Awake;
 use crate::drive::core::watch::Watch;
 use crate::drive::net::tcp::Throttle;
 use crate::relay::base::budget::{Budget, Holding, Shortage};
@@ -24,6 +31,8 @@ const BYTES_PER_FRAME_BYTE: usize = 64;
 /// Behind a large frame, more of them fill the system's buffer for the socket.
 const FRAMES_BUFFERED: usize = 8;
 const BUFFER_BYTES_MAX: usize = 5 << 19;
+
+type DataPermit = (Growth, Option<Holding>, Awake);
 
 /// A throttle around another one.
 pub(super) struct Intake<'i, T> {
@@ -59,14 +68,14 @@ impl<'i, T> Intake<'i, T> {
     }
 
     /// Never resolves after a refusal.
-    async fn room(&self, frame: &[u8], bytes: usize) -> (Growth, Option<Holding>) {
+    async fn room(&self, frame: &[u8]) -> Option<Holding> {
         let input = match frame {
             _ if self.is_server => Input::FromServer,
             [_, ENTRIES, ..] => Input::Upload,
             _ => Input::Edit,
         };
         match self.guest.room_to_grow(input, BUFFER_BYTES_MAX.min(frame.len() * FRAMES_BUFFERED)).await {
-            Ok(buffer) => (self.guest.charge().growth(bytes * BYTES_PER_FRAME_BYTE), buffer),
+            Ok(buffer) => buffer,
             Err(shortage) => {
                 self.refusal.update(|refusal| *refusal = Some(shortage.into()));
                 pending().await
@@ -75,8 +84,23 @@ impl<'i, T> Intake<'i, T> {
     }
 }
 
+impl<T: Throttle> Intake<'_, T> {
+    async fn admit_data(&self, frame: &[u8], bytes: usize, mut records: u64) -> (Option<DataPermit>, T::Permit) {
+        let core = self.guest.node().core.driver();
+        loop {
+            drop(core.wake_for_link().await);
+            let buffer = self.room(frame).await;
+            let inner = self.inner.admit(frame, std::mem::take(&mut records)).await;
+            let awake = core.hold_awake();
+            if !core.is_asleep() {
+                return (Some((self.guest.charge().growth(bytes * BYTES_PER_FRAME_BYTE), buffer, awake)), inner);
+            }
+        }
+    }
+}
+
 impl<T: Throttle> Throttle for Intake<'_, T> {
-    type Permit = (Option<(Growth, Option<Holding>)>, T::Permit);
+    type Permit = (Option<DataPermit>, T::Permit);
 
     fn link_up(&self, link: &Outgoing) {
         self.inner.link_up(link);
@@ -87,10 +111,13 @@ impl<T: Throttle> Throttle for Intake<'_, T> {
     }
 
     async fn admit(&self, frame: &[u8], records: u64) -> Self::Permit {
-        let room = match self.due(frame) {
-            Some(bytes) => Some(Box::pin(self.room(frame, bytes)).await),
-            None => None,
-        };
-        (room, self.inner.admit(frame, records).await)
+        match self.due(frame) {
+            Some(bytes) => Box::pin(self.admit_data(frame, bytes, records)).await,
+            None => (None, self.inner.admit(frame, records).await),
+        }
+    }
+
+    fn into_turn((_, inner): Self::Permit) -> Option<OwnedSemaphorePermit> {
+        T::into_turn(inner)
     }
 }

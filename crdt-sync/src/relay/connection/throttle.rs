@@ -172,4 +172,8 @@ impl Throttle for ClientThrottle<'_> {
         let turn = if memory > 0 { self.guest.turn().await } else { None };
         Some((backlog.budget.reserve_in_turn(memory).await, turn))
     }
+
+    fn into_turn(permit: Self::Permit) -> Option<OwnedSemaphorePermit> {
+        permit?.1
+    }
 }

@@ -66,6 +66,10 @@ impl Loader {
             }
         }
         let awake = core.keep_awake().await;
+        if loading.is_some() {
+            // The frames that have waited are answered under the node's lock, within this reservation.
+            core.call(|core| core.read_if_awake(|_| ())).await;
+        }
         drop(loading);
         awake.map(Some)
     }
