@@ -267,13 +267,13 @@ async fn local_edits_do_not_starve_those_of_a_peer() {
     let _listening = listen(&busy, listener, Security::Plain);
     assert!(busy.synced(LONG).await && peer.synced(LONG).await);
 
-    // The link does not run meanwhile, so each edit waits as a frame of its own.
-    (0..300).for_each(|number| _ = peer.edit(|set| set.insert(format!("peer {number}"))).wait().unwrap());
+    // The link does not run meanwhile, so each edit waits as a frame of its own. A round of the tasks can give the link ten turns.
+    (0..1_500).for_each(|number| _ = peer.edit(|set| set.insert(format!("peer {number}"))).wait().unwrap());
     let tasks = (0..1_000).map(|task| {
         let node = busy.clone();
         tokio::spawn(async move {
             let mut rounds = 0;
-            while !node.read(|set| set.contains("peer 299")) && rounds < 100 {
+            while !node.read(|set| set.contains("peer 1499")) && rounds < 100 {
                 drop(node.edit(|set| set.insert(task.to_string())));
                 rounds += 1;
                 tokio::task::yield_now().await;
@@ -282,6 +282,6 @@ async fn local_edits_do_not_starve_those_of_a_peer() {
         })
     });
     for task in Vec::from_iter(tasks) {
-        assert!(task.await.unwrap() < 100, "the link got about one frame for each thousand local edits");
+        assert!(task.await.unwrap() < 100, "the link got fewer than 15 frames for each thousand local edits");
     }
 }
