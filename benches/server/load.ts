@@ -66,7 +66,7 @@ export async function documents(server: Server, count: number, seconds: number) 
   const colleagues = await enter(server, Array.from({ length: COLLEAGUES - 1 }, () => busy).flat());
   const [clients, typists] = [[...authors, ...colleagues], [...authors.slice(0, busy.length), ...colleagues]];
   const before = await server.settled();
-  const [loaded] = await Promise.all([measureDelay(server, "loaded", seconds), type(typists, seconds)]);
+  const loaded = await measureDelay(server, "loaded", seconds, () => type(typists, seconds));
   const letters = PARAGRAPHS * PARAGRAPH_LETTERS + COLLEAGUES * seconds;
   await until(() => typists.every((typist) => typist.length() === letters && typist.others() === COLLEAGUES - 1), "colleagues see each other's work");
   const [after, edits, texts] = [await server.settled(), typists.length * seconds + loaded.keys, authors.map((client) => client.text())];

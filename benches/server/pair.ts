@@ -1,4 +1,5 @@
-// A typist and a colleague, each with a socket. Prints how many milliseconds each key took from one to the other.
+// A typist and a colleague, each with a socket. Prints an empty line when they are synced, and then how many milliseconds
+// each key took from one to the other.
 import Socket from "ws";
 
 import { DEVICES, type System } from "./clients.ts";
@@ -6,11 +7,12 @@ import { KEY_EVERY_MS } from "./delay.ts";
 import { sleep, until } from "./wait.ts";
 
 const [system, url, document, seconds] = process.argv.slice(2);
-const end = performance.now() + 1_000 * Number(seconds);
 const [typist, colleague] = [0, 1].map(() =>
   DEVICES[system as System](url, Socket as unknown as typeof WebSocket)(document),
 );
 await until(() => typist.isSynced() && colleague.isSynced(), `the pair of ${system} is synced`);
+process.stdout.write("\n");
+const end = performance.now() + 1_000 * Number(seconds);
 
 const [typedAt, delays]: number[][] = [[], []];
 colleague.watch(() => {
