@@ -267,7 +267,8 @@ async fn local_edits_do_not_starve_those_of_a_peer() {
     let _listening = listen(&busy, listener, Security::Plain);
     assert!(busy.synced(LONG).await && peer.synced(LONG).await);
 
-    // The link does not run meanwhile, so each edit waits as a frame of its own. A round of the tasks can give the link ten turns.
+    // The link does not run meanwhile, so each edit waits as a frame of its own.
+    // A link can get ten turns while each task gets one, so with fewer edits, one frame for each turn would pass, too.
     (0..1_500).for_each(|number| _ = peer.edit(|set| set.insert(format!("peer {number}"))).wait().unwrap());
     let tasks = (0..1_000).map(|task| {
         let node = busy.clone();
