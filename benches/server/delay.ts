@@ -13,7 +13,12 @@ export const KEY_EVERY_MS = 120;
  * Returns milliseconds, and how many keys were timed. The load starts once the pair is synced, as a busy server could otherwise
  * keep the pair from typing until the load is over.
  */
-export async function measureDelay({ system, port }: Server, document: string, seconds: number, load?: () => Promise<void>) {
+export async function measureDelay(
+  { system, port }: Server,
+  document: string,
+  seconds: number,
+  load?: () => Promise<void>,
+) {
   const words = [join(import.meta.dirname, "pair.mjs"), system, `ws://127.0.0.1:${port}`, document, String(seconds)];
   const pair = promisify(execFile)(process.execPath, words);
   await Promise.race([once(pair.child.stdout!, "data"), pair]);
