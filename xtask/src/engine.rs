@@ -1,10 +1,11 @@
 //! `cargo xtask engine [nats|sequencers]`: the tests that need real servers. Each test starts its own, on free ports and in a
 //! temporary folder.
 
+use crate::checks::{Scope, steps};
 use crate::nextest::{Profile, Tests};
 use crate::run::{Failure, Outcome};
 use crate::steps::{Checked, Verdict, passed, select};
-use crate::{setup, ship, test};
+use crate::{setup, test};
 
 pub(crate) fn engine(arguments: &[String]) -> Outcome {
     let filter = match arguments {
@@ -12,7 +13,7 @@ pub(crate) fn engine(arguments: &[String]) -> Outcome {
         [name] if name == "nats" || name == "sequencers" => format!("engine: {name}"),
         _ => return Err(Failure::new("engine takes at most one argument: nats or sequencers")),
     };
-    test::run_part("engine", &select(ship::steps(), &filter)?)
+    test::run_part("engine", &select(steps(Scope::Ship), &filter)?)
 }
 
 pub(crate) fn nats() -> Checked {

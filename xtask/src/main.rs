@@ -9,6 +9,7 @@
 mod artifacts;
 mod bench;
 mod builds;
+mod checks;
 mod costs;
 mod counts;
 mod deadline;
@@ -32,7 +33,6 @@ mod run;
 mod scripts;
 mod service;
 mod setup;
-mod ship;
 mod site;
 mod soak;
 mod steps;
@@ -62,7 +62,8 @@ usage: cargo xtask COMMAND
                                  with a word, the Rust tests whose names contain it
   format                         format the TypeScript files that test checks: those that are newer than the formatter
   test [filter]                  before each commit: one build, and all quick checks; with a filter, the steps whose name contains it
-  ship [filter]                  CI's second command: the optimised package, all browsers, real servers, released APIs, slow tests
+  ship [filter]                  the optimised package, all browsers, real servers, released APIs, slow tests
+  test --ship                    what CI runs: the steps of both, on the optimised package alone
   engine [nats|sequencers]       the tests that need real servers: NATS, or etcd and PostgreSQL
   bench [filter]                 measure beside the peers and store the table under benches/results
   bench levels                   what reads at each level and acknowledgements cost: trips, bytes, time
@@ -118,7 +119,7 @@ fn dispatch(arguments: &[String]) -> Outcome {
         "quick" => quick::quick(rest),
         "format" => scripts::format(rest),
         "test" => test::test(rest),
-        "ship" => ship::ship(rest),
+        "ship" => test::ship(rest),
         "engine" => engine::engine(rest),
         "bench" => bench::bench(rest),
         "counts" => counts::counts(rest),

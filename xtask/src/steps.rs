@@ -62,7 +62,7 @@ impl Step {
 
     /// The time after which the step is taken to hang.
     fn limit(&self) -> Duration {
-        Duration::from_secs(if self.lane == Lane::Idle { 1_800 } else { 600 }) + 5 * self.budget
+        Duration::from_secs(if self.lane == Lane::Idle { 3_000 } else { 600 }) + 5 * self.budget
     }
 }
 

@@ -1,0 +1,93 @@
+//! The steps of `test` and `ship`, in the order in which they start.
+
+use crate::nextest::{Profile, Tests};
+use crate::programs::{self, PROGRAMS, Programs, TESTS};
+use crate::steps::{Checked, Step, Verdict, passed};
+use crate::web::{self, BUILDS, WASM};
+use crate::{
+    builds, counts, dist, engine, figures, lints, manual, mutants, new_user, page, release, run, scripts, site,
+    third_party, wasm, workspace,
+};
+
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Scope {
+    /// The checks for each change, on a quick build of the wasm.
+    Test,
+    /// What users get, and the tests that are too slow for each change.
+    Ship,
+    /// Both, on the optimised wasm alone.
+    All,
+}
+
+const TEST: &[Scope] = &[Scope::Test, Scope::All];
+const SHIP: &[Scope] = &[Scope::Ship, Scope::All];
+const EACH: &[Scope] = &[Scope::Test, Scope::Ship, Scope::All];
+
+/// A slip in formatting shows within seconds. The wasm compiles mostly on one core, so the native build runs beside it. The static
+/// checks fill the time that servers and browsers leave. Those that lock the build folder start after the last run of nextest.
+pub(crate) fn steps(scope: Scope) -> Vec<Step> {
+    let is_quick = scope == Scope::Test;
+    let table = [
+        (TEST, Step::new("format", 15, lints::format)),
+        (TEST, Step::new("manual", 1, manual::check)),
+        (TEST, Step::new("packages", 5, dist::packages)),
+        (TEST, Step::new("readme: figures", 1, figures::compare)),
+        (TEST, Step::new("wasm: oxfmt", 20, scripts::oxfmt)),
+        (EACH, Step::new(WASM, if is_quick { 300 } else { 720 }, move || web::build(is_quick)).beside()),
+        (EACH, programs::tests_step()),
+        (EACH, programs::programs_step()),
+        (SHIP, Step::new("instruction counts", 240, counts::check).optional().when_idle()),
+        (SHIP, Step::new("lints: tools", 120, lints::tools).when_idle()),
+        (TEST, Step::new("faults apply", 5, mutants::check_list).needs(&[TESTS])),
+        (TEST, Step::new("storm", 90, storm).needs(&[TESTS]).beside()),
+        (TEST, Step::new("doctests", 45, doctests).needs(&[TESTS])),
+        (TEST, Step::new("new user: programs", 45, new_user::run_programs).needs(&[TESTS])),
+        (TEST, Step::new("new user: own type", 30, new_user::own_type::run_samples).needs(&[TESTS])),
+        (TEST, Step::new("new user: compiled once", 20, new_user::compiled_once).needs(&[TESTS])),
+        (TEST, Step::new("new user: misuse", 10, new_user::misuse).needs(&[TESTS])),
+        (TEST, Step::new("tests", 180, || passed(Tests::of(Profile::Test)?.oversubscribed().run())).needs(&[TESTS])),
+        (SHIP, Step::new("slow tests", 720, || passed(Tests::of(Profile::Ship)?.run())).needs(&[TESTS])),
+        (SHIP, Step::new("systemd unit", 5, engine::systemd).needs(&[TESTS])),
+        (SHIP, Step::new("engine: nats", 45, engine::nats).needs(&[TESTS])),
+        (SHIP, Step::new("engine: sequencers", 90, engine::sequencers).needs(&[TESTS])),
+        (TEST, Step::new("lints", 240, || passed(lints::workspace())).when_idle()),
+        (SHIP, Step::new("documentation", 150, site::build).needs(&[WASM]).when_idle()),
+        (SHIP, Step::new("released API", 120, release::api::check).when_idle()),
+        (SHIP, Step::new("features", 60, builds::without_features).when_idle()),
+        (SHIP, Step::new("new user: dependencies", 120, new_user::dependencies).when_idle()),
+        (SHIP, Step::new("other targets", 90, builds::other_targets).when_idle()),
+        (SHIP, Step::new("oldest compiler", 90, oldest_compiler).optional().when_idle()),
+        (TEST, Step::new("wasm: oxlint", 5, scripts::oxlint).needs(&[WASM])),
+        (SHIP, Step::new("wasm: size", 20, || passed(wasm::check_size())).needs(&[WASM])),
+        (SHIP, Step::new("wasm: licences", 5, || passed(third_party::check()))),
+        // The next step runs the same tests on the optimised builds.
+        (&[Scope::Test], Step::new("wasm: seam in Node", 20, web::seam).needs(BUILDS)),
+        (SHIP, Step::new("wasm: seam of both builds", 30, web::seam_of_both).needs(BUILDS)),
+        (SHIP, Step::new("wasm: seam in Chromium", 15, web::seam_in_chromium).needs(BUILDS)),
+        (TEST, Step::new("wasm: package", 210, || web::suites(&["quick"])).needs(BUILDS)),
+        (TEST, Step::new("browser", 40, || page::browser(Programs::Tested)).needs(&[PROGRAMS, WASM])),
+        (SHIP, Step::new("wasm: shipped package", 150, || web::suites(&["shipped"])).needs(BUILDS)),
+        (SHIP, Step::new("relay: both stores", 120, web::stores).needs(BUILDS)),
+        (SHIP, Step::new("wasm: Firefox and WebKit", 90, web::firefox_and_webkit).needs(BUILDS)),
+        (SHIP, Step::new("team workspace", 90, || workspace::browsers(Programs::Tested)).needs(BUILDS)),
+    ];
+    table.into_iter().filter(|(scopes, _)| scopes.contains(&scope)).map(|(_, step)| step).collect()
+}
+
+/// nextest does not run them.
+fn doctests() -> Checked {
+    let mut command = programs::cargo(&["test", "--doc", "--no-fail-fast", "--quiet"]);
+    passed(run::run(command.envs(crate::nextest::COUNTS)))
+}
+
+/// A short storm over real processes. A busy machine makes it longer, and does not make it fail.
+fn storm() -> Checked {
+    if !cfg!(target_os = "linux") {
+        return Ok(Verdict::Skipped("the storm needs Linux".into()));
+    }
+    passed(Tests::named(Profile::Ship, "binary(storm)", &["servers_keep_their_promises"]).ignored().verbose().run())
+}
+
+fn oldest_compiler() -> Checked {
+    builds::oldest_compiler("--features=drive,redb")
+}
