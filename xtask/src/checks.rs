@@ -5,8 +5,8 @@ use crate::programs::{self, PROGRAMS, Programs, TESTS};
 use crate::steps::{Checked, Step, Verdict, passed};
 use crate::web::{self, BUILDS, WASM};
 use crate::{
-    builds, counts, dist, engine, figures, lints, manual, mutants, new_user, page, release, run, scripts, site,
-    third_party, wasm, workspace,
+    builds, counts, dist, engine, figures, lints, manual, mutants, new_user, page, release, run, scripts, third_party,
+    wasm, workspace,
 };
 
 #[derive(Clone, Copy, PartialEq)]
@@ -34,10 +34,10 @@ pub(crate) fn steps(scope: Scope) -> Vec<Step> {
         (TEST, Step::new("readme: figures", 1, figures::compare)),
         (TEST, Step::new("wasm: oxfmt", 20, scripts::oxfmt)),
         (EACH, Step::new(WASM, if is_quick { 300 } else { 720 }, move || web::build(is_quick)).beside()),
-        (EACH, programs::tests_step()),
-        (EACH, programs::programs_step()),
         (SHIP, Step::new("instruction counts", 240, counts::check).optional().when_idle()),
         (SHIP, Step::new("lints: tools", 120, lints::tools).when_idle()),
+        (EACH, programs::tests_step()),
+        (EACH, programs::programs_step()),
         (TEST, Step::new("faults apply", 5, mutants::check_list).needs(&[TESTS])),
         (TEST, Step::new("storm", 90, storm).needs(&[TESTS]).beside()),
         (TEST, Step::new("doctests", 45, doctests).needs(&[TESTS])),
@@ -46,12 +46,11 @@ pub(crate) fn steps(scope: Scope) -> Vec<Step> {
         (TEST, Step::new("new user: compiled once", 20, new_user::compiled_once).needs(&[TESTS])),
         (TEST, Step::new("new user: misuse", 10, new_user::misuse).needs(&[TESTS])),
         (TEST, Step::new("tests", 180, || passed(Tests::of(Profile::Test)?.oversubscribed().run())).needs(&[TESTS])),
-        (SHIP, Step::new("slow tests", 720, || passed(Tests::of(Profile::Ship)?.run())).needs(&[TESTS])),
+        (SHIP, Step::new("slow tests", 360, || passed(Tests::of(Profile::Ship)?.run())).needs(&[TESTS])),
         (SHIP, Step::new("systemd unit", 5, engine::systemd).needs(&[TESTS])),
         (SHIP, Step::new("engine: nats", 45, engine::nats).needs(&[TESTS])),
         (SHIP, Step::new("engine: sequencers", 90, engine::sequencers).needs(&[TESTS])),
         (TEST, Step::new("lints", 240, || passed(lints::workspace())).when_idle()),
-        (SHIP, Step::new("documentation", 150, site::build).needs(&[WASM]).when_idle()),
         (SHIP, Step::new("released API", 120, release::api::check).when_idle()),
         (SHIP, Step::new("features", 60, builds::without_features).when_idle()),
         (SHIP, Step::new("new user: dependencies", 120, new_user::dependencies).when_idle()),

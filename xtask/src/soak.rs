@@ -16,12 +16,13 @@ use crate::programs::{self, PROGRAMS, Programs, TESTS};
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Checked, Step, Verdict, is_selected, no_such_step, passed, retain};
 use crate::web::{self, BUILDS, WASM};
-use crate::{builds, engine, new_user, page, release, test, workspace};
+use crate::{builds, engine, new_user, page, release, setup, site, test, tools, workspace};
 use rounds::{CORE, Suite};
 use schedule::Task;
 
 const FUZZER: &str = "build: fuzzer";
 const RELEASE: &str = "build: last release";
+const SITE: &str = "documentation";
 
 /// Tests multiply their seeds, and JavaScript takes them as 32 bits.
 const SEED_LIMIT: u64 = 1 << 30;
@@ -35,6 +36,9 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
     let selected = Vec::from_iter(lanes.iter().flatten().map(|task| task.name));
     if selected.is_empty() {
         return Err(no_such_step(&names, &filter));
+    }
+    if selected.contains(&SITE) {
+        setup::tool(&tools::MDBOOK)?;
     }
     // With a bound, the clock must not start before the builds end. Without one, a step waits only for those that it needs.
     let build = |step: Step| if minutes.is_some() { step } else { step.beside() };
@@ -81,7 +85,8 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
         }),
         Task::fixed("engine: a long log", 45, &[TESTS], long_log),
         Task::fixed("each feature alone", 600, &[], builds::each_feature),
-        Task::fixed("long tests", 240, &[TESTS], || passed(Tests::of(Profile::Soak)?.verbose().run())),
+        Task::fixed(SITE, 240, &[WASM], site::build),
+        Task::fixed("long tests", 480, &[TESTS], || passed(Tests::of(Profile::Soak)?.verbose().run())),
         Task::random("storm: nodes", 120, &[TESTS], move |share| storm_of_nodes(seed, share)),
     ];
     let in_rounds =

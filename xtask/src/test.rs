@@ -9,10 +9,7 @@ use crate::{setup, times, tools};
 pub(crate) fn test(arguments: &[String]) -> Outcome {
     match arguments {
         [] => run_whole("test", &steps(Scope::Test)),
-        [flag] if flag == "--ship" => {
-            setup::tool(&tools::MDBOOK)?;
-            run_whole("test", &steps(Scope::All))
-        }
+        [flag] if flag == "--ship" => run_whole("test", &steps(Scope::All)),
         [filter] => match (select(steps(Scope::Test), filter), select(steps(Scope::Ship), filter)) {
             (Ok(steps), _) => run_part("test", &steps),
             (_, Ok(steps)) => run_part("ship", &steps),
@@ -23,7 +20,6 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
 }
 
 pub(crate) fn ship(arguments: &[String]) -> Outcome {
-    setup::tool(&tools::MDBOOK)?;
     match arguments {
         [] => run_whole("ship", &steps(Scope::Ship)),
         [filter] => run_part("ship", &select(steps(Scope::Ship), filter)?),
