@@ -103,9 +103,12 @@ export async function plan(product, seed, deck = DECK) {
   const [pick, alone] = [chance(Math.imul(seed, 2_654_435_761)), await open(product)];
   alone.load(article(pick));
   const [{ view }, start] = [alone, alone.view.state];
-  const near = pick(textblocksOf(start.doc).length);
+  const anywhere = () => pick(textblocksOf(start.doc).length);
+  let near = anywhere();
   const edits = times(pick(4) ? 2 : 3, (person) => {
-    for (;;) {
+    for (let attempt = 1; attempt <= 1_000; attempt++) {
+      // A small deck may have no command that applies near this block.
+      if (person === 0 && attempt % 100 === 0) near = anywhere();
       const edit = { name: deck[pick(deck.length)], seed: pick(2 ** 30), near, firstWord: 1_000 * (person + 1) };
       view.updateState(start);
       try {
@@ -116,6 +119,7 @@ export async function plan(product, seed, deck = DECK) {
         // The command does not apply there.
       }
     }
+    throw new Error(`no command of the deck changes the article of seed ${seed}`);
   });
   await alone.close();
   return { product, base: start.doc, edits, ids: edits.map((_, person) => 1 + person + 4 * pick(50)) };
