@@ -5,8 +5,8 @@ use crate::programs::{self, PROGRAMS, Programs, TESTS};
 use crate::steps::{Checked, Step, Verdict, passed};
 use crate::web::{self, BUILDS, WASM};
 use crate::{
-    builds, counts, dist, engine, figures, lints, manual, mutants, new_user, page, release, run, scripts, third_party,
-    wasm, workspace,
+    builds, counts, dist, engine, figures, lints, manual, mutants, new_user, page, release, run, scripts, site,
+    third_party, wasm, workspace,
 };
 
 #[derive(Clone, Copy, PartialEq)]
@@ -15,7 +15,7 @@ pub(crate) enum Scope {
     Test,
     /// What users get, and the tests that are too slow for each change.
     Ship,
-    /// Both, on the optimised wasm alone.
+    /// What CI runs: the steps of both except the site, on the optimised wasm alone.
     All,
 }
 
@@ -51,6 +51,8 @@ pub(crate) fn steps(scope: Scope) -> Vec<Step> {
         (SHIP, Step::new("engine: nats", 45, engine::nats).needs(&[TESTS])),
         (SHIP, Step::new("engine: sequencers", 90, engine::sequencers).needs(&[TESTS])),
         (TEST, Step::new("lints", 240, || passed(lints::workspace())).when_idle()),
+        // CI has no time for the site, so `soak` builds it, too.
+        (&[Scope::Ship], Step::new("documentation", 150, site::build).needs(&[WASM]).when_idle()),
         (SHIP, Step::new("released API", 120, release::api::check).when_idle()),
         (SHIP, Step::new("features", 60, builds::without_features).when_idle()),
         (SHIP, Step::new("new user: dependencies", 120, new_user::dependencies).when_idle()),

@@ -63,7 +63,7 @@ usage: cargo xtask COMMAND
   format                         format the TypeScript files that test checks: those that are newer than the formatter
   test [filter]                  before each commit: one build, and all quick checks; with a filter, the steps whose name contains it
   ship [filter]                  the optimised package, all browsers, real servers, released APIs, slow tests
-  test --ship                    what CI runs: the steps of both, on the optimised package alone
+  test --ship                    what CI runs: the steps of test and ship except the site, on the optimised package alone
   engine [nats|sequencers]       the tests that need real servers: NATS, or etcd and PostgreSQL
   bench [filter]                 measure beside the peers and store the table under benches/results
   bench levels                   what reads at each level and acknowledgements cost: trips, bytes, time

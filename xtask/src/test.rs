@@ -20,6 +20,7 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
 }
 
 pub(crate) fn ship(arguments: &[String]) -> Outcome {
+    setup::tool(&tools::MDBOOK)?;
     match arguments {
         [] => run_whole("ship", &steps(Scope::Ship)),
         [filter] => run_part("ship", &select(steps(Scope::Ship), filter)?),
