@@ -103,6 +103,24 @@ test("items that are moved or edited keep the concurrent edits of others", () =>
   assert.equal(a.edit(() => a.assign({ cards: cards("bcdefa") })).dots.length, 1);
 });
 
+test("every order of a list's items is taken, also if one has concurrent values", () => {
+  const schema = { rows: t.list(t.mvRegister()) };
+  for (const others of [[[], []], [[7], [7]], [[7], [8]]]) {
+    for (const order of [[0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]]) {
+      const docs = [0, 1].map(() => createDoc({ schema, documentId: "d" }));
+      const { rows } = docs[0].root;
+      rows.assign([[0], ...others]);
+      meet(...docs);
+      docs.forEach((doc, value) => doc.root.rows.at(0).assign([value + 1]));
+      meet(...docs);
+      const data = order.map((from) => rows.snapshot()[from]);
+      rows.assign(data);
+      assert.deepEqual(rows.snapshot(), data);
+      assert.throws(() => rows.assign(data.with(0, [3, 4])), { code: "BAD_VALUE" });
+    }
+  }
+});
+
 test("an item that takes the place of another one is an edit of that, but a base removes only what it knows", () => {
   assert.deepEqual(merged("json", { a: ["x", "tag 1"] }, { a: ["x", "tag 2"] }, { a: ["x"] }), { a: ["x"] });
   assert.match(merged("cards", cards("x"), cards("a"), cards("b")).map(({ title }) => title).join(), /^[ab]$/);

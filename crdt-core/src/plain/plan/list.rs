@@ -9,7 +9,7 @@ use super::{Planned, Planner, items_of};
 use crate::collections::align::{Index, rising};
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
-use crate::data::matching::Matching;
+use crate::data::matching::{Matching, Members};
 use crate::plain::{Op, Patch, Snapshot, View};
 use crate::types::view::item;
 use crate::{ConflictKind, Dot, Kind, Parent};
@@ -49,6 +49,7 @@ impl Planner {
                 self.push(now, Op::Remove(item(items[is].0)))?;
             }
         }
+        let (takes_siblings, mut members) = (self.takes_siblings, None);
         for (index, stays) in rising(&sources).into_iter().enumerate() {
             let planned = match sources[index].map(|was| (was, &old[was], present[was])) {
                 None => {
@@ -73,7 +74,12 @@ impl Planner {
                         row.take_out(is);
                         self.push(now, Op::Move(id, Parent::Root, row.put_in()))?;
                     }
+                    // A moved item may be taken for an edit of another one. Its concurrent values are then written there.
+                    self.takes_siblings |= !now.shape.is_json()
+                        && *base != new[index]
+                        && members.get_or_insert_with(|| Members::new(old)).has(&new[index]);
                     let planned = self.below(now, item(id), Some(there), base, &new[index]);
+                    self.takes_siblings = takes_siblings;
                     // After the losses within the row, so that writing all again in order adds nothing twice.
                     if is_guess && is_changed {
                         self.lose(ConflictKind::Overruled, Some(&item(id)), None);
