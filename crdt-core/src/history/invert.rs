@@ -1,5 +1,7 @@
 //! Makes the opposite of an edit.
 
+use alloc::vec::Vec;
+
 use super::copies::Copies;
 use super::duplicates::duplicates;
 use super::origin::copies_of;
@@ -11,7 +13,7 @@ use crate::state::indexed::{first_entry, runs_among, set_of};
 use crate::state::query::Tag;
 use crate::state::query::{Covered, Label, Removal, Restore, Total};
 use crate::visibility::Located;
-use crate::{Dot, DotRun, DotSet, DotStore, EditError, Migration};
+use crate::{Dot, DotRun, DotSet, DotStore, EditError, Kind, Migration};
 
 impl<S: DotStore> Recorder<'_, S> {
     /// Undoes an edit, and ends the record of that. The record does not know of the `earlier` copies yet.
@@ -39,14 +41,25 @@ impl<S: DotStore> Recorder<'_, S> {
         }
         let added = copies.followed(&earlier.followed(&record.added));
         let (gone, restored) = self.restored_by_others(record, written, &added);
+        let mut going = added.clone();
+        going.union_with(&restored);
         for (dots, left, tags) in &record.guards {
             let (now, left) = (look(*dots), copies.followed(&earlier.followed(left)));
             let is_restored = |rivals: &DotSet| {
                 !rivals.is_disjoint(&restored) && rivals.difference(&restored) == left.difference(&gone)
             };
-            if !now.rivals.is_some_and(|rivals| rivals == left || is_restored(&rivals))
-                || !Tag::are_same(tags, &now.tags)
-            {
+            let is_unchanged = now.rivals.as_ref().is_some_and(|rivals| *rivals == left || is_restored(rivals))
+                && Tag::are_same(tags, &now.tags);
+            // Whether what replaced the entry is still there, whatever was written beside it.
+            let stands = |rivals: &DotSet| {
+                (!left.is_empty() || tags.iter().any(|tag| !tag.is_owner))
+                    && left.difference(&gone).is_subset(rivals)
+                    && (left.is_disjoint(&gone) || !rivals.is_disjoint(&restored))
+                    && tags.iter().all(|tag| now.tags.contains(tag))
+            };
+            // In a restored item, a replica that has seen only the removal may yet sweep the writes beside it.
+            let may_lose_all = || now.is_restored && !now.is_hidden && now.rivals.as_ref().is_some_and(stands);
+            if !(is_unchanged || may_lose_all() && self.lacks_value(*dots, removed, &going)) {
                 outdated.insert_dots(*dots);
             }
         }
@@ -58,6 +71,15 @@ impl<S: DotStore> Recorder<'_, S> {
         self.take_out(&added);
         self.drop_covered_copies(removed);
         self.end_record();
+    }
+
+    /// Whether a removed entry is a value of which no copy will be there, once the dots of the undone edit are `going`. A move
+    /// is no value: without it, an item still has a place.
+    fn lacks_value(&self, dots: DotRun, removed: &Indexed<S>, going: &DotSet) -> bool {
+        let (entry, mut kinds) = (first_entry(removed, dots), Vec::new());
+        S::kinds_of(&entry, &mut kinds);
+        !matches!(kinds.pop(), Some(Kind::List | Kind::Tree))
+            && copies_of(whole(self.root), removed, dots, &entry, going).is_subset(going)
     }
 
     /// An edit of a rich text also removes the marks near it that have lost before. Their copies would lose again, and be reported

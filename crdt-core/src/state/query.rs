@@ -54,6 +54,8 @@ pub(crate) struct Context {
     pub(crate) is_hidden: bool,
     /// Whether the entry lies in a plain item whose insertion is gone. Even a hidden entry keeps such an item there.
     pub(crate) keeps_item: bool,
+    /// Whether a whole item or a node on the path was removed and brought back.
+    pub(crate) is_restored: bool,
     /// The tags of JSON on the path.
     pub(crate) tags: Vec<Tag>,
 }

@@ -99,6 +99,11 @@ impl<M: Removable> Items<M> {
         !Rule::of(&item.branch).is_whole() && self.find(item).is_some_and(|slot| !self.items.at(slot).1.is_inserted)
     }
 
+    /// Whether an item is a whole one whose insertion is gone, so that only a copy of that can keep it there.
+    pub(super) fn is_restored(&self, item: &Name) -> bool {
+        Rule::of(&item.branch).is_whole() && self.find(item).is_some_and(|slot| !self.items.at(slot).1.is_inserted)
+    }
+
     /// Adds the dots that a reader sees or does not see together with a whole item.
     pub(super) fn add_dependents(&self, item: &Name, query: &mut Query) {
         let keepers = self.find(item).map(|slot| self.items.at(slot).1);

@@ -283,6 +283,7 @@ impl<M: Removable> DotStore for Items<M> {
             Query::Context(context) if Self::has(now, item) => {
                 context.items_there += 1;
                 context.keeps_item |= now.is_some_and(|list| list.rests_on_data(item));
+                context.is_restored |= now.is_some_and(|list| list.is_restored(item));
             }
             Query::Context(context) => {
                 context.lacks_item = true;

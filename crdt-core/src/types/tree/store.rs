@@ -266,7 +266,10 @@ impl<M: Removable> DotStore for Forest<M> {
                 }
                 return basis.0.push((node.replica(), if is_birth { Bond::Keeps } else { Bond::Refers }));
             }
-            (Query::Context(context), Some(_)) => context.items_there += 1,
+            (Query::Context(context), Some((graph, slot))) => {
+                context.items_there += 1;
+                context.is_restored |= graph.edges_of(slot).next().is_some_and(|birth| graph.dot(birth) != *node);
+            }
             (Query::Context(context), None) => {
                 (context.lacks_item, context.is_hidden) = (true, true);
                 // As for a whole item: all entries have this rival while the node is gone, so all come back or none.
