@@ -31,6 +31,10 @@ function factsOf(doc) {
 
 test("each edit is shown, was replaced by somebody who had seen it, or is reported", async (context) => {
   const reached = tally(context, ["overruled", "removed", "styled", "linked", "undo", "form", "restart", "sent while closed", "written again", "told to its author"]);
+  // Steps lie further apart than the frames of a drag, of whose conflicts only the last is reported.
+  const now = performance.now.bind(performance);
+  let ahead = 0;
+  context.mock.method(performance, "now", () => now() + ahead);
   await forSeeds(160, async (make, seed) => {
     const [{ shape, schema }, isLinked] = [make.root(), seed % 4 === 0];
     await withPeople(["Ann", "Bob", "Cem"].slice(0, 2 + make.below(2)), { ...schema, rich: t.richText() }, isLinked, async (people, meet) => {
@@ -109,7 +113,7 @@ test("each edit is shown, was replaced by somebody who had seen it, or is report
       people[0].history.clear();
       await meet();
       for (const person of people) person.documents.pause();
-      for (let step = 0; step < 30; step += 1) {
+      for (let step = 0; step < 30; step += 1, ahead += 300) {
         const person = make.of(people);
         await person.open();
         await make.of(acts)(person);

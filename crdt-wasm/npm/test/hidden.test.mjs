@@ -28,18 +28,25 @@ function edit(make, shape, doc, { written, replaced }) {
   replaced.push(...without(before, tokensOf(data)));
 }
 
-test("each edit is shown, or was replaced by somebody who had seen it, or is reported", () =>
-  forSeeds(150, (make) => {
+test("each edit is shown, or was replaced by somebody who had seen it, or is reported", (context) => {
+  // Steps lie a second apart. Faster conflicts at one value count as a drag, of which only the last is reported.
+  let now = performance.now();
+  context.mock.method(performance, "now", () => now);
+  return forSeeds(150, (make) => {
     const [{ shape, schema }, log] = [make.root(), { written: [], replaced: [] }];
     const users = [0, 1, 2].map(() => open(schema));
     const told = users.map(watched);
-    for (let step = 0; step < 30; step += 1) {
+    for (let step = 0; step < 30; step += 1, now += 1_000) {
       if (make.below(3)) edit(make, shape, make.of(users), log);
       else make.of(users).merge(make.of(users).encode());
     }
-    for (const other of users) meet(users[0], other);
+    for (const other of users) {
+      now += 1_000;
+      meet(users[0], other);
+    }
     assert.deepEqual(without(log.written, tokensOf(users[0]), log.replaced, tokensOf(told.flat().map(({ written }) => written))), []);
-  }));
+  });
+});
 
 test("back from a day offline, a user hears of each hidden edit, and one call brings it back", () =>
   forSeeds(200, (make) => {
