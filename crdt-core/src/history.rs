@@ -74,8 +74,8 @@ use record::{Record, Recorder};
 ///   nothing that a reader sees. Only an `MvRegister` lists its value for each copy, and a later undo may drop such repeats.
 /// - Text, amounts and removed values also come back under a key that somebody has removed since: an empty value and a
 ///   removed key look the same.
-/// - In a whole item or a node that was removed and brought back, the old value also returns beside a concurrent write, because a
-///   replica that has seen only the removal may still drop that write.
+/// - In a whole item or a node that was removed and brought back, the old value also returns beside a write that did not replace
+///   the undone one, because a replica that has seen only the removal may still drop that write.
 /// - To the history of another writer, a restored element, flag, amount or value of an `MvRegister` is a new one, unless it came
 ///   back with its item. All else counts as its original.
 ///

@@ -52,8 +52,7 @@ impl<S: DotStore> Recorder<'_, S> {
                 && Tag::are_same(tags, &now.tags);
             // Whether what replaced the entry is still there, whatever was written beside it.
             let stands = |rivals: &DotSet| {
-                (!left.is_empty() || tags.iter().any(|tag| !tag.is_owner))
-                    && left.difference(&gone).is_subset(rivals)
+                left.difference(&gone).is_subset(rivals)
                     && (left.is_disjoint(&gone) || !rivals.is_disjoint(&restored))
                     && tags.iter().all(|tag| now.tags.contains(tag))
             };

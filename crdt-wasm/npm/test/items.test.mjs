@@ -53,24 +53,27 @@ test("undoing a new card takes the tick of another along, and a redo brings both
   assert.deepEqual(b.root.cards.ids(), [id]);
 });
 
-const field = t.struct({ value: t.lwwRegister(), many: t.mvRegister(), names: t.lwwMap(), on: t.ewFlag(), json: t.json(), body: t.text() });
+const field = t.struct({ value: t.lwwRegister(), many: t.mvRegister(), names: t.lwwMap(), tags: t.orSet(), on: t.ewFlag(), json: t.json(), body: t.text() });
 const holders = {
   wholeList: { add: (all, data) => all.push(data).id, get: (all, id) => all.get(id), remove: (all, id) => all.remove(id) },
   wholeMap: { add: (all, data) => (all.set("k", data), "k"), get: (all, id) => all.get(id), remove: (all, id) => all.delete(id) },
   tree: { add: (all, data) => all.create("root", data).id, get: (all, id) => all.get(id), remove: (all, id) => all.remove(id) },
 };
+const write = (item, value) => [item.assign({ value, many: [value], names: { a: value }, json: { at: value } }), item.on.enable(), item.tags.add("a")];
+const edits = {
+  writing: (item) => write(item, 2),
+  clearing: (item) => [item.value.clear(), item.many.clear(), item.names.clear(), item.tags.clear(), item.on.disable(), item.assign({ json: {} })],
+};
 for (const [kind, { add, get, remove }] of Object.entries(holders)) {
-  for (const remover of ["the same user", "another user"]) {
-    test(`an undo in an item of a ${kind} that ${remover} has restored brings the old value back, if a concurrent write is swept`, () => {
+  for (const [remover, edit] of ["the same user", "another user"].flatMap((user) => Object.keys(edits).map((name) => [user, name]))) {
+    test(`an undo of ${edit} in an item of a ${kind} that ${remover} has restored brings the old value back, if a concurrent write is swept`, () => {
       const [ada, bob, cem] = replicas(3, { all: t[kind](field) });
-      const old = { value: 0, many: [0], names: { a: 0 }, on: true, json: { at: { x: 0 } }, body: "text" };
+      const old = { value: 0, many: [0], names: { a: 0 }, tags: ["a"], on: true, json: { at: { x: 0 } }, body: "text" };
       const id = add(ada.root.all, old);
       for (const other of [bob, cem]) meet(ada, other);
       const [history, third] = [bob, cem].map((doc) => doc.undo({ captureMs: 0 }));
-      for (const [doc, value] of [[ada, 1], [bob, 2]]) {
-        const item = get(doc.root.all, id);
-        doc.edit(() => [item.assign({ value, many: [value], names: { a: value }, json: { at: value } }), item.on.enable()]);
-      }
+      ada.edit(() => write(get(ada.root.all, id), 1));
+      bob.edit(() => edits[edit](get(bob.root.all, id)));
       meet(bob, cem);
       const [doc, removals] = remover === "another user" ? [cem, third] : [bob, history];
       remove(doc.root.all, id);

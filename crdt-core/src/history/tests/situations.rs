@@ -367,3 +367,34 @@ fn an_increment_is_undone_in_an_item_that_two_others_have_brought_back() {
     list.edit(&mut a, |list| history.undo(list)).1.keep();
     assert_eq!(values(&list), [2]);
 }
+
+#[test]
+fn an_undo_in_a_restored_item_brings_the_old_value_back_although_a_concurrent_write_is_swept() {
+    use crate::{Causal, MvRegister, ReplicaId, WholeList, Writer};
+    for new in [Some(2u64), None] {
+        let [mut a, mut b] = [1, 2].map(|id| Writer::new(ReplicaId::from_u128(id)));
+        let (mut of_a, mut history) = (Causal::<WholeList<MvRegister<u64>>>::new(), History::new(9));
+        let _ = of_a.edit(&mut a, |list| list.push().write(0u64));
+        let mut of_b = of_a.clone();
+        let _ = of_a.edit(&mut a, |list| list.at(0).write(1u64));
+        let (_, step) = of_b.edit(&mut b, |list| {
+            history.record(list, |list| match new {
+                Some(new) => list.at(0).write(new),
+                None => _ = list.at(0).clear(),
+            })
+        });
+        step.keep();
+        of_b.edit(&mut b, |list| history.record(list, |list| list.remove(0..1))).1.keep();
+        of_a.merge(&of_b);
+        of_b.merge(&of_a);
+        for _ in 0..2 {
+            of_b.edit(&mut b, |list| history.undo(list)).1.keep();
+        }
+        // The first writer has seen only the removal, so this insertion sweeps its own write.
+        let _ = of_a.edit(&mut a, |list| list.push().write(7u64));
+        of_a.merge(&of_b);
+        let mut values = Vec::from_iter(of_a.iter().flatten().flat_map(MvRegister::values).copied());
+        values.sort_unstable();
+        assert_eq!(values, [0, 7], "after undoing {new:?}");
+    }
+}
