@@ -223,3 +223,20 @@ test("a stream of writes into a removed card gives no report for each write", as
   assert.ok(reports.length < 10, `${reports}`);
   for (const doc of [ann, bob]) doc.dispose();
 });
+
+test("the old value of a restored card is an edit of the one who undoes, whether a concurrent write arrives before or after the undo", async () => {
+  const schema = { cards: t.wholeList(t.struct({ title: t.lwwRegister() })) };
+  for (const arrivesFirst of [true, false]) {
+    const ann = open(schema);
+    ann.root.cards.push({ title: "old" });
+    const bob = open(schema, ann.encode());
+    const [history, told] = [bob.undo({ captureMs: 0 }), watched(ann)];
+    ann.root.cards.at(0).title.set("new");
+    bob.root.cards.remove(0);
+    if (arrivesFirst) bob.merge(ann.encode());
+    history.undo();
+    meet(ann, bob);
+    await until(() => told.length > 0);
+    assert.deepEqual(told.map(({ written, shown, replica }) => [written, shown, replica]), [["old", "new", bob.replicaId]]);
+  }
+});

@@ -38,18 +38,20 @@ test("each edit is shown, was replaced by somebody who had seen it, or is report
   await forSeeds(160, async (make, seed) => {
     const [{ shape, schema }, isLinked] = [make.root(), seed % 4 === 0];
     await withPeople(["Ann", "Bob", "Cem"].slice(0, 2 + make.below(2)), { ...schema, rich: t.richText() }, isLinked, async (people, meet) => {
-      const [written, replaced, writers, forms, settled] = [[], [], new Map(), new Map(), new Set()];
+      const [written, replaced, writers, forms, settled, marks] = [[], [], new Map(), new Map(), new Set(), new Set()];
       /** The report of a form has a whole item or value, and names the writer of what its base lacked. */
       const bases = new Map();
+      /** What the steps of each history have taken out of view. */
+      const taken = new Map();
+      const credit = (facts, { name }) => facts.forEach((fact) => writers.set(fact, [...(writers.get(fact) ?? []), name]));
       /** Runs an act, and notes what it has brought into its author's view and taken out of it. */
       const act = (person, run, { isNew = () => true, wasSeen = () => true } = {}) => {
         const before = factsOf(person.doc);
         run(person.doc);
         const after = factsOf(person.doc);
-        for (const fact of without(after, before)) {
-          if (isNew(fact)) written.push(fact);
-          writers.set(fact, [...(writers.get(fact) ?? []), person.name]);
-        }
+        written.push(...without(after, before).filter(isNew));
+        credit(without(after, before), person);
+        taken.set(person.history, [...(taken.get(person.history) ?? []), ...without(before, after)]);
         replaced.push(...without(before, after).filter(wasSeen));
       };
       const edit = (person) => act(person, (doc) => doc.assign(make.vary(shape, dataOf(doc))));
@@ -59,10 +61,18 @@ test("each edit is shown, was replaced by somebody who had seen it, or is report
         edit,
         (person) => {
           const [{ rich }, mark] = [person.doc.root, make.token()];
+          marks.add(mark);
           const from = 2 * make.below(rich.length / 2);
           act(person, () => rich.mark(from, from + 2 + 2 * make.below((rich.length - from) / 2), "link", mark));
         },
-        (person) => act(person, () => reached.add("undo", Number(make.below(3) ? person.history.undo() : person.history.redo())), { isNew: (fact) => fact.length === 2 }),
+        (person) => {
+          const [{ history, doc }, facts] = [person, taken.get(person.history) ?? []];
+          const readHidden = () => tokensOf(doc.conflicts().map((conflict) => conflict.written));
+          const before = readHidden();
+          act(person, () => reached.add("undo", Number(make.below(3) ? history.undo() : history.redo())), { isNew: (fact) => fact.length === 2 });
+          // A restored item has its old values again, even those that a concurrent write hides from the start.
+          credit(without(readHidden(), before).filter((token) => facts.includes(token) && !marks.has(token)), person);
+        },
         async (person) => {
           const base = forms.get(person);
           if (!base) return forms.set(person, dataOf(person.doc));
@@ -85,7 +95,7 @@ test("each edit is shown, was replaced by somebody who had seen it, or is report
           const before = read(person.doc);
           act(person, (doc) => doc.writeAgain(structuredClone(report)), { isNew: (fact) => fact.length === 2 });
           assert.deepEqual(without(tokensOf(report.written), tokensOf(person.doc)), [], "what is written again shows");
-          for (const token of tokensOf(report.written)) writers.set(token, [...(writers.get(token) ?? []), person.name]);
+          credit(tokensOf(report.written), person);
           reached.add("written again");
           if (make.below(2) || before === read(person.doc)) return;
           act(person, () => person.history.undo(), { isNew: () => false });
