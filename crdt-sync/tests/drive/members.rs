@@ -202,6 +202,21 @@ async fn a_new_node_is_ready_only_with_the_data_even_if_it_meets_an_empty_one_fi
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_peer_that_links_between_listen_and_join_does_not_make_a_node_ready() {
+    let open = || Node::<Numbers>::open(MemoryStorage::new(), Config::new(ScopeId::named("early"))).unwrap();
+    let (node, empty, own, silent) = (open(), open(), anywhere().await, anywhere().await);
+    let address = own.local_addr().unwrap();
+    let _listening = listen(&node, own, Security::Plain);
+    let _link = crdt_sync::drive::tcp::connect(&empty, address.to_string(), Security::Plain);
+    soon("it has all that its only peer has", || node.health().is_ready()).await;
+
+    let mut membership = Membership::new(address, [silent.local_addr().unwrap().to_string()]);
+    membership.first_after = LONG;
+    let _members = join(&node, membership, Security::Plain);
+    assert!(!node.synced(SHORT).await && !node.health().is_ready());
+}
+
 /// Links a writer and a reader. The switch delays the frames to the reader, as a full queue would.
 async fn pausable(config: Config) -> ([Node<Numbers>; 2], tokio::sync::watch::Sender<bool>, [Service; 2]) {
     let open = || Node::<Numbers>::open(MemoryStorage::new(), config.clone()).unwrap();

@@ -97,7 +97,11 @@ impl Calls {
 
     #[cfg(feature = "foca")]
     pub(crate) fn set_searching(&mut self, is_searching: bool) {
+        // A node listens before it joins, so another new node may have linked in between. That link does not make it ready.
+        let is_first_search = is_searching && self.lag.links.is_none();
+        self.lag.has_caught_up &= !is_first_search;
         self.lag.is_searching = is_searching;
+        self.measure_lag();
     }
 
     /// Counts this replica as caught up, as no member was found. A peer outside the group may still be sending its data.

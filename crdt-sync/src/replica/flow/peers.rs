@@ -66,7 +66,6 @@ impl<S: Model> Replica<S> {
     /// Reports that the driver looks for peers, or has stopped. Meanwhile the replica does not count as caught up.
     #[cfg(feature = "foca")]
     pub(crate) fn set_searching(&mut self, is_searching: bool, now: Now) {
-        self.calls.measure_lag();
         self.calls.set_searching(is_searching);
         self.calls.review_catch_up(&view!(self), now);
         self.look_at_calls(now);
