@@ -74,8 +74,9 @@ use record::{Record, Recorder};
 ///   nothing that a reader sees. Only an `MvRegister` lists its value for each copy, and a later undo may drop such repeats.
 /// - Text, amounts and removed values also come back under a key that somebody has removed since: an empty value and a
 ///   removed key look the same.
-/// - In a whole item or a node that was removed and brought back, the old value also returns beside a write that did not replace
-///   the undone one, because a replica that has seen only the removal may still drop that write.
+/// - In a whole item or a node that was removed and brought back, the old value returns even beside another writer's value: a
+///   concurrent one, or any one if the undone edit cleared the field. A replica that has seen only the item's removal may still
+///   drop that other value.
 /// - To the history of another writer, a restored element, flag, amount or value of an `MvRegister` is a new one, unless it came
 ///   back with its item. All else counts as its original.
 ///
