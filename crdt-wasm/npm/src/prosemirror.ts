@@ -13,6 +13,7 @@ import type { TextField } from "./fields/text.js";
 import { isRepairInReadOnlyView } from "./editors/prosemirror/editable.js";
 import { passFilters, UNFILTERED } from "./editors/prosemirror/filters.js";
 import { offsetAt, paragraphOf, positionAt, splitLines, textOf } from "./editors/prosemirror/lines.js";
+import { selectWholeCharacters } from "./editors/prosemirror/selection.js";
 import { adopt, follow } from "./editors/prosemirror/step.js";
 import { compose } from "./fields/splice.js";
 
@@ -65,10 +66,11 @@ export function collab(text: TextField): Plugin {
       return !tr.getMeta(FROM_TEXT) || tr.before === state.doc;
     },
     appendTransaction(transactions, _, state) {
-      const split = transactions.some(({ docChanged }) => docChanged) ? splitLines(state.tr) : undefined;
-      if (!split?.docChanged) return null;
-      adopt(split);
-      return split.setMeta(UNFILTERED, true);
+      if (!transactions.some(({ docChanged }) => docChanged)) return null;
+      const repair = selectWholeCharacters(splitLines(state.tr));
+      if (!repair.docChanged && !repair.selectionSet) return null;
+      adopt(repair);
+      return repair.setMeta(UNFILTERED, true);
     },
     view(view) {
       passFilters(view.state.plugins.filter((other) => other !== plugin));

@@ -6,7 +6,7 @@ import { createDoc, t } from "crdt-wasm";
 import { collab } from "crdt-wasm/prosemirror";
 import { closeHistory, history, redo, undo } from "prosemirror-history";
 import { Schema } from "prosemirror-model";
-import { EditorState, Plugin } from "prosemirror-state";
+import { EditorState, Plugin, TextSelection } from "prosemirror-state";
 
 import { chance, SEED } from "./chance.mjs";
 import { meet } from "./help.mjs";
@@ -143,6 +143,20 @@ test("after any edits, undos and redos, to undo all leaves exactly what others w
     const wanted = Array.from({ length: theirs }, (_, at) => String.fromCharCode(0x4e00 + at));
     assert.deepEqual(Array.from(`${body}`).sort(), wanted, `seed ${seed}`);
   }
+});
+
+test("after an undo, the caret is not inside an emoji that others typed", async () => {
+  const doc = make();
+  const { body } = doc.root;
+  body.insert(0, "a");
+  const view = await editor(doc, [history({ newGroupDelay: 1e9 })]);
+  view.dispatch(view.state.tr.insertText("😀"));
+  view.dispatch(view.state.tr.setSelection(TextSelection.create(view.state.doc, 1, 4)));
+  view.dispatch(view.state.tr.insertText("😀"));
+  body.insert(2, "😁");
+  undo(view.state, view.dispatch);
+  view.dispatch(view.state.tr.insertText("!"));
+  assert.deepEqual([view.lines(), `${body}`], [["a!😁"], "a!😁"]);
 });
 
 test("a plugin that trims the document deletes nothing in answer to others", async () => {

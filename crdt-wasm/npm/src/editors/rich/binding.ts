@@ -10,6 +10,7 @@ import { Composition } from "../composition.js";
 import type { Target } from "../events.js";
 import { movedSelection, type Piece } from "../pieces.js";
 import { isReadOnly } from "../prosemirror/editable.js";
+import { selectWholeCharacters } from "../prosemirror/selection.js";
 import { dialectOf } from "./attrs.js";
 import { Comparison } from "./compare.js";
 import { DirectEdits } from "./direct.js";
@@ -160,7 +161,7 @@ export class Binding {
     if (offers >= OFFERS_MAX) return;
     const tr = short ?? this.#stepsTo(state, renderer.flow(now));
     const selection = session.isAstray && session.base === now && state.selection.from <= 1 ? Selection.atStart(tr.doc) : this.#selection(state, tr);
-    if (selection) tr.setSelection(selection);
+    if (selection) selectWholeCharacters(tr.setSelection(selection));
     if (this.#isUndoing) tr.scrollIntoView();
     else if (state.storedMarks) tr.setStoredMarks(state.storedMarks);
     tr.setMeta(Y_SYNC, { isChangeOrigin: true, isUndoRedoOperation: this.#isUndoing });
