@@ -27,7 +27,9 @@ async function mount(name, content, seed) {
   const editor = await BINDINGS[name].mount(body, form, mine);
   editor.view.focus();
   editor.select(0, 0);
-  const look = () => ({ text: `${body}`, shown: editor.shown(), selection: editor.selection() });
+  // A deleted first block leaves an empty line in the string of a rich text, but not in its snapshot.
+  const skipped = (text) => Number(text.startsWith("\n") && body.snapshot().length === text.split("\n").length - 1);
+  const look = () => ({ text: `${body}`, skipped: BINDINGS[name].isRich ? skipped(`${body}`) : 0, shown: editor.shown(), selection: editor.selection() });
   Object.assign(window, { mine, theirs, body, editor, form, elsewhere, look });
   close = () => {
     editor.close();

@@ -235,7 +235,8 @@ export class Story {
   /** What holds after every move, and `more`. */
   async #check(more) {
     return (this.#now = await this.#desk.sees((now) => {
-      assert.equal(now.shown, this.#shows(now.text));
+      assert.equal(now.shown, this.#shows(now.text.slice(now.skipped)));
+      assert.ok(now.selection.every((at) => now.shown.slice(0, at).isWellFormed()), "the selection splits no character");
       const letters = lettersOf(now.text);
       assert.equal(new Set(letters).size, letters.length, "no letter is there twice");
       const lost = [...this.#theirs].filter((letter) => !this.#deleted.has(letter) && !now.text.includes(letter));
