@@ -232,7 +232,7 @@ fn what_an_edit_accepts_reads_back() {
     let id = ReplicaId::from_u128(1);
     let ids = Ids::ascending([id]);
     let asked = std::env::var("LAWS_HISTORIES").ok().and_then(|count| count.parse().ok());
-    for _ in 0..asked.unwrap_or(0).max(400) {
+    for _ in 0..asked.unwrap_or(0).max(1_000) {
         let [a, b, c] = [(); 3].map(|()| any_value(&mut random, 3));
         records += usize::from(matches!(&a, Value::Record(fields) if fields.len() > 1));
         let (mut state, mut writer) = (Causal::<Document>::new(), Writer::new(id));
