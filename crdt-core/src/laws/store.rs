@@ -195,8 +195,21 @@ impl<S: Enrolled> Subject for Store<S> {
         let (mut plain, mut trying) = (state.clone(), state.clone());
         let (delta, answer) = plain.edit(&mut twin(), |cursor| S::perform(cursor, op));
         let (next, _) = failed.edit(&mut writer, |cursor| S::perform(cursor, op));
-        Law::L17.equal("an edit with and without a failure before", &but_for_places(&next), &but_for_places(&delta))?;
-        Law::L17.holds(failed.read() == plain.read() && S::looks_alike(&failed, &plain), || {
+        // A `Json` sweeps hidden entries by what it has in memory about removed containers. A restart forgets all of that, and a
+        // failure may forget a part. So the next edit may sweep less, but no less than after a restart.
+        let has_swept_less = next.retired() != delta.retired()
+            && next.retired().is_subset(delta.retired())
+            && Causal::<S>::decode(&state.encode()).is_ok_and(|mut restarted| {
+                let (least, _) = restarted.edit(&mut twin(), |cursor| S::perform(cursor, op));
+                least.retired().is_subset(next.retired())
+            });
+        let (with, without) = (but_for_places(&next), but_for_places(&delta));
+        if has_swept_less {
+            Law::L17.equal("the entries of an edit with and without a failure before", &with.2, &without.2)?;
+        } else {
+            Law::L17.equal("an edit with and without a failure before", &with, &without)?;
+        }
+        Law::L17.holds(failed.read() == plain.read() && (has_swept_less || S::looks_alike(&failed, &plain)), || {
             format!("a failure changed what the next edit does\n   with: {failed:?}\nwithout: {plain:?}")
         })?;
         valid(Law::L17, &failed)?;

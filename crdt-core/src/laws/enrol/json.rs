@@ -203,6 +203,26 @@ mod swept {
         replay_subject::<Store<Nested>>(&history);
     }
 
+    /// The last write sweeps the only entry of the object at `/0`. If it fails, that object no longer knows which tag it saw go.
+    #[test]
+    fn a_failed_write_forgets_no_more_than_a_restart() {
+        let steps = vec![
+            Step::Edit(0, set(&[0], JsonValue::Object)),
+            Step::Edit(0, set(&[0, 0], JsonValue::Object)),
+            Step::Meet { from: 0, to: 1 },
+            Step::Edit(1, set(&[0, 0, 0], JsonValue::Number(1))),
+            Step::Edit(0, set(&[0, 1], JsonValue::Number(1))),
+            Step::Edit(0, JsonOp { way: vec![0, 0], write: None }),
+            Step::Meet { from: 1, to: 0 },
+            // Only every third edit is also tried with a failure.
+            Step::Edit(1, set(&[1], JsonValue::Number(1))),
+            Step::Edit(0, JsonOp { way: vec![0, 1], write: None }),
+        ];
+        let history = History { replicas: 2, causes_first: true, steps };
+        replay_subject::<Store<Witnessed>>(&history);
+        replay_subject::<Store<Nested>>(&history);
+    }
+
     /// The specification only allows sweeps. This shows that they happen, and that it allows both outcomes.
     #[test]
     fn a_write_sweeps_what_its_mode_says() {
