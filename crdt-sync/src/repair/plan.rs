@@ -73,12 +73,20 @@ pub(super) fn choose<S: Model>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choice 
     if rank(*least) <= rank(Plan::Log) && serves_log(theirs, entries, retired_here, bitmap, view) {
         return done(Plan::Log);
     }
-    let whole = each.saturating_mul(live_len).saturating_add(rows.min(ROW_BYTES * live_common));
-    if *least == Plan::Whole || theirs.seen.is_empty() || whole <= view.config.limits.whole_bytes_max as u64 {
+    if *least == Plan::Whole || theirs.seen.is_empty() {
         return done(Plan::Whole);
     }
     // The set of live dots takes a bit per dot that both have seen, or a few bytes per run of live ones.
     let set = bitmap.min(view.state.live_runs_len() as u64 * RUN_BYTES + rows.min(ROW_BYTES * live_common));
+    let whole_max = view.config.limits.whole_bytes_max as u64;
+    let mut whole = each.saturating_mul(live_len).saturating_add(rows.min(ROW_BYTES * live_common));
+    if whole <= whole_max.max(entries + set) {
+        // The sample has missed any large values that both sides have. Such a state has few entries, so they are measured.
+        whole = whole.max(entries + view.state.restrict(&view.state.live_outside(want)).encode().len() as u64);
+    }
+    if whole <= whole_max {
+        return done(Plan::Whole);
+    }
     let cells = first as u64 * cell;
     let may_sketch = rank(*least) <= rank(Plan::Sketch) && alphabet.is_some();
     if may_sketch && is_mostly_text(common, view) {

@@ -363,3 +363,31 @@ fn a_summary_against_the_agreed_one_costs_3_bytes_for_each_replica_that_changed(
     println!("a Hello where 10 replicas of 100 changed {few} B, 60 {many} B: {each:.2} B each");
     assert!(each <= 3.2, "{each}");
 }
+
+/// The entries that differ say nothing about the size of those that both have.
+#[test]
+fn a_few_large_values_do_not_travel_again_with_small_edits() {
+    const LARGE: usize = 50_000;
+    for (small, added) in [(0, 1), (100, 1), (0, 2_000), (100, 2_000)] {
+        for editors in [&[0][..], &[1], &[0, 1]] {
+            let mut duo = Duo::new(|config| config.limits.log_bytes_max = 0);
+            duo.up();
+            duo.run(true);
+            duo.insert(0, 0..small);
+            let (now, large) = (duo.now(), String::from_iter((0..LARGE as u64 / 16).map(element)));
+            duo.replicas[0].edit(now, |set| set.insert(large)).unwrap();
+            duo.insert(0, []);
+            assert!(duo.is_equal());
+            duo.down();
+            for &here in editors {
+                // Every other one is removed, so that the set of live dots is long.
+                let first = 10_000 * (1 + here as u64);
+                duo.insert(here, first..first + added);
+                duo.remove(here, (first + 1..first + added).step_by(2));
+            }
+            let bytes = duo.contact();
+            let news = 24 * added as usize * editors.len() / 2;
+            assert!(bytes < news + LARGE / 10, "{bytes} bytes for {added} edits of {editors:?} beside {small}");
+        }
+    }
+}
