@@ -18,6 +18,7 @@ mod releases {
     mod packed;
     mod parcels;
     mod samples;
+    mod service;
     mod stores;
     mod whole;
 }

@@ -1,9 +1,10 @@
 //! A migration that a release has run does not run again.
 
-use crdt_core::{Causal, EditError, LwwRegister, Merge as _, Migration, Text};
+use crdt_core::{Causal, DotStore as _, EditError, LwwRegister, Merge as _, Migration, Migrator, Text};
 
 use super::samples::Samples;
 
+crdt_core::fields! { struct Old { name: LwwRegister<String> } }
 crdt_core::fields! { struct Note { name: LwwRegister<String>, title: Text } }
 
 const NAME: &str = "title as text";
@@ -44,5 +45,17 @@ fn a_migration_that_a_release_and_this_version_both_run_counts_once() {
         assert_eq!(both.title().to_string(), "Plan");
         both.merge(note(&samples, "after"));
         assert_eq!(migrated(both).title().to_string(), "Plan");
+    }
+}
+
+#[test]
+fn an_edit_that_a_result_has_missed_is_reported_until_it_is_dismissed() {
+    let migrator = Migrator::new(Migration::named(NAME)).reading(Old::plain_shape());
+    for samples in Samples::since_fifth() {
+        let [missed, dismissed] = ["missed", "dismissed"].map(|stage| note(&samples, stage));
+        assert_eq!(missed.title().to_string(), "Plan!");
+        assert_eq!(migrator.missed(&missed).unwrap().written.name().get().unwrap(), "Late");
+        assert_eq!(dismissed.title().to_string(), "Plan!");
+        assert!(migrator.missed(&dismissed).is_none());
     }
 }

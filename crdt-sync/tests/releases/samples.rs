@@ -30,6 +30,12 @@ impl Samples {
         releases().skip(3).map(Self::of)
     }
 
+    /// The releases with samples of expiring maps, merged fields, missed edits of migrations, and a relay's snapshot.
+    pub(super) fn since_fifth() -> impl Iterator<Item = Self> {
+        assert!(releases().count() >= 5);
+        releases().skip(4).map(Self::of)
+    }
+
     /// The release without checks in its frames, and without texts, lists, voters, feeds, engines and sequencers.
     pub(super) fn first() -> Self {
         Self::of(FIRST)

@@ -125,3 +125,21 @@ async fn the_folder_of_a_relay_is_exported_and_served_whole() {
         assert_eq!(kept.export().unwrap(), client.read_causal(Causal::encode));
     }
 }
+
+#[tokio::test]
+async fn the_snapshot_of_a_relay_opens_whole_and_takes_new_edits() {
+    for samples in Samples::since_fifth() {
+        let mut config = samples.relay();
+        config.data = samples.path("relay-snapshot");
+        let kept = config.kept().unwrap().remove(0);
+        kept.check().unwrap();
+        assert_eq!(kept.export().unwrap(), samples.bytes("snapshot.state"));
+
+        let relay = Relay::new(config).unwrap();
+        let guest = relay.document(super::common::NAME).await.unwrap();
+        guest.node().edit(|document| document.text("body").push("b")).await.unwrap();
+        relay.close().await.unwrap();
+        let stored = Causal::<Document>::decode(&kept.export().unwrap()).unwrap();
+        assert_eq!(stored.text("body").unwrap().to_string(), "a".repeat(300) + "b");
+    }
+}

@@ -1,21 +1,18 @@
-// The API only grows: today's declarations against those of each release.
+// The API only grows: today's declarations against the released ones.
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
 import { apiOf, breaks, reportOf } from "./releases/api.mjs";
-import { linesOf, read, RELEASES } from "./releases/fixtures.mjs";
+import { linesOf, read } from "./releases/fixtures.mjs";
 
 const today = apiOf(join(import.meta.dirname, ".."));
 
-for (const release of RELEASES) {
-  test(`the declarations break no program of ${release}, except as listed`, () => {
-    const isListed = existsSync(join(import.meta.dirname, "releases", release, "differences.txt"));
-    assert.deepEqual(breaks(read(release, "api.txt"), today), isListed ? linesOf(read(release, "differences.txt")).sort() : []);
-  });
-}
+test("the declarations break no program of a release, except as listed", () => {
+  assert.deepEqual(breaks(read("api.txt"), today), linesOf(read("differences.txt")).sort());
+});
 
 test("additions pass, and breaks are named", (context) => {
   const folder = mkdtempSync(join(tmpdir(), "crdt-api-"));

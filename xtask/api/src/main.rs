@@ -1,5 +1,5 @@
 //! Prints the public API of the libraries in the current folder, one fact a line. A program that compiled against one
-//! version compiles against another if no line is gone.
+//! version compiles against another if no line is gone. With `--shown`, it leaves out the items that are `#[doc(hidden)]`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -28,8 +28,9 @@ fn main() -> Fallible<()> {
     let mut doc = Command::new("cargo");
     doc.args(["doc", "--locked", "--workspace", "--all-features", "--no-deps", "--lib"]);
     doc.env("RUSTDOC", std::env::current_exe()?).env(AS_RUSTDOC, "1");
-    // What a release showed stays a promise when it is hidden later.
-    output(doc.env("RUSTDOCFLAGS", "-Zunstable-options --output-format=json --document-hidden-items"))?;
+    let only_shown = std::env::args().any(|argument| argument == "--shown");
+    let hidden_items = if only_shown { "" } else { "--document-hidden-items" };
+    output(doc.env("RUSTDOCFLAGS", format!("-Zunstable-options --output-format=json {hidden_items}")))?;
 
     let metadata = output(Command::new("cargo").args(["metadata", "--no-deps", "--format-version=1"]))?;
     let metadata: Value = serde_json::from_slice(&metadata)?;

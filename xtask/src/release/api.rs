@@ -1,41 +1,91 @@
-//! Holds the Rust API against that of each release, which `xtask/api/releases` keeps as one fact a line.
+//! Holds the Rust API against all that the releases have offered, which `xtask/api/released.txt` keeps as one fact a line.
+//!
+//! A release offers the items that its docs show, and the hidden ones that its macros expand to. What was offered once stays on the
+//! list, also if a later release hides it.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use crate::run::{self, Failure, Outcome};
 use crate::steps::Verdict;
 
-/// Fails if a line of a release is gone, unless `RELEASE.changed.txt` of that release or a later one lists it with its reason.
-/// A line with `+` there is what has replaced one, and must not go either.
+const RELEASED: &str = "xtask/api/released.txt";
+
+/// The released lines that have changed without breaking a program, each with its reason.
+const CHANGED: &str = "xtask/api/changed.txt";
+const CHANGED_HEADER: &str = "\
+# The lines of released.txt that no longer hold, although no program breaks. Write the reason as a comment, then the old line, and
+# then `+ ` and the line that replaces it. `cargo xtask release add` moves these changes into released.txt.
+";
+
+/// The files with the macros that users call. The derive expands to the first.
+const MACROS: [&str; 3] =
+    ["crdt-core/src/types/record/fields.rs", "crdt-core/src/laws/enrol/fields.rs", "crdt-core/src/laws.rs"];
+
+/// The step of `ship`.
 pub(crate) fn check() -> Result<Verdict, Failure> {
     let today = run::output(&mut lister(&run::root())?)?;
-    let (mut breaks, mut changed) = (Vec::new(), String::new());
-    for release in super::releases()?.into_iter().rev() {
-        let released = run::read(&file(&release, "txt"))?;
-        changed += &run::read(&file(&release, "changed.txt")).unwrap_or_default();
-        println!("{release}: {} lines", released.lines().count());
-        breaks.extend(gone(&released, &today, &changed).iter().map(|line| format!("{release}: {line}")));
-    }
-    if breaks.is_empty() {
-        return Ok(Verdict::Passed);
-    }
-    Err(Failure::new(format!("programs rely on these, which no longer hold:\n    {}", breaks.join("\n    "))))
+    let promised = promises_kept_by(&today)?;
+    Ok(Verdict::Covered(format!("{} lines", promised.len())))
 }
 
-pub(super) fn record(checkout: &Path, release: &str) -> Outcome {
-    run::write(&file(release, "txt"), &run::output(lister(checkout)?.env_remove("CARGO_TARGET_DIR"))?)
+/// Adds what a release offers to the list.
+pub(super) fn record(checkout: &Path, _release: &str) -> Outcome {
+    let all = run::output(lister(checkout)?.env_remove("CARGO_TARGET_DIR"))?;
+    let shown = run::output(lister(checkout)?.env_remove("CARGO_TARGET_DIR").arg("--shown"))?;
+    let shown: BTreeSet<&str> = shown.lines().collect();
+    let macros = MACROS.iter().map(|file| run::read(&checkout.join(file))).collect::<Result<String, _>>()?;
+    let macro_words = words_in_code(&macros);
+
+    let mut promised = promises_kept_by(&all)?;
+    let offered = all.lines().filter(|line| shown.contains(line) || is_named_by(line, &macro_words));
+    promised.extend(offered.map(String::from));
+
+    run::write(&run::root().join(RELEASED), &String::from_iter(promised.iter().map(|line| format!("{line}\n"))))?;
+    run::write(&run::root().join(CHANGED), CHANGED_HEADER)
 }
 
-fn gone<'a>(released: &'a str, today: &str, changed: &'a str) -> Vec<&'a str> {
-    let kept: BTreeSet<&str> = today.lines().chain(changed.lines()).collect();
+/// Returns all promised lines. Fails if this API lacks one of them.
+fn promises_kept_by(api: &str) -> Result<BTreeSet<String>, Failure> {
+    let released = run::read(&run::root().join(RELEASED))?;
+    let changed = run::read(&run::root().join(CHANGED))?;
+    let promised = promises(&released, &changed);
+
+    let api: BTreeSet<&str> = api.lines().collect();
+    let gone = Vec::from_iter(promised.difference(&api).copied());
+    if !gone.is_empty() {
+        return Err(Failure::new(format!(
+            "programs rely on these, which no longer hold:\n    {}",
+            gone.join("\n    ")
+        )));
+    }
+    Ok(promised.into_iter().map(String::from).collect())
+}
+
+/// Applies the listed changes to the released lines.
+fn promises<'a>(released: &'a str, changed: &'a str) -> BTreeSet<&'a str> {
+    let excused: BTreeSet<&str> = changed.lines().collect();
     let replacements = changed.lines().filter_map(|line| line.strip_prefix("+ "));
-    released.lines().chain(replacements).filter(|line| !kept.contains(line)).collect()
+    released.lines().filter(|line| !excused.contains(line)).chain(replacements).collect()
 }
 
-fn file(release: &str, extension: &str) -> PathBuf {
-    run::root().join(format!("xtask/api/releases/{release}.{extension}"))
+fn is_word_letter(letter: char) -> bool {
+    letter.is_alphanumeric() || letter == '_'
+}
+
+fn words_in_code(source: &str) -> BTreeSet<&str> {
+    let code = source.lines().filter(|line| !line.trim_start().starts_with("//"));
+    code.flat_map(|line| line.split(|letter| !is_word_letter(letter))).collect()
+}
+
+/// Whether each part of the path of a line's item is among the words. That may keep an item too many, but never one too few.
+fn is_named_by(line: &str, words: &BTreeSet<&str>) -> bool {
+    let Some((_, rest)) = line.split_once("crdt_core::") else { return false };
+    // A part may have parameters, as in `Columns<'s>::new`, and the last one a signature.
+    let path = rest.split(['(', ' ']).next().unwrap_or_default();
+    path.split("::")
+        .all(|part| part.split(|letter| !is_word_letter(letter)).next().is_some_and(|name| words.contains(name)))
 }
 
 /// The program that prints the API of a checkout.
@@ -51,8 +101,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_line_that_is_gone_without_a_reason_is_a_break() {
-        assert_eq!(gone("fn a()\nfn b()\nfn c()", "fn a()\nfn b(u8)\nfn d()", "# why\nfn c()"), ["fn b()"]);
-        assert_eq!(gone("fn c()", "", "fn c()\n+ fn c<T>()"), ["fn c<T>()"]);
+    fn a_listed_change_puts_the_new_line_in_place_of_the_released_one() {
+        let promised = promises("fn a()\nfn b()\nfn c()", "# why\nfn b()\n+ fn b<T>()\n# why\nfn c()");
+        assert_eq!(promised, BTreeSet::from(["fn a()", "fn b<T>()"]));
+    }
+
+    #[test]
+    fn a_hidden_item_is_offered_if_the_code_of_a_macro_names_it() {
+        let words = words_in_code("// It needs no Columns::len.\nlet columns = $crate::record::Columns::new();");
+        assert!(is_named_by("pub fn crdt_core::record::Columns<'s>::new(usize) -> Self", &words));
+        assert!(!is_named_by("pub fn crdt_core::record::Columns<'s>::len(&self) -> usize", &words));
     }
 }

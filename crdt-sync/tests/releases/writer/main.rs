@@ -14,6 +14,7 @@ mod nodes;
 mod notebook;
 mod packed;
 mod replicas;
+mod service;
 mod whole;
 
 use std::fs;
@@ -31,10 +32,13 @@ async fn main() {
     replicas::write();
     notebook::write();
     whole::write();
+    service::write();
     migrations::write();
+    migrations::write_with_missed_edits();
     packed::write();
     settings(checkout);
     relay().await;
+    relay_with_snapshot().await;
     nodes::write().await;
     documents::write().await;
     // The release's own tests prove that it writes these: a frame of every kind.
@@ -59,6 +63,18 @@ async fn relay() {
     let relay = Relay::new(RelayConfig::parse("data = 'relay'").unwrap()).unwrap();
     let guest = relay.document(common::NAME).await.unwrap();
     guest.node().import(&fs::read("whole.parcel").unwrap()).unwrap().await.unwrap();
+    relay.close().await.unwrap();
+}
+
+/// A relay that closes a document after so many keystrokes replaces them by a snapshot.
+async fn relay_with_snapshot() {
+    let relay = Relay::new(RelayConfig::parse("data = 'relay-snapshot'").unwrap()).unwrap();
+    let guest = relay.document(common::NAME).await.unwrap();
+    for _ in 0..300 {
+        guest.node().edit(|document| document.text("body").push("a")).await.unwrap();
+    }
+    save("snapshot.state", guest.node().read_causal(crdt_core::Causal::encode));
+    drop(guest);
     relay.close().await.unwrap();
 }
 

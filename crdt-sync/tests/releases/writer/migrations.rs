@@ -1,10 +1,13 @@
 //! A field that a migration has filled: by one replica, and by two whose old data differed.
 
-use crdt_core::{Causal, EditError, LwwRegister, Merge as _, Migration, Text, Timestamp, Writer};
+use crdt_core::{
+    Causal, DotStore as _, EditError, LwwRegister, Merge as _, Migration, Migrator, Text, Timestamp, Writer,
+};
 
 use crate::common::id;
 use crate::save;
 
+crdt_core::fields! { struct Old { name: LwwRegister<String> } }
 crdt_core::fields! { struct Note { name: LwwRegister<String>, title: Text } }
 
 fn migrated(mut note: Causal<Note>) -> Causal<Note> {
@@ -26,4 +29,20 @@ pub(crate) fn write() {
     let mut settled = migrated(first);
     let _ = settled.edit(&mut writer, |note| note.title().push("!"));
     save("migration.settled", settled.encode());
+}
+
+/// A result records which old edits it has seen. An old client edits afterwards, and a user dismisses the notice.
+pub(crate) fn write_with_missed_edits() {
+    let migrator = Migrator::new(Migration::named("title as text")).reading(Old::plain_shape()).at(1_000);
+    let mut note = Causal::<Note>::new();
+    let mut old_client = Writer::new(id(1));
+    let _ = note.edit(&mut old_client, |note| note.name().write(Timestamp::new(1, 0), "Plan"));
+    note.merge(migrator.run(&note, |new| Ok::<_, EditError>(new.title().push("Plan"))).unwrap());
+
+    let _ = note.edit(&mut Writer::new(id(2)), |note| note.title().push("!"));
+    let _ = note.edit(&mut old_client, |note| note.name().write(Timestamp::new(2, 0), "Late"));
+    save("migration.missed", note.encode());
+
+    note.merge(migrator.dismiss(&note));
+    save("migration.dismissed", note.encode());
 }

@@ -1,4 +1,5 @@
 // `node record.mjs CHECKOUT RELEASE` lets the built package of a checkout write the fixtures of a release.
+import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,9 +8,9 @@ import { gzipSync } from "node:zlib";
 import { startVoters } from "../browser/relay.mjs";
 import { startBrowser, startSite } from "../browser/site.mjs";
 import { until } from "../wait.mjs";
-import { apiOf, reportOf } from "./api.mjs";
+import { apiOf, breaks, reportOf } from "./api.mjs";
 import { loadCheckout } from "./checkout.mjs";
-import { PROGRAMS } from "./fixtures.mjs";
+import { linesOf, PROGRAMS, read } from "./fixtures.mjs";
 import { fillLibrary, readLibrary } from "./library.mjs";
 import { openNew, openOld, runMigration } from "./migration.mjs";
 import { filesOf, recordRelay } from "./relay.mjs";
@@ -17,11 +18,16 @@ import { dataOf, documentId, editAll, fill, schemaOf } from "./sample.mjs";
 
 const [checkout, release] = process.argv.slice(2);
 const target = join(import.meta.dirname, release);
-if (existsSync(join(target, "api.txt"))) {
+if (existsSync(target)) {
   console.log(`${release} is recorded already, and its fixtures never change`);
   process.exit();
 }
 const crdt = await loadCheckout(checkout);
+
+// The API of this release replaces the list, so it has to keep all that earlier releases have offered.
+const api = apiOf(crdt.folder);
+assert.deepEqual(breaks(read("api.txt"), api), linesOf(read("differences.txt")).sort());
+
 const options = { schema: schemaOf(crdt.t), documentId };
 const base64 = (bytes) => Buffer.from(bytes).toString("base64");
 
@@ -148,6 +154,9 @@ save("indexeddb", await recordDatabase(whole));
 const pack = (name, value) => writeFileSync(join(folder, `${name}.json.gz`), gzipSync(JSON.stringify(value)));
 pack("library", { files: await recordLibraryInFiles(), indexedDb: await recordLibraryInPage() });
 pack("relay", await recordRelay(crdt));
-writeFileSync(join(folder, "api.txt"), reportOf(apiOf(crdt.folder)));
 cpSync(folder, target, { recursive: true });
 rmSync(folder, { recursive: true });
+
+const [heading] = read("differences.txt").split("\n");
+writeFileSync(join(import.meta.dirname, "api.txt"), reportOf(api));
+writeFileSync(join(import.meta.dirname, "differences.txt"), `${heading}\n`);
