@@ -69,6 +69,7 @@
 //! whole states can leave replicas different; see [`Causal::equivocations`].
 //!
 //! The crate reads no clock and does no I/O. It draws random numbers only in [`ReplicaId::random`].
+#![cfg_attr(docsrs, feature(doc_cfg))]
 #![no_std]
 #![forbid(unsafe_code)]
 

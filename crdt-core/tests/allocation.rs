@@ -55,6 +55,7 @@ fn crowd_under_a_key(key: usize, dots: usize) -> Vec<u8> {
 const SEEN: [u8; 6] = [1, 0, 0xff, 0xff, 0x7f, 0];
 
 #[test]
+#[ignore = "slow"]
 fn memory_is_bounded_by_the_length_of_the_input() {
     const LONG: usize = 20_000;
     let crowd = [0x0f; LONG];

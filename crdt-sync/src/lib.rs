@@ -27,9 +27,11 @@
 //!
 //! | you build | use | feature |
 //! |---|---|---|
-//! | an application whose users have documents | `Documents` of the `prelude`; `docs/guides/rust/documents.md` is its guide | `documents` |
-//! | servers or devices that sync with each other | `drive::Node`; see the `README.md` in this crate's folder | `drive`, `redb` |
-//! | the server for both, and for browsers | the program `crdt-relay` | `relay` |
+//! | an application whose users have documents | [`Documents`] of the `prelude`; `docs/guides/rust/documents.md` is its guide | `documents` |
+//! | servers or devices that sync with each other | [`Node`]; see the `README.md` in this crate's folder | `drive`, `redb` |
+//! | the server for both, and for browsers | the program `crdt-relay`, or a [`Relay`] in your own | `relay` |
+//!
+//! No feature is on by default, and these docs show only the items of those that are on. `cargo doc --all-features` shows all.
 //!
 //! To use your own disk, clock or network, drive a [`Replica`] [as below](#without-io): pass in one input, handle all outputs, then
 //! sleep until [`Replica::poll_timeout`]. To use your own store with a `Node`, implement [`Storage`]. To test your own
@@ -124,6 +126,14 @@
 //! If a frame is lost, a repair (anti-entropy) delivers its edits: two replicas compare what they have and exchange
 //! only what differs, whatever the size of the state. Without a link, replicas exchange parcels, for example as files:
 //! [`Replica::export`], [`Replica::import`]. `PROTOCOL.md` in this crate's folder specifies every byte.
+//!
+#![cfg_attr(feature = "documents", doc = "[`Documents`]: drive::documents::Documents")]
+#![cfg_attr(not(feature = "documents"), doc = "[`Documents`]: #where-to-begin")]
+#![cfg_attr(feature = "drive", doc = "[`Node`]: drive::Node")]
+#![cfg_attr(not(feature = "drive"), doc = "[`Node`]: #where-to-begin")]
+#![cfg_attr(feature = "relay", doc = "[`Relay`]: relay::Relay")]
+#![cfg_attr(not(feature = "relay"), doc = "[`Relay`]: #where-to-begin")]
+#![cfg_attr(docsrs, feature(doc_cfg))]
 #![forbid(unsafe_code)]
 
 /// Whether a fault is switched on that a test wants to see caught; never in a build without the simulator.

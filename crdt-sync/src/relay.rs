@@ -1,4 +1,4 @@
-//! A server for many documents, for browsers and other replicas.
+//! A server for many documents, for browsers and other replicas (feature `relay`).
 //!
 //! Each document is a replica of its own, in one shared store. The relay needs no knowledge of the application's types:
 //! it holds every document as a [`Document`](crdt_core::Document). It stores, acknowledges and forwards edits like any other replica, and
@@ -112,7 +112,7 @@ const TIDY_EVERY: Duration = Duration::from_secs(1);
 /// How long all clients together have to hear that the relay shuts down.
 const SHUTDOWN_WITHIN: Duration = Duration::from_secs(5);
 
-/// A server for many documents; see the [module documentation](self).
+/// A server for many documents (feature `relay`); see the [module documentation](self).
 pub struct Relay {
     documents: Arc<Documents>,
     cluster: Arc<Cluster>,

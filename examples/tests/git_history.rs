@@ -71,6 +71,7 @@ fn assert_merges(report: &Report, merges: usize, already_equal: usize, conflicte
 }
 
 #[test]
+#[ignore = "needs git"]
 fn a_line_is_one_replica_and_merges_nothing() {
     let mut drawing = Drawing::begin();
     let first = drawing.commit(&[], "a=1 b=1");
@@ -82,6 +83,7 @@ fn a_line_is_one_replica_and_merges_nothing() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn branches_that_touch_different_paths_merge_by_themselves() {
     let mut drawing = Drawing::begin();
     let base = drawing.commit(&[], "a=1 b=1 c=1");
@@ -95,6 +97,7 @@ fn branches_that_touch_different_paths_merge_by_themselves() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn a_path_written_on_both_sides_is_a_conflict_which_the_merge_commit_settles() {
     let mut drawing = Drawing::begin();
     let base = drawing.commit(&[], "a=1 b=1 c=1");
@@ -106,6 +109,7 @@ fn a_path_written_on_both_sides_is_a_conflict_which_the_merge_commit_settles() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn the_same_content_written_on_both_sides_is_no_conflict() {
     let mut drawing = Drawing::begin();
     let base = drawing.commit(&[], "a=1");
@@ -118,6 +122,7 @@ fn the_same_content_written_on_both_sides_is_no_conflict() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn a_path_removed_on_one_side_and_written_on_the_other_stays_until_the_merge_commit_removes_it() {
     // Adding wins, so the view has the written blob, alone: nothing is in conflict. If people had kept the file…
     let draw = |merged: &str| {
@@ -134,6 +139,7 @@ fn a_path_removed_on_one_side_and_written_on_the_other_stays_until_the_merge_com
 }
 
 #[test]
+#[ignore = "needs git"]
 fn a_change_slipped_into_a_merge_is_an_edit_without_a_conflict() {
     let mut drawing = Drawing::begin();
     let base = drawing.commit(&[], "a=1 b=1 c=1");
@@ -145,6 +151,7 @@ fn a_change_slipped_into_a_merge_is_an_edit_without_a_conflict() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn criss_cross_merges_are_each_settled_and_then_meet() {
     let mut drawing = Drawing::begin();
     let base = drawing.commit(&[], "a=1 b=1 c=1");
@@ -161,6 +168,7 @@ fn criss_cross_merges_are_each_settled_and_then_meet() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn criss_cross_merges_that_agree_merge_again_by_themselves() {
     let mut drawing = Drawing::begin();
     let base = drawing.commit(&[], "a=1 b=1");
@@ -173,6 +181,7 @@ fn criss_cross_merges_that_agree_merge_again_by_themselves() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn what_both_sides_hold_may_vanish_when_each_has_removed_the_others_copy() {
     // Two roots write the same x. Each side gives up its own copy before it takes in the other's, so both end with
     // an x; and each has seen the other's be removed. Merged, nothing is left, although both trees have it. The commit
@@ -191,6 +200,7 @@ fn what_both_sides_hold_may_vanish_when_each_has_removed_the_others_copy() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn an_octopus_merge_takes_in_all_its_branches_at_once() {
     let mut drawing = Drawing::begin();
     let base = drawing.commit(&[], "a=1 b=1 c=1 d=1");
@@ -205,6 +215,7 @@ fn an_octopus_merge_takes_in_all_its_branches_at_once() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn several_roots_meet_as_replicas_that_never_knew_of_each_other() {
     let mut drawing = Drawing::begin();
     let one = drawing.commit(&[], "a=1 shared=one");
@@ -219,6 +230,7 @@ fn several_roots_meet_as_replicas_that_never_knew_of_each_other() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn a_rename_is_a_path_that_goes_and_a_path_that_comes() {
     let mut drawing = Drawing::begin();
     let base = drawing.commit(&[], "old=text other=1");
@@ -231,6 +243,7 @@ fn a_rename_is_a_path_that_goes_and_a_path_that_comes() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn submodules_are_blobs_like_any_other() {
     let pin = |number: u64| format!("{number:040x}");
     let (first, second, third) = (pin(1), pin(2), pin(3));
@@ -245,6 +258,7 @@ fn submodules_are_blobs_like_any_other() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn commits_that_leave_the_tree_or_its_blobs_alone_edit_without_a_delta() {
     let mut drawing = Drawing::begin();
     let first = drawing.commit(&[], "");
@@ -258,6 +272,7 @@ fn commits_that_leave_the_tree_or_its_blobs_alone_edit_without_a_delta() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn a_history_of_nothing_but_empty_commits_replays() {
     let mut drawing = Drawing::begin();
     let root = drawing.commit(&[], "");
@@ -269,6 +284,7 @@ fn a_history_of_nothing_but_empty_commits_replays() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn a_path_may_be_any_bytes_that_git_allows() {
     let odd: [&[u8]; 5] =
         [b"not utf-8: \xff\xfe", b"tab\there", b"double\"quote", b"new line is \xe2\x8f\x8e", b" blank "];
@@ -284,6 +300,7 @@ fn a_path_may_be_any_bytes_that_git_allows() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn a_file_that_becomes_a_folder_goes_as_one_path_and_comes_as_others() {
     let mut drawing = Drawing::begin();
     let base = drawing.commit(&[], "a=1");
@@ -297,6 +314,7 @@ fn a_file_that_becomes_a_folder_goes_as_one_path_and_comes_as_others() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn with_all_refs_every_head_is_merged_and_the_view_is_that_at_head() {
     let mut drawing = Drawing::begin();
     let base = drawing.commit(&[], "a=1 b=1");
@@ -318,6 +336,7 @@ fn with_all_refs_every_head_is_merged_and_the_view_is_that_at_head() {
 }
 
 #[test]
+#[ignore = "very slow"]
 fn the_same_history_gives_the_same_figures_every_time() {
     let made = generate(Outline { commits: 400, paths: 60, seed: 9 }, &mut Progress::silent()).unwrap();
     let figures = || Report { seconds: 0.0, peak_memory_bytes: None, ..replay(&made, &Selection::default()) };
@@ -325,6 +344,7 @@ fn the_same_history_gives_the_same_figures_every_time() {
 }
 
 #[test]
+#[ignore = "very slow"]
 fn made_up_histories_converge_and_meet_every_situation() {
     let mut seen = BTreeSet::new();
     for seed in 1..=4 {
@@ -394,6 +414,7 @@ fn merges_by_definition(sketched: &Sketched) -> [usize; 4] {
 }
 
 #[test]
+#[ignore = "very slow"]
 fn what_merges_come_to_follows_from_the_commit_graph_alone() {
     for seed in 11..=13 {
         let made = generate(Outline { commits: 250, paths: 40, seed }, &mut Progress::silent()).unwrap();
@@ -416,6 +437,7 @@ fn git(place: &Path, arguments: &[&str]) -> io::Result<Output> {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn what_is_no_repository_is_said_to_be_none() {
     let folder = Scratch::new("no-repository").unwrap();
     let here = folder.path();
@@ -428,6 +450,7 @@ fn what_is_no_repository_is_said_to_be_none() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn a_shallow_clone_is_refused() {
     let mut drawing = Drawing::begin();
     let first = drawing.commit(&[], "a=1");
@@ -442,6 +465,7 @@ fn a_shallow_clone_is_refused() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn a_work_tree_and_a_folder_in_it_are_as_good_as_a_bare_repository() {
     let mut drawing = Drawing::begin();
     let only = drawing.commit(&[], "folder/a=1");
@@ -458,6 +482,7 @@ fn a_work_tree_and_a_folder_in_it_are_as_good_as_a_bare_repository() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn a_name_that_means_nothing_is_repeated_in_the_error() {
     let mut drawing = Drawing::begin();
     let only = drawing.commit(&[], "a=1");
@@ -469,6 +494,7 @@ fn a_name_that_means_nothing_is_repeated_in_the_error() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn a_repository_without_commits_and_a_head_without_any_are_told_apart() {
     let empty = Drawing::begin().finish(&[]);
     let place = empty.path().to_owned();
@@ -496,6 +522,7 @@ fn text(bytes: &[u8]) -> String {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn the_program_prints_one_json_object() {
     let ran = git_history(&["--generated=300", "--json"]);
     assert!(ran.status.success(), "{}", text(&ran.stderr));
@@ -512,6 +539,7 @@ fn the_program_prints_one_json_object() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn the_program_prints_a_report_for_people() {
     let ran = git_history(&["--generated=300"]);
     assert!(ran.status.success());
@@ -520,6 +548,7 @@ fn the_program_prints_a_report_for_people() {
 }
 
 #[test]
+#[ignore = "needs git"]
 fn the_program_says_in_one_line_what_is_wrong_and_ends_with_2() {
     let folder = Scratch::new("nothing-to-replay").unwrap();
     let here = folder.path().to_str().unwrap();
@@ -545,6 +574,7 @@ fn the_program_says_in_one_line_what_is_wrong_and_ends_with_2() {
 // --- Real histories ------------------------------------------------------------------------------------------------
 
 #[test]
+#[ignore = "needs git's history"]
 fn the_history_of_this_repository_replays() {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     let report = run(&Repository::open(here).unwrap(), &Selection::default(), &mut Progress::silent()).unwrap();

@@ -1,6 +1,6 @@
 //! Finds the libraries and test programs that a cargo command has built.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 use serde_json::Value;
@@ -9,6 +9,40 @@ use crate::run::{self, Failure};
 
 /// Cargo's messages of the kind `compiler-artifact`.
 pub(crate) struct Artifacts(Vec<Value>);
+
+pub(crate) struct TestProgram {
+    /// As nextest names it, such as `crdt-core` for unit tests, or `crdt-core::behaviour`.
+    pub(crate) name: String,
+    pub(crate) file: PathBuf,
+}
+
+impl TestProgram {
+    /// Returns the names of the tests that these options select.
+    pub(crate) fn list(&self, options: &[&str]) -> Result<Vec<String>, Failure> {
+        let list = run::output(Command::new(&self.file).arg("--list").args(options))?;
+        Ok(list.lines().filter_map(|line| line.strip_suffix(": test")).map(String::from).collect())
+    }
+
+    fn of(artifact: &Value) -> Option<Self> {
+        let package = package_name(artifact["package_id"].as_str()?)?;
+        let target = artifact["target"]["name"].as_str()?;
+        let name = match artifact["target"]["kind"][0].as_str()? {
+            "test" => format!("{package}::{target}"),
+            kind @ ("bin" | "example" | "bench") => format!("{package}::{kind}/{target}"),
+            _ => package.to_owned(),
+        };
+        Some(Self { name, file: artifact["executable"].as_str()?.into() })
+    }
+}
+
+/// The id of a package ends with `FOLDER#NAME@VERSION`, or with `FOLDER#VERSION` if the folder has the package's name.
+fn package_name(id: &str) -> Option<&str> {
+    let (url, fragment) = id.rsplit_once('#')?;
+    match fragment.split_once('@') {
+        Some((name, _)) => Some(name),
+        None => url.rsplit('/').next(),
+    }
+}
 
 impl Artifacts {
     /// Runs a build, which shows no progress. So it should be done already.
@@ -31,18 +65,13 @@ impl Artifacts {
         }
     }
 
-    /// The test program of the package in `folder`. The target is `lib`, or a name in `tests/`.
-    pub(crate) fn test_program(&self, folder: &str, target: &str) -> Option<PathBuf> {
-        let artifact = self.0.iter().find(|artifact| {
-            let manifest = Path::new(artifact["manifest_path"].as_str().unwrap_or_default());
-            let is_target = match artifact["target"]["kind"][0].as_str() {
-                Some("test") => artifact["target"]["name"] == target,
-                Some("bin" | "example" | "bench") => false,
-                _ => target == "lib",
-            };
-            is_target && artifact["profile"]["test"] == true && manifest.ends_with(format!("{folder}/Cargo.toml"))
-        })?;
-        artifact["executable"].as_str().map(PathBuf::from)
+    pub(crate) fn test_programs(&self) -> impl Iterator<Item = TestProgram> {
+        self.0.iter().filter(|artifact| artifact["profile"]["test"] == true).filter_map(TestProgram::of)
+    }
+
+    /// Finds a test program by its [name](TestProgram::name).
+    pub(crate) fn test_program(&self, name: &str) -> Option<TestProgram> {
+        self.test_programs().find(|program| program.name == name)
     }
 }
 
@@ -55,15 +84,20 @@ mod tests {
         let messages = [("lib", "core", false, "a.rlib"), ("lib", "core", true, "b"), ("test", "laws", true, "c")].map(
             |(kind, name, test, file)| {
                 serde_json::json!({
-                    "reason": "compiler-artifact", "manifest_path": "/tree/core/Cargo.toml", "profile": { "test": test },
+                    "reason": "compiler-artifact", "package_id": "path+file:///tree/core#0.1.0", "profile": { "test": test },
                     "target": { "kind": [kind], "name": name }, "filenames": [file], "executable": test.then_some(file),
                 })
                 .to_string()
             },
         );
         let artifacts = Artifacts::parse(&messages.join("\n"));
-        assert_eq!(artifacts.library("core").unwrap(), Path::new("a.rlib"));
-        let found = [("core", "lib"), ("core", "laws"), ("sync", "laws")].map(|(a, b)| artifacts.test_program(a, b));
-        assert_eq!(found, [Some("b".into()), Some("c".into()), None]);
+        assert_eq!(artifacts.library("core").unwrap(), PathBuf::from("a.rlib"));
+        let file_of = |name| artifacts.test_program(name).map(|program| program.file);
+        assert_eq!(["core", "core::laws", "sync::laws"].map(file_of), [Some("b".into()), Some("c".into()), None]);
+    }
+
+    #[test]
+    fn a_package_may_have_another_name_than_its_folder() {
+        assert_eq!(package_name("path+file:///tree/examples#crdt-examples@0.1.0"), Some("crdt-examples"));
     }
 }

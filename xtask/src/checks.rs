@@ -1,11 +1,12 @@
 //! The steps of `test` and `ship`, in the order in which they start.
 
+use crate::ignored::{self, Runner};
 use crate::nextest::{Profile, Tests};
 use crate::programs::{self, PROGRAMS, Programs, TESTS};
 use crate::steps::{Checked, Step, Verdict, passed};
 use crate::web::{self, BUILDS, WASM};
 use crate::{
-    builds, counts, dist, engine, figures, lints, manual, mutants, new_user, page, release, run, scripts, site,
+    builds, cargo_test, counts, dist, engine, figures, lints, manual, mutants, new_user, page, release, scripts, site,
     third_party, wasm, workspace,
 };
 
@@ -13,7 +14,7 @@ use crate::{
 pub(crate) enum Scope {
     /// The checks for each change, on a quick build of the wasm.
     Test,
-    /// What users get, and the tests that are too slow for each change.
+    /// What users get, and the tests that need servers.
     Ship,
     /// What CI runs: the steps of both except the site, on the optimised wasm alone.
     All,
@@ -39,14 +40,14 @@ pub(crate) fn steps(scope: Scope) -> Vec<Step> {
         (EACH, programs::tests_step()),
         (EACH, programs::programs_step()),
         (TEST, Step::new("faults apply", 5, mutants::check_list).needs(&[TESTS])),
+        (TEST, Step::new("reasons of ignored tests", 5, ignored::check).needs(&[TESTS])),
         (TEST, Step::new("storm", 90, storm).needs(&[TESTS]).beside()),
-        (TEST, Step::new("doctests", 45, doctests).needs(&[TESTS])),
         (TEST, Step::new("new user: programs", 45, new_user::run_programs).needs(&[TESTS])),
         (TEST, Step::new("new user: own type", 30, new_user::own_type::run_samples).needs(&[TESTS])),
         (TEST, Step::new("new user: compiled once", 20, new_user::compiled_once).needs(&[TESTS])),
         (TEST, Step::new("new user: misuse", 10, new_user::misuse).needs(&[TESTS])),
-        (TEST, Step::new("tests", 180, || passed(Tests::of(Profile::Test)?.oversubscribed().run())).needs(&[TESTS])),
-        (SHIP, Step::new("slow tests", 360, || passed(Tests::of(Profile::Ship)?.run())).needs(&[TESTS])),
+        (TEST, Step::new("tests and doctests", 240, cargo_test::with_all_cases).needs(&[TESTS])),
+        (EACH, Step::new("slow tests", 420, slow_tests).needs(&[TESTS])),
         (SHIP, Step::new("systemd unit", 5, engine::systemd).needs(&[TESTS])),
         (SHIP, Step::new("engine: nats", 45, engine::nats).needs(&[TESTS])),
         (SHIP, Step::new("engine: sequencers", 90, engine::sequencers).needs(&[TESTS])),
@@ -75,10 +76,9 @@ pub(crate) fn steps(scope: Scope) -> Vec<Step> {
     table.into_iter().filter(|(scopes, _)| scopes.contains(&scope)).map(|(_, step)| step).collect()
 }
 
-/// nextest does not run them.
-fn doctests() -> Checked {
-    let mut command = programs::cargo(&["test", "--doc", "--no-fail-fast", "--quiet"]);
-    passed(run::run(command.envs(crate::nextest::COUNTS)))
+/// The tests that plain `cargo test` ignores for their time, or as they need valgrind, git or Python.
+fn slow_tests() -> Checked {
+    passed(Tests::ignored(Profile::Ship, Runner::SlowTests)?.run())
 }
 
 /// A short storm over real processes. A busy machine makes it longer, and does not make it fail.
@@ -86,7 +86,7 @@ fn storm() -> Checked {
     if !cfg!(target_os = "linux") {
         return Ok(Verdict::Skipped("the storm needs Linux".into()));
     }
-    passed(Tests::named(Profile::Ship, "binary(storm)", &["servers_keep_their_promises"]).ignored().verbose().run())
+    passed(Tests::ignored(Profile::Ship, Runner::Storm)?.verbose().run())
 }
 
 fn oldest_compiler() -> Checked {

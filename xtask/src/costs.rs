@@ -31,7 +31,7 @@ fn count() -> Checked {
     for (program, tests) in TESTS {
         let mut command = programs::cargo(&["test", "--test", program]);
         command.args(["--config", &format!("target.'cfg(unix)'.runner={runner:?}")]).env("STEPS_FILES", &files);
-        run::run(command.args(["--", "--nocapture", "--test-threads=1"]).args(tests))?;
+        run::run(command.args(["--", "--include-ignored", "--nocapture", "--test-threads=1"]).args(tests))?;
     }
     count_growth()
 }

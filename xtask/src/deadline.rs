@@ -58,6 +58,7 @@ mod tests {
 
     /// The output ends only when the grandchild, which shares the pipe, is gone too.
     #[test]
+    #[ignore = "needs pgrep"]
     fn a_process_and_its_descendants_are_killed_at_the_earliest_deadline() {
         let start = Instant::now();
         let sleep = || run::output(Command::new("sh").args(["-c", "(sleep 100; true) & sleep 100"]));

@@ -83,6 +83,18 @@ pub(crate) fn packages() -> Result<Verdict, Failure> {
     Ok(Verdict::Passed)
 }
 
+/// Builds each crate from its package, and goes through all of publishing but the upload.
+pub(crate) fn dry_runs() -> Result<Verdict, Failure> {
+    let options = ["--locked", "--allow-dirty"];
+    let packages = CRATES.map(|name| format!("--package={name}"));
+    // The name of crdt-sync is taken on crates.io, so that crate is only packed.
+    let published = packages.iter().filter(|package| !package.ends_with("crdt-sync"));
+    run::run(run::cargo(["publish", "--dry-run"]).args(options).args(published))?;
+    run::run(run::cargo(["package"]).args(options).args(&packages))?;
+    run::run(wasm::npm(&wasm::package()).args(["publish", "--dry-run"]))?;
+    Ok(Verdict::Passed)
+}
+
 /// Installs everything outside the checkout, from `dist` and from the last commit, and uses it.
 pub(crate) fn install() -> Result<Verdict, Failure> {
     build()?;

@@ -2,6 +2,7 @@
 //! temporary folder.
 
 use crate::checks::{Scope, steps};
+use crate::ignored::Runner;
 use crate::nextest::{Profile, Tests};
 use crate::run::{Failure, Outcome};
 use crate::steps::{Checked, Verdict, passed, select};
@@ -17,24 +18,23 @@ pub(crate) fn engine(arguments: &[String]) -> Outcome {
 }
 
 pub(crate) fn nats() -> Checked {
-    tests("engine::", &["nats-server"])
+    tests(Runner::Nats, &["nats-server"])
 }
 
 pub(crate) fn sequencers() -> Checked {
-    tests("sequencers::", &["etcd", "initdb"])
+    tests(Runner::Sequencers, &["etcd", "initdb"])
 }
 
 pub(crate) fn systemd() -> Checked {
-    tests("systemd_takes", &["systemd-analyze"])
+    tests(Runner::Systemd, &["systemd-analyze"])
 }
 
-/// Runs the ignored tests with this word in their names. `test` has run those that need no other program.
-fn tests(word: &'static str, programs: &[&str]) -> Checked {
+/// Runs the ignored tests that need these programs.
+fn tests(runner: Runner, programs: &[&str]) -> Checked {
     if let Some(missing) = missing(programs) {
         return Ok(Verdict::Skipped(missing));
     }
-    let among = "(binary(drive) | binary(storm) | binary(market)) and not test(side_by_side)";
-    passed(Tests::named(Profile::Ship, among, &[word]).ignored().run())
+    passed(Tests::ignored(Profile::Ship, runner)?.run())
 }
 
 pub(crate) fn missing(programs: &[&str]) -> Option<String> {

@@ -1,5 +1,5 @@
 //! `cargo xtask fuzz [target] [--seconds N]`: libFuzzer on the targets in
-//! `fuzz/targets`, starting from the committed seeds. What it learns stays in
+//! `fuzz/fuzz_targets`, starting from the committed seeds. What it learns stays in
 //! `fuzz/corpus`, outside version control.
 
 use crate::run::{self, Failure, Outcome};
@@ -8,8 +8,8 @@ use crate::tools;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-/// The folder of the package that links libFuzzer, outside the workspace.
-pub(crate) const TARGETS: &str = "fuzz/targets";
+/// The folder of the package that links libFuzzer, outside the workspace. cargo-fuzz looks for it under this name.
+pub(crate) const PACKAGE: &str = "fuzz";
 
 const SECONDS: u64 = 60;
 
@@ -64,14 +64,14 @@ fn run_target(name: &str, seconds: u64, seed: u64) -> Outcome {
 fn cargo_fuzz(verb: &str) -> Result<Command, Failure> {
     let path = tools::CARGO_FUZZ.path().map_err(|_| Failure::new(tools::CARGO_FUZZ.missing()))?;
     // The libraries forbid unsafe code. Without a sanitizer, it tries more inputs, and needs no nightly toolchain.
-    let mut command = run::cargo(["fuzz", verb, "--fuzz-dir", TARGETS, "--sanitizer=none"]);
+    let mut command = run::cargo(["fuzz", verb, "--sanitizer=none"]);
     command.env("PATH", path);
     Ok(command)
 }
 
 /// The targets by name, in order: one per file, each with its seeds.
 fn targets() -> Result<Vec<String>, Failure> {
-    let sources = run::root().join(TARGETS);
+    let sources = run::root().join(PACKAGE).join("fuzz_targets");
     let entries = std::fs::read_dir(&sources).map_err(|error| Failure::file(&sources, &error))?;
     let mut names: Vec<String> = entries
         .filter_map(|entry| {

@@ -9,7 +9,7 @@ use crate::{fuzz, new_user};
 
 pub(crate) fn format() -> Checked {
     run::run(&mut run::cargo(["fmt", "--all", "--check"]))?;
-    for outside in ["benches", fuzz::TARGETS, "xtask/api", "xtask/counts"] {
+    for outside in ["benches", fuzz::PACKAGE, "xtask/api", "xtask/counts"] {
         run::run(&mut run::cargo(["fmt", "--check", "--manifest-path", &format!("{outside}/Cargo.toml")]))?;
     }
     // Programs of their own, so no crate's formatting reaches them.
@@ -28,7 +28,7 @@ pub(crate) fn tools() -> Checked {
         run::run(run::cargo_of_tool(tool, "clippy").args(["--", "-Dwarnings"]))?;
     }
     // Without its default feature, libFuzzer is not compiled.
-    passed(outside(fuzz::TARGETS, "--no-default-features"))
+    passed(outside(fuzz::PACKAGE, "--no-default-features"))
 }
 
 /// Lints the benches, which compiles every library that they compare with.

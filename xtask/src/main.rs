@@ -9,6 +9,7 @@
 mod artifacts;
 mod bench;
 mod builds;
+mod cargo_test;
 mod checks;
 mod costs;
 mod counts;
@@ -19,6 +20,7 @@ mod engine;
 mod figures;
 mod fuzz;
 mod history;
+mod ignored;
 mod lints;
 mod manual;
 mod mutants;
@@ -35,6 +37,7 @@ mod service;
 mod setup;
 mod site;
 mod soak;
+mod sources;
 mod steps;
 mod test;
 mod third_party;
@@ -61,8 +64,9 @@ usage: cargo xtask COMMAND
   quick [word]                   after each edit: format, lints, and the quick tests of the crate that changed;
                                  with a word, the Rust tests whose names contain it
   format                         format the TypeScript files that test checks: those that are newer than the formatter
-  test [filter]                  before each commit: one build, and all quick checks; with a filter, the steps whose name contains it
-  ship [filter]                  the optimised package, all browsers, real servers, released APIs, slow tests
+  test [filter]                  before each commit: the Rust tests with all cases, the lints, and the npm package; it installs what
+                                 it needs. With a filter, the steps whose name contains it
+  ship [filter]                  the optimised package, all browsers, real servers, released APIs
   test --ship                    what CI runs: the steps of test and ship except the site, on the optimised package alone
   engine [nats|sequencers]       the tests that need real servers: NATS, or etcd and PostgreSQL
   bench [filter]                 measure beside the peers and store the table under benches/results

@@ -7,6 +7,7 @@ use std::path::{Component, Path, PathBuf};
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 
 use crate::run::{self, Failure, Outcome};
+use crate::sources;
 use crate::steps::Verdict;
 
 const INDEX: &str = "docs/README.md";
@@ -14,22 +15,34 @@ const INDEX: &str = "docs/README.md";
 /// Relative links and their anchors resolve, the index leads to all of `docs/`, and the pages that sources name exist.
 pub(crate) fn check() -> Result<Verdict, Failure> {
     let root = run::root();
-    let files = run::output(&mut run::git(["ls-files", "--cached", "--others", "--exclude-standard", "*.md"]))?;
-    let pages = reachable(files.lines())?;
+    let (markdown, others): (Vec<_>, Vec<_>) = sources::all()?.into_iter().partition(|file| file.ends_with(".md"));
+    let pages = reachable(markdown.iter().map(String::as_str))?;
     let mut wrong = broken_links(&pages, |path| root.join(path).exists());
 
     let indexed = reachable([INDEX])?;
     let orphans = pages.keys().filter(|path| path.starts_with("docs") && !indexed.contains_key(*path));
     wrong.extend(orphans.map(|path| format!("{INDEX} does not lead to {}", path.display())));
 
-    let named = run::output(&mut run::git(["grep", "-IoE", r"docs/[a-z/-]+\.md", "--", ":!*.md"]))?;
-    let gone = named.lines().filter_map(|line| line.rsplit_once(':')).filter(|(_, page)| !root.join(page).exists());
-    wrong.extend(gone.map(|(source, page)| format!("{source}: there is no {page}")));
+    for source in others {
+        // A file that is no text names no page.
+        let text = run::read(&root.join(&source)).unwrap_or_default();
+        let gone = named_pages(&text).filter(|page| !root.join(page).exists());
+        wrong.extend(gone.map(|page| format!("{source}: there is no {page}")));
+    }
 
     if wrong.is_empty() { Ok(Verdict::Passed) } else { Err(Failure::new(wrong.join("\n"))) }
 }
 
-/// Copies the pages with their folders, so that links between them still work. Needs no git, as npm may build without it.
+/// Finds the paths of pages in the folder `docs` that a source file mentions.
+fn named_pages(source: &str) -> impl Iterator<Item = &str> {
+    source.match_indices("docs/").filter_map(|(start, _)| {
+        let rest = &source[start..];
+        let stem = rest.find(|letter| !matches!(letter, 'a'..='z' | '/' | '-'))?;
+        rest[stem..].starts_with(".md").then(|| &rest[..stem + ".md".len()])
+    })
+}
+
+/// Copies the pages with their folders, so that links between them still work.
 pub(crate) fn copy_to(folder: &Path) -> Outcome {
     reachable([INDEX])?.keys().try_for_each(|path| run::write(&folder.join(path), &run::read(&run::root().join(path))?))
 }
@@ -124,6 +137,12 @@ mod tests {
         let pages = [("guides/a.md", &*format!("# Own\n{markdown}")), ("b.md", "# 1. Why `a_b`?\n# Twice\n# Twice")];
         let pages = pages.map(|(path, text)| (PathBuf::from(path), Page::parse(text))).into();
         !broken_links(&pages, |path| path == Path::new("guides/c.rs")).is_empty()
+    }
+
+    #[test]
+    fn a_source_names_a_page_by_its_path() {
+        let source = "See `docs/internals/testing.md`, and the folder docs/guides.";
+        assert_eq!(Vec::from_iter(named_pages(source)), ["docs/internals/testing.md"]);
     }
 
     #[test]

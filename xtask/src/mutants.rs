@@ -8,7 +8,6 @@ mod switch;
 mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::process::Command;
 use std::sync::Mutex;
 use std::time::Instant;
 
@@ -86,11 +85,11 @@ pub(crate) fn check_list() -> Checked {
         let NamedTest { package, target, name } = test;
         let exists = if test.is_in_node() {
             run::read(&run::root().join(package).join("test").join(target))?.contains(name)
-        } else if let Some(program) = artifacts.test_program(package, target) {
-            if !lists.contains_key(&program) {
-                lists.insert(program.clone(), run::output(Command::new(&program).arg("--list"))?);
+        } else if let Some(program) = artifacts.test_program(&test.program()) {
+            if !lists.contains_key(&program.name) {
+                lists.insert(program.name.clone(), program.list(&[])?);
             }
-            lists[&program].lines().any(|line| line.strip_suffix(": test") == Some(name))
+            lists[&program.name].contains(name)
         } else {
             false
         };

@@ -1,23 +1,11 @@
-//! Runs Rust tests of the one build with cargo-nextest. `.config/nextest.toml` has their budgets, and says which tests belong to
-//! `ship` and to `soak`.
+//! Runs chosen Rust tests of the one build with cargo-nextest, which gives each test a process and a deadline.
+//! `.config/nextest.toml` has the deadlines.
 
 use std::process::Command;
 
+use crate::ignored::{self, Runner};
 use crate::run::{self, Failure, Outcome};
 use crate::{programs, times};
-
-const CONFIG: &str = ".config/nextest.toml";
-
-/// How many cases the suites try, unless a step asks for more.
-pub(crate) const COUNTS: [(&str, &str); 7] = [
-    ("CODEC_STATES", "1500"),
-    ("CODEC_STRING_LENGTH", "5"),
-    ("COST_ENTRIES", "4000"),
-    ("LAWS_HISTORIES", "300"),
-    ("LAWS_FRESH", "0"),
-    ("LAWS_CONFIGURATIONS", "300"),
-    ("SHORT", "1"),
-];
 
 /// A profile of the configuration.
 #[derive(Clone, Copy)]
@@ -41,50 +29,38 @@ impl Profile {
 pub(crate) struct Tests {
     command: Command,
     profile: Profile,
-    /// Words that must each be in the name of a test that ran, so that a renamed test does not drop out unnoticed.
-    words: Vec<&'static str>,
+    /// Words that must each be in the name of a test that ran, so that no test drops out unnoticed.
+    words: Vec<String>,
 }
 
 impl Tests {
-    /// The tests that belong to a profile. Those of `Test` are all that the other two do not name.
-    pub(crate) fn of(profile: Profile) -> Result<Self, Failure> {
-        match profile {
-            Profile::Test => Self::of_test_among("all()"),
-            Profile::Ship | Profile::Soak => Ok(Self::new(profile)),
-        }
+    /// The tests of one program that plain `cargo test` runs, with as few cases as there.
+    pub(crate) fn quick_ones(program: &str) -> Self {
+        let mut tests = Self::new(Profile::Test, Vec::new()).args(["-E", &format!("binary_id(={program})")]);
+        tests.command.env("TEST_CASES", "few");
+        tests
     }
 
-    /// The tests of `Profile::Test` that a filterset selects.
-    pub(crate) fn of_test_among(filterset: &str) -> Result<Self, Failure> {
-        let config = run::read(&run::root().join(CONFIG))?;
-        let (ship, soak) = (default_filter(&config, "ship")?, default_filter(&config, "soak")?);
-        Ok(Self::new(Profile::Test).args(["-E", &format!("{filterset} and not ({ship}) and not ({soak})")]))
+    /// The ignored tests whose reasons name this runner, under the time limits of `profile`.
+    pub(crate) fn ignored(profile: Profile, runner: Runner) -> Result<Self, Failure> {
+        let tests = ignored::of(runner)?;
+        let filters =
+            Vec::from_iter(tests.iter().map(|test| format!("binary_id(={}) & test(={})", test.program, test.name)));
+        let words = tests.into_iter().map(|test| test.name).collect();
+        Ok(Self::new(profile, words).args(["--run-ignored=only", "-E", &filters.join(" | ")]))
     }
 
-    /// The tests among `filterset` whose names contain one of the words, under the time limits of `profile`.
-    pub(crate) fn named(profile: Profile, filterset: &str, words: &[&'static str]) -> Self {
+    /// The tests among `filterset` whose names contain one of the words, ignored or not, under the time limits of `profile`.
+    pub(crate) fn named(profile: Profile, filterset: &str, words: &[&str]) -> Self {
         let any = Vec::from_iter(words.iter().map(|word| format!("test({word})"))).join(" | ");
-        let tests = Self { words: words.to_vec(), ..Self::new(profile) };
-        tests.args(["--ignore-default-filter", "-E", &format!("({filterset}) and ({any})")])
+        let tests = Self::new(profile, words.iter().copied().map(String::from).collect());
+        tests.args(["--run-ignored=all", "-E", &format!("({filterset}) and ({any})")])
     }
 
-    fn new(profile: Profile) -> Self {
+    fn new(profile: Profile, words: Vec<String>) -> Self {
         let mut command = programs::cargo(&["nextest", "run", "--profile", profile.name(), "--hide-progress-bar"]);
-        command.envs(COUNTS);
-        Self { command, profile, words: Vec::new() }
-    }
-
-    /// Takes the tests that are marked `#[ignore]`, in place of the others.
-    pub(crate) fn ignored(self) -> Self {
-        self.args(["--run-ignored=only"])
-    }
-
-    /// Runs two tests more than there are cores, as many tests wait for sockets and timers. `NEXTEST_TEST_THREADS` overrides it.
-    pub(crate) fn oversubscribed(self) -> Self {
-        if std::env::var_os("NEXTEST_TEST_THREADS").is_some() {
-            return self;
-        }
-        self.args([&format!("--test-threads={}", run::cores() + 2)])
+        command.envs(programs::ALL_CASES);
+        Self { command, profile, words }
     }
 
     /// Prints the output of tests that pass, too.
@@ -115,19 +91,11 @@ impl Tests {
             return Err(Failure::new(format!("these tests failed:\n    {}", failed.join("\n    "))));
         }
         outcome?;
-        match self.words.iter().find(|word| !cases.iter().any(|case| case.name.contains(**word))) {
+        match self.words.iter().find(|word| !cases.iter().any(|case| case.name.contains(*word))) {
             Some(word) => Err(Failure::new(format!("no test ran for {word:?}"))),
             None => Ok(()),
         }
     }
-}
-
-/// Reads the filter of a profile from the configuration, as one line.
-fn default_filter(config: &str, profile: &str) -> Result<String, Failure> {
-    let rest = config.split_once(&format!("[profile.{profile}]")).map(|(_, rest)| rest.trim_start());
-    let filter = rest.and_then(|rest| rest.strip_prefix("default-filter = '''")?.split_once("'''"));
-    let (filter, _) = filter.ok_or_else(|| Failure::new(format!("{CONFIG}: {profile} must begin with its filter")))?;
-    Ok(Vec::from_iter(filter.split_whitespace()).join(" "))
 }
 
 /// One test in nextest's JUnit report.
@@ -161,12 +129,5 @@ mod tests {
         let case = |has_failed| Some(Case { name: "core::laws: a::b".into(), seconds: 1.25, has_failed });
         assert_eq!(Case::parse(&format!("{head}</testcase>")), case(false));
         assert_eq!(Case::parse(&format!("{head}<failure type=\"test timeout\"/></testcase>")), case(true));
-    }
-
-    #[test]
-    fn a_profile_never_gets_the_filter_of_the_next() {
-        let config = "[profile.a]\nretries = 1\n[profile.b]\ndefault-filter = '''\n  test(x)\n| test(y)\n'''\n";
-        assert_eq!(default_filter(config, "b").unwrap(), "test(x) | test(y)");
-        assert!(default_filter(config, "a").is_err());
     }
 }

@@ -3,7 +3,7 @@
 //! A test program is mostly generic code that runs for a moment. Inlining and keeping values in registers give nearly all
 //! of the speed. With all passes, the unit tests of crdt-core alone compile for over five minutes. Cargo has no flags for
 //! members alone, so xtask stands in as the wrapper of rustc. Test programs also get the quick instruction selection of
-//! level 0, and the libraries that of the profile.
+//! level 0, and the libraries that of the profile, which is `.config/optimised-tests.toml`. Plain `cargo test` uses neither.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};

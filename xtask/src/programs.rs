@@ -10,6 +10,12 @@ use crate::steps::{Step, passed};
 /// Every command takes these packages and features, so that all share one build.
 pub(crate) const WORKSPACE: [&str; 3] = ["--locked", "--workspace", "--all-features"];
 
+/// The environment in which tests try all their cases; see `crdt-core/test-cases`.
+pub(crate) const ALL_CASES: [(&str, &str); 1] = [("TEST_CASES", "full")];
+
+/// So many cases need an optimised build, which plain `cargo test` does not make.
+const OPTIMISED: &str = "--config=.config/optimised-tests.toml";
+
 /// The names of the two steps that build, for [`Step::needs`].
 pub(crate) const TESTS: &str = "build: tests";
 pub(crate) const PROGRAMS: &str = "build: programs";
@@ -26,7 +32,7 @@ const TARGETS: [&str; 6] = [
 
 /// Cargo with these arguments, on the one build.
 pub(crate) fn cargo(arguments: &[&str]) -> Command {
-    passes::few(run::cargo(arguments.iter().chain(&WORKSPACE)))
+    passes::few(run::cargo(arguments.iter().chain(&WORKSPACE).chain(&[OPTIMISED])))
 }
 
 pub(crate) fn build_tests() -> Command {

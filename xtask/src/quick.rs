@@ -1,6 +1,6 @@
 //! `cargo xtask quick`: what to run after each edit. It formats, lints, and runs the fastest tests of the crates
 //! that differ from the last commit, or that the last commit touched. Those of the relay and of the disk are not among them.
-//! With a word, it runs the Rust tests whose names contain it.
+//! With a word, it runs the Rust tests whose names contain it, with all their cases, and also if they are ignored.
 
 use crate::nextest::{Profile, Tests};
 use crate::run::{self, Failure, Outcome};
@@ -22,7 +22,7 @@ pub(crate) fn quick(arguments: &[String]) -> Outcome {
     setup::tool(&crate::tools::NEXTEST)?;
     match arguments {
         [] => changed_crates(),
-        [word] => Tests::named(Profile::Ship, "all()", &[word.clone().leak()]).verbose().run(),
+        [word] => Tests::named(Profile::Ship, "all()", &[word]).verbose().run(),
         _ => Err(Failure::new("quick takes at most one argument, a word from the names of tests")),
     }
 }
@@ -34,7 +34,7 @@ fn changed_crates() -> Outcome {
     }
     let mut steps = vec![Step::new("format", 15, || passed(run::run(&mut run::cargo(["fmt", "--all"]))))];
     for (folder, targets, program) in PACKAGES.into_iter().filter(|(folder, ..)| touches(&files, folder)) {
-        let tests = move || Tests::of_test_among(&format!("binary_id(={program})"))?.args([targets]).run();
+        let tests = move || Tests::quick_ones(program).args([targets]).run();
         steps.push(Step::new(folder, 300, move || passed(tests())));
     }
     if steps.len() > 1 {

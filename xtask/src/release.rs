@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
-use crate::steps::{Checked, Verdict};
+use crate::steps::{Checked, Verdict, passed};
 
 const LIST: &str = "xtask/releases.txt";
 
@@ -53,6 +53,9 @@ pub(crate) fn release(arguments: &[String]) -> Outcome {
 
 /// Links the clients and relays of these releases, built from git, with today's.
 pub(crate) fn mixed(releases: &[String]) -> Checked {
+    if let Some(skipped) = skipped_without_history(releases) {
+        return Ok(skipped);
+    }
     for release in releases {
         let checkout = checkout(release)?;
         build(&checkout)?;
@@ -67,8 +70,20 @@ pub(crate) fn last() -> Result<String, Failure> {
     releases()?.pop().ok_or_else(|| Failure::new(format!("{LIST} names no release")))
 }
 
-pub(crate) fn build_last() -> Outcome {
-    build(&checkout(&last()?)?)
+pub(crate) fn build_last() -> Checked {
+    let last = last()?;
+    match skipped_without_history(std::slice::from_ref(&last)) {
+        Some(skipped) => Ok(skipped),
+        None => passed(build(&checkout(&last)?)),
+    }
+}
+
+/// A shallow clone and a source archive lack the commits from which older releases are built.
+fn skipped_without_history(releases: &[String]) -> Option<Verdict> {
+    let is_there =
+        |release: &&String| run::succeeds(&mut run::git(["cat-file", "-e", &format!("{release}^{{commit}}")]));
+    let missing = releases.iter().find(|release| !is_there(release))?;
+    Some(Verdict::Skipped(format!("git lacks the commit {missing}: use a full clone, or run `git fetch --unshallow`")))
 }
 
 fn releases() -> Result<Vec<String>, Failure> {
@@ -96,4 +111,15 @@ fn build(checkout: &Path) -> Outcome {
         run::run(run::cargo(arguments).current_dir(checkout).env_remove("CARGO_TARGET_DIR").envs(WITHOUT_DEBUG))?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_release_that_git_lacks_is_skipped_with_its_name() {
+        let skipped = mixed(&["0000000".into()]).unwrap();
+        assert!(matches!(skipped, Verdict::Skipped(why) if why.contains("0000000")));
+    }
 }

@@ -32,7 +32,7 @@ pub(crate) const CHROMIUM: Need = program(|| tools::chromium().is_some(), "chrom
 pub(crate) const FIREFOX: Need = program(|| tools::firefox().is_some(), "firefox-esr", Some("firefox"));
 pub(crate) const NATS: Need = server(|| has("nats-server"), "nats-server", None);
 
-pub(crate) const ALL: [Need; 15] = [
+pub(crate) const ALL: [Need; 16] = [
     NODE,
     CHROMIUM,
     FIREFOX,
@@ -43,6 +43,7 @@ pub(crate) const ALL: [Need; 15] = [
     server(|| has("nginx"), "nginx", None),
     // A deadline finds the descendants of a process with it.
     program(|| has("pgrep") || cfg!(windows), "procps", None),
+    program(|| has("git"), "git", Some("git")),
     program(|| has("python3"), "python3", Some("python")),
     program(|| has("valgrind") || !cfg!(target_os = "linux"), "valgrind", Some("valgrind")),
     program(|| has("WebKitWebDriver") || !cfg!(target_os = "linux"), "webkit2gtk-driver", None),

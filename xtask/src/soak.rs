@@ -11,12 +11,13 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use crate::fuzz::{self, number};
+use crate::ignored::Runner;
 use crate::nextest::{Profile, Tests};
 use crate::programs::{self, PROGRAMS, Programs, TESTS};
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Checked, Step, Verdict, is_selected, no_such_step, passed, retain};
 use crate::web::{self, BUILDS, WASM};
-use crate::{builds, engine, new_user, page, release, setup, site, test, tools, workspace};
+use crate::{builds, cargo_test, engine, new_user, page, release, setup, site, test, tools, workspace};
 use rounds::{CORE, Suite};
 use schedule::Task;
 
@@ -46,7 +47,7 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
         programs::tests_step(),
         programs::programs_step(),
         build(Step::new(WASM, 600, || web::build(false))),
-        build(Step::new(RELEASE, 600, || passed(release::build_last()))),
+        build(Step::new(RELEASE, 600, release::build_last)),
         build(Step::new(FUZZER, 900, fuzz::build)),
     ];
     let [other, rust] = lanes.map(|tasks| schedule::steps(tasks, minutes));
@@ -64,8 +65,7 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
     let rust =
         |name, seconds, tests: fn() -> Tests| Task::fixed(name, seconds, &[TESTS], move || passed(tests().run()));
     let mut tasks = vec![
-        rust("changing voters", 100, || named("binary(situations)", &["voters::"]).ignored()),
-        Task::fixed("storm: seeded faults", 60, &[TESTS], || storm("controls::", |tests| tests)),
+        Task::fixed("storm: seeded faults", 60, &[TESTS], || storm(Runner::StormControls, |tests| tests)),
         // The floors of coverage hold from 1,000 histories on, and only for the fixed seed.
         rust("laws: coverage", 450, || named(CORE, &["random_histories"]).env("LAWS_HISTORIES", 1_000)),
         rust("laws: each history of two", 320, || each_short_history(2, 8)),
@@ -74,19 +74,16 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
             named("binary(cost)", &["every_kind_takes_in"]).env("COST_ENTRIES", 10_000)
         }),
         rust("codec: short strings", 60, || named(CORE, &["codec::short_strings::"]).env("CODEC_STRING_LENGTH", 6)),
-        rust("model", 480, || named("kind(lib)", &["::model::"]).ignored().args(["--test-threads=1"])),
-        rust("large documents", 60, || named("binary(situations)", &["transfers::"]).ignored()),
+        Task::fixed("model", 480, &[TESTS], || passed(ignored(Runner::Models)?.args(["--test-threads=1"]).run())),
+        Task::fixed("large documents", 60, &[TESTS], || passed(ignored(Runner::LargeDocuments)?.run())),
         rust("a thousand replacements", 80, || {
             named("binary(situations)", &["many_replacements"]).env("REPLACEMENTS", 1_000).verbose()
         }),
         rust("many documents", 20, || named("binary(drive)", &["many_documents_share"]).env("DOCUMENTS_COUNT", 1_000)),
-        rust("relay: greedy and roaming clients", 120, || {
-            named("binary(drive)", &["greedy", "roam"]).ignored().verbose()
-        }),
         Task::fixed("engine: a long log", 45, &[TESTS], long_log),
         Task::fixed("each feature alone", 600, &[], builds::each_feature),
         Task::fixed(SITE, 240, &[WASM], site::build),
-        Task::fixed("long tests", 480, &[TESTS], || passed(Tests::of(Profile::Soak)?.verbose().run())),
+        Task::fixed("long tests", 700, &[TESTS], || passed(ignored(Runner::LongTests)?.verbose().run())),
         Task::random("storm: nodes", 120, &[TESTS], move |share| storm_of_nodes(seed, share)),
     ];
     let in_rounds =
@@ -105,6 +102,7 @@ fn other_tasks(seed: u64) -> Vec<Task> {
         Task::fixed("the whole team workspace", 150, BUILDS, || workspace::long(Programs::Tested)),
         Task::fixed("wasm: long forms", 900, BUILDS, move || long_forms(seed)),
         Task::fixed("new user: own type under cargo-fuzz", 500, &[], new_user::own_type::fuzz),
+        Task::fixed("cargo test in a source archive", 900, &[TESTS], cargo_test::from_archive),
         Task::fixed("wasm: a slow line", 290, BUILDS, slow_line),
         Task::random("storm: relays", 180, BUILDS, move |share| storm_of_relays(seed, share)),
         Task::random("wasm: simulated pages", 90, BUILDS, move |share| simulated_pages(seed, share)),
@@ -116,6 +114,10 @@ fn named(among: &str, words: &[&'static str]) -> Tests {
     Tests::named(Profile::Soak, among, words)
 }
 
+fn ignored(runner: Runner) -> Result<Tests, Failure> {
+    Tests::ignored(Profile::Soak, runner)
+}
+
 fn each_short_history(replicas: u64, depth: u64) -> Tests {
     let tests = named(CORE, &["every_short_history"]).env("LAWS_CONFIGURATIONS", 1_500);
     tests.env("LAWS_REPLICAS", replicas).env("LAWS_DEPTH", depth)
@@ -124,22 +126,22 @@ fn each_short_history(replicas: u64, depth: u64) -> Tests {
 fn long_log() -> Checked {
     match engine::missing(&["nats-server"]) {
         Some(missing) => Ok(Verdict::Skipped(missing)),
-        None => passed(named("binary(drive)", &["a_long_log"]).ignored().env("RECORDS", 100_000).run()),
+        None => passed(named("binary(drive)", &["a_long_log"]).env("RECORDS", 100_000).run()),
     }
 }
 
-fn storm(word: &'static str, adjust: impl FnOnce(Tests) -> Tests) -> Checked {
+fn storm(runner: Runner, adjust: impl FnOnce(Tests) -> Tests) -> Checked {
     if !cfg!(target_os = "linux") {
         return Ok(Verdict::Skipped("the storm needs Linux".into()));
     }
-    passed(adjust(named("binary(storm)", &[word]).ignored().verbose()).run())
+    passed(adjust(ignored(runner)?.verbose()).run())
 }
 
 /// A storm ends only when it has met its floors, so it does at least as much as the one in `test`.
 fn storm_of_nodes(seed: u64, share: Duration) -> Checked {
     // The last round starts just before the time is over.
     let seconds = share.as_secs().saturating_sub(30);
-    let verdict = storm("servers_keep_their_promises", |tests| {
+    let verdict = storm(Runner::Storm, |tests| {
         let tests = tests.env("STORM_SEED", seed);
         if seconds < 60 { tests } else { tests.env("STORM_SECONDS", seconds) }
     })?;

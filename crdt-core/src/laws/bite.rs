@@ -175,6 +175,7 @@ struct Right;
 impl Fault for Right {}
 
 #[test]
+#[ignore = "slow"]
 fn the_set_by_the_book_keeps_every_law() {
     let tally = search::<ToySet<Right>>(&plan()).unwrap_or_else(|counterexample| panic!("{counterexample}"));
     tally.check_floors(true, false).unwrap();
@@ -233,6 +234,7 @@ impl Fault for KeepsOldDots {
 }
 
 #[test]
+#[ignore = "slow"]
 fn keeping_the_old_dots_of_an_element_is_no_fault_of_its_meaning() {
     // A negative of the negative: more dots than needed, yet every law holds and readers see the same.
     search::<ToySet<KeepsOldDots>>(&plan()).unwrap_or_else(|counterexample| panic!("{counterexample}"));

@@ -188,7 +188,12 @@ pub(super) fn shrink<T: Subject>(mut history: History<OpOf<T>>, mut broken: Brok
 
 /// Runs the histories that the environment asks for; see [`Plan`]. Panics with the shrunk history if one breaks a law.
 pub fn check_subject<T: Subject>() -> Tally {
-    let plan = Plan::from_environment();
+    check_plan::<T>(Plan::from_environment())
+}
+
+/// Like [`check_subject`], with another plan. The tests of this crate take fewer histories than its users get.
+#[doc(hidden)]
+pub fn check_plan<T: Subject>(plan: Plan) -> Tally {
     let name = std::any::type_name::<T>();
     let search = |plan| search::<T>(&plan).unwrap_or_else(|counterexample| panic!("{name}: {counterexample}"));
     let mut tally = search(Plan { fresh: 0, ..plan });
@@ -215,10 +220,16 @@ const CONFIGURATIONS_MAX: u64 = 3_000;
 /// take minutes. Environment variables ask for more: `LAWS_REPLICAS` for more replicas, `LAWS_DEPTH` for more steps. A
 /// further step is added only while there are at most `LAWS_CONFIGURATIONS` configurations.
 pub fn check_short_histories<T: Subject>() {
-    let name = std::any::type_name::<T>();
-    let replicas = number("LAWS_REPLICAS").unwrap_or(2) as usize;
     let depth_max = number("LAWS_DEPTH").unwrap_or(5) as usize;
     let configurations_max = number("LAWS_CONFIGURATIONS").unwrap_or(CONFIGURATIONS_MAX) as usize;
+    check_histories_up_to::<T>(depth_max, configurations_max);
+}
+
+/// Like [`check_short_histories`], with other bounds. The tests of this crate take shorter histories than its users get.
+#[doc(hidden)]
+pub fn check_histories_up_to<T: Subject>(depth_max: usize, configurations_max: usize) {
+    let name = std::any::type_name::<T>();
+    let replicas = number("LAWS_REPLICAS").unwrap_or(2) as usize;
     let depth = |depth| explore::<T>(replicas, depth).unwrap_or_else(|broken| panic!("{name}: {broken}"));
     // Each replica more has as many more places for a step.
     let mut steps = if replicas > 2 { 3 } else { 4 }.min(depth_max);

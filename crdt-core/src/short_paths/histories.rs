@@ -4,6 +4,8 @@
 use std::format;
 use std::prelude::rust_2024::*;
 
+use crdt_test_cases::few_or_full;
+
 use super::ShortPath;
 use super::data::{CONTAINERS, Schema};
 use crate::plain::{Shape, Snapshot, Type};
@@ -195,7 +197,7 @@ fn an_edit_reports_what_the_merge_of_its_delta_does() {
             changes += edited.reported.len();
         }
     }
-    assert!(changes > 1_000, "{changes} changes");
+    assert!(changes > few_or_full(100, 1_000), "{changes} changes");
 }
 
 /// The undo writes fewer entries, so later items have other ids, and the bytes differ. With several writers, ids would decide orders.

@@ -7,6 +7,7 @@ use crdt_core::{
     Causal, Counter, Custom, Delta, Document, Element, Fields, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet,
     ReplicaId, Timestamp, Value, Writer,
 };
+use crdt_test_cases::few_or_full;
 use quickcheck::{Arbitrary, Gen, QuickCheck};
 use serde::{Deserialize, Serialize};
 
@@ -253,7 +254,7 @@ fn whatever_serde_derives_comes_back_from_the_bytes_of_a_state() {
         assert_eq!(Causal::decode(&left.encode()), Ok(left));
         true
     }
-    seeded().tests(200).quickcheck(property as fn(Vec<Nasty>, Vec<Nasty>) -> bool);
+    seeded().tests(few_or_full(20, 200)).quickcheck(property as fn(Vec<Nasty>, Vec<Nasty>) -> bool);
 }
 
 #[test]

@@ -5,6 +5,7 @@ use crdt_core::{
     ConflictKind, ConflictWatch, Json, LwwMap, Merge, RichText, RwSet, Text, Timestamp, Tree, WholeJson, WholeList,
     WholeMap,
 };
+use crdt_test_cases::few_or_full;
 
 use crate::plain::cases;
 use crate::replica::Replica;
@@ -17,7 +18,7 @@ macro_rules! hidden_laws {
 
             #[test]
             fn hidden_edits_are_told_and_can_be_written_again() {
-                for [common, mine, theirs] in cases(500) {
+                for [common, mine, theirs] in cases(few_or_full(50, 500)) {
                     let shape = <$store as crdt_core::DotStore>::plain_shape();
                     let play = |by: &mut Replica<$store>, numbers: Vec<u8>| {
                         Vec::from_iter(numbers.into_iter().map(|number| by.edit(|at| <$store as Sample>::edit(at, number))))

@@ -56,7 +56,9 @@ impl Enrolled for Likes {
     }
 }
 
-crdt_core::law_suite! {
+crdt_test_cases::law_suite! {
+    crdt_core;
+
     // Alone: plain lattices, merged with the one trait.
     g_counter_alone: Plain<GCounter>;
     pn_counter_alone: Plain<PnCounter>;

@@ -6,6 +6,7 @@ use crdt_core::laws::op::Put;
 use crdt_core::laws::{Enrolled, Plan, Refused, Store, search, spec};
 use crdt_core::textbook::*;
 use crdt_core::{Document, History, Value, plain};
+use crdt_test_cases::few_or_full;
 use serde::{Deserialize, Serialize};
 
 use crate::replica::{Replica, done};
@@ -69,7 +70,9 @@ impl Enrolled for Bag {
 /// The register under it has the whole suite.
 #[test]
 fn it_keeps_the_laws() {
-    if let Err(counterexample) = search::<Store<Bag>>(&Plan { histories: 200, fresh: 0, steps: 30, seed: 1 }) {
+    if let Err(counterexample) =
+        search::<Store<Bag>>(&Plan { histories: few_or_full(30, 200), fresh: 0, steps: 30, seed: 1 })
+    {
         panic!("{counterexample}");
     }
 }

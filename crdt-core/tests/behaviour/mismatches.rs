@@ -6,6 +6,7 @@ use crdt_core::prelude::*;
 use crdt_core::{
     Canonical, ConflictWatch, DotStore, Edit, EditError, GSet, History, List, LwwMap, Max, OrMap, RwSet, Step,
 };
+use crdt_test_cases::few_or_full;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -113,7 +114,7 @@ fn in_rust(number: u8, typed: &mut <Typed as DotStore>::Cursor<'_>, twin: &mut E
 #[test]
 fn a_typed_replica_keeps_the_bytes_of_an_untyped_one() {
     let mut unfit = 0;
-    for [fields, numbers, edits] in cases(1_500) {
+    for [fields, numbers, edits] in cases(few_or_full(100, 1_500)) {
         let (mut page, mut twin, mut rust) =
             (Replica::<Document>::new(1), Replica::<Document>::new(2), Replica::<Typed>::new(2));
         let (mut history, mut watch) = (History::new(9), ConflictWatch::new(Typed::plain_shape()));
@@ -142,7 +143,7 @@ fn a_typed_replica_keeps_the_bytes_of_an_untyped_one() {
         assert_eq!(rust.edit(|root| plain::assign_json(root, NOW, &json).unwrap()), Delta::new(), "{json}");
         unfit += rust.state.mismatches().len();
     }
-    assert!(unfit > 1_500, "{unfit}");
+    assert!(unfit > few_or_full(100, 1_500), "{unfit}");
 }
 
 #[test]
@@ -276,7 +277,7 @@ fn a_page_sees_the_edits_below_a_key_that_rust_spells_in_another_way() {
     crdt_core::fields! { struct Keyed { texts: OrMap<Float, Text>, shelves: WholeMap<uuid::Uuid, Shelf>, rows: List<OrMap<Float, Counter>> } }
     const ID: &str = "67e55044-10b1-426f-9247-bb680e5fe0c8";
     let (id, two) = (ID.parse::<uuid::Uuid>().unwrap(), float(2.0));
-    for [edits] in cases(200) {
+    for [edits] in cases(few_or_full(20, 200)) {
         let (mut page, mut rust, mut history) =
             (Replica::<Document>::new(1), Replica::<Keyed>::new(2), History::new(9));
         let written = page.edit(|page| {

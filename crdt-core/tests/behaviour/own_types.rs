@@ -129,6 +129,7 @@ impl EnrolledPlain for Kept {
 }
 
 #[test]
+#[ignore = "very slow"]
 fn the_right_rules_pass_and_each_fault_is_found() {
     let misjudged = (0..TYPES.len()).flat_map(|of| (0..4).map(move |rule| (of, rule))).filter(|(of, rule)| {
         TESTED.set((*of, *rule));

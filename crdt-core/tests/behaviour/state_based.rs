@@ -125,7 +125,8 @@ impl EnrolledState for Flag {
     }
 }
 
-crdt_core::law_suite! {
+crdt_test_cases::law_suite! {
+    crdt_core;
     flag: StateBased<Flag>;
     offsets: StateBased<Offsets<true>>;
     visits: StateBased<Visits>;

@@ -9,6 +9,7 @@ use crdt_core::{
     Fields, Float, GCounter, LwwRegister, Max, Merge, Min, MvRegister, OrSet, PnCounter, ReplicaId, Step, Timestamp,
     Value, VersionVector, Writer, decode,
 };
+use crdt_test_cases::{env_or, few_or_full};
 
 const A: ReplicaId = ReplicaId::from_u128(1);
 const B: ReplicaId = ReplicaId::from_u128(2);
@@ -231,8 +232,7 @@ fn what_an_edit_accepts_reads_back() {
     let (mut random, mut records) = (std::env::var("LAWS_SEED").map_or(1, |seed| seed.parse().unwrap()), 0);
     let id = ReplicaId::from_u128(1);
     let ids = Ids::ascending([id]);
-    let asked = std::env::var("LAWS_HISTORIES").ok().and_then(|count| count.parse().ok());
-    for _ in 0..asked.unwrap_or(0).max(1_000) {
+    for _ in 0..env_or("LAWS_HISTORIES", 0).max(few_or_full(100, 1_000)) {
         let [a, b, c] = [(); 3].map(|()| any_value(&mut random, 3));
         records += usize::from(matches!(&a, Value::Record(fields) if fields.len() > 1));
         let (mut state, mut writer) = (Causal::<Document>::new(), Writer::new(id));
@@ -263,7 +263,7 @@ fn what_an_edit_accepts_reads_back() {
             assert_eq!(Delta::decode(&row.encode()), Ok(row));
         }
     }
-    assert!(records > 20, "{records} records with several fields");
+    assert!(records > few_or_full(0, 20), "{records} records with several fields");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use crdt_core::{
     Archive, Authors, Causal, Document, DocumentItem, Edit, History, Merge, Node, Parent, Retention, Step, Timestamp,
     Value,
 };
+use crdt_test_cases::{env_or, few_or_full};
 use quickcheck::Gen;
 
 use crate::replica::Replica;
@@ -77,7 +78,7 @@ fn body(state: &Document) -> String {
 
 #[test]
 fn any_version_is_viewed_compared_and_restored_exactly() {
-    for seed in 0..std::env::var("VERSION_ROUNDS").map_or(25, |rounds| rounds.parse().unwrap()) {
+    for seed in 0..env_or("VERSION_ROUNDS", few_or_full(2, 25)) {
         let (g, mut first) = (&mut Gen::from_size_and_seed(8, seed), Replica::<Document>::new(1));
         let _ = first.edit(|root| drop(root.list("all").push()));
         let (mut replicas, mut archive, mut saved) = ([2, 3].map(|n| first.fork(n)), Archive::new(), Vec::new());

@@ -18,7 +18,7 @@ pub(crate) fn is_counted_here() -> bool {
         .args(["--toggle-collect=*counted_call", "--dump-after=*counted_call"])
         .arg(format!("--callgrind-out-file={files}"))
         .arg(env::current_exe().unwrap())
-        .args([&test, "--exact", "--nocapture"])
+        .args([&test, "--exact", "--include-ignored", "--nocapture"])
         .envs([(FILES, &*files), ("RUST_BACKTRACE", "0")])
         .output();
     let _ = fs::remove_file(files);

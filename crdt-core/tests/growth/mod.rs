@@ -86,7 +86,7 @@ fn is_even_in_steps(what: &str) -> bool {
             &format!("--callgrind-out-file={files}"),
         ])
         .arg(std::env::current_exe().unwrap())
-        .args([&test, "--exact", "--nocapture"])
+        .args([&test, "--exact", "--include-ignored", "--nocapture"])
         .envs([("STEPS_FILES", &*files), ("STEPS_OF", what)])
         .output();
     let _ = std::fs::remove_file(files);

@@ -17,12 +17,12 @@ const SLACK: u64 = 2;
 
 /// Each test starts valgrind once, so small types share one.
 macro_rules! tests {
-    ($($name:ident: $($kind:ident)+;)+) => {
+    ($($name:ident: $($kind:ident)+, $reason:literal;)+) => {
         pub(super) const KINDS: &[Kind] = &[$($(Kind::$kind),+),+];
 
         $(
             #[test]
-            #[cfg_attr(not(target_os = "linux"), ignore = "needs valgrind")]
+            #[ignore = $reason]
             fn $name() {
                 assert_no_growth(&[$(Kind::$kind),+]);
             }
@@ -31,15 +31,15 @@ macro_rules! tests {
 }
 
 tests! {
-    no_operation_of_counters_grows: GCounter PnCounter BoundedCounter Counter;
-    no_operation_of_registers_and_flags_grows: LwwRegister MvRegister EwFlag DwFlag;
-    no_operation_of_sets_grows: GSet OrSet RwSet;
-    no_operation_of_maps_and_json_grows: OrMap;
-    no_operation_of_other_maps_and_records_grows: LwwMap GMap Record;
-    no_operation_of_texts_grows: Text;
-    no_operation_of_rich_texts_grows: RichText;
-    no_operation_of_lists_grows: List;
-    no_operation_of_trees_grows: Tree;
+    no_operation_of_counters_grows: GCounter PnCounter BoundedCounter Counter, "needs valgrind";
+    no_operation_of_registers_and_flags_grows: LwwRegister MvRegister EwFlag DwFlag, "needs valgrind";
+    no_operation_of_sets_grows: GSet OrSet RwSet, "needs valgrind";
+    no_operation_of_maps_and_json_grows: OrMap, "needs valgrind";
+    no_operation_of_other_maps_and_records_grows: LwwMap GMap Record, "needs valgrind";
+    no_operation_of_texts_grows: Text, "needs valgrind";
+    no_operation_of_rich_texts_grows: RichText, "very slow, and needs valgrind";
+    no_operation_of_lists_grows: List, "needs valgrind";
+    no_operation_of_trees_grows: Tree, "needs valgrind";
 }
 
 fn assert_no_growth(kinds: &[Kind]) {

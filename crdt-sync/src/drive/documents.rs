@@ -48,7 +48,7 @@ pub type Promise<T> = Later<'static, Result<T, Error>>;
 
 const NAME_BYTES_MAX: usize = 1_024;
 
-/// Stores the documents of one user on this device, and syncs them with a relay. Clones share the documents.
+/// Stores the documents of one user on this device, and syncs them with a relay (feature `documents`). Clones share the documents.
 ///
 /// It has its own threads, so it works with any async runtime, or with none. The edits of closed documents are sent in the
 /// background, also after a restart. The folder is free again when all clones and all its [`Doc`]s are dropped.

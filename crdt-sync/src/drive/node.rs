@@ -50,8 +50,8 @@ use crate::storage::Storage;
 use crate::terms::{Config, Event, NodeError, StorageError, Ticket};
 use crate::wire::Stats;
 
-/// A running replica: a [`Replica`](crate::Replica) with its store, its clock and its links. This is the type that most applications
-/// use.
+/// A running replica: a [`Replica`](crate::Replica) with its store, its clock and its links (feature `drive`). This is the type that
+/// most applications use.
 ///
 /// A node needs no async runtime: it starts two threads, one for the store and one for timers. Many nodes can
 /// share [`Workers`] instead. Everything that takes time

@@ -511,6 +511,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn what_entries_share_is_not_written_for_each_of_them() {
         for (len, count) in [(1_000, 10_000), (10_000, 2_000)] {
             let key = "k".repeat(len);
@@ -679,6 +680,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn rows_say_what_the_state_says_whatever_comes_and_goes() {
         fn come_and_go<S: DotStore>(edit: impl Fn(&mut S::Cursor<'_>, u64)) {
             let mut kept = Kept::<S>::new();

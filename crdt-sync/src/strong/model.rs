@@ -235,6 +235,7 @@ fn two_that_want_one_slot() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_read_meanwhile() {
     Bounds { reads: 1, ..ONE_SLOT }.hold();
 }
@@ -247,17 +248,19 @@ fn causes_come_first_so_that_a_lost_proposer_blocks_nobody() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_disk_that_is_put_back() {
     Bounds { rewinds: 1, ..ONE_SLOT }.hold();
 }
 
 #[test]
-#[ignore = "soak"]
+#[ignore = "very slow model check"]
 fn three_attempts() {
     Bounds { campaigns: 3, ..ONE_SLOT }.hold();
 }
 
 #[test]
+#[ignore = "very slow"]
 fn each_fault_of_a_voter_has_a_counterexample() {
     for fault in [Fault::AcceptedIgnored, Fault::PromiseBroken, Fault::MinorityDecides, Fault::AheadCounted] {
         assert_eq!(ONE_SLOT.with(fault).broken(), ONE_RECORD, "{fault:?}");
@@ -271,6 +274,7 @@ fn each_fault_of_a_voter_has_a_counterexample() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_flaw_around_a_voter_has_a_counterexample() {
     for (flaw, bounds) in [
         (Flaw::ChosenByNonVoter, ONE_SLOT),
@@ -288,13 +292,13 @@ fn one_that_leads_through_two_slots_and_may_crash() {
 }
 
 #[test]
-#[ignore = "soak"]
+#[ignore = "very slow model check"]
 fn two_that_want_two_slots() {
     Bounds { slots: 2, ..ONE_SLOT }.hold();
 }
 
 #[test]
-#[ignore = "soak"]
+#[ignore = "very slow model check"]
 fn two_that_want_one_slot_and_one_may_crash() {
     Bounds { crashes: 1, ..ONE_SLOT }.hold();
 }

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use crdt_core::prelude::*;
 use crdt_sync::prelude::*;
+use crdt_test_cases::{env_or, few_or_full};
 use serde_json::json;
 
 use super::relay::{Running, relay};
@@ -77,7 +78,7 @@ fn files(folder: &Path) -> impl Iterator<Item = PathBuf> {
 
 #[test]
 fn whatever_a_user_does_each_edit_reaches_the_relay_or_is_named_as_unsent() {
-    let seeds = std::env::var("DOCUMENTS_SEEDS").map_or(4, |count| count.parse().unwrap());
+    let seeds = env_or("DOCUMENTS_SEEDS", few_or_full(1, 4));
     let first: u64 = std::env::var("SEED").map_or(0, |seed| seed.parse().unwrap());
     for seed in first..first + seeds {
         let (world, mut below) = (World::new(""), dice(seed));

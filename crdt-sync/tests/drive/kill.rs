@@ -79,7 +79,7 @@ fn config() -> Config {
 
 /// What the parent runs, again and again: never as a test of its own.
 #[test]
-#[ignore = "the other test runs it, in a process of its own"]
+#[ignore = "another test runs it in a child process"]
 fn writer() {
     let Ok(store) = std::env::var(STORE) else { return };
     let (peer, life) = (std::env::var(PEER).unwrap(), std::env::var(LIFE).unwrap());

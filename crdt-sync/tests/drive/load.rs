@@ -129,7 +129,7 @@ async fn an_honest_client_is_served_beside_greedy_ones() {
 
 /// The same at full size, which `cargo xtask soak` runs.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes minutes"]
+#[ignore = "very slow"]
 async fn an_honest_client_is_served_beside_thousands_of_greedy_ones() {
     rlimit::increase_nofile_limit(u64::MAX).unwrap();
     carry(Load { silent_sockets: 4_200, open_documents: 300, left_documents: 8_000 }).await;

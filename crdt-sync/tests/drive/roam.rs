@@ -113,7 +113,7 @@ async fn clients_that_roam_between_relays_with_their_tokens_read_nothing_stale()
 
 /// The same at full size, which `cargo xtask soak` runs.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes a minute"]
+#[ignore = "very slow"]
 async fn two_hundred_clients_that_roam_between_relays_read_nothing_stale() {
     let (waits, delays) = between_relays(200, 100).await;
     let (wait, delay) = (percentile(&waits, 99), percentile(&delays, 99));

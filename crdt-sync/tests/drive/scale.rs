@@ -91,7 +91,7 @@ async fn open_documents_take_no_threads() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes minutes"]
+#[ignore = "a benchmark"]
 async fn up_to_a_thousand_clients_in_one_document() {
     crowd(1, 1_000).await;
 }
@@ -165,7 +165,7 @@ async fn a_killed_relay_still_has_every_document() {
 
 /// Nearly every visit makes the relay close another document.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes minutes"]
+#[ignore = "too slow for the soak"]
 async fn documents_outlast_a_hundred_kills() {
     for _ in 0..100 {
         documents(300, 32).await;
@@ -173,7 +173,7 @@ async fn documents_outlast_a_hundred_kills() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes minutes"]
+#[ignore = "a benchmark"]
 async fn up_to_ten_thousand_documents_on_one_relay() {
     for count in [100, 1_000, 10_000] {
         documents(count, 1_024).await;
@@ -181,7 +181,7 @@ async fn up_to_ten_thousand_documents_on_one_relay() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "measures time"]
+#[ignore = "a benchmark"]
 async fn up_to_twenty_nodes_over_tcp() {
     for count in [3, 5, 10, 20] {
         mesh(count, 200).await;

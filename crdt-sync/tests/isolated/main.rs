@@ -22,7 +22,7 @@ fn passed_in_own_process() -> bool {
     let thread = std::thread::current();
     let name = thread.name().expect("the harness names each thread after its test");
     let mut process = Command::new(std::env::current_exe().unwrap());
-    let output = process.args(["--exact", name, "--nocapture"]).env(ALONE, "1").output().unwrap();
+    let output = process.args(["--exact", name, "--include-ignored", "--nocapture"]).env(ALONE, "1").output().unwrap();
     let told = String::from_utf8_lossy(&output.stdout);
     print!("{told}");
     assert!(output.status.success() && told.contains("1 passed"), "{}", String::from_utf8_lossy(&output.stderr));

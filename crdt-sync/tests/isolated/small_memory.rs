@@ -54,6 +54,7 @@ fn alone_in_a_process(case: &str) -> Output {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_claims_or_amplifies_to_more_than_there_is_is_refused_in_64_mib() {
     for (case, _) in CASES {
         let output = alone_in_a_process(case);
@@ -68,7 +69,7 @@ fn what_claims_or_amplifies_to_more_than_there_is_is_refused_in_64_mib() {
 }
 
 #[test]
-#[ignore = "started by the test above, in a process of its own"]
+#[ignore = "another test runs it in a child process"]
 fn one_case() {
     let Ok(wanted) = std::env::var(CASE) else { return };
     let (_, run) = CASES.iter().chain(&TOO_MUCH).find(|(case, _)| *case == wanted).expect("there is such a case");

@@ -45,6 +45,7 @@ fn wherever_a_replica_stops_nothing_acknowledged_is_lost_and_no_dot_is_made_twic
 }
 
 #[test]
+#[ignore = "slow"]
 fn wherever_a_voter_stops_in_a_commit_each_slot_has_one_record_and_the_next_commit_is_decided() {
     let (mut in_write, mut told) = (0, Vec::new());
     for moment in 0..32 {

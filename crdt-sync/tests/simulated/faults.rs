@@ -330,11 +330,13 @@ fn what_is_reserved_is_refused_as_unsupported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn some_faults_turn_their_checks_red() {
     turn_red(&rows()[6..12]);
 }
 
 #[test]
+#[ignore = "very slow"]
 fn each_fault_turns_its_check_red() {
     turn_red(&Vec::from_iter(rows().into_iter().chain(rare_rows())));
 }

@@ -2,6 +2,7 @@
 
 use crdt_sync::sim::{Chance, Household, Plan, Profile, Schedule, Step, Topology, World};
 use crdt_sync::{Durability, Mode};
+use crdt_test_cases::few_or_full;
 
 fn with_voters(profile: &mut Profile) {
     (profile.replicas, profile.voters, profile.clients, profile.tabs) = (5, 3, 2, 0);
@@ -11,7 +12,7 @@ fn with_voters(profile: &mut Profile) {
 
 #[test]
 fn clients_that_claim_more_than_their_rank_break_no_promise() {
-    let plan = Plan { adjust: with_voters, ..Plan::from_environment(100) };
+    let plan = Plan { adjust: with_voters, ..Plan::from_environment(few_or_full(5, 100)) };
     let mut claims = 0;
     for seed in plan.seed..plan.seed + plan.runs {
         let (Schedule { profile, mut steps, .. }, mut chance) = (Schedule::draw(seed, &plan), Chance::new(seed));

@@ -51,12 +51,14 @@ fn reach_ms(topology: Topology) -> u64 {
 /// What one writer's records made links spare was spared for all writers. Most edits were then announced only, and asked for
 /// a tenth of a second later.
 #[test]
+#[ignore = "slow"]
 fn an_edit_reaches_all_of_a_full_mesh_at_once_whoever_else_writes() {
     let took = reach_ms(Topology::Mesh);
     assert!(took <= 15, "{took} ms");
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_rule_that_keeps_redundancy_low_is_missed_when_it_is_off() {
     let back = redundancy(Topology::Star, Fault::PushedBack);
     let usual = redundancy(Topology::Braid, Faults::default());

@@ -2,6 +2,7 @@
 
 use crdt_sync::sim::{Check, Household, HouseholdOp, Marker, Plan, Profile, Schedule, Step, Tally, run};
 use crdt_sync::{Fault, LinkKind, Mode};
+use crdt_test_cases::few_or_full;
 
 use crate::{earn, put, take_out};
 
@@ -47,7 +48,7 @@ fn with(fault: Fault, mut schedule: Schedule<HouseholdOp>) -> Option<Check> {
 
 #[test]
 fn no_edit_is_lost_if_the_first_peer_has_the_lost_ones() {
-    let plan = Plan::from_environment(300);
+    let plan = Plan::from_environment(few_or_full(10, 300));
     let stored = crate::stored::of_known_roll_backs().into_iter().map(|(_, schedule)| schedule);
     for schedule in (plan.seed..plan.seed + plan.runs).map(known_to_all).chain(stored) {
         let (Tally { saved, tainted, .. }, seed) = (tally(&schedule), schedule.seed);
@@ -71,7 +72,7 @@ fn no_edit_is_lost_if_the_store_is_opened_again_before_it_meets_a_peer() {
         }
         schedule
     };
-    let plan = Plan::from_environment(300);
+    let plan = Plan::from_environment(few_or_full(10, 300));
     for seed in plan.seed..plan.seed + plan.runs {
         let Tally { saved, tainted, .. } = tally(&reopened(seed));
         assert_eq!((saved, tainted), (1, 0), "seed {seed}");
@@ -101,7 +102,7 @@ fn amid_trouble(seed: u64, plan: &Plan) -> Schedule<HouseholdOp> {
 /// Then the clash has to be reported.
 #[test]
 fn a_roll_back_in_a_random_schedule_breaks_no_promise() {
-    let (plan, mut all) = (Plan::from_environment(600), Tally::default());
+    let (plan, mut all) = (Plan::from_environment(few_or_full(10, 600)), Tally::default());
     for schedule in (plan.seed..plan.seed + plan.runs).map(|seed| amid_trouble(seed, &plan)) {
         all.add(&tally(&schedule));
     }

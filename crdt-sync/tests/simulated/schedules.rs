@@ -7,6 +7,7 @@ use crdt_core::OrSet;
 use crdt_core::laws::{Enrolled, StoreOp};
 use crdt_sync::sim::{Household, Plan, Profile, Schedule, Tally, check, run, survey};
 use crdt_sync::{Durability, Mode};
+use crdt_test_cases::few_or_full;
 
 use crate::stored::{self, Stored};
 
@@ -23,7 +24,7 @@ fn share<S: Enrolled>(plan: &Plan, percent: u64, offset: u64) -> Tally {
 
 #[test]
 fn no_schedule_breaks_a_promise() {
-    let plan = Plan::from_environment(RUNS);
+    let plan = Plan::from_environment(few_or_full(40, RUNS));
     // A seed as a failing schedule prints it says itself what it is of.
     let tally = match (plan.runs, plan.seed < OF_SETS) {
         (1, true) => share::<Household>(&plan, 100, 0),
@@ -52,7 +53,7 @@ fn roaming(profile: &mut Profile) {
 
 #[test]
 fn sessions_and_slots_keep_their_promises_while_clients_roam() {
-    let plan = Plan { adjust: roaming, ..Plan::from_environment(RUNS / 5) };
+    let plan = Plan { adjust: roaming, ..Plan::from_environment(few_or_full(5, RUNS / 5)) };
     let tally = check::<Household>(&plan);
     let Tally { runs, moves, waits, refusals, disk_waits, contended, passed, undecided, behind, .. } = tally;
     eprintln!("{runs} runs: {moves} moves, {waits} waits, {refusals} refusals, {disk_waits} reads waited for the disk");
@@ -88,7 +89,7 @@ fn rare_schedules_of_roaming_clients_stay_green() {
 #[test]
 fn the_same_schedule_puts_out_the_same_bytes() {
     let plan = Plan::from_environment(0);
-    for seed in 0..40 {
+    for seed in 0..few_or_full(8, 40) {
         let schedule = Schedule::draw(seed, &plan);
         let (once, again) = (run::<Household>(&schedule), run::<Household>(&schedule));
         assert_eq!(once, again, "seed {seed}");
@@ -108,7 +109,7 @@ fn a_schedule_for_a_calm_day_meets_no_fault() {
 
 /// For whoever works on the machine: `cargo test -p crdt-sync --test simulated survey -- --ignored --nocapture`.
 #[test]
-#[ignore = "tells of all that is wrong, and proves nothing"]
+#[ignore = "a report for debugging"]
 fn survey_of_all_that_is_broken() {
     let plan = Plan { shrink_for: std::time::Duration::from_secs(5), ..Plan::from_environment(500) };
     let roaming = Plan { adjust: roaming, runs: plan.runs / 4, ..plan.clone() };

@@ -231,6 +231,7 @@ fn rounds(count: usize, lost: Lost, seed: u64) -> u32 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_edit_reaches_all_in_about_as_many_rounds_as_the_group_has_doublings() {
     let bars = [
         (64, Lost::Nothing, 40, 6.5, 9),
@@ -295,6 +296,7 @@ fn control(at_once: bool) -> (f64, f64) {
 /// other is announced one by one to every lazy link, and 0.169 is what is reached: of 608 kB of control beside 3.60 MB of
 /// payload, Have takes 539 (66,768 frames of 8 bytes). The checks of those frames come on top, and make it 0.236.
 #[test]
+#[ignore = "very slow"]
 fn control_is_a_small_part_of_what_is_sent_and_few_messages() {
     for (at_once, bar) in [(true, 0.07), (false, 0.17)] {
         let (share, messages) = control(at_once);
@@ -305,6 +307,7 @@ fn control_is_a_small_part_of_what_is_sent_and_few_messages() {
 }
 
 #[test]
+#[ignore = "very slow"]
 fn causes_take_few_bytes_and_few_records_wait_for_theirs() {
     const REPLICAS: usize = 64;
     let mut group = Group::new(REPLICAS, LinkKind::Datagram, 5, 3);

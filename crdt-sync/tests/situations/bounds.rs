@@ -252,6 +252,7 @@ fn a_peer_that_asks_for_much_that_is_on_disk_does_not_keep_a_repair_from_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ids_of_tabs_that_vanished_are_retired_and_make_room_for_others() {
     let day = Duration::from_secs(24 * 3_600).as_millis() as u64;
     let mut net = Net::with(2, |at, mut config| {

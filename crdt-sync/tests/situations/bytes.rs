@@ -262,6 +262,7 @@ fn full_of_holes(count: u64) -> Duo {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_removal_costs_at_most_25_bytes_in_a_sketch_when_the_log_is_gone_and_20_where_there_are_a_thousand() {
     // A thousand are worth a sketch only among many more: elsewhere a bitmap is shorter.
     for (among, removed, bar) in [(LOTS, 50, 25.0), (LOTS, 100, 25.0), (8 * LOTS, 1_000, 20.0)] {
@@ -299,6 +300,7 @@ fn a_removal_costs_at_most_6_bytes_where_there_are_few_holes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn half_a_thousand_additions_and_removals_cost_at_most_10_kb_of_metadata() {
     let mut duo = full_of_holes(69_940);
     let gone: Vec<String> = duo.replicas[1].state().iter().step_by(11).take(499).cloned().collect();

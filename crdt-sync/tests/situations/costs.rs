@@ -215,6 +215,7 @@ fn cost(flood: Flood, n: u64) -> Duration {
 }
 
 #[test]
+#[ignore = "needs valgrind"]
 fn twice_as_many_frames_cost_about_twice_as_much() {
     let too_much: Vec<String> =
         FLOODS.iter().filter_map(|(what, n, flood)| growth::is_even(what, *n, |n| cost(*flood, n)).err()).collect();

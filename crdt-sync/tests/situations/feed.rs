@@ -145,6 +145,7 @@ fn history(seed: u64, bytes_max: usize) -> (Consumer, usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_change_comes_exactly_once_whoever_is_killed() {
     let (mut changes, mut repairs, mut commits) = (0, 0, 0);
     for seed in 0..20 {

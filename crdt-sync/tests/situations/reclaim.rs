@@ -83,6 +83,7 @@ fn cut_off(net: &mut Net, away: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn confirmed_sales_never_exceed_the_seats() {
     let ends: Vec<(u64, u64)> = (0..40).map(history).collect();
     assert!(ends.iter().all(|(_, confirmed)| *confirmed <= SEATS), "{ends:?}");

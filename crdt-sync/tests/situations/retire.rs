@@ -237,7 +237,7 @@ fn dots_of_the_retired_that_are_missing_are_brought_all_the_same() {
 
 /// Each row was once held against all others: one frame of a megabyte kept a replica busy for many minutes.
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs valgrind")]
+#[ignore = "needs valgrind"]
 fn a_frame_full_of_retirements_costs_in_proportion_to_them() {
     crate::instructions::assert_about_linear(500, |count| {
         let mut net = Net::new(2);

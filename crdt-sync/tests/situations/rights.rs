@@ -434,6 +434,7 @@ impl Offices {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_seat_is_sold_once_though_messages_are_lost_and_offices_die() {
     const SEATS: u64 = 1_000;
     let mut offices = Offices {

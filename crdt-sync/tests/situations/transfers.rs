@@ -216,7 +216,7 @@ fn the_frames_are_those_of_the_protocol() {
 }
 
 #[test]
-#[ignore = "takes 2 GB; `cargo xtask soak` runs it"]
+#[ignore = "needs gigabytes of memory"]
 fn eleven_hundred_values_of_100_kb_go_up_and_come_down() {
     let mut net = Net::new(3);
     net.replicas[0].0.set_quota(128 << 20);
@@ -234,7 +234,7 @@ fn eleven_hundred_values_of_100_kb_go_up_and_come_down() {
 }
 
 #[test]
-#[ignore = "takes 1 GB; `cargo xtask soak` runs it"]
+#[ignore = "needs gigabytes of memory"]
 fn a_limit_that_was_set_holds_and_so_does_the_default_for_a_writer_without_a_quota() {
     for is_writer in [false, true] {
         let mut net = Net::with(2, |_, mut config| {

@@ -59,6 +59,7 @@ fn of_two_operators_at_once_one_changes_the_voters() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_change_ends_whoever_crashes_at_whichever_step() {
     let mut ends = [0; 3];
     // The leader, a voter that stays, a new one, and the operator.

@@ -252,7 +252,7 @@ fn merge_a_visitor(net: &mut Net, at: usize, n: u64) {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs valgrind")]
+#[ignore = "needs valgrind"]
 fn an_edit_or_a_merge_costs_what_it_does_with_ten_writers() {
     if !instructions::is_counted_here() {
         return;

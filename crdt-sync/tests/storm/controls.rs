@@ -31,7 +31,7 @@ pub(crate) fn fault_named(name: &str) -> Fault {
 }
 
 #[test]
-#[ignore = "takes up to a minute for each fault; `cargo xtask soak` runs it"]
+#[ignore = "very slow fault injection"]
 fn seeded_faults_are_reported() {
     let only = std::env::var("CRDT_FAULT").ok().map(|name| fault_named(&name));
     let (mut chance, mut missed) = (chance(), Vec::new());

@@ -8,7 +8,7 @@
 //!      ▲         ▲
 //!      └─ nemesis: kills, pauses, cuts, delays, wrong clocks, full disks, restored backups
 //! ```
-//! `cargo test -p crdt-sync --features redb,drive --test storm -- --ignored --nocapture --test-threads 1` runs all of it.
+//! `cargo test -p crdt-sync --test storm -- --ignored --nocapture --test-threads 1` runs all of it.
 //!
 //! | variable | |
 //! |---|---|
@@ -60,7 +60,7 @@ fn chance() -> Chance {
 }
 
 #[test]
-#[ignore = "takes a minute; `cargo xtask test storm` runs it"]
+#[ignore = "slow fault injection"]
 fn servers_keep_their_promises() {
     let seconds = variable("STORM_SECONDS");
     let blow_ms_max = if seconds.is_some() { 5_000 } else { 1_000 };

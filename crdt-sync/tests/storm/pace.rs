@@ -59,7 +59,7 @@ pub(crate) fn race(cluster: &Cluster, name: &str, callers: &[usize], is_commit: 
 }
 
 #[test]
-#[ignore = "measures times, which says nothing beside other tests"]
+#[ignore = "a benchmark"]
 fn commits_keep_their_pace_over_loopback() {
     let mut cluster = Cluster::new(CALLERS, None, Chance::new(0));
     cluster.voters.truncate(VOTERS);
@@ -94,7 +94,7 @@ fn commits_keep_their_pace_over_loopback() {
 }
 
 #[test]
-#[ignore = "measures times, which says nothing beside other tests"]
+#[ignore = "a benchmark"]
 fn commits_recover_within_a_second_of_a_kill() {
     let cluster = Cluster::new(VOTERS, None, Chance::new(0));
     let mut voters = Vec::new();

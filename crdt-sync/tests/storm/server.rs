@@ -33,7 +33,7 @@ struct Server {
 }
 
 #[test]
-#[ignore = "the other tests run it, in processes of their own"]
+#[ignore = "another test runs it in a child process"]
 fn serve() {
     let Ok(setup) = std::env::var(SETUP) else { return };
     let setup: Setup = serde_json::from_str(&setup).unwrap();

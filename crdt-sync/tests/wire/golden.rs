@@ -182,6 +182,7 @@ fn hostile_frames_are_refused_for_the_committed_reasons() {
 /// Each change of a frame whose check was made to fit is refused, or is the frame of another message and written like
 /// that.
 #[test]
+#[ignore = "slow"]
 fn every_truncation_and_every_flipped_bit_is_an_error_or_another_message() {
     for (name, link) in LINKS {
         let limits = Limits::default();
@@ -263,6 +264,7 @@ mod another_language {
     }
 
     #[test]
+    #[ignore = "needs python3"]
     fn a_decoder_in_another_language_sees_the_same_frames() {
         let files = LINKS.map(|(name, _)| folder().join(format!("{name}.v1.txt")));
         let (seen, meant) = (decoded(&files), meant());
@@ -285,6 +287,7 @@ mod another_language {
 
     /// One of each kind of store; a document has maps whose values are of several kinds.
     #[test]
+    #[ignore = "needs python3"]
     fn a_decoder_in_another_language_reads_every_kind_of_store() {
         let kinds: [(&str, Dots); 21] = [
             ("g-counter", dots::<GCounter>),

@@ -261,7 +261,7 @@ fn runs_of_a_set_are_bounded() {
 
 /// 36: ids that have one hash under a careless function, whatever the seed. Each would be compared with all before it.
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs valgrind")]
+#[ignore = "needs valgrind"]
 fn ids_that_were_chosen_to_collide_cost_no_more_than_others() {
     crate::instructions::assert_about_linear(1_000, |count| {
         let chosen = |n: u64| ReplicaId::from_u128(u128::from(n) << 64 | 0xc0ac_29b7_c97c_50dd);

@@ -87,7 +87,8 @@ fn replace(launcher: &Launcher, serving: &RwLock<Vec<Process>>, number: usize) {
     let (flag, session) = (format!("before {number}"), format!("/session/{number}"));
     answer(&old, "POST /flag/dark", "", &flag);
     let token = answer(&old, &format!("POST {session}"), "", "ada");
-    assert!(Command::new("kill").arg(old.child.id().to_string()).status().unwrap().success());
+    // The shell has `kill` even where no such program is installed.
+    assert!(Command::new("sh").args(["-c", &format!("kill {}", old.child.id())]).status().unwrap().success());
     assert!(old.child.wait().unwrap().success());
 
     let new = launcher.start(number, &serving.read().unwrap()).unwrap();

@@ -300,12 +300,14 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs git"]
     fn the_same_seed_makes_the_same_history_and_another_seed_another() {
         assert_eq!(history(1), history(1));
         assert_ne!(history(1), history(2));
     }
 
     #[test]
+    #[ignore = "needs git"]
     fn a_made_up_history_has_all_that_real_ones_have() {
         let commits = history(3);
         let parents = |count: usize| commits.iter().filter(|commit| commit.parents.len() == count).count();

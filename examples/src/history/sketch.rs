@@ -153,6 +153,7 @@ mod tests {
     use crate::history::git::Selection;
 
     #[test]
+    #[ignore = "needs git"]
     fn what_is_drawn_can_be_read_again() {
         let mut sketch = Sketch::begin().unwrap();
         let root = sketch.commit(&[], &[Stroke::Write(b"a", b"1"), Stroke::Write(b"d/b\xff", b"2")]).unwrap();

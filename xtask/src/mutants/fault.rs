@@ -32,18 +32,19 @@ impl NamedTest {
         self.target.ends_with(".mjs")
     }
 
-    /// The name of its package, for cargo.
-    pub(crate) fn package_name(&self) -> String {
-        format!("crdt-{}", self.package.trim_start_matches("crdt-"))
+    /// The name of its Rust test program, as nextest has it.
+    pub(crate) fn program(&self) -> String {
+        let package = format!("crdt-{}", self.package.trim_start_matches("crdt-"));
+        if self.target == "lib" { package } else { format!("{package}::{}", self.target) }
     }
 
     /// Whether it is the test that a record of times calls `PROGRAM: NAME`.
     pub(crate) fn is(&self, recorded: &str) -> bool {
         let Some((program, name)) = recorded.split_once(": ") else { return false };
-        match self.target.as_str() {
-            target if self.is_in_node() => program == target && name.contains(&self.name),
-            "lib" => program == self.package_name() && name == self.name,
-            target => program == format!("{}::{target}", self.package_name()) && name == self.name,
+        if self.is_in_node() {
+            program == self.target && name.contains(&self.name)
+        } else {
+            program == self.program() && name == self.name
         }
     }
 }

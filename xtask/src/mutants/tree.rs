@@ -10,7 +10,7 @@ use super::outcome::{Color, color_in_node, color_of};
 use super::switch;
 use crate::artifacts::Artifacts;
 use crate::run::{self, Failure};
-use crate::{deadline, nextest, programs, wasm};
+use crate::{deadline, programs, wasm};
 
 /// A test that takes longer with its fault is killed, and the fault counts as broken. Some faults make a test wait in vain, and
 /// tests give up after a minute or more.
@@ -71,10 +71,10 @@ impl Tree {
             node.env("RELAY", folder("target/debug/crdt-relay")).env("SHORT", "1");
             return Ok(node);
         }
-        let program = self.artifacts.test_program(&test.package, &test.target);
-        let mut command = Command::new(program.ok_or_else(|| Failure::new(format!("{test} was not built")))?);
+        let program = self.artifacts.test_program(&test.program());
+        let mut command = Command::new(program.ok_or_else(|| Failure::new(format!("{test} was not built")))?.file);
         let package = folder("tree").join(&test.package);
-        command.args(["--exact", &test.name, "--include-ignored"]).envs(nextest::COUNTS);
+        command.args(["--exact", &test.name, "--include-ignored"]).envs(programs::ALL_CASES);
         command.current_dir(&package).env("CARGO_MANIFEST_DIR", package);
         Ok(command)
     }

@@ -3,6 +3,7 @@
 
 use std::process::Command;
 
+use crate::ignored::Runner;
 use crate::nextest::{Profile, Tests};
 use crate::programs::{self, TESTS};
 use crate::run::{self, Outcome};
@@ -11,7 +12,7 @@ use crate::web::{self, BUILDS, WASM};
 use crate::{builds, costs, dist, lints, test, tools};
 
 pub(super) fn check(filter: &str) -> Outcome {
-    let kills = || Tests::named(Profile::Soak, "binary(drive)", &["a_hundred_kills"]).ignored().verbose().run();
+    let kills = || Tests::ignored(Profile::Soak, Runner::ReleaseCheck)?.verbose().run();
     let steps = vec![
         programs::tests_step(),
         programs::programs_step(),
@@ -25,6 +26,7 @@ pub(super) fn check(filter: &str) -> Outcome {
         Step::new("other systems", 300, builds::other_systems),
         Step::new("benches compile", 600, lints::benches),
         Step::new("relay: container image", 1_200, container).optional(),
+        Step::new("publishing: dry runs", 300, dist::dry_runs).needs(&[WASM]),
         Step::new("installation", 3_600, dist::install),
     ];
     test::run_part("release", &select(steps, filter)?)

@@ -3,6 +3,8 @@
 use std::format;
 use std::prelude::rust_2024::*;
 
+use crdt_test_cases::{env_or, few_or_full};
+
 use super::random::{edit, together};
 use super::{All, Person, people};
 use crate::types::sequence::tests::Chance;
@@ -40,7 +42,7 @@ fn random_edits(person: &mut Person, seed: u64, chance: &mut Chance) -> Vec<Delt
 
 #[test]
 fn a_reader_sees_the_same_data_and_a_peer_gets_it_beside_the_lost_edits() {
-    let seeds = std::env::var("LAWS_HISTORIES").map_or(150, |count| count.parse().unwrap());
+    let seeds = env_or("LAWS_HISTORIES", few_or_full(20, 300));
     for seed in 0..seeds {
         let chance = &mut Chance::new(seed);
         let [_, mut person, _] = together(seed, chance);

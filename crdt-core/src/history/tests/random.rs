@@ -3,6 +3,8 @@
 use std::prelude::rust_2024::*;
 use std::{format, vec};
 
+use crdt_test_cases::few_or_full;
+
 use super::origins::Origins;
 use super::{All, Cursor, Person, people};
 use crate::types::sequence::tests::Chance;
@@ -105,7 +107,7 @@ const SEEDS: u64 = 30;
 /// The specification is a row of values, and a position in it.
 #[test]
 fn a_writer_alone_gets_back_every_earlier_value() {
-    for seed in 0..SEEDS {
+    for seed in 0..few_or_full(5, SEEDS) {
         let chance = &mut Chance::new(seed + 1_000_000);
         // So there are concurrent values and items that came back.
         let [_, mut person, _] = together(seed, chance);

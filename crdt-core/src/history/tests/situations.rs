@@ -144,6 +144,7 @@ fn copies_do_not_double_when_two_undo_again_and_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn deep_copies_of_a_move_do_not_double() {
     let mut both = with_cards("x y");
     both[0].edit(|all| all.board().at(0).move_to(1, 0));

@@ -140,7 +140,8 @@ mod swept {
 
     enrol_sweeping!(Witnessed Nested);
 
-    crate::law_suite! {
+    crdt_test_cases::law_suite! {
+        crate;
         witnessed: Store<Witnessed>;
         nested: Store<Nested>;
     }

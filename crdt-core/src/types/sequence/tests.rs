@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::prelude::rust_2024::*;
 use std::vec;
 
+use crdt_test_cases::{env_or, few_or_full};
+
 use super::*;
 use crate::ReplicaId;
 
@@ -26,11 +28,11 @@ impl Chance {
     }
 }
 
-/// The seeds of random histories: so many, or as many as `SEQUENCE_HISTORIES` says. They start at `SEQUENCE_SEED`, or at 0.
-pub(crate) fn seeds(usual: u64) -> Range<u64> {
-    let asked = |name| std::env::var(name).ok().map(|number| number.parse::<u64>().expect("a number"));
-    let first = asked("SEQUENCE_SEED").unwrap_or(0);
-    first..first + asked("SEQUENCE_HISTORIES").unwrap_or(usual)
+/// The seeds of random histories: so many in CI, an eighth of them in a plain run, or as many as `SEQUENCE_HISTORIES` says.
+/// They start at `SEQUENCE_SEED`, or at 0.
+pub(crate) fn seeds(full: u64) -> Range<u64> {
+    let first = env_or("SEQUENCE_SEED", 0);
+    first..first + env_or("SEQUENCE_HISTORIES", few_or_full(full.div_ceil(8), full))
 }
 
 /// Whether one order of all elements, removed ones too, has each pair as it was seen. That is the strong list specification
@@ -270,6 +272,7 @@ fn a_typist_who_goes_on_stays_in_one_branch() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_places_of_removed_elements_are_remembered_for_a_while() {
     let mut author = Author::new(1);
     let removals = 3 * GRAVES;

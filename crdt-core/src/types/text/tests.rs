@@ -458,6 +458,7 @@ fn forgetting_what_was_removed_frees_memory_and_changes_no_byte() {
 
 /// Each of many dots at one place, and a long passage twice: neither may cost its square.
 #[test]
+#[ignore = "slow"]
 fn many_dots_can_share_places() {
     let dot = |counter| Dot::known(ReplicaId::from_u128(1), counter);
     let original = Name::new(&nested(1, 0, dot(1)), dot(1));

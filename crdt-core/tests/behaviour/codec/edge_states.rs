@@ -1,5 +1,5 @@
 //! States and deltas of every type, made of edge values: each round trip, every truncation, a trailing byte, and random bit
-//! flips. `CODEC_STATES` sets how many per type: 60, with `cargo xtask test` 1 500. `SEED` chooses others. `CODEC_CUTS` bounds the
+//! flips. `CODEC_STATES` sets how many per type: 60, with `TEST_CASES=full` 1 500. `SEED` chooses others. `CODEC_CUTS` bounds the
 //! truncations of each, for machines that are very slow.
 
 use super::frame::{accepted, assert_explained, refused};
@@ -8,6 +8,7 @@ use crdt_core::{
     BoundedCounter, Canonical, Causal, Counter, DecodeErrorKind, Delta, DotSet, DwFlag, EwFlag, GCounter, GMap, GSet,
     List, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, RwSet, Text, Value, Writer,
 };
+use crdt_test_cases::{env_or, few_or_full};
 
 /// splitmix64: the same everywhere.
 struct Random(u64);
@@ -114,7 +115,7 @@ impl Tally {
 fn check<S: Sample>() {
     let mut random = Random(S::KIND as u64 + ((count("SEED", 0) as u64) << 8));
     let mut tally = Tally::default();
-    for _ in 0..count("CODEC_STATES", 60) {
+    for _ in 0..env_or("CODEC_STATES", few_or_full(60, 1_500)) {
         let (state, delta) = edge_state::<S>(&mut random);
         tally.check(&state, &mut random);
         tally.check(&delta, &mut random);

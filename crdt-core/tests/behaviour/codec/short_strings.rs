@@ -1,5 +1,5 @@
 //! Every string over nine bytes, up to a length, as the body of a buffer of every type: accepted ones encode to
-//! themselves, the others are refused for a reason. `CODEC_STRING_LENGTH` sets the length: 5, with `cargo xtask test` 6,
+//! themselves, the others are refused for a reason. `CODEC_STRING_LENGTH` sets the length: 5 by default,
 //! and each takes ten times as long as the one before.
 
 use super::frame::*;
@@ -9,12 +9,13 @@ use crdt_core::{
     BoundedCounter, Canonical, Causal, Counter, Delta, Document, DotSet, DotStore, DwFlag, EwFlag, GCounter, GMap,
     GSet, LwwMap, LwwRegister, MvRegister, OrMap, OrSet, PnCounter, RwSet, Summary, Text, Value, VersionVector,
 };
+use crdt_test_cases::env_or;
 
 /// Small counts, indexes and tags; the ends of a varint; a last segment; a byte that is no text.
 const BYTES: [u8; 8] = [0, 1, 2, 7, 0x7f, 0x80, 0x90, 0xff];
 
 fn length_max() -> u32 {
-    std::env::var("CODEC_STRING_LENGTH").ok().and_then(|length| length.parse().ok()).unwrap_or(5)
+    env_or("CODEC_STRING_LENGTH", 5)
 }
 
 /// How many strings are accepted after `prefix`, over the bytes above and the kind of the container.

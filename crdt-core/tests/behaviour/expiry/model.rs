@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crdt_core::{Causal, Counter, Delta, DocumentMap, Edit, EditError, ExpiringMap, LwwRegister, Merge, Removable};
+use crdt_test_cases::few_or_full;
 
 use super::{at, ms};
 use crate::replica::Replica;
@@ -213,12 +214,12 @@ fn run<V: Subject>(seed: u64) -> usize {
 
 #[test]
 fn counters_that_expire_follow_the_specification() {
-    let mixed: usize = (0..200).map(run::<Counter>).sum();
-    assert!(mixed > 1_000, "{mixed}");
+    let mixed: usize = (0..few_or_full(40, 200)).map(run::<Counter>).sum();
+    assert!(mixed > few_or_full(100, 1_000), "{mixed}");
 }
 
 #[test]
 fn registers_that_expire_follow_the_specification() {
-    let mixed: usize = (0..200).map(run::<LwwRegister<u64>>).sum();
-    assert!(mixed > 1_000, "{mixed}");
+    let mixed: usize = (0..few_or_full(40, 200)).map(run::<LwwRegister<u64>>).sum();
+    assert!(mixed > few_or_full(100, 1_000), "{mixed}");
 }

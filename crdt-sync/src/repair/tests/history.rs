@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use crdt_core::{Counter, DotSet, DotStore, MvRegister, OrMap, OrSet};
+use crdt_test_cases::few_or_full;
 
 use super::node::{Item, World};
 use super::random::Random;
@@ -259,13 +260,14 @@ fn how_many(default: u64) -> u64 {
 }
 
 #[test]
+#[ignore = "very slow"]
 fn sets_follow_what_was_received_whatever_happens_to_their_repairs() {
     histories::<OrSet<u64>>(how_many(4_000), 1);
 }
 
 #[test]
 fn nested_data_follows_what_was_received_whatever_happens_to_its_repairs() {
-    histories::<Nested>(how_many(2_000), 2);
+    histories::<Nested>(how_many(few_or_full(100, 2_000)), 2);
 }
 
 /// The first history in which a fault shows, and what is seen of it.

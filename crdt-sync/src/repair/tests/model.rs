@@ -277,11 +277,13 @@ fn exhausted(bounds: Bounds) -> usize {
 }
 
 #[test]
+#[ignore = "very slow"]
 fn two_replicas_with_a_set_of_live_dots() {
     assert!(exhausted(PAIR) > 40_000);
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_replicas_with_a_sketch() {
     assert!(exhausted(Bounds { opened: 1, plan: Plan::Sketch, ..PAIR }.without_crossing()) > 4_000);
 }
@@ -292,18 +294,21 @@ fn two_replicas_with_whole_states() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_replicas_over_a_link_that_loses_frames() {
     assert!(exhausted(Bounds { opened: 1, cuts: 0, losses: 2, ..PAIR }.without_crossing()) > 4_000);
 }
 
 /// The opener sends a summary and a set of live dots instead. When the summary was lost, the finish passed for a wrong sum.
 #[test]
+#[ignore = "slow"]
 fn removals_that_fit_no_finish_raise_no_alarm_over_a_link_that_loses_frames() {
     let bounds = Bounds { opened: 1, cuts: 0, losses: 2, frame_bytes_max: 20, ..PAIR };
     exhausted(bounds.without_crossing().without_news());
 }
 
 #[test]
+#[ignore = "slow"]
 fn three_replicas_with_two_repairs_at_once() {
     let bounds = Bounds { replicas: 3, edits: 1, records: 0, mode: Mode::Causal, ..PAIR };
     assert!(exhausted(bounds.without_news()) > 4_000);
@@ -311,14 +316,14 @@ fn three_replicas_with_two_repairs_at_once() {
 
 /// Three edits and one repair, cut or not: 48,997 states, exhausted in 90 s on two busy processors.
 #[test]
-#[ignore = "soak"]
+#[ignore = "very slow model check"]
 fn more_edits() {
     exhausted(Bounds { edits: 3, opened: 1, ..PAIR }.without_crossing());
 }
 
 /// Two repairs that may cross, one of them cut, with sketches: 77,787 states, exhausted in 254 s.
 #[test]
-#[ignore = "soak"]
+#[ignore = "very slow model check"]
 fn two_sketches() {
     exhausted(Bounds { plan: Plan::Sketch, ..PAIR });
 }
@@ -326,14 +331,14 @@ fn two_sketches() {
 /// Three replicas, two edits, and two repairs between any two of them: 158,703 states, exhausted in 310 s. The largest
 /// bound with a verdict: three edits and two repairs with a cut, at two replicas, had none after half an hour.
 #[test]
-#[ignore = "soak"]
+#[ignore = "very slow model check"]
 fn more_replicas() {
     exhausted(Bounds { replicas: 3, records: 0, cuts: 0, mode: Mode::Causal, ..PAIR });
 }
 
 /// One edit and a record that comes by itself, with a cut: 54,943 states, exhausted in 54 s.
 #[test]
-#[ignore = "soak"]
+#[ignore = "very slow model check"]
 fn more_replicas_and_a_cut() {
     exhausted(Bounds { replicas: 3, edits: 1, records: 1, cuts: 1, ..PAIR }.without_news());
 }
@@ -355,6 +360,7 @@ fn uniting_before_the_finish_has_a_counterexample() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn uniting_per_chunk_has_a_counterexample() {
     assert_eq!(counterexample(Fault::UnitedPerChunk, PAIR).0, EFFECT);
 }
@@ -374,6 +380,7 @@ fn retired_since_and_unnamed_has_a_counterexample() {
 
 /// Three writes of one key, of which the second is still on its way: equal dots and different state.
 #[test]
+#[ignore = "very slow"]
 fn telling_seen_as_received_has_a_counterexample() {
     let bounds = Bounds { edits: 3, records: 2, cuts: 0, opened: 1, ..PAIR };
     let (name, _) = counterexample(Fault::ReceivedIsSeen, bounds);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use crdt_core::{Delta, DotSet, Merge, OrSet, ReplicaId};
+use crdt_test_cases::few_or_full;
 
 use super::history::{Edited, Nested};
 use super::node::{Item, World};
@@ -124,12 +125,12 @@ fn repairs_are_merges<S: Edited>(count: u64, salt: u64) {
 
 #[test]
 fn the_repair_of_sets_is_the_full_merge() {
-    repairs_are_merges::<OrSet<u64>>(20_000, 3);
+    repairs_are_merges::<OrSet<u64>>(few_or_full(500, 20_000), 3);
 }
 
 #[test]
 fn the_repair_of_nested_data_is_the_full_merge() {
-    repairs_are_merges::<Nested>(6_000, 4);
+    repairs_are_merges::<Nested>(few_or_full(200, 6_000), 4);
 }
 
 #[test]

@@ -251,7 +251,7 @@ mod tests {
 
     /// Each was once held against all that still waited: a megabyte of records took minutes.
     #[test]
-    #[cfg_attr(not(target_os = "linux"), ignore = "needs valgrind")]
+    #[ignore = "needs valgrind"]
     fn a_long_dialogue_is_brought_into_its_order_at_once() {
         crate::instructions::assert_about_linear(200, |said| move || order_dialogue(said));
     }

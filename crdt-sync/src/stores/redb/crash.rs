@@ -350,6 +350,7 @@ fn crash_and_reopen(stop_at: Option<u64>, kept: Kept) -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nothing_acknowledged_is_lost_at_any_write_or_flush() {
     let operations = crash_and_reopen(None, Kept::Everything);
     assert!(operations > 60, "{operations} operations are too few for eight commits");

@@ -98,6 +98,7 @@ fn refused_or_whole(closed: bool, damages: impl Fn(&[u8]) -> Vec<(String, Vec<u8
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_page_overwritten_by_another_never_hides_an_entry() {
     for closed in [true, false] {
         let (refused, _) = refused_or_whole(closed, |bytes| {
@@ -114,6 +115,7 @@ fn a_page_overwritten_by_another_never_hides_an_entry() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_flipped_bit_never_changes_an_entry() {
     for closed in [true, false] {
         let (refused, _) = refused_or_whole(closed, |bytes| {

@@ -4,6 +4,7 @@ use quickcheck::{Arbitrary, Gen, QuickCheck};
 use std::fs;
 
 use crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_test_cases::few_or_full;
 
 use super::RedbStorage;
 use crate::storage::{Batch, LogRecord, MemoryStorage, Meta, Stage, Storage};
@@ -114,7 +115,7 @@ fn both_stores_hold_the_same(groups: Vec<Vec<AnyBatch>>, asked: Vec<(u16, u16)>)
 fn the_embedded_store_and_memory_agree_over_random_batches() {
     let test = both_stores_hold_the_same as fn(Vec<Vec<AnyBatch>>, Vec<(u16, u16)>) -> bool;
     // The same cases every time: a failure here must be one that can be seen again.
-    QuickCheck::new().rng(Gen::from_size_and_seed(6, 1)).tests(100).quickcheck(test);
+    QuickCheck::new().rng(Gen::from_size_and_seed(6, 1)).tests(few_or_full(10, 100)).quickcheck(test);
 }
 
 /// An empty record is a first record like any other: the next one has to fit.

@@ -220,7 +220,7 @@ fn three_become_five() {
 }
 
 #[test]
-#[ignore = "soak"]
+#[ignore = "very slow model check"]
 fn five_become_three() {
     hold(5, &[&[2, 3, 4]]);
 }

@@ -122,6 +122,7 @@ fn costs(elements: u64, writers: u64) -> Vec<(&'static str, Cost)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn levels_take_as_many_trips_and_bytes_for_much_data_as_for_little() {
     let sizes = [(1_000, 3), (if cfg!(debug_assertions) { 10_000 } else { 1_000_000 }, 3), (1_000, 1_000)];
     let all = sizes.map(|(elements, writers)| costs(elements, writers));
@@ -203,7 +204,7 @@ fn least(rounds: usize, mut f: impl FnMut()) -> Duration {
 
 /// `cargo xtask bench levels` runs it, optimised.
 #[test]
-#[ignore = "measures times, which says nothing beside other tests"]
+#[ignore = "a benchmark"]
 fn levels_cost_little_time_here() {
     const READS: u32 = 10_000;
     // A round takes under a millisecond. On a shared machine, only a few among many are undisturbed.

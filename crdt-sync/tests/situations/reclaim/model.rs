@@ -141,6 +141,7 @@ const SOLD_ONCE: &str = "the seat is confirmed once";
 const MOVED_ONCE: &str = "reclaims alone neither add nor lose a right";
 
 #[test]
+#[ignore = "slow"]
 fn no_order_confirms_the_seat_twice() {
     let search = Hall(None).checker().spawn_bfs().join();
     search.assert_properties();
@@ -148,6 +149,7 @@ fn no_order_confirms_the_seat_twice() {
 }
 
 #[test]
+#[ignore = "very slow"]
 fn each_rule_is_needed() {
     for (flaw, broken) in [
         (Flaw::NoRead, SOLD_ONCE),

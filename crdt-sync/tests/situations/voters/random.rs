@@ -56,12 +56,13 @@ fn histories(count: u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_history_loses_what_was_answered() {
     histories(30);
 }
 
 #[test]
-#[ignore = "soak"]
+#[ignore = "very slow"]
 fn nor_do_many_more() {
     histories(400);
 }

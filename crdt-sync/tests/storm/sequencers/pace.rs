@@ -8,7 +8,7 @@ use crate::pace::{WRITES, race};
 use crate::words::{OPENING_BALANCE, Sequenced};
 
 #[test]
-#[ignore = "needs etcd and PostgreSQL"]
+#[ignore = "a benchmark"]
 fn side_by_side() {
     println!("\n| | commits a second | p50 | p99 | passed at most |\n|---|---:|---:|---:|---:|");
     for (name, kind) in [("slots", None), ("etcd", Some(Kind::Etcd)), ("PostgreSQL", Some(Kind::Postgres))] {

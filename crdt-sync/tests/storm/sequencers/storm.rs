@@ -35,13 +35,13 @@ pub(crate) fn open_server(store: RedbStorage, mut config: Config, by: &Sequenced
 }
 
 #[test]
-#[ignore = "needs etcd, and takes half a minute"]
+#[ignore = "needs etcd"]
 fn over_etcd() {
     rage(Kind::Etcd, false);
 }
 
 #[test]
-#[ignore = "needs PostgreSQL, and takes half a minute"]
+#[ignore = "needs PostgreSQL"]
 fn over_postgres() {
     rage(Kind::Postgres, true);
 }

@@ -95,6 +95,7 @@ fn a_packed_frame_that_is_cut_is_refused_and_no_changed_byte_panics() {
 
 #[cfg(not(target_family = "wasm"))]
 #[test]
+#[ignore = "needs python3"]
 fn a_decoder_in_another_language_reads_the_same_text() {
     let seen = another_language::decoded(&[folder().join(FILE)]);
     let body = |at: usize| &seen["stream-of-text"][at][1]["body"];

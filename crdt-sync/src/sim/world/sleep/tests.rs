@@ -1,6 +1,7 @@
 //! `SIM_RUNS` and `SIM_SEED` choose other schedules.
 
 use crdt_core::DotSet;
+use crdt_test_cases::few_or_full;
 
 use crate::sim::{Household, Plan, Profile, Schedule, Sleeps, Step, Violation, World};
 use crate::terms::LinkKind;
@@ -37,7 +38,7 @@ fn run(seed: u64, plan: &Plan) -> Result<Sleeps, Violation> {
 
 #[test]
 fn no_schedule_breaks_a_promise_while_replicas_sleep_at_any_moment() {
-    let plan = Plan { adjust: streams, ..Plan::from_environment(300) };
+    let plan = Plan { adjust: streams, ..Plan::from_environment(few_or_full(10, 300)) };
     let mut sums = [0; 4];
     for seed in plan.seed..plan.seed + plan.runs {
         let met = run(seed, &plan).unwrap_or_else(|violation| panic!("SIM_RUNS=1 SIM_SEED={seed}: {violation}"));

@@ -29,6 +29,7 @@ fn remove_a_row(database: &Database, table: TableDefinition<'_, &'static Key, &'
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_kill_or_a_full_disk_at_any_write_or_flush_loses_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let marker = folder.path().join("marker");

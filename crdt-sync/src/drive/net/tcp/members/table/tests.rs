@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crdt_core::ReplicaId;
+use crdt_test_cases::{env_or, few_or_full};
 
 use super::{Action, Input, Table};
 use crate::drive::net::tcp::{Member, MemberEvent, Membership};
@@ -237,9 +238,8 @@ impl World {
 }
 
 fn seeds() -> std::ops::Range<u64> {
-    let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().unwrap());
-    let first = number("SEED", 0);
-    first..first + number("MEMBERS_STORIES", 12)
+    let first = env_or("SEED", 0);
+    first..first + env_or("MEMBERS_STORIES", few_or_full(2, 12))
 }
 
 #[test]

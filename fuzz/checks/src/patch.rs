@@ -3,7 +3,7 @@
 pub use self::api::check;
 
 /// The relay's own modules, without the server around them.
-#[path = "../../crdt-sync/src/relay/http"]
+#[path = "../../../crdt-sync/src/relay/http"]
 #[allow(dead_code, reason = "other parts of the relay use the rest")]
 mod api {
     mod edit;

@@ -42,9 +42,9 @@ pub fn split(mut input: &[u8]) -> Vec<&[u8]> {
 /// The golden frames of a link, without their checks: whoever makes a frame can make it fit.
 pub fn golden(link: LinkKind) -> Vec<Vec<u8>> {
     let text = match link {
-        LinkKind::Stream => include_str!("../../crdt-sync/tests/golden/stream.v1.txt"),
-        LinkKind::Datagram => include_str!("../../crdt-sync/tests/golden/datagram.v1.txt"),
-        LinkKind::Hint => include_str!("../../crdt-sync/tests/golden/hint.v1.txt"),
+        LinkKind::Stream => include_str!("../../../crdt-sync/tests/golden/stream.v1.txt"),
+        LinkKind::Datagram => include_str!("../../../crdt-sync/tests/golden/datagram.v1.txt"),
+        LinkKind::Hint => include_str!("../../../crdt-sync/tests/golden/hint.v1.txt"),
     };
     text.lines().filter_map(|line| unhex(line.split_once(' ')?.1)).map(bare).collect()
 }
@@ -143,7 +143,7 @@ pub fn seeds() -> Vec<(String, Vec<u8>)> {
             seeds.push((format!("later-{number:02}"), [&[3][..], &framed(frame)].concat()));
         }
     }
-    let records = include_str!("../../crdt-sync/tests/golden/records.v1.txt");
+    let records = include_str!("../../../crdt-sync/tests/golden/records.v1.txt");
     for (number, bytes) in records.lines().filter_map(|line| unhex(line.split_once(' ')?.1)).enumerate() {
         seeds.push((format!("record-{number:02}"), [&[4][..], &bytes].concat()));
     }

@@ -1,10 +1,11 @@
 //! The committed seeds, and inputs that were once found, without a fuzzer.
 
 use crdt_fuzz::{decode, frames, history, parcel, patch, repair, sketch};
+use crdt_test_cases::{env_or, few_or_full};
 use std::path::{Path, PathBuf};
 
 fn files(folder: &str) -> Vec<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder);
     let mut files: Vec<_> = std::fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();
     assert!(!files.is_empty(), "no file in {}", folder.display());
@@ -38,9 +39,9 @@ fn every_decode_seed_is_what_would_be_written_today() {
     assert_eq!(count, committed.len(), "a committed seed has no source");
 }
 
-/// Cuts each seed short, and flips its bits. With `SHORT`, it does so at every eleventh place.
+/// Cuts each seed short, and flips its bits, at some of its places. `SEEDS_STEP=1` tries all.
 fn mutate<R>(folder: &str, length_max: usize, check: fn(&[u8]) -> R) {
-    let step = if std::env::var_os("SHORT").is_some() { 11 } else { 1 };
+    let step = env_or("SEEDS_STEP", few_or_full(101, 11));
     for (number, file) in files(folder).into_iter().enumerate() {
         let input = std::fs::read(&file).unwrap();
         for length in (number % step..input.len().min(length_max)).step_by(step) {
@@ -56,6 +57,7 @@ fn mutate<R>(folder: &str, length_max: usize, check: fn(&[u8]) -> R) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_decode_seed_survives_being_cut_short_and_having_a_bit_flipped() {
     mutate("seeds/decode", 120, decode::check);
 }

@@ -14,6 +14,6 @@ pub mod parcel;
 pub mod patch;
 pub mod repair;
 /// How to edit each type; the same as the tests of `crdt-core` use.
-#[path = "../../crdt-core/tests/sample/mod.rs"]
+#[path = "../../../crdt-core/tests/sample/mod.rs"]
 pub mod sample;
 pub mod sketch;

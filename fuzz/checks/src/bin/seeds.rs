@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 
 fn main() -> io::Result<()> {
-    let seeds = Path::new(env!("CARGO_MANIFEST_DIR")).join("seeds");
+    let seeds = Path::new(env!("CARGO_MANIFEST_DIR")).join("../seeds");
     let decode = seeds.join("decode");
     fs::create_dir_all(&decode)?;
     for (choice, target) in TARGETS.iter().enumerate() {
