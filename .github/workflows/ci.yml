@@ -1,0 +1,27 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  check:
+    runs-on: ubuntu-latest
+    # As root on Debian, the checks install their browsers and servers with apt-get.
+    container:
+      # The check of the released API reads the JSON of this version of rustdoc.
+      image: rust:1.95-bookworm
+      # Tests kill servers, whose orphans need a process that reaps them. Browsers need more shared memory than the default.
+      options: --init --shm-size=2g
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+      - run: bash .ci/run
