@@ -16,6 +16,7 @@ use super::reply::Reply;
 use crate::relay::base::budget::{Budget, Reservation, WAIT_MAX};
 use crate::relay::config::RelayConfig;
 use crate::relay::storage::BackedUp;
+use crate::relay::storage::repository::Repository;
 use crate::stores::permissions::{create_folder, create_new_folder};
 use crate::terms::{StorageError, StorageFault};
 
@@ -44,8 +45,13 @@ impl Api {
         };
         let _copies = self.documents.budget.held(COPY_BYTES);
         let budget = self.documents.budget.clone();
+        let write = move |repository: &Repository| {
+            // A relay makes its store when it first needs it, and a backup needs one. If that fails, the backup says why.
+            let _ = repository.backend();
+            Ok((write_anywhere(&config, &budget)?, turn))
+        };
         let (((file, bytes, BackedUp { written, left_out, damaged_versions }), memory), turn) =
-            self.documents.repository.run(move |_| Ok((write_anywhere(&config, &budget)?, turn))).await?;
+            self.documents.repository.run(write).await?;
         for (document, error) in &left_out {
             error!(%document, %error, "a backup lacks a document");
         }

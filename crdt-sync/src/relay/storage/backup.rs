@@ -112,7 +112,7 @@ impl RelayConfig {
     /// was acknowledged before the call. The file appears under its name only when it is complete.
     ///
     /// # Errors
-    /// If a file of that name exists or can't be written, or a document or its versions are damaged.
+    /// If there is no store, a file of that name exists or can't be written, or a document or its versions are damaged.
     pub fn backup(&self, to: impl AsRef<Path>) -> Result<usize, StorageError> {
         let (new, BackedUp { written, left_out, damaged_versions }) = self.copy_beside(to.as_ref())?;
         left_out.into_values().next().map_or(Ok(()), Err)?;
@@ -123,7 +123,7 @@ impl RelayConfig {
     /// Like [`backup`](Self::backup), but a document that can't be read is left out, and does not cost the others their backup.
     ///
     /// # Errors
-    /// If a file of that name exists or can't be written, or what the documents share is damaged.
+    /// If there is no store, a file of that name exists or can't be written, or what the documents share is damaged.
     pub fn backup_intact(&self, to: impl AsRef<Path>) -> Result<BackedUp, StorageError> {
         let (new, backed_up) = self.copy_beside(to.as_ref())?;
         new.take_name(to.as_ref()).map(|()| backed_up).map_err(at(to.as_ref()))
@@ -134,6 +134,14 @@ impl RelayConfig {
         if to.exists() {
             return Err(at(to)(io::Error::new(io::ErrorKind::AlreadyExists, "a backup overwrites no file")));
         }
+        // An empty backup of the wrong place would pass for a good one, and scripts then delete the older backups.
+        let has_older_files = |folder| files::list(folder).is_ok_and(|documents| !documents.is_empty());
+        if !store.exists()? && !store.folder().is_some_and(has_older_files) {
+            let why = "there is no store to back up: check `data` or `postgres.url`, also in the relay's environment, \
+                       and that the volume is mounted";
+            return Err(at(store.path())(io::Error::new(io::ErrorKind::NotFound, why)));
+        }
+
         let made = file::make(to, &self.data, |connection| {
             let (mut backup, mut unread, mut damaged_versions) =
                 (Tables::write(connection)?, BTreeMap::new(), Vec::new());
