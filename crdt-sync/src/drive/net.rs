@@ -6,8 +6,6 @@ pub mod blocking;
 pub(crate) mod buffers;
 #[cfg(any(feature = "tls", feature = "sequencer-etcd", feature = "sequencer-postgres-tls"))]
 pub(crate) mod crypto;
-#[cfg(feature = "sequencer-postgres-tls")]
-pub(crate) mod der;
 pub mod hint;
 #[cfg(feature = "sequencer-postgres")]
 pub(crate) mod postgres;

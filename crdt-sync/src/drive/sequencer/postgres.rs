@@ -61,15 +61,16 @@ impl Postgres {
     /// The address is a `postgresql://` URL or a list of `key=value`, and may name several hosts.
     ///
     /// As in libpq, TLS is tried first, if the feature `sequencer-postgres-tls` is on. It is a must with `sslmode=require`,
-    /// `verify-ca` or `verify-full`, or if the address has `sslrootcert`, or `sslcert` and `sslkey`. These files are read now. As in
-    /// libpq, `require` alone does not check who the server is.
+    /// `verify-ca` or `verify-full`, or if the address has `sslrootcert`, or `sslcert` and `sslkey`. These files are checked now, and read
+    /// again for each connection. As in libpq, `require` alone does not check who the server is.
     ///
     /// # Errors
     /// If the address can't be parsed, a file can't be used, or TLS is asked for without the feature `sequencer-postgres-tls`.
     pub fn new(address: &str) -> Result<Self, SequencerError> {
         let Address { hosts, tls } = Address::parse(address).map_err(SequencerError::Setup)?.for_own_connector();
-        let tls = tls.connector().map_err(|error| SequencerError::Setup(error.to_string()))?;
-        Ok(Self::of(hosts, tls))
+        let connector = move || tls.connector().map_err(|error| error.to_string());
+        connector().map_err(SequencerError::Setup)?;
+        Ok(Self::of(hosts, connector))
     }
 
     /// Connects with your own TLS connector for `tokio-postgres` 0.7, which alone decides whom it trusts. `sslmode=require`,
@@ -91,14 +92,18 @@ impl Postgres {
                 "your connector would ignore `sslsni`, `sslcertmode` and the versions of TLS: use `Postgres::new`";
             return Err(SequencerError::Setup(why.into()));
         }
-        Ok(Self::of(address.hosts, tls))
+        Ok(Self::of(address.hosts, move || Ok(tls.clone())))
     }
 
-    fn of(hosts: Vec<Config>, tls: impl MakeTlsConnect<Socket, Stream: Send> + Clone + Send + 'static) -> Self {
+    /// Each connection calls `connector`, so that it has renewed certificates.
+    fn of<T>(hosts: Vec<Config>, connector: impl Fn() -> Result<T, String> + Send + 'static) -> Self
+    where
+        T: MakeTlsConnect<Socket, Stream: Send> + Clone + 'static,
+    {
         let open = move |config| -> Opening {
-            let opening = Session::open(config, tls.clone());
+            let tls = connector();
             Box::pin(async move {
-                let session = opening.await?;
+                let session = Session::open(config, tls?).await?;
                 session.query("", SET_UP, &[]).await.map_err(|error| explain(&error))?;
                 Ok(session)
             })

@@ -4,8 +4,9 @@ use base64::prelude::{BASE64_STANDARD_NO_PAD, BASE64_URL_SAFE_NO_PAD, Engine as 
 use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, PublicKeyUse};
 use jsonwebtoken::{DecodingKey, DecodingKeyKind};
 use serde_json::Value as Json;
+use x509_cert::der::Decode as _;
+use x509_cert::der::asn1::UintRef;
 
-use crate::drive::net::der::{Der, INTEGER, SEQUENCE};
 use crate::relay::config::TokenAlgorithm;
 use crate::relay::config::tokens::{GUESSABLE, is_placeholder};
 
@@ -70,7 +71,10 @@ fn check_size(algorithm: TokenAlgorithm, key: &DecodingKey) -> Result<(), String
         TokenAlgorithm::RS256 => {
             let modulus = match key.kind() {
                 DecodingKeyKind::RsaModulusExponent { n, .. } => Some(&n[..]),
-                DecodingKeyKind::SecretOrDer(_) => Der(bytes).enter(SEQUENCE).and_then(|mut key| key.take(INTEGER)),
+                DecodingKeyKind::SecretOrDer(_) => {
+                    // The key is a sequence of the modulus and the exponent.
+                    <[UintRef<'_>; 2]>::from_der(bytes).ok().map(|[modulus, _]| modulus.as_bytes())
+                }
             };
             let length = modulus.unwrap_or_default().iter().skip_while(|byte| **byte == 0).count();
             ((256..=1_024).contains(&length), "a key of 2,048 to 8,192 bits")

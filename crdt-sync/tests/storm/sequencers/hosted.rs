@@ -75,4 +75,11 @@ fn each_sslmode_checks_what_libpq_checks(server: &Database) {
         let told = with(&options);
         assert!(told.contains(expected), "{options}: {told}");
     }
+
+    // A client that has an outdated authority connects once its file is renewed.
+    let options = format!("user=postgres dbname=postgres sslmode=verify-ca sslrootcert={theirs}");
+    let mut client = Postgres::new(&format!("hostaddr={ip} port={port} {options}")).unwrap();
+    assert!(client.read(SCOPE, 0, 1, PATIENCE).is_err());
+    write("other.crt", &made.cert.pem());
+    client.read(SCOPE, 0, 1, PATIENCE).unwrap();
 }

@@ -232,6 +232,23 @@ test("clients, relays and the database speak TLS", async (context) => {
   assert.match((await documents(relays[0], "list")).text, /certificate/);
 });
 
+test("a relay connects again after the database's certificate was renewed", async (context) => {
+  const issue = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=db -addext subjectAltName=IP:127.0.0.1 -keyout db.key -out db.pem";
+  const [certificate, key] = ["db.pem", "db.key"].map((file) => join(postgres.folder, file));
+  async function renew() {
+    await postgres.crash();
+    postgres.run("openssl", issue.split(" "));
+    await postgres.start("--ssl=on", `--ssl_cert_file=${certificate}`, `--ssl_key_file=${key}`);
+  }
+  await renew();
+  const [relay] = await startRelays(context, 1, tableOf(`${postgres.create().url}?sslmode=verify-full&sslrootcert=${certificate}`));
+  await visit(relay, "before", (doc) => put(doc, "key", 1));
+
+  await renew();
+  await visit(relay, "after", (doc) => put(doc, "key", 2));
+  assert.deepEqual(await visit(relay, "before"), { key: 1 });
+});
+
 test("a database of format 1 opens whole, and takes commits", async (context) => {
   const database = postgres.create();
   database.sql(readFileSync(new URL("format-1.sql", import.meta.url)));

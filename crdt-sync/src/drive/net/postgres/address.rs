@@ -40,7 +40,8 @@ impl Address {
         let parse = |text: &str| text.parse::<Config>().map_err(|error| explain(&error));
         let (lists, mut shared) = (parse(&lists)?, parse(&known)?);
         shared.ssl_mode(tls.ssl_mode()).target_session_attrs(TargetSessionAttrs::ReadWrite);
-        if shared.get_connect_timeout().is_none() {
+        // As in libpq, `connect_timeout=0` means no limit.
+        if !options.contains_key("connect_timeout") {
             // A host that is down must leave time for the next one.
             shared.connect_timeout(Duration::from_secs(1));
         }
@@ -178,6 +179,14 @@ mod tests {
         ] {
             assert_eq!(Address::parse(url).unwrap().hosts, Address::parse(list).unwrap().hosts, "{url}");
         }
+    }
+
+    #[test]
+    fn a_connect_timeout_of_zero_is_no_limit() {
+        let timeout = |address| Address::parse(address).unwrap().hosts[0].get_connect_timeout().copied();
+        assert_eq!(timeout("host=a"), Some(Duration::from_secs(1)));
+        assert_eq!(timeout("host=a connect_timeout=7"), Some(Duration::from_secs(7)));
+        assert_eq!(timeout("host=a connect_timeout=0"), None);
     }
 
     #[test]

@@ -7,13 +7,12 @@ use std::time::Duration;
 use crdt_core::ReplicaId;
 use tokio_postgres::Config;
 use tokio_postgres::config::Host;
-use tokio_postgres_rustls::MakeRustlsConnect;
 
 use super::pool::{Pool, column};
 use super::tables::Tables;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
-use crate::drive::net::postgres::{Address, Hosts};
+use crate::drive::net::postgres::{Address, Hosts, Tls};
 use crate::relay::config::RelayPostgres;
 use crate::relay::storage::Stored;
 use crate::terms::StorageFault;
@@ -26,7 +25,7 @@ const ANSWER_WITHIN_MIN: Duration = Duration::from_secs(10);
 pub(crate) struct Database {
     pub(crate) config: RelayPostgres,
     hosts: Vec<Config>,
-    tls: MakeRustlsConnect,
+    tls: Arc<Tls>,
     /// That of the store which was found first.
     id: OnceLock<ReplicaId>,
     pub(crate) lease: Duration,
@@ -55,12 +54,13 @@ impl Offer {
 }
 
 impl Database {
-    /// Reads the files for TLS, and does not connect yet.
+    /// Checks the files for TLS, and does not connect yet.
     pub(crate) fn new(config: &RelayPostgres) -> Result<Arc<Self>, String> {
         let Address { hosts, tls } = Address::parse(&config.url)?.for_own_connector();
+        tls.connector().map_err(|error| error.to_string())?;
         Ok(Arc::new(Self {
             hosts,
-            tls: tls.connector().map_err(|error| error.to_string())?,
+            tls: Arc::new(tls),
             config: config.clone(),
             lease: Duration::from_secs(config.lease_seconds),
             secret: format!("{:032x}", u128::from_le_bytes(random())),
@@ -84,7 +84,7 @@ impl Database {
 
     pub(super) fn pool(&self, size: usize) -> Pool {
         let (hosts, schema) = (Hosts::new(self.hosts.clone()), self.config.schema.as_deref());
-        Pool::new(hosts, self.tls.clone(), schema, size, self.lease.max(ANSWER_WITHIN_MIN))
+        Pool::new(hosts, Arc::clone(&self.tls), schema, size, self.lease.max(ANSWER_WITHIN_MIN))
     }
 
     /// Connects. It refuses another store than before, whose documents would all look new.

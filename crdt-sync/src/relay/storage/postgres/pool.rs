@@ -11,9 +11,8 @@ use tokio::time::{sleep, timeout};
 use tokio_postgres::Row;
 use tokio_postgres::error::Severity;
 use tokio_postgres::types::{FromSql, ToSql, Type};
-use tokio_postgres_rustls::MakeRustlsConnect;
 
-use crate::drive::net::postgres::{Hosts, Session, explain};
+use crate::drive::net::postgres::{Hosts, Session, Tls, explain};
 use crate::relay::storage::{Stored, wait};
 use crate::terms::StorageFault;
 
@@ -49,7 +48,7 @@ pub(super) fn column<'r, T: FromSql<'r>>(row: &'r Row, at: usize) -> Stored<T> {
 
 struct Dialer {
     hosts: Mutex<Hosts>,
-    tls: MakeRustlsConnect,
+    tls: Arc<Tls>,
 }
 
 impl Manager for Dialer {
@@ -57,7 +56,9 @@ impl Manager for Dialer {
     type Error = String;
 
     async fn create(&self) -> Result<Session, String> {
-        let open = |config| Session::open(config, self.tls.clone());
+        // Certificates are renewed while the relay runs, so each connection reads their files.
+        let connector = self.tls.connector().map_err(|error| error.to_string())?;
+        let open = |config| Session::open(config, connector.clone());
         let mut hosts = self.hosts.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let session = hosts.connect(open).await?;
         *self.hosts.lock().unwrap_or_else(PoisonError::into_inner) = hosts;
@@ -100,13 +101,7 @@ pub(super) struct Pool {
 
 impl Pool {
     /// It connects when it is needed. A statement fails if it takes longer than `within`.
-    pub(super) fn new(
-        hosts: Hosts,
-        tls: MakeRustlsConnect,
-        schema: Option<&str>,
-        size: usize,
-        within: Duration,
-    ) -> Self {
+    pub(super) fn new(hosts: Hosts, tls: Arc<Tls>, schema: Option<&str>, size: usize, within: Duration) -> Self {
         let pool = managed::Pool::builder(Dialer { hosts: Mutex::new(hosts), tls }).max_size(size).build();
         let path = schema.map(|schema| format!("; set local search_path = \"{schema}\"")).unwrap_or_default();
         Self { sessions: pool.expect("only timeouts need more"), settings: format!("{SETTINGS}{path}").into(), within }

@@ -1,28 +1,14 @@
-//! The fields of an X.509 certificate of any version (RFC 5280). webpki parses only version 3.
+//! The fields of an X.509 certificate of any version (RFC 5280) that the verifier needs. webpki parses only version 3.
 
 use tokio_rustls::rustls::pki_types::SignatureVerificationAlgorithm;
-
-use crate::drive::net::der::{BIT_STRING, BOOLEAN, Der, INTEGER, OBJECT_ID, OCTET_STRING, SEQUENCE, SET};
-
-const VERSION: u8 = 0xa0;
-const UNIQUE_IDS: [u8; 2] = [0x81, 0x82];
-const EXTENSIONS: u8 = 0xa3;
-const UTC_TIME: u8 = 0x17;
-const GENERALIZED_TIME: u8 = 0x18;
-const DNS_NAME: u8 = 0x82;
-const IP_ADDRESS: u8 = 0x87;
-
-const COMMON_NAME: &[u8] = &[0x55, 4, 3];
-const KEY_USAGE: &[u8] = &[0x55, 29, 15];
-const ALTERNATIVE_NAMES: &[u8] = &[0x55, 29, 17];
-const BASIC_CONSTRAINTS: &[u8] = &[0x55, 29, 19];
-const NAME_CONSTRAINTS: &[u8] = &[0x55, 29, 30];
-const EXTENDED_KEY_USAGE: &[u8] = &[0x55, 29, 37];
-const SERVER_AUTH: &[u8] = &[0x2b, 6, 1, 5, 5, 7, 3, 1];
-/// The bit of `keyUsage` that an issuer needs.
-const SIGNS_CERTIFICATES: u8 = 0x04;
-/// A server needs one of `digitalSignature`, `keyEncipherment` and `keyAgreement`.
-const MAKES_HANDSHAKES: u8 = 0x80 | 0x20 | 0x08;
+use x509_cert::der::asn1::{AnyRef, BitStringRef};
+use x509_cert::der::oid::AssociatedOid as _;
+use x509_cert::der::oid::db::{rfc4519, rfc5280};
+use x509_cert::der::{self, Decode as _, Encode, Reader as _, SliceReader};
+use x509_cert::ext::Extension;
+use x509_cert::ext::pkix::name::GeneralName;
+use x509_cert::ext::pkix::{BasicConstraints, ExtendedKeyUsage, KeyUsage, NameConstraints, SubjectAltName};
+use x509_cert::{TbsCertificate, Version};
 
 #[derive(Default)]
 pub(super) struct Certificate<'a> {
@@ -31,16 +17,18 @@ pub(super) struct Certificate<'a> {
     signed: &'a [u8],
     algorithm: &'a [u8],
     signature: &'a [u8],
-    issuer: &'a [u8],
-    pub(super) subject: &'a [u8],
+    issuer: Vec<u8>,
+    pub(super) subject: Vec<u8>,
+    /// The first one in the subject.
+    pub(super) common_name: Option<Vec<u8>>,
     /// In seconds since 1970.
-    pub(super) not_before: i64,
-    pub(super) not_after: i64,
+    pub(super) not_before: u64,
+    pub(super) not_after: u64,
     /// The content of `subjectPublicKeyInfo`, and the same with its tag and length.
-    pub(super) key: &'a [u8],
-    pub(super) key_element: &'a [u8],
-    pub(super) dns_names: Vec<&'a [u8]>,
-    pub(super) ip_addresses: Vec<&'a [u8]>,
+    pub(super) key: Vec<u8>,
+    pub(super) key_element: Vec<u8>,
+    pub(super) dns_names: Vec<Vec<u8>>,
+    pub(super) ip_addresses: Vec<Vec<u8>>,
     pub(super) is_authority: bool,
     /// How many other authorities may stand between this one and a server.
     pub(super) path_length_max: Option<u8>,
@@ -52,86 +40,67 @@ pub(super) struct Certificate<'a> {
 }
 
 impl<'a> Certificate<'a> {
-    pub(super) fn parse(bytes: &'a [u8]) -> Option<Self> {
-        let mut outer = Der(bytes).enter(SEQUENCE)?;
-        let (signed, algorithm, signature) = (outer.whole(SEQUENCE)?, outer.take(SEQUENCE)?, outer.bits()?);
-        let mut fields = Der(signed).enter(SEQUENCE)?;
-        let is_version_3 = matches!(fields.take(VERSION), Some([INTEGER, 1, 2]));
-        fields.take(INTEGER)?;
-        fields.take(SEQUENCE).filter(|inner| *inner == algorithm)?;
-        let (issuer, mut validity) = (fields.take(SEQUENCE)?, fields.enter(SEQUENCE)?);
-        let (not_before, not_after) = (seconds(validity.any()?)?, seconds(validity.any()?)?);
-        let (subject, key_element) = (fields.take(SEQUENCE)?, fields.whole(SEQUENCE)?);
+    pub(super) fn parse(bytes: &'a [u8]) -> der::Result<Self> {
+        // A signature covers the very bytes that were sent, so these three parts are not decoded and encoded again.
+        let (signed, algorithm, signature) = AnyRef::from_der(bytes)?
+            .sequence(|parts| Ok((parts.tlv_bytes()?, AnyRef::decode(parts)?, BitStringRef::decode(parts)?)))?;
+        let fields = TbsCertificate::from_der(signed)?;
+        if fields.signature.to_der()? != algorithm.to_der()? {
+            return Err(der::ErrorKind::Failed.into());
+        }
+
+        let mut attributes = fields.subject.0.iter().flat_map(|part| part.0.iter());
+        let common_name = attributes.find(|attribute| attribute.oid == rfc4519::COMMON_NAME);
         let mut certificate = Self {
-            is_version_3,
+            is_version_3: fields.version == Version::V3,
             signed,
-            algorithm,
-            signature,
-            issuer,
-            subject,
-            not_before,
-            not_after,
-            key: Der(key_element).take(SEQUENCE)?,
-            key_element,
+            algorithm: algorithm.value(),
+            signature: signature.as_bytes().ok_or(der::ErrorKind::Failed)?,
+            issuer: content(&fields.issuer)?,
+            subject: content(&fields.subject)?,
+            common_name: common_name.map(|name| name.value.value().to_vec()),
+            not_before: fields.validity.not_before.to_unix_duration().as_secs(),
+            not_after: fields.validity.not_after.to_unix_duration().as_secs(),
+            key: content(&fields.subject_public_key_info)?,
+            key_element: fields.subject_public_key_info.to_der()?,
             ..Self::default()
         };
-        UNIQUE_IDS.into_iter().for_each(|tag| _ = fields.take(tag));
-        if let Some(mut wrapped) = fields.enter(EXTENSIONS) {
-            let mut extensions = wrapped.enter(SEQUENCE)?;
-            while !extensions.0.is_empty() {
-                certificate.read_extension(extensions.enter(SEQUENCE)?)?;
-            }
+        for extension in fields.extensions.iter().flatten() {
+            certificate.read_extension(extension)?;
         }
-        fields.0.is_empty().then_some(certificate)
+        Ok(certificate)
     }
 
-    fn read_extension(&mut self, mut extension: Der<'a>) -> Option<()> {
-        let is_set = |flag: Option<&[u8]>| flag.is_some_and(|flag| flag != [0]);
-        let (id, is_critical) = (extension.take(OBJECT_ID)?, is_set(extension.take(BOOLEAN)));
-        let mut value = extension.enter(OCTET_STRING)?;
-        match id {
-            KEY_USAGE => {
-                let usages = *value.take(BIT_STRING)?.get(1)?;
-                self.is_not_for_signing = usages & SIGNS_CERTIFICATES == 0;
-                self.is_not_for_handshakes = usages & MAKES_HANDSHAKES == 0;
+    fn read_extension(&mut self, extension: &Extension) -> der::Result<()> {
+        let value = extension.extn_value.as_bytes();
+        match extension.extn_id {
+            KeyUsage::OID => {
+                let usage = KeyUsage::from_der(value)?;
+                self.is_not_for_signing = !usage.key_cert_sign();
+                self.is_not_for_handshakes =
+                    !(usage.digital_signature() || usage.key_encipherment() || usage.key_agreement());
             }
-            ALTERNATIVE_NAMES => {
-                let mut names = value.enter(SEQUENCE)?;
-                while !names.0.is_empty() {
-                    match names.any()? {
-                        (DNS_NAME, name) => self.dns_names.push(name),
-                        (IP_ADDRESS, address) => self.ip_addresses.push(address),
+            SubjectAltName::OID => {
+                for name in SubjectAltName::from_der(value)?.0 {
+                    match name {
+                        GeneralName::DnsName(name) => self.dns_names.push(name.as_bytes().to_vec()),
+                        GeneralName::IpAddress(address) => self.ip_addresses.push(address.into_bytes()),
                         _ => {}
                     }
                 }
             }
-            BASIC_CONSTRAINTS => {
-                let mut constraints = value.enter(SEQUENCE)?;
-                self.is_authority = is_set(constraints.take(BOOLEAN));
-                self.path_length_max =
-                    if let Some(&[length]) = constraints.take(INTEGER) { Some(length) } else { None };
+            BasicConstraints::OID => {
+                let constraints = BasicConstraints::from_der(value)?;
+                self.is_authority = constraints.ca;
+                self.path_length_max = constraints.path_len_constraint;
             }
-            NAME_CONSTRAINTS => self.has_name_constraints = true,
-            EXTENDED_KEY_USAGE => {
-                let mut usages = value.enter(SEQUENCE)?;
-                self.is_not_for_servers = !std::iter::from_fn(|| usages.take(OBJECT_ID)).any(|it| it == SERVER_AUTH);
+            NameConstraints::OID => self.has_name_constraints = true,
+            ExtendedKeyUsage::OID => {
+                self.is_not_for_servers = !ExtendedKeyUsage::from_der(value)?.0.contains(&rfc5280::ID_KP_SERVER_AUTH);
             }
-            _ => self.has_unknown_critical_extension |= is_critical,
+            _ => self.has_unknown_critical_extension |= extension.critical,
         }
-        Some(())
-    }
-
-    /// The first one in the subject.
-    pub(super) fn common_name(&self) -> Option<&'a [u8]> {
-        let mut parts = Der(self.subject);
-        loop {
-            let mut attributes = parts.enter(SET)?;
-            while let Some(mut attribute) = attributes.enter(SEQUENCE) {
-                if attribute.take(OBJECT_ID)? == COMMON_NAME {
-                    return attribute.any().map(|(_, name)| name);
-                }
-            }
-        }
+        Ok(())
     }
 
     pub(super) fn is_signed_by(
@@ -145,6 +114,11 @@ impl<'a> Certificate<'a> {
     }
 }
 
+/// Encodes an element without its tag and length, which is how rustls keeps the name and the key of an authority.
+fn content(element: &impl Encode) -> der::Result<Vec<u8>> {
+    Ok(AnyRef::from_der(&element.to_der()?)?.value().to_vec())
+}
+
 /// Verifies a signature by those of the algorithms that fit the key, which is the content of a `subjectPublicKeyInfo`.
 pub(super) fn is_signature<'a>(
     key: &[u8],
@@ -152,31 +126,11 @@ pub(super) fn is_signature<'a>(
     message: &[u8],
     signature: &[u8],
 ) -> bool {
-    let mut key = Der(key);
-    let (Some(kind), Some(key)) = (key.take(SEQUENCE), key.bits()) else { return false };
-    let mut fitting = algorithms.filter(|algorithm| *algorithm.public_key_alg_id() == *kind);
+    let Ok(mut parts) = SliceReader::new(key) else { return false };
+    let Ok(kind) = AnyRef::decode(&mut parts) else { return false };
+    let Some(key) = BitStringRef::decode(&mut parts).ok().and_then(|bits| bits.as_bytes()) else { return false };
+    let mut fitting = algorithms.filter(|algorithm| *algorithm.public_key_alg_id() == *kind.value());
     fitting.any(|algorithm| algorithm.verify_signature(key, message, signature).is_ok())
-}
-
-/// Converts `YYMMDDHHMMSSZ` or `YYYYMMDDHHMMSSZ` to seconds since 1970.
-fn seconds((tag, text): (u8, &[u8])) -> Option<i64> {
-    let pair = |pair: &[u8]| match *pair {
-        [tens @ b'0'..=b'9', ones @ b'0'..=b'9'] => Some(i64::from((tens - b'0') * 10 + (ones - b'0'))),
-        _ => None,
-    };
-    let pairs: Vec<i64> = text.strip_suffix(b"Z")?.chunks(2).map(pair).collect::<Option<_>>()?;
-    let (year, rest) = match (tag, &pairs[..]) {
-        (UTC_TIME, [year, rest @ ..]) => (year + if *year < 50 { 2_000 } else { 1_900 }, rest),
-        (GENERALIZED_TIME, [century, year, rest @ ..]) => (century * 100 + year, rest),
-        _ => return None,
-    };
-    let &[month @ 1..=12, day, hour, minute, second] = rest else { return None };
-    let is_leap = |year: i64| year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    let leap_days_before = |year: i64| (year - 1) / 4 - (year - 1) / 100 + (year - 1) / 400;
-    let months = [31, 28 + i64::from(is_leap(year)), 31, 30, 31, 30, 31, 31, 30, 31, 30];
-    let days_of_years = (year - 1_970) * 365 + leap_days_before(year) - leap_days_before(1_970);
-    let days = days_of_years + months.iter().take(month as usize - 1).sum::<i64>() + day - 1;
-    Some(((days * 24 + hour) * 60 + minute) * 60 + second)
 }
 
 #[cfg(test)]
@@ -185,15 +139,14 @@ mod tests {
 
     #[test]
     fn times_are_read_in_both_forms() {
-        for (tag, text, expected) in [
-            (UTC_TIME, "700101000000Z", Some(0)),
-            (UTC_TIME, "240301000001Z", Some(1_709_251_201)),
-            (GENERALIZED_TIME, "99991231235959Z", Some(253_402_300_799)),
-            (UTC_TIME, "241301000000Z", None),
-            (UTC_TIME, "2403010000Z", None),
-        ] {
-            assert_eq!(seconds((tag, text.as_bytes())), expected, "{text}");
-        }
+        // Years from 2050 on have four digits, and earlier ones two.
+        let mut params = rcgen::CertificateParams::default();
+        params.not_before = rcgen::date_time_ymd(2024, 3, 1);
+        params.not_after = rcgen::date_time_ymd(9999, 12, 31);
+        let made = params.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap();
+        let certificate = Certificate::parse(made.der()).unwrap();
+        assert_eq!(certificate.not_before, 1_709_251_200);
+        assert_eq!(certificate.not_after, 253_402_214_400);
     }
 
     #[test]
@@ -202,7 +155,7 @@ mod tests {
         let (bytes, known) = (made.cert.der(), crate::drive::net::crypto::provider().signature_verification_algorithms);
         let whole = Certificate::parse(bytes).unwrap();
         let is_signed = |bytes: &[u8]| {
-            Certificate::parse(bytes).is_some_and(|read| read.is_signed_by(whole.subject, whole.key, known.all))
+            Certificate::parse(bytes).is_ok_and(|read| read.is_signed_by(&whole.subject, &whole.key, known.all))
         };
         assert!(is_signed(bytes) && whole.dns_names == [b"db.test"]);
         for at in 0..bytes.len() {

@@ -54,7 +54,7 @@ fn identity(chain: &str, key: &str, provider: &CryptoProvider) -> io::Result<Sin
     let chain = trust::certificates(&read(chain)?)?;
     let key = provider.key_provider.load_private_key(trust::private_key(&read(key)?)?).map_err(invalid)?;
     let certified =
-        Certificate::parse(&chain[0]).ok_or_else(|| invalid("`sslcert` is no X.509 certificate"))?.key_element;
+        Certificate::parse(&chain[0]).map_err(|_| invalid("`sslcert` is no X.509 certificate"))?.key_element;
     if key.public_key().is_some_and(|public| *public != *certified) {
         return Err(invalid("`sslkey` is not the key of `sslcert`"));
     }

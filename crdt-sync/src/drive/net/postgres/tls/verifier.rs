@@ -27,7 +27,7 @@ pub(super) struct Verifier {
 }
 
 fn parse<'a>(bytes: &'a CertificateDer<'_>) -> Result<Certificate<'a>, CertificateError> {
-    Certificate::parse(bytes).ok_or(CertificateError::BadEncoding)
+    Certificate::parse(bytes).map_err(|_| CertificateError::BadEncoding)
 }
 
 impl Verifier {
@@ -52,7 +52,7 @@ impl Verifier {
                 issuer.is_authority
                     && !issuer.is_not_for_signing
                     && issuer.path_length_max.is_none_or(|max| below <= max)
-                    && current.is_signed_by(issuer.subject, issuer.key, known)
+                    && current.is_signed_by(&issuer.subject, &issuer.key, known)
             };
             current = chain.iter().find(is_issuer).ok_or(CertificateError::UnknownIssuer)?;
         }
@@ -61,7 +61,7 @@ impl Verifier {
 }
 
 fn check_usable(certificate: &Certificate<'_>, now: UnixTime) -> Result<(), CertificateError> {
-    match now.as_secs().cast_signed() {
+    match now.as_secs() {
         now if now < certificate.not_before => Err(CertificateError::NotValidYet),
         now if now > certificate.not_after => Err(CertificateError::Expired),
         _ if certificate.is_not_for_servers => Err(CertificateError::InvalidPurpose),
@@ -81,8 +81,8 @@ fn check_name(server: &Certificate<'_>, host: &ServerName<'_>, is_constrained: b
         IpAddr::V6(address) => address.octets().to_vec(),
     });
     let of_its_kind = if address.is_some() { &server.ip_addresses } else { &server.dns_names };
-    let common = server.common_name().filter(|_| of_its_kind.is_empty() && !is_constrained);
-    let dns_names = server.dns_names.iter().copied().filter(|_| address.is_none() || !is_constrained);
+    let common = server.common_name.as_ref().filter(|_| of_its_kind.is_empty() && !is_constrained);
+    let dns_names = server.dns_names.iter().filter(|_| address.is_none() || !is_constrained);
     let names = Vec::from_iter(dns_names.chain(common).map(|name| String::from_utf8_lossy(name).into_owned()));
     let matches = |name: &String| match name.strip_prefix("*.") {
         Some(domain) => {
@@ -91,7 +91,7 @@ fn check_name(server: &Certificate<'_>, host: &ServerName<'_>, is_constrained: b
         }
         None => name.eq_ignore_ascii_case(text.trim_end_matches('.')),
     };
-    if names.iter().any(matches) || address.as_deref().is_some_and(|address| server.ip_addresses.contains(&address)) {
+    if names.iter().any(matches) || address.as_ref().is_some_and(|address| server.ip_addresses.contains(address)) {
         return Ok(());
     }
     Err(CertificateError::NotValidForNameContext { expected: host.to_owned(), presented: names })
@@ -137,7 +137,7 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<HandshakeSignatureValid, Error> {
         let of_scheme = self.algorithms.mapping.iter().filter(|(scheme, _)| *scheme == signed.scheme);
         let algorithms = of_scheme.flat_map(|(_, algorithms)| algorithms.iter().copied());
-        if is_signature(parse(certificate)?.key, algorithms, message, signed.signature()) {
+        if is_signature(&parse(certificate)?.key, algorithms, message, signed.signature()) {
             Ok(HandshakeSignatureValid::assertion())
         } else {
             Err(CertificateError::BadSignature.into())
