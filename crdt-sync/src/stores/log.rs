@@ -113,6 +113,11 @@ pub(crate) trait Backend: EntryLog + Catalog + Outbox {
     /// Whether a flush has failed. It is never tried again: all locks have ended, and the backend has to be opened anew.
     fn has_failed(&self) -> bool;
 
+    /// Whether it can write so many bytes that nobody has asked for, and still has room for edits. True if it can't tell.
+    fn has_spare_room(&self, _bytes: usize) -> bool {
+        true
+    }
+
     /// Writes what waits, and frees the backend for another relay.
     fn close(&self);
 }

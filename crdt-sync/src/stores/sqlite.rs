@@ -251,6 +251,10 @@ impl Backend for Sqlite {
         self.queue.read(|queue| queue.is_closed)
     }
 
+    fn has_spare_room(&self, bytes: usize) -> bool {
+        room::has_spare_room(&self.path, bytes as u64)
+    }
+
     fn close(&self) {
         // The writer can end the write-ahead log only as the last connection.
         self.readers.update(Vec::clear);

@@ -204,16 +204,18 @@ impl DocumentStorage {
 
     /// A compaction reads and writes all, so it waits until the entries have doubled: each byte is then copied twice on average.
     fn compact_above(&mut self, bytes_min: usize) {
-        if self.outline.uncompacted_bytes <= self.outline.compacted_bytes.max(bytes_min) || self.settle().is_err() {
+        let Outline { compacted_bytes, uncompacted_bytes, .. } = self.outline;
+        let is_due = uncompacted_bytes > compacted_bytes.max(bytes_min);
+        if !is_due || self.settle().is_err() || !self.backend.has_spare_room(compacted_bytes + uncompacted_bytes) {
             return;
         }
-        let _turn = take_turn(self.outline.uncompacted_bytes);
+        let _turn = take_turn(uncompacted_bytes);
         if let Some(content) = self.content_or_fail() {
             self.compact(content.compacted(), Box::new(drop));
         }
     }
 
-    /// Replaces the entries by a snapshot and a short tail of the log, if that saves enough. The rows must be those of a `Document`.
+    /// Replaces the entries by a snapshot and a short tail of the log, if that saves enough and the disk has room. The rows must be those of a `Document`.
     ///
     /// This changes the keys of rows, so a replica has to [`load`](Self::load) before it writes data again.
     pub(crate) fn compact_idle(&mut self) {
@@ -225,7 +227,8 @@ impl DocumentStorage {
         let _turn = take_turn(stored);
         let Some(content) = self.content_or_fail() else { return };
         let entries: Vec<Entry> = content.into_snapshot(self.id).compacted().collect();
-        if entries.iter().map(|entry| entry.encode().len()).sum::<usize>() + saved_min <= stored {
+        let snapshot_bytes: usize = entries.iter().map(|entry| entry.encode().len()).sum();
+        if snapshot_bytes + saved_min <= stored && self.backend.has_spare_room(snapshot_bytes) {
             self.compact(entries, Box::new(drop));
         }
         self.outline.reclaimable_bytes = 0;

@@ -16,6 +16,15 @@ const RESERVE_BYTES: u64 = 8 << 20;
 /// How long a request waits for readers of the store.
 pub(crate) const READERS_WAIT: Duration = Duration::from_secs(5);
 
+/// A write that nobody has asked for leaves so much room to edits.
+const FOR_EDITS_BYTES: u64 = 4 << 20;
+
+/// Whether the disk can take so many more bytes of the store, and edits after them. True if the system does not tell.
+pub(super) fn has_spare_room(store: &Path, bytes: u64) -> bool {
+    // Each page is written to the log, and then to the file.
+    fs4::available_space(store).ok().is_none_or(|free| free >= 2 * bytes + FOR_EDITS_BYTES)
+}
+
 fn reserve_of(store: &Path) -> PathBuf {
     with_suffix(store, ".reserve")
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { appendFileSync, chmodSync, chownSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
+import { appendFileSync, chmodSync, chownSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statfsSync, statSync, symlinkSync, truncateSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { t } from "crdt-wasm";
@@ -40,6 +40,22 @@ async function onSmallDisk(context, settings) {
   const fill = () => assert.throws(() => appendFileSync(`${data}/other.log`, Buffer.alloc(32 << 20)), { code: "ENOSPC" });
   return { relay, fill };
 }
+
+test("a compaction that nobody has asked for leaves the last room to edits", async (context) => {
+  const { relay } = await onSmallDisk(context, API);
+  if (!relay) return context.skip("no tmpfs can be mounted");
+  await relay.start();
+  const { doc } = relay.client("album", { photos: t.lwwMap() });
+  for (let at = 0; at < 40; at++) await doc.edit(() => doc.root.photos.set(`photo ${at}`, noise(75_000))).acked("majority", LONG);
+  const { bavail, bsize } = statfsSync(relay.file("data"));
+  writeFileSync(relay.file("data/other.log"), Buffer.alloc(bavail * bsize - (2 << 20)));
+
+  // A document is compacted when it closes, as when it falls asleep.
+  await relay.kill("SIGTERM");
+  await relay.start();
+  assert.equal(await put(relay, "note", "hello"), 200);
+  assert.equal(Object.keys((await relay.get("album")).data.photos).length, 40);
+});
 
 test("a full disk stops no read, listing or backup, and edits go on once there is room", async (context) => {
   const { relay, fill } = await onSmallDisk(context, `${API}[versions]\n`);
