@@ -10,7 +10,6 @@
 mod tests;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -29,8 +28,9 @@ const SHORT_PAUSE: Duration = Duration::from_millis(250);
 /// The shortest time between two attempts to fall asleep.
 const RETRY_MIN: Duration = Duration::from_millis(10);
 
-/// After how many milliseconds without a change documents sleep; 0 for only when they are asked to.
-pub(crate) type SleepAfter = Arc<AtomicU64>;
+/// Returns how long this document has to be idle before it sleeps; `None` if it sleeps only when it is asked to. It is called under the
+/// node's lock.
+pub(crate) type IdleTime = Box<dyn Fn() -> Option<Duration> + Send>;
 
 /// Is called under the node's lock, once in a sleep, if a frame or a timer needs the data. It has to wake the replica later.
 pub(crate) type OnNeed = Box<dyn Fn(&Arc<Driver>) + Send>;
@@ -57,7 +57,7 @@ pub(super) struct Status {
 
 /// When to try to fall asleep.
 pub(super) struct Idle {
-    after: SleepAfter,
+    after: IdleTime,
     on_need: OnNeed,
     /// How often it has fallen asleep.
     sleeps: u64,
@@ -70,8 +70,7 @@ pub(super) struct Idle {
 
 impl Idle {
     fn pause(&self) -> Option<Duration> {
-        let after = Some(self.after.load(Ordering::Relaxed)).filter(|ms| *ms > 0).map(Duration::from_millis);
-        after.into_iter().chain(self.is_asked.then_some(SHORT_PAUSE)).min()
+        (self.after)().into_iter().chain(self.is_asked.then_some(SHORT_PAUSE)).min()
     }
 
     fn due(&self) -> Option<Steady> {
@@ -96,7 +95,7 @@ impl Drop for Loading {
 
 impl Driver {
     /// Lets the replica sleep from now on.
-    pub(crate) fn allow_sleep(&self, after: SleepAfter, on_need: OnNeed) {
+    pub(crate) fn allow_sleep(&self, after: IdleTime, on_need: OnNeed) {
         self.input(|machine, now| {
             let (since, retry_at) = (now.steady, now.steady);
             machine.idle = Some(Idle { after, on_need, sleeps: 0, is_asked: false, since, changes: 0, retry_at });
@@ -122,7 +121,7 @@ impl Driver {
         asked_at.is_none_or(|at| now < at + 2 * SHORT_PAUSE)
     }
 
-    /// Sets the timer anew, after [`SleepAfter`] has changed.
+    /// Sets the timer anew, after the [`IdleTime`] has changed.
     pub(crate) fn plan_sleep(self: &Arc<Self>) {
         self.post(|core| core.input_as_it_is(|_, _| ()));
     }

@@ -71,7 +71,14 @@ impl Admission {
     }
 
     /// Returns `None` if memory is short; [`refusal`](Self::refusal) then says why. The caller has been waiting `since` then.
-    pub(super) async fn admit(&self, document: ScopeId, since: Instant) -> Result<Option<Loading>, StorageError> {
+    ///
+    /// Without a `known_size` of its state in memory, a large document is read to estimate that.
+    pub(super) async fn admit(
+        &self,
+        document: ScopeId,
+        known_size: Option<usize>,
+        since: Instant,
+    ) -> Result<Option<Loading>, StorageError> {
         let turn = Arc::clone(&self.turns).acquire_owned().await.ok();
         let size = move |repository: &Repository| {
             repository.migrate(document)?;
@@ -80,7 +87,7 @@ impl Admission {
         let stored = self.read(size).await?.try_into().unwrap_or(usize::MAX);
         let earlier = self.refused.read(|all| all.get(&document).copied()).filter(|earlier| earlier.stored == stored);
         let most = stored.saturating_mul(BYTES_PER_STORED_BYTE);
-        let mut size = earlier.and_then(|earlier| earlier.size);
+        let mut size = known_size.or(earlier.and_then(|earlier| earlier.size));
         size = size.or((most <= self.budget.max() / UNSURVEYED_PART).then_some(most));
         let shortage = match self.reserve(document, stored, &mut size, since).await? {
             Ok((rows, state)) => {

@@ -14,7 +14,7 @@ use crdt_core::Document;
 use futures_util::{StreamExt as _, stream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use self::sleep::Loader;
+use self::sleep::{Loader, SleepAfter};
 use super::admission::Admission;
 use super::dirty::{Dirty, Marker};
 use super::presence::Presence;
@@ -25,7 +25,7 @@ use super::versions::history::VersionHistory;
 use super::{Outbox, RelayNode, Replication};
 use crate::drive::core::Driver;
 use crate::drive::core::disk::Done;
-use crate::drive::core::sleep::{Awake, SleepAfter};
+use crate::drive::core::sleep::Awake;
 use crate::drive::core::store::reporter;
 use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::Service;
@@ -153,7 +153,13 @@ impl Opened {
     ) -> Self {
         admission.get().iter().for_each(|admission| statistics.charge.attach(&admission.budget));
         Self {
-            loader: Loader::attach(document, &node.core.driver(), admission.get().cloned(), Arc::clone(sleep_after)),
+            loader: Loader::attach(
+                document,
+                &node.core.driver(),
+                admission.get().cloned(),
+                Arc::clone(sleep_after),
+                statistics.clone(),
+            ),
             turns: Arc::new(Semaphore::new(FRAMES_WITH_MEMORY_MAX)),
             weight: Weight { sum: Arc::clone(bytes), bytes: 0 },
             dots: node.core.read(|replica| replica.received().len()),
@@ -604,7 +610,7 @@ impl Table {
             return Ok(None);
         };
         let _loading = match self.admission.get() {
-            Some(admission) => match admission.admit(scope, since).await? {
+            Some(admission) => match admission.admit(scope, None, since).await? {
                 None => return Ok(None),
                 loading => loading,
             },

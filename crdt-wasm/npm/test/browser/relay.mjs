@@ -44,6 +44,7 @@ export async function makeRelay(settings = "", program = process.env.RELAY ?? pr
     env: {},
     command: (...words) => spawnSync(program, words, { encoding: "utf8", env: { ...process.env, ...relay.env } }),
     program,
+    pid: () => running.pid,
     signal: (name) => running.kill(name),
     id: () => execFileSync(program, ["--id", config], { encoding: "utf8" }).trim(),
     configure,

@@ -1,5 +1,6 @@
 // Documents that sleep while their clients stay connected.
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
@@ -78,6 +79,29 @@ test("a reload lets quiet documents sleep, and gives them a new quota without wa
   assert.equal(await metric("crdt_relay_documents_woken_total"), woken);
   doc.root.map.set("more", LONG_TEXT.repeat(2));
   await until(() => doc.status.snapshot().overQuota, "the new quota holds");
+});
+
+test("a large document stays awake through a pause in which a small one sleeps, and is read once when it wakes", async (context) => {
+  const { relay, metric, asleep } = await start(context, "document_sleep_ms = 1_000\nmemory_bytes = 1_073_741_824");
+  const [large, small] = ["large", "small"].map((name) => enter(context, relay, name));
+  const megabytes = 12;
+  for (let at = 0; at < 2 * megabytes; at++) await put(large, `photo ${at}`, randomBytes(375_000).toString("base64"));
+  await put(small, "key", 0);
+  await asleep(2);
+
+  // Only Linux tells how much a process has read. The first load waits for the snapshot that the sleep has begun.
+  const bytesRead = () => (process.platform === "linux" ? Number(readFileSync(`/proc/${relay.pid()}/io`, "utf8").match(/rchar: (\d+)/)[1]) : 0);
+  await put(large, "key", 0);
+  await asleep(2);
+  const before = bytesRead();
+  await put(large, "key", 1);
+  assert.ok(bytesRead() - before < 1.5 * megabytes * 1e6, `${bytesRead() - before} bytes were read`);
+
+  await put(small, "key", 1);
+  await asleep(1);
+  const woken = await metric("crdt_relay_documents_woken_total");
+  await put(large, "key", 2);
+  assert.equal(await metric("crdt_relay_documents_woken_total"), woken);
 });
 
 test("above the bound on memory, documents with clients sleep early, as many as it takes", async (context) => {

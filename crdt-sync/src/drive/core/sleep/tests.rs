@@ -1,7 +1,7 @@
 //! A node that may sleep, and a client whose frames the test carries.
 
 use std::sync::Mutex;
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
 use crdt_core::{DotSet, OrSet};
@@ -92,7 +92,7 @@ impl Room {
         let server = AnyNode::start(data_type::<Set, _>(), &workers, storage, config.clone()).unwrap().typed::<Set>();
         server.core.observe(PassesGossipOn).unwrap();
         let load = |core: &Arc<Driver>| core.post(|core| core.input_as_it_is(|machine, _| core.begin_load(machine)));
-        server.core.allow_sleep(SleepAfter::default(), Box::new(load));
+        server.core.allow_sleep(Box::new(|| None), Box::new(load));
         let join = |_| {
             let node = Node::<Set>::open(MemoryStorage::new(), config.clone()).unwrap();
             let here = server.core.link_up(|replica, peer, _| replica.limit_to_writing(peer)).unwrap();

@@ -1,7 +1,8 @@
 //! Sleeping documents and the account: sleep returns memory as closing does, and waking is admitted as opening is.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
@@ -9,19 +10,27 @@ use tokio::sync::Mutex;
 use super::{Place, Table};
 use crate::drive::core::Driver;
 use crate::drive::core::disk::Done;
-use crate::drive::core::sleep::{Awake, SleepAfter};
+use crate::drive::core::sleep::Awake;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::admission::Admission;
+use crate::relay::documents::statistics::{EMPTY_BYTES, Statistics};
 use crate::terms::{NodeError, ScopeId};
 
 /// A link, or a clean close, waits so many times for the memory to wake its document.
 const ATTEMPTS_MAX: usize = 5;
+
+/// A larger document waits longer before it sleeps, in proportion to its memory, as its load takes that much longer.
+const QUICK_LOAD_BYTES: usize = 2 << 20;
+
+/// After how many milliseconds without a change small documents sleep; 0 for only when they are asked to.
+pub(super) type SleepAfter = Arc<AtomicU64>;
 
 /// Loads one sleeping document, once the account has room for it.
 pub(crate) struct Loader {
     document: ScopeId,
     core: Weak<Driver>,
     admission: Option<Arc<Admission>>,
+    statistics: Statistics,
     /// Of all who need the document, one reserves for it.
     turn: Mutex<()>,
 }
@@ -33,14 +42,23 @@ impl Loader {
         core: &Arc<Driver>,
         admission: Option<Arc<Admission>>,
         after: SleepAfter,
+        statistics: Statistics,
     ) -> Arc<Self> {
-        let loader = Arc::new(Self { document, core: Arc::downgrade(core), admission, turn: Mutex::default() });
+        let weighed = statistics.clone();
+        let idle_time = move || {
+            let ms = after.load(Ordering::Relaxed);
+            let factor = (weighed.known().bytes / QUICK_LOAD_BYTES).max(1) as u64;
+            (ms > 0).then(|| Duration::from_millis(ms.saturating_mul(factor)))
+        };
+
+        let loader =
+            Arc::new(Self { document, core: Arc::downgrade(core), admission, statistics, turn: Mutex::default() });
         let (for_links, runtime) = (Arc::clone(&loader), Handle::current());
         let on_need = move |_: &Arc<Driver>| {
             let loader = Arc::clone(&for_links);
             runtime.spawn(async move { drop(loader.wake_or_give_up().await) });
         };
-        core.allow_sleep(after, Box::new(on_need));
+        core.allow_sleep(Box::new(idle_time), Box::new(on_need));
         loader
     }
 
@@ -60,7 +78,9 @@ impl Loader {
         let _turn = self.turn.lock().await;
         let mut loading = None;
         if core.is_asleep() {
-            loading = admission.admit(self.document, since).await?;
+            // It was weighed when it fell asleep, so the store need not be read to find its size.
+            let size = self.statistics.known().bytes.saturating_sub(EMPTY_BYTES);
+            loading = admission.admit(self.document, Some(size), since).await?;
             if loading.is_none() {
                 return Ok(None);
             }
