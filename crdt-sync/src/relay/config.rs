@@ -5,6 +5,7 @@ mod engine;
 mod environment;
 mod memory;
 mod postgres;
+mod spelling;
 pub(crate) mod tokens;
 pub(crate) mod validation;
 mod versions;
@@ -140,7 +141,7 @@ pub struct RelayConfig {
     /// After how many seconds without clients a document is closed. Default: 60.
     pub document_idle_seconds: u64,
     /// After how many milliseconds without an edit a document sleeps: its data leaves memory, and its clients stay connected.
-    /// With 0, it sleeps only when memory is short. Default: 10,000.
+    /// A large document waits so long for each 2 MiB of its memory. With 0, it sleeps only when memory is short. Default: 10,000.
     pub document_sleep_ms: u64,
     /// The maximum number of connections. Default: 16,384.
     pub sockets_max: usize,
@@ -486,7 +487,8 @@ impl RelayConfig {
     /// If the text is not valid TOML, or contains an unknown setting. The error names the line but does not repeat
     /// values, because they may be secret tokens.
     pub fn parse(text: &str) -> Result<Self, RelayConfigError> {
-        let mut config: Self = toml::from_str(text).map_err(|error| {
+        let parsed = toml::Deserializer::parse(text).and_then(|from| Self::deserialize(spelling::AnySpelling(from)));
+        let mut config = parsed.map_err(|error| {
             let line = error.span().map(|span| 1 + text[..span.start.min(text.len())].matches('\n').count());
             let place = line.map_or(String::new(), |line| format!("line {line}: "));
             RelayConfigError::Text(place + &without_value(error.message()))

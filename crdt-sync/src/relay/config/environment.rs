@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use serde::Deserialize as _;
 use toml::{Table, Value};
 
+use super::spelling::AnySpelling;
 use super::{RelayConfig, RelayConfigError, without_value};
 
 /// With two underscores, as Kubernetes sets `CRDT_RELAY_PORT` and others for a service of that name.
@@ -104,15 +106,16 @@ impl Variables {
     fn over(&self, mut settings: Table, text: &str) -> Result<RelayConfig, RelayConfigError> {
         merge(&mut settings, self.settings.clone());
         let sets_wildcards = settings.contains_key("wildcards");
-        let mut config: RelayConfig =
-            settings.clone().try_into().map_err(|error: toml::de::Error| match RelayConfig::parse(text) {
+        let mut config = RelayConfig::deserialize(AnySpelling(Value::Table(settings.clone()))).map_err(|error| {
+            match RelayConfig::parse(text) {
                 // Only the file alone has lines.
                 Err(in_file) if in_file.to_string().ends_with(&without_value(error.message())) => in_file,
                 _ => {
                     let why = without_value(&error.to_string()).replace('\n', " ");
                     RelayConfigError::Text(format!("with the variables {PREFIX}*: {why}"))
                 }
-            })?;
+            }
+        })?;
         config.source.sets_wildcards = sets_wildcards;
         config.follow_memory(&settings);
         Ok(config)
