@@ -72,7 +72,9 @@ spec:
           env:
             - { name: STORE, value: /data/store.redb }
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+            # The service takes the port from behind the last colon, so an IPv6 address needs no brackets.
             - { name: GOSSIP, value: "$(POD_IP):7946" }
+            # Where pods have only IPv6 addresses, write "[::]:8080", here and below.
             - { name: HTTP, value: "0.0.0.0:8080" }
             - { name: SEEDS, value: "gossip:7946" }
             # The container does not start until this exists.

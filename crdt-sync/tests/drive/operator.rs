@@ -1,6 +1,6 @@
 //! The program `crdt-relay`, as those who run it see it.
 
-use std::io::{BufRead as _, BufReader, Read as _};
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::os::unix::net::UnixDatagram;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
@@ -449,6 +449,16 @@ async fn the_examples_of_a_deployment_work() {
     let read = |name: &str| std::fs::read_to_string(deploy.join(name)).unwrap();
     done(&["--check", deploy.join("relay.toml").to_str().unwrap()]);
 
+    // By default, systemd gives up after five starts in ten seconds. A late database must not use those up.
+    let unit = read("crdt-relay.service");
+    let pause_seconds: u64 = unit.lines().find_map(|line| line.strip_prefix("RestartSec=")).unwrap().parse().unwrap();
+    assert!(4 * pause_seconds > 10);
+
+    // Kubernetes checks `runAsNonRoot` only against a number.
+    for image in ["Containerfile", "service.Containerfile"].map(read) {
+        assert!(image.lines().find_map(|line| line.strip_prefix("USER ")).unwrap().parse::<u32>().unwrap() > 0);
+    }
+
     // The container asks for its health as its file says.
     let folder = tempfile::tempdir().unwrap();
     let program = Program::start(&configure(folder.path(), ""));
@@ -470,6 +480,64 @@ fn systemd_takes_the_unit_of_the_examples() {
     let verified = Command::new("systemd-analyze").arg("verify").arg(&unit).output().unwrap();
     let said = String::from_utf8_lossy(&verified.stderr);
     assert!(verified.status.success() && !said.contains("crdt-relay"), "{said}");
+}
+
+/// Sends a request to the relay's own address, and returns the head of the answer in lower case.
+fn head_of_answer(program: &Program, request: &str) -> String {
+    let mut stream = TcpStream::connect(&program.address).unwrap();
+    stream.write_all(format!("{request}\r\nHost: localhost\r\n\r\n").as_bytes()).unwrap();
+    let lines = BufReader::new(stream).lines().map(Result::unwrap).take_while(|line| !line.is_empty());
+    Vec::from_iter(lines).join("\n").to_lowercase()
+}
+
+/// The volume is not mounted, or the database is named only in the service's environment. The nightly script must stop there.
+#[test]
+fn a_backup_without_a_store_fails_and_that_of_a_new_relay_does_not() {
+    const ADMIN: &str = "7c1e5a9d3b8f4026c7e1";
+    let folder = tempfile::tempdir().unwrap();
+    let config = configure(folder.path(), &format!("api.admins = '{ADMIN}'"));
+    let file = folder.path().join("night.backup");
+    let backup = ["documents", "backup", file.to_str().unwrap(), "--config", config.to_str().unwrap()];
+
+    for has_folder in [false, true] {
+        if has_folder {
+            std::fs::create_dir_all(folder.path().join("kept")).unwrap();
+        }
+        let output = call(&backup);
+        assert!(!output.status.success() && !file.exists());
+        assert!(String::from_utf8_lossy(&output.stderr).contains("no store"), "{output:?}");
+    }
+
+    let program = Program::start(&config);
+    let head = head_of_answer(&program, &format!("GET /v1/backup HTTP/1.1\r\nAuthorization: Bearer {ADMIN}"));
+    assert!(head.starts_with("http/1.1 200") && head.contains("documents-written: 0"), "{head}");
+    assert!(done(&backup).starts_with("0 documents"));
+}
+
+#[test]
+fn an_invalid_handshake_gets_the_answer_of_rfc_6455() {
+    let folder = tempfile::tempdir().unwrap();
+    let program = Program::start(&configure(folder.path(), ""));
+    let answer = |headers: &str| {
+        head_of_answer(&program, &format!("GET / HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n{headers}"))
+    };
+    let key = "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==";
+
+    let other_version = answer(&format!("Sec-WebSocket-Version: 8\r\n{key}"));
+    assert!(other_version.starts_with("http/1.1 426"), "{other_version}");
+    assert!(other_version.contains("sec-websocket-version: 13"), "{other_version}");
+    assert!(answer("Sec-WebSocket-Version: 13").starts_with("http/1.1 400"));
+    assert!(answer(&format!("Sec-WebSocket-Version: 13\r\n{key}")).starts_with("http/1.1 101"));
+}
+
+#[test]
+fn variables_and_the_file_below_them_may_spell_a_setting_in_any_way() {
+    let folder = tempfile::tempdir().unwrap();
+    let config = configure(folder.path(), "sockets_max = '1024'");
+    let mut check = Command::new(env!("CARGO_BIN_EXE_crdt-relay"));
+    check.arg("--check").arg(config).env("CRDT_RELAY__OTHERS", "True").env("CRDT_RELAY__LOG__LEVEL", "INFO");
+    let output = check.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
 }
 
 #[test]

@@ -75,9 +75,11 @@ fn cgroup_files(own: &str, mounts: &str) -> Vec<std::path::PathBuf> {
             let is_meant = if is_unified { controllers.is_empty() } else { has_memory(controllers) };
             Path::new(path).strip_prefix(root).ok().filter(|_| is_meant)
         });
-        let name = if is_unified { "memory.max" } else { "memory.limit_in_bytes" };
-        let ancestors = cgroup.unwrap_or(Path::new("")).ancestors();
-        files.extend(ancestors.map(|cgroup| Path::new(folder).join(cgroup).join(name)));
+        // Above `memory.high`, the system slows a process down until it hardly runs.
+        let names: &[&str] = if is_unified { &["memory.max", "memory.high"] } else { &["memory.limit_in_bytes"] };
+        for ancestor in cgroup.unwrap_or(Path::new("")).ancestors() {
+            files.extend(names.iter().map(|name| Path::new(folder).join(ancestor).join(name)));
+        }
     }
     files
 }
@@ -105,6 +107,12 @@ mod tests {
         }
         assert_eq!(found(&[("/sys/fs/cgroup/memory.max", "5\n")], 1), Some(5));
         assert_eq!(found(&[], 1), None);
+    }
+
+    #[test]
+    fn the_limit_at_which_a_cgroup_is_throttled_counts_too() {
+        let files = [("/sys/fs/cgroup/memory.max", "700\n"), ("/sys/fs/cgroup/memory.high", "500\n")];
+        assert_eq!(found(&files, 1), Some(500));
     }
 
     #[test]

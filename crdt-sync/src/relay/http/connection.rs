@@ -1,7 +1,7 @@
 //! A connection speaks HTTP until it asks for a WebSocket. That may be after other requests, as proxies reuse connections.
 
 use std::convert::Infallible;
-use std::future::pending;
+use std::future::{pending, ready};
 use std::io;
 use std::net::IpAddr;
 use std::pin::{Pin, pin};
@@ -9,15 +9,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use axum::response::{IntoResponse as _, Response};
 use futures_util::FutureExt as _;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
-use hyper::{Request, header};
+use hyper::{Request, StatusCode, header};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncWriteExt as _, copy, sink};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
+use tokio_tungstenite::tungstenite::error::{Error, ProtocolError};
+use tokio_tungstenite::tungstenite::handshake::server::create_response_with_body;
 
 use super::Api;
 use super::head::{HEAD_BYTES_MAX, Head, REFUSAL};
@@ -63,6 +66,10 @@ impl Api {
             head.has_arrived();
             if request.headers().get(header::UPGRADE).is_some_and(|to| to.as_bytes().eq_ignore_ascii_case(b"websocket"))
             {
+                if let Some(refusal) = refusal_of_handshake(&request) {
+                    head.expect_next();
+                    return ready(Ok(refusal)).boxed();
+                }
                 let _ = upgrade.try_send(head_of(&request));
                 return pending().boxed();
             }
@@ -108,6 +115,15 @@ impl Api {
         }
         ended.map(|()| None).map_err(io::Error::other)
     }
+}
+
+/// Returns the answer that RFC 6455 asks for if a handshake is invalid. The library for WebSockets would only close the socket.
+fn refusal_of_handshake(request: &Request<Incoming>) -> Option<Response> {
+    let error = create_response_with_body(request, || ()).err()?;
+    let has_other_version = matches!(error, Error::Protocol(ProtocolError::MissingSecWebSocketVersionHeader));
+    let status = if has_other_version { StatusCode::UPGRADE_REQUIRED } else { StatusCode::BAD_REQUEST };
+    let headers = [(header::SEC_WEBSOCKET_VERSION, "13"), (header::CONNECTION, "close")];
+    Some((status, headers, "this is no valid handshake for a WebSocket of version 13\n").into_response())
 }
 
 fn head_of(request: &Request<Incoming>) -> Vec<u8> {
