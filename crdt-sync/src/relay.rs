@@ -52,7 +52,7 @@
 //! | `crdt_relay_requests` | counter | `status` |
 //! | `crdt_relay_webhooks` | counter | `outcome`: delivered, failed |
 //! | `crdt_relay_webhooks_backlog`, `crdt_relay_webhooks_failing`, `crdt_relay_webhooks_paused` | gauge | |
-//! | `crdt_relay_stores_failed`, `crdt_relay_flushes`, `crdt_relay_forwarded`, `crdt_relay_versions_failed` | counter | |
+//! | `crdt_relay_stores_failed`, `crdt_relay_flushes`, `crdt_relay_forwarded`, `crdt_relay_versions_failed`, `crdt_relay_growth_refused` | counter | |
 
 macro_rules! debug { ($($all:tt)*) => { tracing::debug!(target: $crate::relay::base::LOG, $($all)*) }; }
 macro_rules! info { ($($all:tt)*) => { tracing::info!(target: $crate::relay::base::LOG, $($all)*) }; }

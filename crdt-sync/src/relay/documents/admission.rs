@@ -34,6 +34,10 @@ const WAIT_MIN: Duration = Duration::from_millis(50);
 /// So many read the store at once.
 const READING_MAX: usize = 4;
 const REFUSALS_MAX: usize = 1_024;
+/// A warning about an open document lasts so long after its last cause.
+const WARNING_LASTS: Duration = Duration::from_secs(600);
+/// The warnings name so many documents for each cause.
+const NAMED_MAX: usize = 8;
 
 pub(crate) struct Admission {
     repository: Arc<Repository>,
@@ -42,6 +46,8 @@ pub(crate) struct Admission {
     reading: Blocking,
     /// Documents whose last opening was refused.
     refused: Watch<BTreeMap<ScopeId, Refusal>>,
+    /// Open documents that have met a limit, with the text of the warning, and when they last did.
+    at_limit: Watch<BTreeMap<(ScopeId, &'static str), Instant>>,
 }
 
 #[derive(Clone, Copy)]
@@ -67,6 +73,7 @@ impl Admission {
             turns: Arc::new(Semaphore::new(OPENINGS_MAX)),
             reading: Blocking::new(READING_MAX),
             refused: Watch::default(),
+            at_limit: Watch::default(),
         })
     }
 
@@ -157,15 +164,31 @@ impl Admission {
 
     pub(super) fn forget(&self, document: ScopeId) {
         self.refused.update(|all| all.remove(&document));
+        self.at_limit.update(|all| all.retain(|(id, _), _| *id != document));
+    }
+
+    /// Raises a warning about an open document. It ends after a while, or when the document is deleted or loaded again.
+    pub(super) fn warn(&self, document: ScopeId, text: &'static str) {
+        self.at_limit.update(|all| {
+            if all.len() >= REFUSALS_MAX {
+                all.pop_first();
+            }
+            all.insert((document, text), Instant::now());
+        });
     }
 
     /// What an operator should know.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let too_large: Vec<ScopeId> = self.refused.read(|all| {
-            all.iter().filter(|(_, refusal)| refusal.shortage == Shortage::Limit).map(|(id, _)| *id).take(8).collect()
+        let mut warnings: Vec<String> = self.refused.read(|all| {
+            let too_large = all.iter().filter(|(_, refusal)| refusal.shortage == Shortage::Limit);
+            too_large.take(NAMED_MAX).map(|(id, _)| format!("{id}: {}", CloseReason::MEMORY_LIMIT)).collect()
         });
-        let short = self.budget.is_short().then(|| CloseReason::MEMORY_SHORT.to_string());
-        too_large.iter().map(|id| format!("{id}: {}", CloseReason::MEMORY_LIMIT)).chain(short).collect()
+        self.at_limit.read(|all| {
+            let recent = all.iter().filter(|(_, at)| at.elapsed() < WARNING_LASTS);
+            warnings.extend(recent.take(NAMED_MAX).map(|((id, text), _)| format!("{id}: {text}")));
+        });
+        warnings.extend(self.budget.is_short().then(|| CloseReason::MEMORY_SHORT.to_string()));
+        warnings
     }
 }
 

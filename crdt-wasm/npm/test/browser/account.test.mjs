@@ -6,7 +6,7 @@ import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
 
-import { until } from "../wait.mjs";
+import { sleep, until } from "../wait.mjs";
 import { API, makeApi, startApi } from "./http.mjs";
 import { freePort } from "./relay.mjs";
 
@@ -65,6 +65,7 @@ test("a document stops growing while it can still be opened, whatever its quota,
     let [at, answer] = [0, { status: 200 }];
     while (answer.status === 200 && at < 40) answer = await patiently(() => grow(at++));
     assert.deepEqual([answer.status, answer.code, /memory_bytes/.test(answer.detail), at > 10], [413, "memory_limit", true, true]);
+    assert.match((await relay.call("GET", "status")).warnings.join(), /the document is full/);
   }
   await relay.restart();
   const removals = range(5).map((key) => ({ op: "remove", path: ["photos", `${key}`] }));
@@ -109,6 +110,19 @@ test("more documents with clients than fit sleep in turn, and only busy ones kee
     return areStored;
   }, "all edits are stored");
   for (const name of names) assert.equal((await patiently(() => relay.get(name))).data.photos.title, "last");
+});
+
+test("a document whose automatic versions have stopped raises a warning", async (context) => {
+  const relay = await startApi(context, settings(SMALL).replace("pause_seconds = 0", "pause_seconds = 1"), { embedded: true });
+  for (let at = 0; (await patiently(() => add(relay, "album", at))).status === 200; at++);
+  const warns = async () => /automatic versions have stopped/.test((await relay.call("GET", "status")).warnings.join());
+  // The memory is enough for one version of a full document, but not to add a second. Each pause after an edit begins one.
+  for (let at = 0; !(await warns()); at++) {
+    assert.ok(at < 10, "the status never warns");
+    await patiently(() => relay.patch("album", { photos: "lwwMap" }, [{ op: "remove", path: ["photos", `${at}`] }]));
+    await sleep(3_000);
+  }
+  assert.deepEqual([(await relay.delete("album")).status, await warns()], [204, false]);
 });
 
 test("a stored document that is too large is refused, and can be listed, exported, backed up and deleted", async (context) => {

@@ -60,6 +60,9 @@ impl Guest {
             self.statistics.weigh_now(&self.node).await;
             // What others have added meanwhile is only an upper bound.
             if !self.charge().may_grow(input) {
+                metrics::counter!("crdt_relay_growth_refused").increment(1);
+                self.loader
+                    .warn("the document is full, as it is too large for the relay's memory: raise `memory_bytes`");
                 return Err(Shortage::Limit);
             }
         }

@@ -110,6 +110,13 @@ impl Loader {
         None
     }
 
+    /// Tells the operator that this document has met a limit.
+    pub(crate) fn warn(&self, text: &'static str) {
+        if let Some(admission) = &self.admission {
+            admission.warn(self.document, text);
+        }
+    }
+
     fn refusal(&self) -> CloseReason {
         let refusal = self.admission.as_ref().and_then(|admission| admission.refusal(self.document));
         refusal.unwrap_or(CloseReason::MEMORY_SHORT)

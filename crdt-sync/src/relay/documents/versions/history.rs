@@ -141,6 +141,10 @@ impl VersionHistory {
                 history
                     .activity
                     .update(|activity| activity.end(matches!(saved, Err(Trouble::Node(_) | Trouble::Busy))));
+                if matches!(saved, Err(Trouble::Full | Trouble::MemoryLimit)) {
+                    loader
+                        .warn("its automatic versions have stopped: raise `memory_bytes`, or the limits of [versions]");
+                }
                 history.report(saved);
             });
         }
