@@ -31,10 +31,17 @@ pub fn splices_between(before: &str, after: &str) -> Vec<Splice> {
     hunks([before, after]).into_iter().map(splice).into_vec()
 }
 
-/// The text with the changes of both sides. A change that both made counts once.
-pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> String {
+/// A text with the changes of two sides.
+pub(crate) struct Merged {
+    pub(crate) text: String,
+    /// Whether both have changed one word, or filled an empty text, so that it has something that neither typed.
+    pub(crate) is_blend: bool,
+}
+
+/// Combines the changes of both sides. A change that both made counts once.
+pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> Merged {
     if base == theirs {
-        return mine.into();
+        return Merged { text: mine.into(), is_blend: false };
     }
     let mut changes = Vec::new();
     for (nth, side) in [theirs, mine].into_iter().enumerate() {
@@ -42,13 +49,26 @@ pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> String {
     }
     changes.order_by_key(|(start, end, nth, _)| (*start, *end, *nth));
     changes.dedup_by_key(|(start, end, _, text)| (*start, *end, *text));
+
     let (mut merged, mut done) = (String::new(), 0);
-    for (start, end, _, text) in changes {
+    let mut last_side = None;
+    let mut has_overlap = base.is_empty();
+    // The bytes of the merged text between a change of one side and the next change of the other.
+    let mut gaps = Vec::new();
+    for (start, end, side, text) in changes {
+        let gap_start = merged.len();
         merged.push_str(&base[done..start.max(done)]);
+        if last_side.replace(side).is_some_and(|last| last != side) {
+            gaps.push(gap_start..=merged.len());
+        }
         merged.push_str(text);
+        has_overlap |= start < done;
         done = done.max(end);
     }
-    merged + &base[done..]
+    merged.push_str(&base[done..]);
+
+    let shares_word = gaps.into_iter().any(|mut gap| !gap.any(|at| is_word_edge(&merged, at)));
+    Merged { is_blend: (has_overlap || shares_word) && merged != mine, text: merged }
 }
 
 fn hunks(texts: [&str; 2]) -> Vec<Hunk> {

@@ -3,8 +3,8 @@
 use crdt_core::plain::{self, Snapshot};
 use crdt_core::types::rich_text::Expand;
 use crdt_core::{
-    Conflict, ConflictKind, ConflictWatch, DotStore, Fields, LwwMap, LwwRegister, ReplicaId, RichText, Text, Timestamp,
-    Tree, Value, WholeList, WholeMap,
+    Conflict, ConflictKind, ConflictWatch, Counter, DotStore, Fields, LwwMap, LwwRegister, ReplicaId, RichText, Text,
+    Timestamp, Tree, Value, WholeList, WholeMap,
 };
 
 use crate::replica::Replica;
@@ -68,6 +68,39 @@ fn an_overwritten_value_is_reported_with_its_writer() {
     let lost = form.take_away("Ann".into(), ConflictKind::Overruled);
     assert_eq!((lost.written.to_value(), lost.shown.to_value()), ("Bob".into(), "Ann".into()));
     assert_eq!([lost.dot, lost.winner.unwrap()].map(|dot| dot.replica()), [2, 1].map(ReplicaId::from_u128));
+}
+
+#[test]
+fn a_counter_that_both_have_changed_is_reported() {
+    let open = |edit: fn(&mut crdt_core::Edit<'_, Counter>)| Form::<Counter>::open(11.into(), edit);
+    let lost =
+        open(|stock| plain::assign(stock, NOW, Value::from(7)).unwrap()).take_away(7.into(), ConflictKind::Overruled);
+    assert_eq!((lost.written.to_value(), lost.shown.to_value()), (7.into(), 3.into()));
+    assert_eq!(open(|_| {}).save(7.into()), []);
+}
+
+#[test]
+fn a_word_that_both_have_changed_is_reported() {
+    let open = |base: &str, bobs: &str| {
+        Form::<Text>::open(base.into(), |text| plain::assign(text, NOW, Value::from(bobs)).unwrap())
+    };
+    for [base, bobs, anns] in [
+        ["Draft", "Budget", "Plan"],
+        ["", "予算", "計画"],
+        ["10 kg", "110 kg", "100 kg"],
+        ["a big box", "a box", "a bigger box"],
+    ] {
+        let lost = open(base, bobs).take_away(anns.into(), ConflictKind::Overruled);
+        assert_eq!(lost.written.to_value(), bobs.into());
+    }
+    for [base, bobs, anns] in [
+        ["Buy tea", "Buy tea today", "Buy green tea"],
+        ["Buy tea", "Get tea", "Buy rice"],
+        ["Draft", "Plan", "Plan"],
+        ["", "Plan", "Plan"],
+    ] {
+        assert_eq!(open(base, bobs).save(anns.into()), [], "{bobs} and {anns}");
+    }
 }
 
 #[test]

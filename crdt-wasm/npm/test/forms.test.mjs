@@ -286,6 +286,9 @@ const idAt = (tree, index) => tree.snapshot().root[index].id;
 
 for (const [name, [type, data, edit, fill, kind], author] of [
   ["an overwritten register", [t.lwwRegister(), "old", (x) => x.set("Bob's"), () => "Ann's", "overruled"], "Bob"],
+  ["a number that both have corrected", [t.counter(), 11, (x) => x.assign(7), () => 7, "overruled"]],
+  ["a count beside a correction", [t.pnCounter(), 0, (x) => x.increment(2), () => 7, "overruled"], "Bob"],
+  ["a word that both have replaced", [t.text(), "Draft", (x) => x.update("Budget"), () => "Plan", "overruled"], "Bob"],
   ["a cleared register", [t.lwwRegister(), "old", (x) => x.clear(), () => "Ann's", "overruled"]],
   ["a value of an mvRegister", [t.mvRegister(), ["old"], (x) => x.set("Bob's"), () => [], "overruled"], "Bob"],
   ["a value of an lwwMap", [t.lwwMap(), { a: 1, b: 1 }, (x) => x.set("a", 2), () => ({ a: 3, b: 1 }), "overruled"], "Bob"],
@@ -319,6 +322,7 @@ test("deletions within a removed card, and edits beside the form's, are no confl
     inCard(t.orSet(), [1, 2], (set) => set.delete(2)),
     [t.wholeMap(t.text()), {}, (x) => x.set("k", "same"), () => ({ k: "same" })],
     [t.wholeList(t.text()), [..."abcde"], (x) => x.move(0, 2), () => [..."abcd"]],
+    [t.text(), "one two", (x) => x.insert(0, "zero "), () => "one six"],
     [t.richText(), "one two", (x) => x.insert(0, "zero "), () => "one six"],
   ]) {
     assert.deepEqual((await story(...given.slice(0, 4))).told, []);

@@ -36,11 +36,20 @@ impl Planner {
         let (base, next) = (&*spelled[0], &*spelled[1]);
         let op = match (kind, base, next) {
             _ if base == next => return Ok(()),
-            (Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter | Kind::Counter, ..) => count(kind, base, next)?,
+            (Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter | Kind::Counter, ..) => {
+                if self.is_save && integer_of(&now.read()) != integer_of(base) {
+                    self.note_blend(now, base);
+                }
+                count(kind, base, next)?
+            }
             (Kind::GSet | Kind::OrSet | Kind::RwSet, ..) => return self.elements(now, kind, base, next),
-            (Kind::Text, Snapshot::Scalar(Value::Text(base)), Snapshot::Scalar(Value::Text(next))) => {
+            (Kind::Text, Snapshot::Scalar(Value::Text(base_text)), Snapshot::Scalar(Value::Text(next))) => {
                 let Snapshot::Scalar(Value::Text(text)) = now.read() else { return Ok(()) };
-                Op::Splice(splices_between(&text, &merged(base, &text, next)))
+                let both = merged(base_text, &text, next);
+                if self.is_save && both.is_blend {
+                    self.note_blend(now, base);
+                }
+                Op::Splice(splices_between(&text, &both.text))
             }
             (Kind::Text, ..) => return Err(BadValue.because("expected a string")),
             #[cfg(feature = "markdown")]
@@ -143,10 +152,12 @@ pub(super) fn weight_of(step: &Step) -> usize {
     if let Step::Key(Value::Text(key)) = step { key.len() } else { 0 }
 }
 
+fn integer_of(data: &Snapshot) -> Option<i128> {
+    if let Snapshot::Scalar(value) = data { integer(value) } else { None }
+}
+
 fn count(kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned<Op> {
-    let [base, next] =
-        [base, next].map_each(|data| if let Snapshot::Scalar(value) = data { integer(value) } else { None });
-    let (base, next) = base.zip(next).ok_or(BadValue.because("expected an integer"))?;
+    let (base, next) = integer_of(base).zip(integer_of(next)).ok_or(BadValue.because("expected an integer"))?;
     match (kind, next.saturating_sub(base).try_into()) {
         (Kind::BoundedCounter, _) => Err(Schema.because("a boundedCounter does not change by assignment")),
         (Kind::GCounter, Ok(..0)) => Err(OutOfRange.because("a gCounter only grows")),

@@ -104,6 +104,13 @@ impl Planner {
         }
     }
 
+    /// Notes a counter or a text in which the form's change and a later one add up to a value that nobody typed.
+    pub(super) fn note_blend(&mut self, now: View<'_>, base: &Snapshot) {
+        let mut search = self.search();
+        search.leaf(now, base);
+        self.lose(ConflictKind::Overruled, None, search.dot);
+    }
+
     /// Notes the parts that a rich text must keep, if it has changed since the base.
     #[cfg(not(crdt_small))]
     pub(super) fn note_blocks(&mut self, now: View<'_>, blocks: &[Vec<crate::types::rich_text::blocks::Block>; 2]) {
