@@ -182,6 +182,8 @@ pub use history::{History, Noted};
 pub use merge::{Max, Merge, Min};
 #[doc(hidden)]
 pub use migration::Need;
+#[doc(hidden)]
+pub use migration::OldFieldsCache;
 pub use migration::{Migration, Migrator, Missed};
 #[cfg(feature = "rayon")]
 pub use parallel::merge_all;

@@ -29,7 +29,7 @@ mod reports;
 mod results;
 
 pub(crate) use fields::LackedFields;
-pub use migrator::{Migrator, Missed, Need};
+pub use migrator::{Migrator, Missed, Need, OldFieldsCache};
 
 use alloc::vec::Vec;
 
@@ -40,9 +40,9 @@ use crate::{Causal, Dot, DotSet, DotStore, EditError, ReplicaId};
 
 /// An edit that counts once, however many replicas make it while they are apart. Use it to fill a new field from an old one.
 ///
-/// Replicas whose results are equal make the very same edit, so all that users write into it stays. Of different results one stays,
-/// and one that has seen more of the old data wins over one that has seen less, unless that one is earlier and has more edits of
-/// users. Edits in the whole items of another result become [conflicts](crate::Conflict).
+/// Replicas whose results are equal make the very same edit, so all that users write into it stays. Of different results the one stays
+/// that hides the fewest edits: those of users in the other results, and those of the old data that only the others have seen.
+/// Edits in the whole items of another result become [conflicts](crate::Conflict).
 /// The old field stays, and a [`Migrator`] finds the edits in it that the result has missed.
 ///
 /// ```

@@ -79,6 +79,7 @@ impl Doc {
                 self.has_grown |= !received.is_empty();
                 self.changes_made = self.changes_made.wrapping_add(1);
                 self.batch.follow(&changes, self.seed);
+                self.old_fields.iter_mut().for_each(|(_, cache)| cache.note(&changes));
                 out.u8(Output::Changed as u8);
                 change::write(&changes, &self.handles, out);
             }

@@ -1,6 +1,6 @@
 //! The functions of the seam for migrations. JavaScript makes the new data, and crdt-core decides all else.
 
-use crdt_sync::crdt_core::{Migration, Migrator, Need};
+use crdt_sync::crdt_core::{Migration, Migrator, Need, OldFieldsCache};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::code::Code;
@@ -20,7 +20,8 @@ pub fn migration(doc: u32, query: u32, about: &[u8], data: &[u8], wall: f64) -> 
     bytes(|out| {
         with(doc, |doc| {
             let (mut from, state) = (In::new(about), doc.replica.state());
-            let migrator = Migrator::new(read_migration(&mut from)?).reading(from.shape(0)?);
+            let migration = read_migration(&mut from)?;
+            let migrator = Migrator::new(migration).reading(from.shape(0)?);
             let mut migrator = migrator.keeping(&from.shape(0)?).at(wall as u64);
             if let earlier @ [_, ..] = from.bytes()? {
                 let (mut earlier, own) = (dots(earlier)?, doc.replica.id());
@@ -35,7 +36,14 @@ pub fn migration(doc: u32, query: u32, about: &[u8], data: &[u8], wall: f64) -> 
                 (seen, _) => migrator.for_restore(dots(seen)?),
             };
             match MigrationQuery::of(query).ok_or(Code::BadBytes)? {
-                MigrationQuery::Digest => out.raw(&migrator.digest(state, &dots(data)?).to_le_bytes()),
+                MigrationQuery::Digest => {
+                    let at = doc.old_fields.iter().position(|(other, _)| *other == migration).unwrap_or_else(|| {
+                        doc.old_fields.push((migration, OldFieldsCache::default()));
+                        doc.old_fields.len() - 1
+                    });
+                    out.raw(&migrator.digest(state, &dots(data)?, &mut doc.old_fields[at].1).to_le_bytes());
+                    doc.replica.report_places(true);
+                }
                 MigrationQuery::Need => {
                     let need = migrator.need(state);
                     [Need::FirstResult, Need::NewResult, Need::Comparison]

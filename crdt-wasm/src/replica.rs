@@ -5,8 +5,8 @@ use std::rc::Rc;
 use crdt_sync::crdt_core::plain::{Shape, Type};
 use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{
-    self, Delta, Document, DocumentMap, Dot, DotSet, Edit, Float, History, Kind, Outline, ReplicaId, Reporting, Step,
-    Timestamp, Value,
+    self, Delta, Document, DocumentMap, Dot, DotSet, Edit, Float, History, Kind, Migration, OldFieldsCache, Outline,
+    ReplicaId, Reporting, Step, Timestamp, Value,
 };
 use crdt_sync::{Config, Durability, LinkKind, Now, Own, PeerId, Replica, Role, ScopeId};
 
@@ -92,6 +92,8 @@ pub(crate) struct Doc {
     pub(crate) bytes_in: u64,
     /// How many items with changes were written, modulo 2³².
     pub(crate) changes_made: u32,
+    /// While there are any, merges report at least their places.
+    pub(crate) old_fields: Vec<(Migration, OldFieldsCache)>,
     /// Whether edits have arrived since the last `merge` began.
     pub(crate) has_grown: bool,
 }
@@ -160,6 +162,7 @@ impl Doc {
             waiting: Vec::new(),
             bytes_in: 0,
             changes_made: 0,
+            old_fields: Vec::new(),
             has_grown: false,
         };
         if flags & OpenFlag::Heir as u32 != 0 {
@@ -433,7 +436,7 @@ impl Doc {
         }
         self.replica.report_changes(outline.is_some());
         self.replica.report_outline(outline.unwrap_or(Outline::Nothing));
-        self.replica.report_places(report != Report::Nothing);
+        self.replica.report_places(report != Report::Nothing || !self.old_fields.is_empty());
         // A snapshot keeps the parts that a local edit has left alone, so that is always told as changes.
         let outline = outline.or((report == Report::Places).then_some(Outline::ItemsAndValues));
         if core::mem::replace(&mut self.outline, outline) != outline {

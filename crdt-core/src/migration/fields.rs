@@ -120,6 +120,17 @@ pub(super) fn add_dots(document: &Document, shape: &Shape, dots: &mut DotSet) {
     }
 }
 
+/// Returns whether a path leads into a field of a shape, or ends above one. A path does not tell the field's kind.
+pub(super) fn leads_into(shape: &Shape, path: &[Step]) -> bool {
+    let (Some(Kind::Record), [Step::Field(name), rest @ ..]) = (shape.kind(), path) else { return true };
+    shape.fields.iter().any(|(own, field)| own == name.as_str() && leads_into(field, rest))
+}
+
+/// Counts the fields of a shape. A struct stands for those in it.
+pub(super) fn count_fields(shape: &Shape) -> usize {
+    if shape.kind() == Some(Kind::Record) { shape.fields.iter().map(|(_, field)| count_fields(field)).sum() } else { 1 }
+}
+
 /// The fields that a version lacks only because it is older than the migrations that have filled them.
 pub(crate) struct LackedFields(Vec<u64>);
 

@@ -3,13 +3,17 @@
 use alloc::vec::Vec;
 
 use super::edits::{Leftovers, count_edits, marker, stranded, tag};
-use super::fields::{add_dots, fields_of, in_field, old_dots, without_fields_of};
+use super::fields::{add_dots, count_fields, fields_of, in_field, leads_into, old_dots, without_fields_of};
 use super::record::Record;
 use super::results::{Candidate, Results};
 use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_all_of, is_removed, lower_half, remover_of};
 use crate::collections::nested::Nested as _;
 use crate::data::shape::{ANY, Shape};
-use crate::{Causal, Document, Dot, DotSet, DotStore, EditError, Merge as _, ReplicaId, Summary, Writer};
+use crate::{Causal, Change, Document, Dot, DotSet, DotStore, EditError, Merge as _, ReplicaId, Summary, Writer};
+
+/// So often an unedited result follows any old edit. Each further time takes twice as many, because every result leaves a record
+/// behind, and an old client may go on typing.
+const PROMPT_RENEWALS: usize = 32;
 
 /// A [`Migration`], with what a replica knows about it: its old fields, the time, and whether the replica may write.
 ///
@@ -24,6 +28,7 @@ use crate::{Causal, Document, Dot, DotSet, DotStore, EditError, Merge as _, Repl
 /// let _ = note.edit(&mut old_client, |note| note.name().write(Timestamp::new(1, 0), "Plan"));
 /// note.merge(migrator.run(&note, |new| Ok::<_, EditError>(new.title().push(note.name().get().unwrap())))?);
 ///
+/// let _ = note.edit(&mut Writer::new(ReplicaId::from_u128(2)), |note| note.title().push(" A"));
 /// let _ = note.edit(&mut old_client, |note| note.name().write(Timestamp::new(2, 0), "Late"));
 /// assert_eq!(migrator.missed(&note).unwrap().written.name().get().unwrap(), "Late");
 /// note.merge(migrator.dismiss(&note));
@@ -72,6 +77,24 @@ pub enum Need {
     Comparison,
 }
 
+/// Spares [`Migrator::digest`] its walk through the old fields.
+#[doc(hidden)]
+#[derive(Default, Debug)]
+pub struct OldFieldsCache {
+    shape: Option<Shape>,
+    digest: u64,
+    live_len: u64,
+    is_touched: bool,
+}
+
+impl OldFieldsCache {
+    /// Takes the changes of each merge, or their places. Only they tell where an entry was removed.
+    pub fn note(&mut self, changes: &[Change]) {
+        let is_old = |change: &Change| self.shape.as_ref().is_some_and(|shape| leads_into(shape, &change.path));
+        self.is_touched = self.is_touched || changes.iter().any(is_old);
+    }
+}
+
 impl Migrator {
     /// Makes one for a replica that may write. All data outside the new fields counts as old.
     #[must_use]
@@ -80,6 +103,7 @@ impl Migrator {
     }
 
     /// Names the old fields. Then edits elsewhere do not decide which result stays, and are not [missed](Self::missed).
+    /// A result that nobody has edited is computed again when more edits of these fields are there.
     ///
     /// [`run`](Self::run) then also removes the edited items of a replaced [`List`](crate::List), and what was restored in a replaced
     /// result. Get those from [`replaced`](Self::replaced) first.
@@ -95,7 +119,7 @@ impl Migrator {
         Self { old: self.old.map(|old| without_fields_of(old, shown)), ..self }
     }
 
-    /// Sets the time, in milliseconds since 1970. A result that users have edited stays against a later one with fewer edits.
+    /// Sets the time, in milliseconds since 1970. Of two results that are otherwise equally good, the earlier one stays.
     #[must_use]
     pub fn at(self, time_ms: u64) -> Self {
         Self { time_ms, ..self }
@@ -198,7 +222,7 @@ impl Migrator {
             copy.merge(others);
             copy
         };
-        let mut losers = self.losers(&results).into_iter().map(Some).into_vec();
+        let mut losers = self.losers(&results, self.needs_result(state, &results)).into_iter().map(Some).into_vec();
         if losers.is_empty() && !self.leftovers(state, &DotSet::new(), &[], true).dots.is_empty() {
             losers.push(None);
         }
@@ -210,7 +234,7 @@ impl Migrator {
     #[must_use]
     pub fn need<S: DotStore>(&self, state: &Causal<S>) -> Need {
         let results = self.results(state);
-        match (self.needs_result(&results), self.migration.has_run(&state.seen)) {
+        match (self.needs_result(state, &results), self.migration.has_run(&state.seen)) {
             (true, false) => Need::FirstResult,
             (true, true) => Need::NewResult,
             _ if results.winner().is_some_and(|winner| !winner.is_recorded) => Need::Comparison,
@@ -223,12 +247,20 @@ impl Migrator {
     #[must_use]
     pub fn writer<S: DotStore>(&self, state: &Causal<S>, draft: &[u8]) -> ReplicaId {
         let mut rest = lower_half(self.migration.writer(draft));
-        if self.need(state) == Need::NewResult {
+        let hash_of = |id: u64| id & ((1 << HASH_BITS) - 1);
+        let results = self.results(state);
+        if let Some(winner) = results.winner()
+            && !results.needs_result()
+            && hash_of(lower_half(winner.writer)) == hash_of(rest)
+        {
+            // The old edits have not changed the result. It stays, as other replicas may have edited it.
+            rest = lower_half(winner.writer);
+        } else if self.need(state) == Need::NewResult {
             // Equal dots may be retired. It passes for the longest result, so that release `0dd9c20b` keeps it, too.
             let earlier = self.migration.writers(Part::Result, &state.seen);
             let length = earlier.iter().map(|writer| (lower_half(*writer) >> HASH_BITS) + 1).fold(0, u64::max);
             let hash = if length > LENGTH_MAX { rest ^ earlier.len() as u64 } else { rest };
-            rest = length.min(LENGTH_MAX) << HASH_BITS | hash & ((1 << HASH_BITS) - 1);
+            rest = length.min(LENGTH_MAX) << HASH_BITS | hash_of(hash);
         }
         let writer = self.migration.id(Part::Result, rest);
         let Role::Restorer(present) = &self.role else { return writer };
@@ -243,11 +275,12 @@ impl Migrator {
     #[must_use]
     pub fn finish<S: DotStore>(&self, state: &Causal<S>, result: Option<(ReplicaId, Causal<S>)>) -> Causal<S> {
         let (results, seen, mut all) = (self.results(state), &state.seen, Causal::<S>::with_seed(state.hash_seed()));
-        let (is_needed, is_restore) = (self.needs_result(&results), matches!(self.role, Role::Restorer(_)));
-        let (mut losers, mut stays) = (self.losers(&results), results.winner().map(|winner| winner.writer));
+        let (is_needed, is_restore) = (self.needs_result(state, &results), matches!(self.role, Role::Restorer(_)));
+        let (mut losers, mut stays) = (self.losers(&results, is_needed), results.winner().map(|winner| winner.writer));
         match result {
             Some((writer, result)) if is_needed => {
                 stays = (!result.seen.is_empty()).then_some(writer);
+                losers.retain(|loser| *loser != writer);
                 // An empty result can outdate another one only if something was removed.
                 let is_telling = !result.seen.is_empty() || seen.len() > state.live_len() as u64;
                 if is_telling && !is_restore {
@@ -309,14 +342,26 @@ impl Migrator {
         writers.into_iter().filter(|writer| is_removed(*writer, seen)).count()
     }
 
-    /// Changes whenever another answer of the migrator may. It visits only the old fields, and the entries outside `known`.
+    /// Changes whenever another answer of the migrator may. It visits the entries outside `known`, which is what the state had
+    /// seen at the last call, and the old fields only if they may have changed since.
     #[doc(hidden)]
     #[must_use]
-    pub fn digest(&self, state: &Causal<Document>, known: &DotSet) -> u64 {
-        let (own, mut dots) = (Migration::dots_among(&state.seen).digest(), DotSet::new());
-        self.old.iter().for_each(|shape| add_dots(state, shape, &mut dots));
-        dots.union_with(&self.leftovers(state, known, &[], true).dots);
-        dots.digest() ^ own.rotate_left(32) ^ u64::from(matches!(self.role, Role::Writer))
+    pub fn digest(&self, state: &Causal<Document>, known: &DotSet, cache: &mut OldFieldsCache) -> u64 {
+        let fresh = state.live_within(&state.seen.difference(known));
+        let has_removals = cache.live_len + fresh.len() != state.live_len() as u64;
+        let has_insertions = !old_dots(state, &fresh, self.migration, self.old.as_ref()).is_empty();
+        if cache.shape.is_none() || has_insertions || has_removals && cache.is_touched {
+            let mut dots = DotSet::new();
+            self.old.iter().for_each(|shape| add_dots(state, shape, &mut dots));
+            cache.digest = dots.digest();
+        }
+        cache.shape.clone_from(&self.old);
+        cache.live_len = state.live_len() as u64;
+        cache.is_touched = false;
+
+        let own = Migration::dots_among(&state.seen).digest();
+        let leftovers = self.leftovers(state, known, &[], true).dots.digest();
+        cache.digest ^ leftovers.rotate_left(16) ^ own.rotate_left(32) ^ u64::from(matches!(self.role, Role::Writer))
     }
 
     fn present<S: DotStore>(&self, state: &Causal<S>) -> Summary {
@@ -364,11 +409,35 @@ impl Migrator {
         Results::new(self.migration, &state.seen, &records, &old, &|it| count_edits(state, it.writer, &it.history.live))
     }
 
-    fn needs_result(&self, results: &Results) -> bool {
-        if matches!(self.role, Role::Reader(_)) { results.winner().is_none() } else { results.needs_result() }
+    fn needs_result<S: DotStore>(&self, state: &Causal<S>, results: &Results) -> bool {
+        match self.role {
+            Role::Reader(_) => results.winner().is_none(),
+            _ => results.needs_result() || self.is_stale(state, results),
+        }
     }
 
-    fn losers(&self, results: &Results) -> Vec<ReplicaId> {
+    /// Returns whether the winner has missed old edits, and nobody has edited it or dealt with them.
+    fn is_stale<S: DotStore>(&self, state: &Causal<S>, results: &Results) -> bool {
+        let (Some(shape), Some(winner)) = (&self.old, results.winner()) else { return false };
+        let Candidate { history, .. } = winner;
+        if !winner.is_recorded || winner.has_dismissal || count_edits(state, winner.writer, &history.live) > 0 {
+            return false;
+        }
+
+        // The record may be from a schema with other old fields, whose entries must not pass for removed.
+        let mut present = self.present(state);
+        let has_empty_field = fields_of(&state.held, &present.live).len() < count_fields(shape);
+        present.live.union_with(&state.live_within(&history.live));
+        let added = results.unseen(history, &present).len();
+        let removed = results.unremoved(history, &present).len();
+
+        // An old field may have been erased or cleared because it was migrated. Then the result has the only copy.
+        let may_be_erased = has_empty_field && removed > added;
+        let doublings = Record::count_states(self.migration, &state.seen).saturating_sub(PROMPT_RENEWALS).min(63);
+        !may_be_erased && results.covers(&present, history) && (added + removed) >> doublings > 0
+    }
+
+    fn losers(&self, results: &Results, is_needed: bool) -> Vec<ReplicaId> {
         let mut live = results.live();
         match &self.role {
             Role::Reader(at_server) => {
@@ -376,7 +445,7 @@ impl Migrator {
                 live.retain(|writer| has_shared && at_server.last(*writer) == 0);
                 live
             }
-            _ if results.needs_result() => live,
+            _ if is_needed => live,
             _ => results.losers(),
         }
     }

@@ -12,6 +12,7 @@ use super::{HASH_BITS, LENGTH_MAX, Migration, Part, lower_half};
 use crate::codec::{Decoder, Encoder, Ids};
 use crate::collections::hash::xxh3_64;
 use crate::collections::nested::Nested as _;
+use crate::collections::sort::Sort as _;
 use crate::state::indexed::Indexed;
 use crate::{Canonical as _, Causal, Document, Dot, DotSet, DotStore, Path, ReplicaId, Step, Summary, Value, Writer};
 
@@ -61,6 +62,15 @@ impl Record {
     /// Returns how many edits a result had seen, if this writer is that of one of its records.
     pub(super) fn edits_seen(writer: ReplicaId, result: ReplicaId) -> Option<u64> {
         ((lower_half(writer) >> 24) as u16 == lower_half(result) as u16).then_some(lower_half(writer) >> HASH_BITS)
+    }
+
+    /// Counts the states in which a migration has run. Replicas that had seen equally many edits count once.
+    pub(super) fn count_states(migration: Migration, seen: &DotSet) -> usize {
+        let mut edits_seen =
+            migration.writers(Part::Record, seen).iter().map(|it| lower_half(*it) >> HASH_BITS).into_vec();
+        edits_seen.order();
+        edits_seen.dedup();
+        edits_seen.len()
     }
 
     pub(super) fn size_of(&self, field: u64) -> u64 {

@@ -1,8 +1,8 @@
 //! Decides which result of a migration stays.
 //!
-//! A result is *outdated* if another one has seen all of its old data, and more. A count of edits could not replace the
-//! comparison: a removed entry does not say which field it was in. A later result does not outdate one that users have edited more,
-//! as their edits are the newer work. Among the others an edited one stays, and then the earliest.
+//! Keeping a result hides the edits that users have made in the others, and the old edits that only those have seen. The one that
+//! hides the fewest stays. At a tie the one with more edits of users stays, as the old fields keep what it has missed. Then comes
+//! one that is not *outdated*, which means that no other has seen all of its old data and more, and then the earliest.
 //!
 //! Replicas that know different records, and releases that keep the longest result, can decide differently. So all results may be
 //! removed, or all but an outdated one. Then the migration runs again, on data that has all that any of them had seen.
@@ -32,6 +32,8 @@ pub(super) struct Candidate {
     pub(super) history: Summary,
     /// The join of its records and dismissals. It decides what is missed, and never which result stays.
     pub(super) known: Summary,
+    /// Whether somebody has dismissed edits that it missed.
+    pub(super) has_dismissal: bool,
     /// How many edits users have made in it. It is 0 unless it is live and has rivals.
     user_edits: u64,
     time_ms: u64,
@@ -73,6 +75,7 @@ impl Results {
                     join(&mut dismissed, &record.history);
                 }
             }
+            let has_dismissal = !dismissed.seen.is_empty();
             join(&mut dismissed, &history);
             let mut result = Candidate {
                 writer,
@@ -80,6 +83,7 @@ impl Results {
                 is_recorded: time_ms.is_some(),
                 history: if time_ms.is_some() { history } else { Summary { seen: seen.clone(), live: old() } },
                 known: dismissed,
+                has_dismissal,
                 user_edits: 0,
                 time_ms: time_ms.unwrap_or(0),
                 edits_seen: recorders
@@ -114,8 +118,17 @@ impl Results {
     pub(super) fn winner(&self) -> Option<&Candidate> {
         let live = || self.all.iter().filter(|result| result.is_live);
         live().greatest_by_key(|result| {
-            let is_outdated = live().any(|other| self.outdates(other, result));
-            (!is_outdated, result.user_edits > 0, u64::MAX - result.time_ms, result.edits_seen, result.writer)
+            let others = || live().filter(|other| other.writer != result.writer);
+            let hidden = others().map(|other| other.user_edits).sum::<u64>() + self.count_lacked(result, others());
+            let is_outdated = others().any(|other| self.outdates(other, result));
+            (
+                u64::MAX - hidden,
+                result.user_edits,
+                !is_outdated,
+                u64::MAX - result.time_ms,
+                result.edits_seen,
+                result.writer,
+            )
         })
     }
 
@@ -125,13 +138,32 @@ impl Results {
         losers
     }
 
-    /// Whether no result is live, or a removed or empty one outdates the winner by edits that nobody has dismissed.
+    /// Whether no result is live, or a removed or empty one outdates the winner by edits that nobody has dismissed. An edited
+    /// winner stays if it is the earlier one, or has as many edits as it lacks.
     pub(super) fn needs_result(&self) -> bool {
         self.winner().is_none_or(|winner| {
             let is_missed =
                 |other: &Candidate| self.outdates(other, winner) && !self.covers(&winner.known, &other.history);
-            self.all.iter().any(|other| !other.is_live && other.is_recorded && is_missed(other))
+            let is_in_use = |other: &Candidate| {
+                winner.user_edits > 0
+                    && (winner.time_ms < other.time_ms || winner.user_edits >= self.count_lacked(winner, [other]))
+            };
+            self.all.iter().any(|other| !other.is_live && other.is_recorded && is_missed(other) && !is_in_use(other))
         })
+    }
+
+    /// Counts the insertions and removals in the old fields that other results have seen, and this one has not. All that earlier
+    /// migrations have written there counts as one, as it is a copy and nobody's work.
+    fn count_lacked<'a>(&self, result: &Candidate, others: impl IntoIterator<Item = &'a Candidate>) -> u64 {
+        let mut lacked = DotSet::new();
+        let mut copied = DotSet::new();
+        for other in others {
+            let unseen = self.unseen(&result.history, &other.history);
+            copied.union_with(&Migration::dots_among(&unseen));
+            lacked.union_with(&unseen);
+            lacked.union_with(&self.unremoved(&result.history, &other.history));
+        }
+        lacked.difference(&copied).len() + u64::from(!copied.is_empty())
     }
 
     /// Whether one history has all insertions and removals that another one has in the old fields.
@@ -159,10 +191,7 @@ impl Results {
     /// A result that is known to have seen the present data outdates one that is only taken to, unless that data is erased.
     fn outdates(&self, one: &Candidate, other: &Candidate) -> bool {
         let is_surer = one.is_recorded && !other.is_recorded && !other.history.live.is_empty();
-        let is_in_use = other.time_ms < one.time_ms && other.user_edits > one.user_edits;
-        !is_in_use
-            && self.covers(&one.history, &other.history)
-            && (is_surer || !self.covers(&other.history, &one.history))
+        self.covers(&one.history, &other.history) && (is_surer || !self.covers(&other.history, &one.history))
     }
 }
 

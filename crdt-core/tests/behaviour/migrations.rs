@@ -92,8 +92,93 @@ fn an_edited_result_stays_against_a_later_one_that_has_seen_more() {
 }
 
 #[test]
+fn of_two_edited_results_the_one_stays_that_hides_fewer_edits() {
+    for (office_ms, laptop_ms) in [(1, 2), (2, 1)] {
+        for (laptop_tags, line) in [(&[7, 8][..], "7;four"), (&[7, 8, 9, 10, 11], "8;9;10;11;")] {
+            let mut office = Device::with(&[7]);
+            office.migrate(&migrator().at(office_ms));
+            office.edit(2, |note| note.line().push("four"));
+            let mut laptop = Device::with(laptop_tags);
+            laptop.migrate(&migrator().at(laptop_ms));
+            laptop.edit(3, |note| note.line().remove(0..2));
+
+            laptop.0.merge(office.0);
+            for _ in 0..2 {
+                laptop.migrate(&migrator().at(3));
+                // What was typed into a replaced text stays.
+                assert_eq!(laptop.line().replace("four", ""), line.replace("four", ""));
+            }
+        }
+    }
+}
+
+#[test]
+fn an_unedited_result_gives_way_to_more_old_data() {
+    let mut device = Device::with(&[7, 8]);
+    device.migrate(&migrator());
+    device.edit(1, |note| _ = note.tags().insert(9u64));
+    device.migrate(&migrator());
+    assert_eq!(device.line(), "7;8;9;");
+    device.edit(1, |note| _ = note.tags().remove(&7));
+    device.migrate(&migrator());
+    assert_eq!(device.line(), "8;9;");
+    assert!(migrator().missed(&device.0).is_none());
+}
+
+#[test]
+fn a_result_stays_once_it_is_edited_or_dismissed_or_its_old_field_is_cleared() {
+    let stories: [fn(&mut Device); 3] = [
+        |device| {
+            device.edit(2, |note| note.line().push("!"));
+            device.edit(1, |note| _ = note.tags().insert(8u64));
+        },
+        |device| {
+            device.edit(1, |note| _ = note.tags().insert(8u64));
+            device.0.merge(migrator().dismiss(&device.0));
+            device.edit(1, |note| _ = note.tags().insert(9u64));
+        },
+        |device| device.edit(1, |note| _ = note.tags().remove(&7)),
+    ];
+    for story in stories {
+        let mut device = Device::with(&[7]);
+        device.migrate(&migrator());
+        story(&mut device);
+        let line = device.line();
+        device.migrate(&migrator());
+        assert_eq!(device.line(), line);
+        assert!(migrator().missed(&device.0).is_some());
+    }
+}
+
+#[test]
+fn an_old_edit_that_does_not_change_the_result_keeps_concurrent_edits_of_it() {
+    let mut office = Device::with(&[7, 8]);
+    office.migrate(&migrator());
+    let mut laptop = office.clone();
+    laptop.edit(2, |note| note.line().remove(0..2));
+    office.edit(1, |note| _ = note.tags().remove(&8));
+    office.edit(1, |note| _ = note.tags().insert(8u64));
+    office.migrate(&migrator());
+    office.0.merge(laptop.0);
+    assert_eq!(office.line(), "8;");
+    assert!(migrator().missed(&office.0).is_none());
+}
+
+#[test]
+fn an_old_client_that_goes_on_editing_leaves_few_results() {
+    let mut device = Device::with(&[]);
+    for tag in 0..100u64 {
+        device.edit(1, |note| _ = note.tags().insert(tag));
+        device.migrate(&migrator());
+    }
+    let replaced = migrator().removed_results(device.0.seen());
+    assert!((32..40).contains(&replaced), "{replaced} results were replaced");
+    assert!(migrator().missed(&device.0).unwrap().written.tags().contains(&99));
+}
+
+#[test]
 fn a_deletion_in_a_replaced_result_is_reported_with_its_field_and_comes_back() {
-    let (mut office, mut laptop) = (Device::with(&[7, 8]), Device::with(&[7, 8, 9]));
+    let (mut office, mut laptop) = (Device::with(&[7, 8]), Device::with(&[7, 8, 9, 10, 11]));
     laptop.migrate(&migrator().at(1));
     office.migrate(&migrator().at(2));
     office.edit(2, |note| {
@@ -107,7 +192,7 @@ fn a_deletion_in_a_replaced_result_is_reported_with_its_field_and_comes_back() {
     office.0.merge(&delta);
     let conflicts = Migration::conflicts_after(&mut watch, &office.0, &merging, None);
     let [conflict] = &conflicts[..] else { panic!("{conflicts:?}") };
-    assert_eq!([&conflict.written, &conflict.shown].map(|it| it.to_value()), ["8;".into(), "7;8;9;".into()]);
+    assert_eq!([&conflict.written, &conflict.shown].map(|it| it.to_value()), ["8;".into(), "7;8;9;10;11;".into()]);
     let recall = |state: &Causal<Note>| {
         ConflictWatch::new(Note::plain_shape()).recall(state, std::slice::from_ref(&conflict.edit))
     };
@@ -119,7 +204,8 @@ fn a_deletion_in_a_replaced_result_is_reported_with_its_field_and_comes_back() {
 
 #[test]
 fn a_replaced_result_that_comes_back_replaces_a_third_one() {
-    let [mut office, mut laptop, mut phone] = [&[7, 8][..], &[7, 8, 9], &[7, 8, 9, 10]].map(Device::with);
+    let [mut office, mut laptop, mut phone] =
+        [&[7, 8][..], &[7, 8, 9, 10, 11], &[7, 8, 9, 10, 11, 12]].map(Device::with);
     phone.migrate(&migrator().at(1));
     laptop.migrate(&migrator().at(2));
     office.migrate(&migrator().at(3));
@@ -135,7 +221,7 @@ fn a_replaced_result_that_comes_back_replaces_a_third_one() {
 
     office.0.merge(phone.0);
     office.migrate(&migrator().at(5));
-    assert_eq!(office.line(), "7;8;9;10;");
+    assert_eq!(office.line(), "7;8;9;10;11;12;");
     office.edit(2, |note| conflict.write_again(note, Timestamp::new(6, 0)).unwrap());
     assert_eq!(office.line(), "8;");
     assert_eq!(
@@ -232,6 +318,15 @@ fn no_result_stays_that_has_seen_less_than_another_and_all_that_it_lacks_is_miss
                 _ => migrate(&mut devices[at], below(g, 100) as u64),
             }
         }
+
+        // An unedited result follows the old data. So the history also ends in a second way, in which all have edited theirs.
+        let mut edited = Device::with(&[]);
+        for (at, (mut device, _)) in devices.clone().into_iter().enumerate() {
+            device.edit(at as u128 + 2, |note| note.line().push(" and a week of notes"));
+            edited.0.merge(device.0);
+        }
+        (0..2).for_each(|_| edited.migrate(&migrator().at(100)));
+
         for round in 0..6 {
             for other in devices.clone() {
                 devices[round % 3].0.0.merge(other.0.0);
@@ -245,14 +340,16 @@ fn no_result_stays_that_has_seen_less_than_another_and_all_that_it_lacks_is_miss
             runs.iter().any(|(more, other)| *other != line && seen.is_subset(more) && seen != more)
         };
         assert!(runs.iter().any(|(seen, own)| *own == line && !is_outdated(seen)), "seed {seed}: {line} of {runs:?}");
-        let missed = migrator().missed(&device.0);
-        for tag in device.0.tags().iter() {
-            let is_missed = missed.as_ref().is_some_and(|missed| missed.written.tags().contains(tag));
-            assert_ne!(line.contains(&format!("{tag};")), is_missed, "seed {seed}: {tag}");
+        for device in [device, &edited] {
+            let missed = migrator().missed(&device.0);
+            for tag in device.0.tags().iter() {
+                let is_missed = missed.as_ref().is_some_and(|missed| missed.written.tags().contains(tag));
+                assert_ne!(device.line().contains(&format!("{tag};")), is_missed, "seed {seed}: {tag}");
+            }
+            misses += usize::from(missed.is_some());
         }
-        assert!(line == line_of(&device.0) || missed.is_some(), "seed {seed}");
+        assert!(line == line_of(&device.0) || migrator().missed(&device.0).is_some(), "seed {seed}");
         contests += usize::from(runs.iter().any(|(_, other)| *other != line));
-        misses += usize::from(missed.is_some());
     }
     assert!(contests > 50 && misses > 50, "{contests} contests, {misses} misses");
 }

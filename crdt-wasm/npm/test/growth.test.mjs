@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { AXES, measure } from "./growth/measure.mjs";
-import { createDoc, t, takeBlocks, takeInstructions } from "./growth/meter.mjs";
+import { createDoc, migrate, t, takeBlocks, takeInstructions } from "./growth/meter.mjs";
 import { MODIFIERS, TABLE } from "./growth/table.mjs";
 
 const N = Number(process.env.GROWTH_N ?? (process.env.SHORT ? 100 : 1_000));
@@ -37,6 +37,28 @@ test("the table has every type, and every public member of its field", () => {
     const members = publicMembers(createDoc({ schema: { field: type } }).root.field);
     assert.deepEqual(new Set(Object.keys(operations).map((operation) => operation.split(" ")[0])), new Set(members), `t.${name} has ${members}`);
   }
+});
+
+test("an arrival beside the old fields of a migration costs nothing in their size", () => {
+  const from = { items: t.wholeList(t.lwwRegister()), title: t.lwwRegister() };
+  const schema = { count: t.counter(), last: t.lwwRegister(), title: t.text() };
+  const edits = [({ count }) => count.increment(), ({ last }) => last.set("new"), ({ title }) => title.insert(0, "x")];
+  function costsAt(length) {
+    const old = createDoc({ schema: from, documentId: "d" });
+    old.assign({ items: Array.from({ length }, (_, nth) => nth), title: "Plan" });
+    const ann = createDoc({ schema, documentId: "d", initial: old.encode() });
+    migrate(ann, { name: "sum up", from, to: ({ items, title }) => ({ count: items.length, last: items.at(-1), title }) });
+    const bob = createDoc({ schema, documentId: "d", initial: ann.encode() });
+    return edits.map((edit) => {
+      edit(bob.root);
+      const delta = bob.deltaSince(ann.version());
+      takeInstructions();
+      ann.merge(delta);
+      return takeInstructions();
+    });
+  }
+  const [few, many] = [costsAt(500), costsAt(5_000)];
+  assert.ok(many.every((count, nth) => count > 0 && count <= few[nth] * FLAT), `${few} instructions grow to ${many}`);
 });
 
 // The long form does not repeat the runs of the short one, unless GROWTH_N asks for that.

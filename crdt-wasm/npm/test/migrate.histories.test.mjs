@@ -51,6 +51,45 @@ for (const release of [1, 2]) {
   });
 }
 
+for (const release of [1, 2]) {
+  test(`a stale device that migrates first takes over what the team did meanwhile, after ${release} migrations`, () => {
+    for (const work of [(list) => list.remove(1), (list) => list.push({ title: "pay" }), (list) => list.at(0).title.set("tea")]) {
+      const old = withTodos("milk", "Bob");
+      const laptop = open(release, old.encode());
+      work(old.list);
+      old.merge(laptop.encode());
+      const office = open(release, old.encode());
+      laptop.merge(old.encode());
+      assert.deepEqual([titlesOf(laptop), titlesOf(office)], [titlesOf(old), titlesOf(old)]);
+      meet(laptop, office);
+      assert.deepEqual([titlesOf(laptop), titlesOf(office)], [titlesOf(old), titlesOf(old)]);
+    }
+  });
+
+  test(`an earlier result with one more old edit gives way to the team's work, after ${release} migrations`, async () => {
+    const old = withTodos("milk", "Bob");
+    const stale = old.encode();
+    old.list.push({ title: "pay" });
+    const laptop = open(release, old.encode());
+    laptop.list.at(0).note.update("!");
+    await sleep(2);
+    const office = open(release, stale);
+    office.list.at(0).note.update("a week of notes");
+    office.list.remove(1);
+    for (let round = 0; round < 2; round++) meet(laptop, office);
+    for (const doc of [laptop, office]) assert.deepEqual(doc.list.snapshot(), [{ title: "milk", note: "a week of notes" }]);
+  });
+}
+
+test("a removal in the old fields is noticed on a document that nobody reads", () => {
+  const old = withTodos("milk", "Bob");
+  const doc = createDoc({ schema: b, documentId: "d", initial: old.encode() });
+  migrate(doc, toTasks);
+  old.list.remove(1);
+  doc.merge(old.encode());
+  assert.deepEqual(doc.snapshot().tasks, [{ title: "milk", note: "" }]);
+});
+
 test("equal results of different histories count once, with everybody's edits", () => {
   const old = withTodos("milk");
   const phone = open(1, old.encode());
@@ -66,14 +105,15 @@ test("equal results of different histories count once, with everybody's edits", 
 test("a replaced result is reported whole, with its deletions", async () => {
   const old = withTodos("milk", "Bob");
   const stale = old.encode();
-  old.list.push({ title: "pay" });
+  const added = ["pay", "tea", "call", "shop", "walk"];
+  for (const title of added) old.list.push({ title });
   const laptop = open(1, old.encode());
   const office = open(1, stale);
   office.list.at(0).note.update("oat");
   office.list.remove(1);
   laptop.merge(office.encode());
   await sleep(0);
-  assert.deepEqual(titlesOf(laptop), ["milk", "Bob", "pay"]);
+  assert.deepEqual(titlesOf(laptop), ["milk", "Bob", ...added]);
   assert.deepEqual(laptop.told.find(({ replaced }) => replaced).replaced.tasks, [{ title: "milk", note: "oat" }]);
   assert.ok(laptop.told.some(({ written }) => written === "oat"));
 });
@@ -102,6 +142,7 @@ test("a dismissal does not make a stale result win", async () => {
   const stale = old.encode();
   old.list.push({ title: "Bob" });
   const [office, laptop] = [old.encode(), stale].map((bytes) => open(1, bytes));
+  for (const doc of [office, laptop]) doc.list.at(0).note.update("!");
   old.list.push({ title: "pay" });
   laptop.merge(old.encode());
   dismissMissed(laptop, "tasks");
@@ -124,12 +165,13 @@ test("a dismissal takes space for what was missed, not for the old data", () => 
 });
 
 test("a restore goes with the result that it was made in, whoever sees it first", async () => {
-  const [from, schema] = [{ name: t.lwwRegister() }, { text: t.text(), rows: t.list(t.text()), whole: t.wholeList(t.text()), tree: t.tree(t.text()) }];
+  const [from, schema] = [{ name: t.lwwRegister(), log: t.text() }, { text: t.text(), rows: t.list(t.text()), whole: t.wholeList(t.text()), tree: t.tree(t.text()) }];
   const to = ({ name }) => ({ text: name, rows: [name], whole: [name], tree: { root: [{ data: name, children: [] }] } });
   for (const isLate of [false, true]) {
     const [old, store] = [createDoc({ schema: from, documentId: "d" }), memoryStore()];
     const { id } = await (old.root.name.set("Draft"), await openVersions(old, { store })).save();
-    const [office, laptop] = ["Plan", "Late"].map((name) => (old.root.name.set(name), createDoc({ schema, documentId: "d", initial: old.encode() })));
+    // The laptop has more old edits than the restore makes.
+    const [office, laptop] = [{ name: "Plan" }, { name: "Late", log: "x".repeat(100) }].map((data) => (old.assign(data), createDoc({ schema, documentId: "d", initial: old.encode() })));
     for (const doc of [laptop, office]) migrate(doc, { name: "all", from, to });
     const expected = bare(laptop);
     if (isLate) laptop.merge(office.encode());
@@ -146,7 +188,7 @@ test("a restore goes with the result that it was made in, whoever sees it first"
 test("an edit in a replaced result can be written again, and stays", async () => {
   const old = withTodos("milk");
   const stale = old.encode();
-  old.list.push({ title: "pay" });
+  for (const title of ["pay", "tea"]) old.list.push({ title });
   const [office, laptop] = [old.encode(), stale].map((bytes) => open(1, bytes));
   const conflicts = [];
   laptop.onConflict((conflict) => conflicts.push(conflict));
@@ -161,6 +203,7 @@ test("an edit in a replaced result can be written again, and stays", async () =>
 test("late edits of the old fields are reported at each opening, until they are dismissed", async () => {
   const old = withTodos("milk", "Bob", "tea");
   const doc = open(1, old.encode());
+  doc.list.at(2).note.update("green");
   old.list.at(1).title.set("Ann");
   old.list.remove(0);
   doc.merge(old.encode());
@@ -311,10 +354,11 @@ for (const newest of [1, 2]) {
         assert.ok(!(shown.includes(each) && removed.has(each)) || missed.length > 0, `${each} is back`);
       }
       if (newest === 1) {
-        // Only a result that is no later outdates an edited one.
-        const isOutdated = (seen, until) => runs.some(([more, other, time]) => time <= until && other !== String(titles) && more.size > seen.size && [...seen].every((edit) => more.has(edit)));
-        const isEdited = notes.some((note) => shown.includes(note));
-        assert.ok(runs.some(([seen, own, time]) => own === String(titles) && !isOutdated(seen, isEdited ? time : Infinity)), "an outdated result stays");
+        // Only a result that is no later, and that has more other work, outdates an edited one. A row is a position and a title.
+        const typed = notes.filter((note) => shown.includes(note)).join("").length;
+        const rowsApart = (other) => words.filter((each) => other.includes(each) !== titles.includes(each)).length;
+        const isOutdated = (seen, until) => runs.some(([more, other, time]) => time <= until && 2 * rowsApart(other) > typed && more.size > seen.size && [...seen].every((edit) => more.has(edit)));
+        assert.ok(runs.some(([seen, own, time]) => own === String(titles) && !isOutdated(seen, typed > 0 ? time : Infinity)), "an outdated result stays");
       }
       const isEqual = runs.every(([, own]) => own === runs[0][1]);
       if (isEqual && newest === 1) assert.ok(notes.every((note) => shown.includes(note)));

@@ -66,12 +66,12 @@ function open(schema, initial, ...migrations) {
   return Object.assign(doc, { reports, notices });
 }
 
-/** The old data as the team has it, and with one more name. */
+/** The old data as the team has it, and with more new names than the team makes edits. */
 function oldData() {
   const old = open(from);
   old.assign({ names: ["milk", "Bob", "tea", "call", "shop", "walk"] });
   const less = old.encode();
-  old.root.names.push("pay");
+  for (let nth = 0; nth < 20; nth++) old.root.names.push(`pay ${nth}`);
   return [less, old.encode()];
 }
 
@@ -208,11 +208,11 @@ for (const [remains, write] of Object.entries(REMAINS)) {
     const [old, into, last] = [open(from), { work: FIELDS.wholeList.type, label: t.text() }, { lines: t.text() }];
     const first = { name: "work", from, into, to: ({ names }) => ({ work: LIST.to(names) }) };
     const second = { name: "lines", from: into, to: ({ work }) => ({ lines: work.map(({ title }) => title).join() }) };
-    old.root.names.push("milk");
+    old.assign({ names: ["milk", "Bob", "tea", "call", "shop", "walk"] });
     const team = open(into, old.encode(), first);
     write(team);
     const doc = open(last, team.encode(), first, second);
-    old.root.names.remove(0);
+    old.assign({ names: [] });
     doc.merge(open(into, old.encode(), first).encode());
     const again = open(last, doc.encode(), first, second);
     dismissMissed(again, "lines");

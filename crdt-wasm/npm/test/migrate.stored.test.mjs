@@ -11,7 +11,7 @@ import { bare } from "./plain/data.mjs";
 import { sleep } from "./wait.mjs";
 
 // The old field has the name of the new one, so a reader without a schema may take one for the other.
-const from = { work: t.lwwRegister() };
+const from = { work: t.lwwRegister(), log: t.text() };
 const words = (text) => text.split(" ");
 /** Each has a type, its data for the old text, an edit, and perhaps what a report has in place of a snapshot. */
 const EDITS = {
@@ -58,7 +58,8 @@ const replaced = ([type, to, edit], arrival, story, prepare = () => {}) =>
     prepare(ann);
     await ann.restart();
     const old = createDoc({ schema: from, documentId: "d" });
-    const states = ["milk tea jam", "milk tea jam pay"].map((text) => (old.root.work.set(text), old.encode()));
+    const versions = [{ work: "milk tea jam" }, { work: "milk tea jam pay", log: "more old edits than Ann makes in her result" }];
+    const states = versions.map((data) => (old.assign(data), old.encode()));
     for (const [{ doc, documents }, state] of [[bob, states[1]], [ann, states[0]]]) {
       documents.pause();
       doc.merge(state);

@@ -129,6 +129,7 @@ test("edits of a field that the schema still has are not missed, though `from` n
   const missed = [];
   doc.onNotice((notice) => notice.missed && missed.push(notice.missed.written.name));
   migrate(doc, { name: "title", from, to: ({ name }) => ({ title: name }) });
+  doc.root.title.insert(4, "s");
   old.root.notes.insert(0, "typed");
   doc.merge(old.encode());
   assert.deepEqual(missed, []);

@@ -69,9 +69,11 @@ export function idsOf(items: readonly unknown[]): readonly string[] {
  * ```ts
  * migrate(doc, { name: "title as text", from: { title: t.lwwRegister<string>() }, to: ({ title }) => ({ title }) });
  * ```
- * Of different results, one that has seen more of the old data wins over one that has seen less, unless that one is earlier
- * and has more edits of users. The notice `migrated` tells of a result
- * that was replaced, and of edits in the old fields that the remaining one has missed.
+ * Use it for small values at the top. To change the items of a list, add a field to them instead.
+ *
+ * A result that nobody has edited is computed again when more old data arrives. Of different results, the one stays that hides
+ * the fewest edits. The notice `migrated` tells of a result that was replaced, and of edits in the old fields that the remaining
+ * one has missed.
  * @returns whether it wrote a result.
  * @throws what `assign` throws, and `SCHEMA` if `to` gives data for one of the old fields.
  */

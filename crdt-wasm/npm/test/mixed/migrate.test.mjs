@@ -11,6 +11,8 @@ assert.ok(RELEASE && RELEASE_CHECKOUT, "set RELEASE and RELEASE_CHECKOUT");
 const [old, today] = [await loadCheckout(RELEASE_CHECKOUT), await loadCheckout(join(import.meta.dirname, "../../../.."))];
 // The first three releases have no migrations.
 const options = { skip: !old.migrate };
+// The first release that has them records nothing about a result, and keeps the longest one.
+const keepsLongest = RELEASE.startsWith("0dd9c20");
 
 const from = ({ t }) => ({ todos: t.wholeList(t.lwwRegister()) });
 
@@ -52,11 +54,12 @@ test(`a stale device of today leaves the work in a result of ${RELEASE} alone`, 
 test(`what a result of ${RELEASE} has missed is reported`, options, async () => {
   const [first, second] = history(["milk"], ["milk", "pay"]);
   const [compared, late] = [0, 1].map(() => migrated(old, first));
+  for (const doc of [compared, late]) doc.root.tasks.at(0).insert(0, "oat ");
   late.merge(second);
   const docs = [compared, late].map((doc) => migrated(today, doc.encode()));
   docs[0].merge(second);
   await sleep(0);
-  assert.deepEqual(docs.map(({ notices }) => notices.map(({ missed }) => missed.written.todos)), [[["pay"]], [["milk", "pay"]]]);
+  assert.deepEqual(docs.map(({ notices }) => notices.map(({ missed }) => missed.written.todos)), [[["pay"]], [keepsLongest ? ["milk", "pay"] : ["pay"]]]);
 });
 
 test(`while ${RELEASE} migrates along, all end with the newer data, and edits in a removed result are reported`, options, async () => {
@@ -88,11 +91,11 @@ test(`a late device with one more old edit keeps an edited result of ${RELEASE},
   assert.deepEqual(laptop.snapshot().tasks, ["oat milk", "Bob"]);
   assert.ok(laptop.notices.some(({ missed }) => missed?.written.todos.includes("pay")));
 
-  // The release keeps only the longest result that it has seen, even one that is removed.
+  // The first release keeps only the longest result that it has seen, even one that is removed.
   const reports = [];
   laptop.onConflict(({ written }) => reports.push(written));
   for (let round = 0; round < 3; round++) meet(team, laptop);
   await sleep(0);
-  for (const doc of [team, laptop]) assert.deepEqual(doc.snapshot().tasks, ["milk", "Bob", "pay"]);
-  assert.ok(reports.includes("oat "));
+  for (const doc of [team, laptop]) assert.deepEqual(doc.snapshot().tasks, keepsLongest ? ["milk", "Bob", "pay"] : ["oat milk", "Bob"]);
+  assert.equal(reports.includes("oat "), keepsLongest);
 });
