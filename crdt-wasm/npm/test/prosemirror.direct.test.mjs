@@ -150,7 +150,7 @@ for (const product of Object.keys(PRODUCTS)) {
       assert.deepEqual(ran, { ...before, write: before.write + 1, stepTo: before.stepTo + 1 }, name);
       assert.deepEqual(there.view.state.doc.toJSON(), view.state.doc.toJSON());
     }
-    assert.equal(`${docs[1].root.body}`, "one\nwox words\nthree");
+    assert.equal(`${docs[1].root.body}`, "\none\nwox words\nthree");
     await Promise.all([here.close(), there.close()]);
   });
 }

@@ -83,11 +83,11 @@ test("undo spares the text of others: through a second history, and after a remo
     const editor = tiptap(context, mine);
     editor.commands.insertContent("hot tea");
     meet(mine, theirs);
-    theirs.root.body.insert(4, "black");
+    theirs.root.body.insert("\nhot ".length, "black");
     meet(mine, theirs);
     way(editor, mine);
     await sleep(0);
-    assert.equal(`${mine.root.body}`, "black", `${way}`);
+    assert.equal(`${mine.root.body}`, "\nblack", `${way}`);
   }
 });
 

@@ -104,17 +104,19 @@ for (const [name, [type, open]] of Object.entries(BINDINGS)) {
     const { body } = createDoc({ schema: { body: type } }).root;
     const editor = open(body);
     context.after(editor.close);
+    // An editor begins a rich text behind its first line.
+    const start = type.kind === "richText" ? "\n" : "";
     const steps = [
       [false, () => editor.type("a"), "a"],
       [true, () => editor.type("b"), "ba"],
-      [true, () => body.insert(2, "c"), "bac"],
+      [true, () => body.insert(body.length, "c"), "bac"],
       [false, () => editor.type("d"), "dbac"],
     ];
     for (const [isLocked, step, wanted] of steps) {
       editor.lock(isLocked);
       step();
       await sleep(0);
-      assert.deepEqual([`${body}`, editor.shown()], [wanted, wanted]);
+      assert.deepEqual([`${body}`, editor.shown()], [start + wanted, wanted]);
     }
   });
 }
@@ -129,5 +131,5 @@ test("a view that is not editable undoes nothing, and does not lock another view
   assert.equal(undo(reader.view.state, reader.view.dispatch, reader.view), false);
   writer.type("b");
   await sleep(0);
-  assert.deepEqual([`${body}`, reader.shown()], ["ba", "ba"]);
+  assert.deepEqual([`${body}`, reader.shown()], ["\nba", "ba"]);
 });

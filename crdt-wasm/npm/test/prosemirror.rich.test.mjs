@@ -274,7 +274,7 @@ test("an edit that the text refuses is taken back and reported, and the next one
     assert.deepEqual([errors.splice(0), `${view.state.doc}`, view.doc.encode()], [["TOO_LARGE"], 'doc(paragraph("a"))', before]);
   }
   view.dispatch(view.state.tr.insertText("b", 2));
-  assert.equal(`${view.doc.root.body}`, "ab");
+  assert.equal(`${view.doc.root.body}`, "\nab");
 });
 
 test("setContent keeps the words that stay, and what others type in them", async () => {
@@ -378,7 +378,7 @@ test("a schema with a title works", async () => {
   const view = await editor(replica(1), new Schema({ nodes }));
   view.dispatch(view.state.tr.insertText("body", 3));
   view.dispatch(view.state.tr.insertText("head", 1));
-  assert.equal(`${view.doc.root.body}`, "head\nbody");
+  assert.equal(`${view.doc.root.body}`, "\nhead\nbody");
 });
 
 test("a list from Quill nests no deeper than Quill can", () => {

@@ -3,7 +3,7 @@ import { Fragment, type Node } from "prosemirror-model";
 import type { Transaction } from "prosemirror-state";
 import { match } from "../../fields/plain/compare.js";
 import { type Attrs, cached, changesOf, commonEnds, EMBED, equal, NONE } from "../../fields/rich/blocks.js";
-import { alignReplacedBlocks, type Draft, type GridDraft, mayContinue, type Token } from "../../fields/rich/draft.js";
+import { alignReplacedBlocks, type Draft, type GridDraft, isUnwritten, mayContinue, skipFirstLine, type Token } from "../../fields/rich/draft.js";
 import type { Flow, Table } from "../../fields/rich/lines.js";
 import { shownMarkup } from "./attrs.js";
 import { childrenOf, flowAttrsOf, gridOf, isTable, type Leaf, leavesOf, type Located, rowOf } from "./flatten.js";
@@ -63,6 +63,8 @@ export class Comparison {
     // An edit of the structure may lean on what the reader has repaired nearby. So it writes those repairs down.
     const pins = before.length !== after.length || middle(before).some((leaf, at) => isRepaired(leaf) || leaf.node.type !== after[head + at]!.node.type || !equal(leaf.attrs, after[head + at]!.attrs));
     if (pins) [head, tail] = this.#untouched(before, after, structure);
+    const beginsText = !base.id && isUnwritten(base) && !node.inlineContent && !old.content.eq(node.content);
+    if (beginsText) [head, tail] = [0, 0];
 
     const [gone, fresh] = [middle(before), middle(after)];
     const lineOf = (leaves: Leaf[]) => base.lines.indexOf(leaves.map((leaf) => sources.get(leaf.node)).find(Boolean)?.line as never);
@@ -72,9 +74,11 @@ export class Comparison {
     const [olds, news] = [spell(gone, storedTokens), spell(fresh, tokensOf)];
     if (olds[0]?.id === 0 && news.length === 0) news.push({ ...olds[0], leaf: { ...olds[0].leaf, attrs: NONE, around: [] } });
     for (const token of news) if (token.char === EMBED && isTable(token.node.type)) token.grid = () => this.#grid(token);
-    this.#align(olds, news);
+    if (!beginsText) this.#align(olds, news);
     for (const token of news) if (token.grid && token.old) this.#keepRows(token.old, token);
-    const handOver = handOverOf(base.id, news, structure.complete(olds, news, before[head - 1], pins));
+    const handovers = structure.complete(olds, news, before[head - 1], pins);
+    if (beginsText) skipFirstLine(olds, news);
+    const handOver = handOverOf(base.id, news, beginsText ? [] : handovers);
     return { base, root: this.#root, from: first < 0 ? to : first, to, olds, news, handOver, attrs: [shownAttrs(old, base.attrs), flowAttrsOf(node)] };
   }
 

@@ -1,7 +1,7 @@
 // How editors and `assign` say what they want: some lines as they were shown, and as they shall be, character by character.
 import { splicesBetween } from "../plain/compare.js";
 import { type Attrs, EMBED, NONE, without } from "./blocks.js";
-import { type ByAxis, type Flow, IDS, isShown, type Line, lineOf, type Run, type Table } from "./lines.js";
+import { type ByAxis, type Flow, GONE, IDS, isShown, type Line, lineOf, type Run, type Table } from "./lines.js";
 import { idsOf, type Ids } from "./spans.js";
 import type { Stored } from "./stored.js";
 
@@ -86,6 +86,19 @@ export function linesOf(tokens: readonly Token[]): Line[] {
     for (const own of [id, -id].slice(0, char.length)) spans.push([own, 1]);
   }
   return lines.map((line) => lineOf(...line));
+}
+
+/** Whether a flow has no block that somebody has written. An editor still shows an empty one. */
+export const isUnwritten = ({ lines }: Flow): boolean =>
+  lines.length === 1 && !lines[0]!.text && Object.keys(lines[0]!.attrs).length === 0;
+
+/**
+ * Starts the blocks of an unwritten text behind its first line, which stays empty and is no block. All replicas share that line, so
+ * blocks that concurrent writers put on it would become one.
+ */
+export function skipFirstLine<T extends Token>([first]: readonly T[], news: T[]): void {
+  for (const token of news) token.old = undefined;
+  news.unshift({ ...first!, attrs: { ...first!.attrs, [GONE]: true }, old: first });
 }
 
 export const mayContinue = (old: Token, token: Token): boolean =>
