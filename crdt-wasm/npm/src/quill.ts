@@ -1,6 +1,6 @@
 /** Binds Quill 2 to a rich text. */
 import { movedSelection, piecesOf, type Splices } from "./editors/pieces.js";
-import type { Op } from "./editors/quill/formats.js";
+import { type Op, readBack } from "./editors/quill/formats.js";
 import { opsBetween, type Registry, Units } from "./editors/quill/units.js";
 import { checkField, type RichOptions, Session } from "./editors/rich/session.js";
 import { EMBED, expandsByDefault } from "./fields/rich/blocks.js";
@@ -96,7 +96,7 @@ class Binding {
     if (event !== "text-change") return;
     if (this.#isShowing) this.#isShowing = false;
     // Quill reports its own repairs as the user's, and a disabled editor has no user.
-    else if (source !== "user" || this.#quill.isEnabled()) this.#session.share(() => this.#draft(change, before), { knows: (key) => this.#units.kindOf(key) === "mark", expands: expandsByDefault, hidesReturns: true });
+    else if (source !== "user" || this.#quill.isEnabled()) this.#session.share(() => this.#draft(change, before), { knows: (key) => this.#units.kindOf(key) === "mark", expands: expandsByDefault, readBack, hidesReturns: true });
   };
 
   #travel(way: "undo" | "redo"): void {

@@ -294,7 +294,9 @@ test("a schema that checks nothing itself gets no script from peers", () => {
   const content = links.flatMap((href) => [{ text: "x", marks: { link: { href } } }, { embed: { type: "image", src: href } }]);
   const fine = { embed: { type: "image", src: "data:image/png;base64,AA", alt: "JavaScript: a book" }, marks: { link: { href: "mailto:a@b.c" }, "comment:Data: 3, 4": { id: "Data: 3, 4" } } };
   body.assign([{ attrs: { type: "heading", level: "ttp://www.w3.org/1999/xhtml script" }, content: [...content, fine] }]);
-  assert.deepEqual(blocksOf(nodeOf(body, basic)), [{ attrs: { type: "heading" }, content: [{ text: "xxxxxx", marks: {} }, fine] }]);
+  // An SVG runs no script in an image.
+  const shown = [{ text: "xxxx", marks: {} }, { embed: { type: "image", src: links[3] }, marks: {} }, { text: "xx", marks: {} }, fine];
+  assert.deepEqual(blocksOf(nodeOf(body, basic)), [{ attrs: { type: "heading", level: 1 }, content: shown }]);
 });
 
 test("an attribute is judged by where the schema puts it", () => {

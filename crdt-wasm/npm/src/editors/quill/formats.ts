@@ -2,7 +2,7 @@
 import type { Value } from "../../base/values.js";
 import { type Attrs, type Block, type Inline, NONE, only, without } from "../../fields/rich/blocks.js";
 import { pathOf, type Wrapper } from "../rich/attrs.js";
-import { isHarmless, isSafeUrl, makesTags } from "../rich/safety.js";
+import { isHarmless, isSafeUrl, isSvg, makesTags } from "../rich/safety.js";
 
 /** One step of a delta. */
 export interface Op {
@@ -74,6 +74,8 @@ export function shownMarks(marks: Attrs): Attrs {
   return marks === NONE ? NONE : safe({ ...marks, link: (marks.link as Attrs | undefined)?.href ?? marks.link });
 }
 
+export const readBack = (marks: Attrs): Attrs => storedInline("", shownMarks(marks)).marks;
+
 /** Quill's `getSemanticHTML` escapes neither the source of a video nor a formula. */
 function inert(type: unknown, value: Value | undefined): Value | undefined {
   if (!hasSource(type) && type !== "formula") return value;
@@ -84,7 +86,7 @@ function inert(type: unknown, value: Value | undefined): Value | undefined {
 export function shownEmbed(embed: Attrs): [type: string, value: Value, formats: Attrs] | undefined {
   const { type } = embed;
   const value = inert(type, hasSource(type) ? embed.src : embed.value);
-  const fits = typeof type === "string" && value !== undefined && (hasSource(type) ? isSafeUrl(value) : isInert(type, value));
+  const fits = typeof type === "string" && value !== undefined && (hasSource(type) ? isSafeUrl(value) || (type === "image" && isSvg(value)) : isInert(type, value));
   return fits ? [type, value, only(embed, (key, own) => OF_EMBEDS.includes(key) && (typeof own === "string" || isInert(key, own)))] : undefined;
 }
 

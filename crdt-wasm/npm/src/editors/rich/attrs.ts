@@ -4,7 +4,7 @@ import type { Value } from "../../base/values.js";
 import { type Attrs, equal, get, NONE, without } from "../../fields/rich/blocks.js";
 import type { Dialect } from "../../fields/rich/draft.js";
 import { IDS } from "../../fields/rich/lines.js";
-import { asInertCaption, asTypedCaption, isHarmless, makesTags, PROBE, rendersSafely, showsAsText, withoutHandlers } from "./safety.js";
+import { asInertCaption, asTypedCaption, isHarmless, isSvg, makesTags, PROBE, rendersSafely, showsAsPicture, showsAsText, SVG_PROBE, withoutHandlers } from "./safety.js";
 
 /** `new` always opens a wrapper. `first` joins one of its type. `more` also joins one of another type with the same content. */
 export type Wrapper = readonly [type: string, how: "new" | "first" | "more"];
@@ -41,11 +41,15 @@ export function idsIn(attrs: Attrs): number[] {
 
 export const paragraphOf = ({ nodes }: Schema): NodeType | undefined => (nodes.paragraph?.isTextblock ? nodes.paragraph : Object.values(nodes).find((type) => type.isTextblock));
 
-/** Those that differ from their defaults. */
+/** Settings of the editor for all links. Markdown cannot hold them, so a letter mended there would split a link that stores them. */
+const LINK_SETTINGS = ["target", "rel", "class"];
+
+/** Includes the defaults, as a reader may have other ones. It leaves out those that are null, and {@link LINK_SETTINGS}. */
 export function storedAttrs({ attrs, type }: Node | Mark, prefix = ""): Record<string, Value> {
   const stored: Record<string, Value> = {};
   for (const [name, value] of Object.entries(attrs)) {
-    if (!equal(value, type.spec.attrs?.[name]?.default)) stored[keyOf(name, prefix)] = typeof value === "string" ? asTypedCaption(value) : (JSON.parse(JSON.stringify(value) ?? "null") ?? NULL);
+    const mayOmit = value === null || value === undefined || (type.name === "link" && LINK_SETTINGS.includes(name));
+    if (!mayOmit || value !== type.spec.attrs?.[name]?.default) stored[keyOf(name, prefix)] = typeof value === "string" ? asTypedCaption(value) : (JSON.parse(JSON.stringify(value) ?? "null") ?? NULL);
   }
   return stored;
 }
@@ -87,6 +91,7 @@ export function created<T extends NodeType | MarkType>(type: T, stored: Attrs, p
   const doubtful = Object.keys(attrs).filter((name) => !isHarmless(attrs[name]) || (makesTags(name, attrs[name]) && !trust(type)));
   const harmless = { ...attrs, ...Object.fromEntries(doubtful.map((name) => [name, ""])) };
   for (const name of doubtful) {
+    if (isSvg(attrs[name]) && isPicture(type, name, harmless)) continue;
     const caption = makesTags(name, attrs[name]) ? undefined : asInertCaption(attrs[name]);
     if (typeof attrs[name] === "string" && isText(type, name, harmless)) trusted.add(type);
     else if (caption && checked(type, { ...harmless, [name]: attrs[name] })) attrs[name] = caption;
@@ -102,6 +107,15 @@ export function created<T extends NodeType | MarkType>(type: T, stored: Attrs, p
 function isText(type: NodeType | MarkType, name: string, others: Attrs): boolean {
   try {
     return !viewed.has(type) && showsAsText(specOf(type.create({ ...withoutHandlers(others), [name]: PROBE })));
+  } catch {
+    return false;
+  }
+}
+
+/** Whether an attribute is the source of an image. Its node view is taken to show an image, too. */
+function isPicture(type: NodeType | MarkType, name: string, others: Attrs): boolean {
+  try {
+    return showsAsPicture(specOf(type.create({ ...withoutHandlers(others), [name]: SVG_PROBE })));
   } catch {
     return false;
   }
@@ -165,7 +179,12 @@ export function shownMarks(marks: Attrs, schema: Schema, parent?: NodeType): rea
 }
 
 export function dialectOf(schema: Schema): Dialect {
-  return { knows: (key) => markTypeOf(schema, key) !== undefined, expands: (key) => markTypeOf(schema, key)?.spec.inclusive !== false, hidesReturns: true };
+  return {
+    knows: (key) => markTypeOf(schema, key) !== undefined,
+    expands: (key) => markTypeOf(schema, key)?.spec.inclusive !== false,
+    readBack: (marks) => storedMarks(shownMarks(marks, schema)),
+    hidesReturns: true,
+  };
 }
 
 /** Whether a schema has a place for an attribute of a block. */

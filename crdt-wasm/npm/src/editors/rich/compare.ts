@@ -2,7 +2,7 @@
 import { Fragment, type Node } from "prosemirror-model";
 import type { Transaction } from "prosemirror-state";
 import { match } from "../../fields/plain/compare.js";
-import { type Attrs, cached, changesOf, commonEnds, EMBED, equal, NONE } from "../../fields/rich/blocks.js";
+import { type Attrs, cached, changesOf, commonEnds, EMBED, equal, NONE, only } from "../../fields/rich/blocks.js";
 import { alignReplacedBlocks, type Draft, type GridDraft, isUnwritten, mayContinue, skipFirstLine, type Token } from "../../fields/rich/draft.js";
 import type { Flow, Table } from "../../fields/rich/lines.js";
 import { shownMarkup } from "./attrs.js";
@@ -11,7 +11,7 @@ import { handOverOf } from "./handover.js";
 import { flows, Renderer, sources } from "./render.js";
 import { type Level, levelsOf, same, sizeOf, type Twins } from "./steps.js";
 import { isRepaired, Structure } from "./structure.js";
-import { type Placed, storedTokens, tokensOf } from "./tokens.js";
+import { carryHiddenAttrs, type Placed, storedTokens, tokensOf } from "./tokens.js";
 
 const endOf = ({ node, pos }: Leaf) => pos + node.nodeSize;
 
@@ -20,6 +20,9 @@ const hasSpan = (row: Table["cells"][number]) => cached(spanned, row, () => row.
 
 /** The attributes that a row or cell shows, with the type that it stores. */
 const shownAttrs = (node: Node, { type, header }: Attrs): Attrs => ({ ...flowAttrsOf(node), ...(node.type.spec.tableRole && { type: type ?? null, header: header ?? null }) });
+
+/** The same as they were before an edit. A new row or cell has had no defaults, so it stores those of its writer. */
+const formerAttrs = (node: Node, stored: Attrs, isNew: boolean): Attrs => only(shownAttrs(node, stored), (key) => !isNew || Object.hasOwn(stored, key));
 
 export class Comparison {
   readonly #mapping: Transaction["mapping"];
@@ -77,6 +80,7 @@ export class Comparison {
     if (!beginsText) this.#align(olds, news);
     for (const token of news) if (token.grid && token.old) this.#keepRows(token.old, token);
     const handovers = structure.complete(olds, news, before[head - 1], pins);
+    carryHiddenAttrs(olds, news);
     if (beginsText) skipFirstLine(olds, news);
     const handOver = handOverOf(base.id, news, beginsText ? [] : handovers);
     return { base, root: this.#root, from: first < 0 ? to : first, to, olds, news, handOver, attrs: [shownAttrs(old, base.attrs), flowAttrsOf(node)] };
@@ -177,14 +181,15 @@ export class Comparison {
     const renderer = Renderer.of(node.type.schema);
     return {
       sources: [rows, columns],
-      rowAttrs: (row, stored) => [shownAttrs(shownMarkup(rowOf(node, row).type, stored) ?? rowOf(node, row), stored), flowAttrsOf(rowOf(node, row))],
+      rowAttrs: (row, stored) => [formerAttrs(shownMarkup(rowOf(node, row).type, stored) ?? rowOf(node, row), stored, rows[row]! < 0), flowAttrsOf(rowOf(node, row))],
       span: (row, column) => (news[row]![column] === null ? null : (news[row]![column]?.span ?? [1, 1])),
       cell: (row, column, base) => {
         const [was, cell] = [starts.get(base.id), news[row]![column]];
         const wanted = cell?.node ?? rowOf(node, row).type.contentMatch.defaultType!.createAndFill()!;
         const shown = was?.node ?? renderer.flow(base, wanted.type, wanted.isInline ? wanted.attrs : undefined);
-        const isSame = same(shown, wanted) && changesOf(shownAttrs(shown, base.attrs), flowAttrsOf(wanted)).length === 0;
-        return isSame ? undefined : this.#flow(shown, wanted, was ? was.pos + 1 : -shown.nodeSize, (cell?.pos ?? 0) + 1);
+        const attrs = [formerAttrs(shown, base.attrs, !was), flowAttrsOf(wanted)] as const;
+        const isSame = same(shown, wanted) && changesOf(...attrs).length === 0;
+        return isSame ? undefined : { ...this.#flow(shown, wanted, was ? was.pos + 1 : -shown.nodeSize, (cell?.pos ?? 0) + 1), attrs };
       },
     };
   }

@@ -1,16 +1,20 @@
 // Editors check links when a user types or pastes them. What peers write comes past those checks, so it is checked here.
-import { equal } from "../../fields/rich/blocks.js";
+import { type Attrs, equal, get, only } from "../../fields/rich/blocks.js";
 
 const SCRIPT = /^(?:java|vb|live)script:/i;
 /** Data other than raster images, audio and video. */
 const OTHER_DATA = /^data:(?!(?:image\/(?:png|gif|jpe?g|webp|avif|bmp)|(?:audio|video)\/[a-z\d]+)[;,])[a-z]+\/[^,]*,/i;
 /** Data of a type that browsers run, open as a document with scripts, or guess from its content. */
 const ACTIVE_DATA = /^data:(?:(?:text|application)\/(?:x-)?(?:x?html|xml|xsl|css|pdf|wasm|unknown|shockwave|(?:java|ecma|live|j|vb)script)|[^,/]+\/[^,]*\+xml|multipart\/|message\/rfc822|unknown\/unknown|\*\/\*)/i;
+const SVG_DATA = /^data:image\/svg\+xml[;,]/i;
 /** The DOM's own names for what it parses as HTML. */
 const MARKUP = /^(?:srcdoc|(?:inner|outer)html)$/i;
 
 /** Whether no part of a value is the URL of a script. */
 export const isSafeUrl = (value: unknown): boolean => allText(value, (text) => isNoneOf(text, SCRIPT, OTHER_DATA, ACTIVE_DATA));
+
+/** Whether a value is the data of an SVG. That can run a script as a link or a frame, but not as the source of an `img`. */
+export const isSvg = (value: unknown): boolean => typeof value === "string" && SVG_DATA.test(value);
 
 /** Whether a value could do nothing as a URL, wherever it goes. */
 export const isHarmless = (value: unknown): boolean => allText(value, (text) => isNoneOf(text, SCRIPT, ACTIVE_DATA) || isWords(text));
@@ -56,6 +60,9 @@ const isWords = (text: string) => !/%[\da-f]{2}|\p{Cc}/iu.test(text) && (TWO_WOR
 
 /** Stands for a value, to see where that would go. */
 export const PROBE = "<probe>";
+export const SVG_PROBE = `data:image/svg+xml,${PROBE}`;
+/** The name of the part that is an SVG in the `src` of an `img`. No attribute can have this name. */
+const PICTURE = "<img>";
 
 interface Element {
   readonly nodeName: string;
@@ -68,17 +75,34 @@ interface Element {
 /** What the result of a `toDOM` puts into a page: attributes by name, tags under "<", and text under "". */
 function partsOf(spec: unknown): [name: string, value: unknown][] {
   if (typeof spec !== "object" || !spec) return [["", spec]];
-  if (Array.isArray(spec)) return [["<", spec[0]], ...spec.slice(1).flatMap(partsOf)];
+  if (Array.isArray(spec)) {
+    const [tag, attrs] = spec;
+    if (/^img$/i.test(tag) && isSvg(attrs?.src)) return [[PICTURE, attrs.src], ...partsOf([tag, { ...attrs, src: null }, ...spec.slice(2)])];
+    return [["<", tag], ...spec.slice(1).flatMap(partsOf)];
+  }
   const { nodeName, nodeValue, attributes = [], childNodes, cloneNode } = ((spec as { dom?: object }).dom ?? spec) as Element;
   if (typeof cloneNode !== "function") return Object.entries(spec).filter(([, value]) => value !== null && value !== undefined);
   return partsOf(nodeValue ?? [nodeName.replace("#", ""), Object.fromEntries(Array.from(attributes, ({ name, value }) => [name, value])), ...childNodes]);
 }
 
+const placesOfProbe = (spec: unknown) => partsOf(spec).flatMap(([name, value]) => (`${value}`.includes(PROBE) ? name : []));
+const isForText = (place: string) => /^(?:|alt|title|download|aria-label|id|class)$/.test(place);
+
 /** Whether the probe shows as text, and goes nowhere else. */
 export function showsAsText(spec: unknown): boolean {
-  const places = partsOf(spec).filter(([, value]) => `${value}`.includes(PROBE));
-  return places.length > 0 && places.every(([name]) => /^(?:|alt|title|download|aria-label|id|class)$/.test(name));
+  const places = placesOfProbe(spec);
+  return places.length > 0 && places.every(isForText);
 }
+
+/** Whether {@link SVG_PROBE} is the source of an `img`, and otherwise at most text. */
+export function showsAsPicture(spec: unknown): boolean {
+  const places = placesOfProbe(spec);
+  return places.includes(PICTURE) && places.every((place) => place === PICTURE || isForText(place));
+}
+
+/** The stored attributes that an editor does not show, and that could run a script. */
+export const hiddenAttrs = (stored: Attrs, shown: Attrs): Attrs =>
+  only(stored, (key, value) => !equal(value, get(shown, key)) && (!isSafeUrl(value) || makesTags(key, value)));
 
 /** Whether a browser could run no part of what a `toDOM` makes of attributes: as a tag, a URL or a handler. */
 export function rendersSafely(attrs: object, toDOM: (attrs: object) => unknown): boolean {

@@ -2,8 +2,8 @@
 import type { Node } from "prosemirror-model";
 import type { Transaction } from "prosemirror-state";
 import type { Value } from "../../base/values.js";
-import { type Attrs, changesOf, equal, NONE, only } from "../../fields/rich/blocks.js";
-import { gapsOf } from "../../fields/rich/draft.js";
+import { type Attrs, changesOf, equal, get, NONE, only, without } from "../../fields/rich/blocks.js";
+import { gapsOf, isBlank } from "../../fields/rich/draft.js";
 import { GONE, IDS } from "../../fields/rich/lines.js";
 import { hashOf, idsIn, keyOf, knowsAttr, pathOf, prefixOf, type Wrapper } from "./attrs.js";
 import { isItem, type Leaf, type Located } from "./flatten.js";
@@ -11,15 +11,35 @@ import { typesOf } from "./grammar.js";
 import type { Handover } from "./handover.js";
 import { wrapperIds } from "./nesting.js";
 import { sources } from "./render.js";
+import { hiddenAttrs } from "./safety.js";
 import type { Placed } from "./tokens.js";
 
 const storedOf = (leaf: Leaf | undefined) => (leaf && sources.get(leaf.node)?.line.attrs) ?? NONE;
 
-/** The stored attributes of a leaf's line, as far as the schema has a place for them. Nothing if its type or a wrapper is unknown. */
-function knownAttrs(leaf: Leaf): Attrs | undefined {
+/** The keys of those attributes of a leaf and its wrappers that have their defaults. */
+function defaultKeys({ node, attrs, around }: Leaf): string[] {
+  const keysOf = ({ attrs: own, type }: Node, prefix?: string) => Object.keys(own).flatMap((name) => (equal(own[name], type.spec.attrs![name]!.default) ? keyOf(name, prefix) : []));
+  return [...keysOf(node), ...around.flatMap((wrapper, level) => keysOf(wrapper.node, prefixOf(pathOf(attrs), level)))];
+}
+
+/**
+ * The stored attributes of a leaf's line, as far as the schema has a place for them. Nothing if its type or a wrapper is unknown.
+ * A default that stands in for a missing or hidden value counts as stored, if the `edited` leaf still has it. To write it would erase
+ * the hidden value, or compete with a concurrent change.
+ */
+function knownAttrs(leaf: Leaf, edited = leaf): Attrs | undefined {
   const [attrs, { schema }] = [storedOf(leaf), leaf.node.type];
   const names = [...pathOf(attrs).map(([name]) => name), ...(typeof attrs.type === "string" ? [attrs.type] : [])];
-  return names.every((name) => schema.nodes[name]) ? only(attrs, (key) => knowsAttr(schema, key)) : undefined;
+  if (!names.every((name) => schema.nodes[name])) return undefined;
+
+  const known = only(attrs, (key) => knowsAttr(schema, key));
+  const line = sources.get(leaf.node)?.line;
+  // The first edit of an empty cell writes its first block, with the defaults of that writer.
+  if (equal(known, leaf.attrs) || (line && isBlank(line))) return known;
+
+  const hidden = hiddenAttrs(known, leaf.attrs);
+  const standIns = defaultKeys(edited).filter((key) => (!Object.hasOwn(known, key) || Object.hasOwn(hidden, key)) && equal(get(leaf.attrs, key), get(edited.attrs, key)));
+  return { ...without(known, ...standIns), ...only(leaf.attrs, (key) => standIns.includes(key)) };
 }
 
 export function isRepaired(leaf: Leaf): boolean {
@@ -55,7 +75,7 @@ export class Structure {
     for (const [gone, fresh, kept] of gapsOf(were!, are!)) {
       for (const token of kept ? [...fresh, kept] : fresh) {
         const { old, leaf } = token;
-        const changes = changesOf(old ? (pins && knownAttrs(old.leaf)) || old.leaf.attrs : NONE, leaf.attrs);
+        const changes = changesOf(old ? (pins && knownAttrs(old.leaf, leaf)) || old.leaf.attrs : NONE, leaf.attrs);
         const attrs: Record<string, Value> = { ...old?.attrs, ...Object.fromEntries(changes), [GONE]: null };
         if (pins) keepUnknown(attrs, leaf, old?.attrs ?? previous, old && gone);
         if (!equal(attrs.path, old?.attrs.path) || this.#hasOtherIds(attrs, leaf)) {

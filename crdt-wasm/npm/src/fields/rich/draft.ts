@@ -51,6 +51,8 @@ export interface GridDraft {
 export interface Dialect {
   knows(key: string): boolean;
   expands(key: string): boolean;
+  /** What the editor would store for marks once it has shown them. */
+  readBack?(marks: Attrs): Attrs;
   readonly hidesReturns: boolean;
 }
 
@@ -88,9 +90,11 @@ export function linesOf(tokens: readonly Token[]): Line[] {
   return lines.map((line) => lineOf(...line));
 }
 
+/** Whether a line is the first of its flow, and has neither text nor attributes. */
+export const isBlank = ({ id, text, attrs }: Line): boolean => id === 0 && !text && Object.keys(attrs).length === 0;
+
 /** Whether a flow has no block that somebody has written. An editor still shows an empty one. */
-export const isUnwritten = ({ lines }: Flow): boolean =>
-  lines.length === 1 && !lines[0]!.text && Object.keys(lines[0]!.attrs).length === 0;
+export const isUnwritten = ({ lines }: Flow): boolean => lines.length === 1 && isBlank(lines[0]!);
 
 /**
  * Starts the blocks of an unwritten text behind its first line, which stays empty and is no block. All replicas share that line, so

@@ -4,7 +4,7 @@ import type { Value } from "../../base/values.js";
 import { rising } from "../plain/compare.js";
 import { Spot } from "../spot.js";
 import { checkedAttrs } from "./assign.js";
-import { type Attrs, CELLS_MAX, changesOf, COLUMNS_MAX, equal, NONE, only, sumOf, TABLE_LIMITS, without } from "./blocks.js";
+import { type Attrs, CELLS_MAX, changesOf, COLUMNS_MAX, equal, get, NONE, only, sumOf, TABLE_LIMITS, without } from "./blocks.js";
 import type { Cache } from "./cache.js";
 import { type Dialect, type Draft, gapsOf, type GridDraft, linesOf, type Offsets, type Token, tokensOf } from "./draft.js";
 import { BLANK, type Cell, type Flow, flowId, spansOf, type Table, trackId } from "./lines.js";
@@ -239,7 +239,7 @@ export function writeMarks(stored: Stored, dialect: Dialect, id: string, offsets
   for (const [token, at] of offsets) {
     if (token.char === "\n") continue;
     const has = token.old?.marks ?? inherited.get(token)!;
-    if (has !== had || token.marks !== previous?.marks) changes = changesOf((had = has), token.marks);
+    if (has !== had || token.marks !== previous?.marks) changes = markChanges(dialect, (had = has), token.marks);
     for (const [key, value] of changes) {
       let stroke = open.get(key);
       if (!stroke || stroke.last !== previous || !equal(stroke.value, value)) strokes.push((stroke = { key, value, from: at, to: at, last: token }));
@@ -251,6 +251,17 @@ export function writeMarks(stored: Stored, dialect: Dialect, id: string, offsets
     stored.set(value === null || dialect.expands(key) ? RichAction.ExpandingMark : RichAction.Mark, id, from, to - from, [[key, value]]);
   }
   return strokes.length > 0;
+}
+
+/** What to write to get from some marks to others. A mark that the editor has only filled with defaults, or hidden, stays as it is. */
+function markChanges(dialect: Dialect, stored: Attrs, wanted: Attrs): [key: string, value: Value][] {
+  const changes = changesOf(stored, wanted);
+  const unchanged = changes.flatMap(([key]) => {
+    if (!dialect.readBack || !Object.hasOwn(stored, key)) return [];
+    const [shownKey, shown] = Object.entries(dialect.readBack({ [key]: stored[key]! }))[0] ?? [key, null];
+    return equal(shown, get(wanted, shownKey)) ? [key, shownKey] : [];
+  });
+  return changes.filter(([key]) => !unchanged.includes(key));
 }
 
 /** No character starts the first line, so it always stays the first. */
