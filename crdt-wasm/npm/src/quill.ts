@@ -4,7 +4,7 @@ import { type Op, readBack } from "./editors/quill/formats.js";
 import { opsBetween, type Registry, Units } from "./editors/quill/units.js";
 import { checkField, type RichOptions, Session } from "./editors/rich/session.js";
 import { EMBED, expandsByDefault } from "./fields/rich/blocks.js";
-import { alignReplacedBlocks, type Draft, isUnwritten, mayContinue, skipFirstLine } from "./fields/rich/draft.js";
+import { alignReplacedBlocks, behindFirstLine, type Draft, isUnwritten, mayContinue } from "./fields/rich/draft.js";
 import type { RichTextField } from "./fields/rich/field.js";
 import { changedLines, type Flow, type Line } from "./fields/rich/lines.js";
 
@@ -137,8 +137,8 @@ class Binding {
     }
     alignReplacedBlocks(olds, news);
     units.keepHidden(base.lines.slice(from, to), news);
-    if (isUnwritten(base)) skipFirstLine(olds, news);
-    return { base, from, to, olds, news };
+    const draft = { base, from, to, olds, news };
+    return isUnwritten(base) ? behindFirstLine(draft) : draft;
   }
 
   #show(field: RichTextField): void {

@@ -22,7 +22,12 @@ const byText = (blocks) => Object.fromEntries(blocks.map((block) => [textOf(bloc
 const inProduct = (product) => async (doc) => {
   const editor = await PRODUCTS[product]([richCollab(doc.root.body)]);
   await sleep(0);
-  return { ...editor, type: (text) => editor.view.dispatch(editor.view.state.tr.insertText(text)) };
+  const { view } = editor;
+  return {
+    ...editor,
+    type: (text) => view.dispatch(view.state.tr.insertText(text)),
+    undo: () => undo(view.state, view.dispatch, view),
+  };
 };
 
 function inQuill(doc) {
@@ -31,6 +36,7 @@ function inQuill(doc) {
     heading: () => quill.formatLine(0, 1, "header", 2),
     bullets: () => quill.formatLine(0, 1, "list", "bullet"),
     type: (text) => quill.insertText(0, text),
+    undo: () => quill.history.undo(),
     close: bindQuill(doc.root.body, quill),
   };
 }
@@ -57,21 +63,41 @@ for (const [name, open] of Object.entries(EDITORS)) {
       await Promise.all([phone.close(), laptop.close()]);
     }
   });
-}
 
-test("a writer who undoes the beginning of a text leaves only the blocks of the other", async () => {
-  for (const ids of ORDERS) {
-    const docs = ids.map((id) => replica(id));
-    const [phone, laptop] = await Promise.all(docs.map(EDITORS.TipTap));
-    phone.type("Monday");
-    laptop.type("milk");
-    meet(...docs);
-    undo(phone.view.state, phone.view.dispatch, phone.view);
-    meet(...docs);
+  test(`${name}: to undo the beginning of a text leaves no empty block above what another has written in it`, async () => {
+    const doc = replica(1);
+    const editor = await open(doc);
+    editor.type("tea");
     await sleep(0);
-    for (const { view, close } of [phone, laptop]) {
-      assert.equal(`${view.state.doc}`, 'doc(paragraph("milk"))');
-      close();
-    }
-  }
-});
+    const other = replica(2, doc);
+    other.root.body.insert("\ntea".length, "pot");
+    meet(doc, other);
+    editor.undo();
+    await sleep(0);
+    assert.deepEqual(doc.root.body.snapshot().map(textOf), ["pot"]);
+    await editor.close();
+  });
+
+  test(`${name}: a text whose beginning was undone opens without a write, and can be begun again`, async () => {
+    const doc = replica(1);
+    const first = await open(doc);
+    first.heading();
+    first.type("tea");
+    await sleep(0);
+    first.undo();
+    await sleep(0);
+    const reader = replica(2, doc);
+    const second = await open(reader);
+    await sleep(0);
+    assert.deepEqual(reader.encode(), doc.encode());
+
+    first.type("milk");
+    second.type("sugar");
+    await sleep(0);
+    meet(doc, reader);
+    const blocks = doc.root.body.snapshot();
+    assert.deepEqual(blocks.map(textOf).sort(), ["milk", "sugar"]);
+    assert.ok(blocks.every(({ attrs }) => attrs.type !== "heading"));
+    await Promise.all([first.close(), second.close()]);
+  });
+}

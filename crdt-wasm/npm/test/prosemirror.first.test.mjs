@@ -25,8 +25,8 @@ function blocksIn(doc) {
 }
 
 /** Editors of blocks with these letters. A step is an editor's index, a command, and the letter of a block or the index of another editor. */
-async function play([block, around], letters, ids, steps) {
-  const base = holding(2, schema.node("doc", null, around([...letters].map(block))));
+async function play([block, around], letters, ids, steps, begin = holding) {
+  const base = await begin(2, schema.node("doc", null, around([...letters].map(block))));
   const docs = ids.map((id) => replica(id, base));
   const histories = docs.map((doc) => doc.undo({ steps: 1, captureMs: 0 }));
   const views = await Promise.all(docs.map((doc, at) => editor(doc, schema, [], (body) => richCollab(body, { history: histories[at] }))));
@@ -70,12 +70,34 @@ async function play([block, around], letters, ids, steps) {
   return shown;
 }
 
+/** A replica whose text an editor has begun. */
+async function typed(id, { content }) {
+  const view = await editor(replica(id), schema);
+  view.dispatch(view.state.tr.replaceWith(0, view.state.doc.content.size, content));
+  return view.doc;
+}
+
 for (const [name, layout] of Object.entries(LAYOUTS)) {
+  test(`${name}: in a text that an editor has begun, all may add, tick, delete and undo at the top`, () =>
+    eachSeed(60, (seed) => {
+      const int = chance(seed);
+      function* steps(views) {
+        for (let left = 2 + int(9); left > 0; left--) {
+          const at = int(views.length);
+          const command = ["add", "add", "add", "delete", "tick", "undo", "merge"][int(7)];
+          const blocks = blocksIn(views[at].state.doc);
+          const target = command === "merge" ? (at + 1) % views.length : blocks[int(2)]?.name;
+          if (command !== "delete" || blocks.length > 1) yield [at, command, target];
+        }
+      }
+      return play(layout, "abc", [[1, 3], [3, 1], [3, 1, 4]][int(3)], steps, typed);
+    }));
+
   test(`${name}: each block at the top keeps its own text, type and attributes`, () =>
     eachSeed(60, (seed) => {
       const int = chance(seed);
       return play(layout, "abc", [[1, 3], [3, 1], [3, 1, 4]][int(3)], function* (views) {
-        // The manual's table has what can go wrong with the "\n" that a first block gets when another one comes before it. So only one
+        // The manual's table has what can go wrong in a text that code has begun, when a block comes before the first one. So only one
         // editor adds blocks at the very top, and all merge before and after an edit that removes such a "\n".
         const [adder, displaced] = [int(views.length), new Set()];
         const meeting = [...views.keys(), ...views.keys()].flatMap((at) => [[0, "merge", at], [at, "merge", 0]]);

@@ -114,6 +114,7 @@ export class Core {
   signed: string | undefined;
   /** What records edits for undo, the newest first. */
   histories: UndoHistory[] = [];
+  #isRecording = true;
   /** The moves of unsent edits so far. Objects for list items follow them. */
   readonly moves: Move[] = [];
   /** In whose name the function of a commit writes, while it runs. */
@@ -287,7 +288,17 @@ export class Core {
       if (up.type.red) throw new CrdtError("SCHEMA", `"${up.path.join(".")}" is red: edit it inside doc.commit`);
     }
     this.beforeWrite?.();
-    if (this.histories.length > 0 && !this.histories.some((history) => history.takes(at, this.#origin))) seam.history_record(this.doc, -1, 0);
+    if (this.histories.length > 0 && !this.histories.some((history) => this.#isRecording && history.takes(at, this.#origin))) seam.history_record(this.doc, -1, 0);
+  }
+
+  /** Makes a part of an edit that no undo takes back. */
+  unrecorded(write: () => void): void {
+    this.#isRecording = false;
+    try {
+      write();
+    } finally {
+      this.#isRecording = true;
+    }
   }
 
   /** Whether {@link admit} neither throws nor writes for a place, so that it can be called before an edit is certain. */

@@ -16,13 +16,15 @@ let desk;
 before(async () => (desk = await openDesk()));
 after(() => desk?.close());
 
-for (const [name, { shows, composesAlone }] of Object.entries(BINDINGS)) {
-  const holds = (wanted) => desk.sees(({ text, shown }) => assert.deepEqual({ text, shown }, { text: wanted, shown: shows(wanted) }));
+for (const [name, { shows, composesAlone, isRich }] of Object.entries(BINDINGS)) {
+  // An editor begins a rich text behind its first line, which it does not show.
+  const firstLine = isRich ? "\n" : "";
+  const holds = (wanted, hidden = "") => desk.sees(({ text, shown }) => assert.deepEqual({ text, shown }, { text: hidden + wanted, shown: shows(wanted) }));
   const composes = composesAlone ? (wanted) => desk.sees(({ shown }) => assert.equal(shown, shows(wanted))) : holds;
   for (const { title, content, play } of [...CASES, ...FORMATS].filter(({ only }) => only?.includes(name) ?? true)) {
     test(`${name}: ${title}`, async () => {
       await desk.mount(name, content);
-      await play({ ...desk, holds, composes });
+      await play({ ...desk, holds, composes, firstLine });
     });
   }
   for (let seed = first; seed <= last; seed++) test(`${name}: story ${seed}`, () => new Story(desk, name, seed).play());

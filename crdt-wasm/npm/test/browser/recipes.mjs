@@ -50,7 +50,7 @@ export function testRecipes(tab, names) {
       await sees(there, "milk|hot tea");
       assert.equal(await there.evaluate(() => document.querySelectorAll("li, [data-content-type=bulletListItem]").length), 2);
 
-      await there.evaluate(() => doc.root.body.insert(9, "black "));
+      await there.evaluate(() => doc.root.body.insert("\nmilk\nhot ".length, "black "));
       await sees(here, "milk|hot black tea");
       await here.keyboard.type("pot");
       await sees(there, "milk|hot black teapot");

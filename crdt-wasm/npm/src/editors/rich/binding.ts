@@ -5,7 +5,7 @@ import type { EditorView } from "prosemirror-view";
 import { CrdtError } from "../../base/errors.js";
 import { soon } from "../../base/host.js";
 import type { RichTextField } from "../../fields/rich/field.js";
-import type { Flow } from "../../fields/rich/lines.js";
+import { type Flow, GONE } from "../../fields/rich/lines.js";
 import { Composition } from "../composition.js";
 import type { Target } from "../events.js";
 import { movedSelection, type Piece } from "../pieces.js";
@@ -110,7 +110,7 @@ export class Binding {
   /** Plugins give the first block an id at once. That waits for the user's first edit, as the text may only be empty until it is synced. */
   #isBlank(doc: Node): boolean {
     const { lines, attrs } = this.session.base;
-    const isEmpty = lines.length === 1 && !lines[0]!.text && Object.keys({ ...attrs, ...lines[0]!.attrs }).length === 0;
+    const isEmpty = lines.length === 1 && !lines[0]!.text && Object.keys({ ...attrs, ...lines[0]!.attrs }).every((key) => key === GONE);
     return isEmpty && doc.sameMarkup(this.rendered) && `${doc}` === `${this.rendered}`;
   }
 

@@ -3,7 +3,7 @@ import { Fragment, type Node } from "prosemirror-model";
 import type { Transaction } from "prosemirror-state";
 import { match } from "../../fields/plain/compare.js";
 import { type Attrs, cached, changesOf, commonEnds, EMBED, equal, NONE, only } from "../../fields/rich/blocks.js";
-import { alignReplacedBlocks, type Draft, type GridDraft, isUnwritten, mayContinue, skipFirstLine, type Token } from "../../fields/rich/draft.js";
+import { alignReplacedBlocks, behindFirstLine, type Draft, type GridDraft, isUnwritten, mayContinue, type Token } from "../../fields/rich/draft.js";
 import type { Flow, Table } from "../../fields/rich/lines.js";
 import { shownMarkup } from "./attrs.js";
 import { childrenOf, flowAttrsOf, gridOf, isTable, type Leaf, leavesOf, type Located, rowOf } from "./flatten.js";
@@ -81,9 +81,8 @@ export class Comparison {
     for (const token of news) if (token.grid && token.old) this.#keepRows(token.old, token);
     const handovers = structure.complete(olds, news, before[head - 1], pins);
     carryHiddenAttrs(olds, news);
-    if (beginsText) skipFirstLine(olds, news);
-    const handOver = handOverOf(base.id, news, beginsText ? [] : handovers);
-    return { base, root: this.#root, from: first < 0 ? to : first, to, olds, news, handOver, attrs: [shownAttrs(old, base.attrs), flowAttrsOf(node)] };
+    const draft: Draft = { base, root: this.#root, from: first < 0 ? to : first, to, olds, news, attrs: [shownAttrs(old, base.attrs), flowAttrsOf(node)] };
+    return beginsText ? behindFirstLine(draft) : { ...draft, handOver: handOverOf(base.id, news, handovers) };
   }
 
   /** The leaves that differ, with a whole line before them and behind them. */

@@ -33,6 +33,8 @@ export interface Draft {
   readonly attrs?: readonly [before: Attrs, after: Attrs];
   /** The main text that the base is part of. A draft has it only if that is the present one. */
   readonly root?: Flow | undefined;
+  /** Whether it comes from {@link behindFirstLine}. */
+  readonly skipsFirstLine?: boolean;
   /** Only an editor knows which blocks change lines. This runs before the text is written, and its result afterwards. */
   readonly handOver?: (stored: Stored, places: ReadonlyMap<number | undefined, number>) => (offsets: Offsets) => void;
 }
@@ -100,9 +102,10 @@ export const isUnwritten = ({ lines }: Flow): boolean => lines.length === 1 && i
  * Starts the blocks of an unwritten text behind its first line, which stays empty and is no block. All replicas share that line, so
  * blocks that concurrent writers put on it would become one.
  */
-export function skipFirstLine<T extends Token>([first]: readonly T[], news: T[]): void {
-  for (const token of news) token.old = undefined;
-  news.unshift({ ...first!, attrs: { ...first!.attrs, [GONE]: true }, old: first });
+export function behindFirstLine(draft: Draft): Draft {
+  const first: Token = { char: "\n", attrs: { [GONE]: true }, marks: NONE, id: 0 };
+  for (const token of draft.news) token.old = undefined;
+  return { ...draft, olds: [first], news: [{ ...first, old: first }, ...draft.news], skipsFirstLine: true };
 }
 
 export const mayContinue = (old: Token, token: Token): boolean =>

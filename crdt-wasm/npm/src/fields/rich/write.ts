@@ -7,7 +7,7 @@ import { checkedAttrs } from "./assign.js";
 import { type Attrs, CELLS_MAX, changesOf, COLUMNS_MAX, equal, get, NONE, only, sumOf, TABLE_LIMITS, without } from "./blocks.js";
 import type { Cache } from "./cache.js";
 import { type Dialect, type Draft, gapsOf, type GridDraft, linesOf, type Offsets, type Token, tokensOf } from "./draft.js";
-import { BLANK, type Cell, type Flow, flowId, spansOf, type Table, trackId } from "./lines.js";
+import { BLANK, type Cell, type Flow, flowId, GONE, spansOf, type Table, trackId } from "./lines.js";
 import { idsOf, overlaps } from "./spans.js";
 import { type Stored } from "./stored.js";
 import { RichAction } from "../../ffi/tables.js";
@@ -29,6 +29,8 @@ export class Writing {
     const { base, from, to, news, attrs = [NONE, NONE] } = draft;
     this.#check(draft);
     const found = this.#find(draft);
+    // The first line stays gone after an undo. It would come back as an empty block above what others have written since.
+    if (draft.skipsFirstLine) this.stored.field.core.unrecorded(() => this.stored.set(RichAction.Block, base.id, 0, 0, [[GONE, true]]));
     const handedOver = draft.handOver ? draft.handOver(this.stored, found[0]) : keepFirstLine(draft);
     const strays = this.#adoptStrays(draft);
     const offsets = this.#text(draft, found);

@@ -62,14 +62,14 @@ export const CASES = [
     title: `undo and redo leave what others put into words that you ${how}`,
     only: WITH_HISTORY,
     content: "",
-    async play({ [how]: write, elsewhere, press, holds }) {
+    async play({ [how]: write, elsewhere, press, holds, firstLine }) {
       await write("hello world");
-      await holds("hello world");
-      await elsewhere([6, 0, "THEIRS"]);
+      await holds("hello world", firstLine);
+      await elsewhere([firstLine.length + 6, 0, "THEIRS"]);
       await press("Control+z");
-      await holds("THEIRS");
+      await holds("THEIRS", firstLine);
       await press("Control+Shift+Z");
-      await holds("hello THEIRSworld");
+      await holds("hello THEIRSworld", firstLine);
     },
   })),
   ...[[2, 1], [10, 8]].map(([from, presses]) => ({

@@ -10,7 +10,7 @@ export const FORMATS = [
     title: "a list and bold text, made with keys, show in both editors",
     only,
     content: "",
-    async play({ run, press, type, holds }) {
+    async play({ run, press, type, holds, firstLine }) {
       await press("-");
       await press("Space");
       await type("a");
@@ -18,7 +18,7 @@ export const FORMATS = [
       await type("bc");
       await press("Control+b");
       await type("d");
-      await holds(await run(() => (editor.tiptap ? "abcd\n" : "abcd")));
+      await holds(await run(() => (editor.tiptap ? "abcd\n" : "abcd")), firstLine);
       const [stored, html, ops, hasWritten] = await run(async () => {
         theirs.merge(mine.encode());
         const [tiptap, [quill, unbind]] = [rich.openTiptap(form, { field: theirs.root.body }), await rich.openQuill(form, theirs.root.body)];
