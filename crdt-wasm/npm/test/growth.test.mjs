@@ -146,7 +146,7 @@ test("a key in an editor costs as much in a long block as in a short one, here a
   });
   const [middle, end] = [keysAt(({ nodeSize }) => nodeSize >> 1), keysAt(({ content }) => content.size - 1)];
   const italic = (tr, doc) => tr.insert(doc.nodeSize >> 1, doc.type.schema.text("x", [doc.type.schema.mark("em")]));
-  const block = (type, content) => (body) => body.assign([{ attrs: { type: "heading" }, content: "title" }, { attrs: type ? { type } : {}, content }]);
+  const block = (type, content) => (body) => body.assign([{ attrs: { type: "heading", level: 1 }, content: "title" }, { attrs: type ? { type } : {}, content }]);
   const words = (count) => times(count, () => [{ text: "plain " }, { text: "bold ", marks: { strong: true } }]).flat();
   const typed = (type, count) => (body) => {
     block(type, "ab".repeat(count))(body);
