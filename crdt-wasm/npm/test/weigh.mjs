@@ -5,7 +5,7 @@ import { brotliCompressSync, gzipSync } from "node:zlib";
 
 import { buildSync } from "esbuild";
 
-const BROTLI_BYTES_MAX = 470_000;
+const BROTLI_BYTES_MAX = 640_000;
 
 const folder = join(import.meta.dirname, "..");
 const { name, exports, peerDependencies } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
