@@ -30,6 +30,10 @@ impl Driver {
             if self.was_closed() {
                 return Ok(Err(NodeError::Closed));
             }
+            // A caller may hear of a failed store before the replica does.
+            if self.has_failed() {
+                return Ok(Err(NodeError::Refused(EditError::Failed)));
+            }
             // Whoever tries again after an error would else make the same edit many times.
             if self.durable.read(|durable| durable.is_stalled) {
                 return Ok(Err(NodeError::Refused(EditError::Busy)));
@@ -90,5 +94,25 @@ impl Driver {
 
     pub(crate) fn take_former_id(&self) {
         self.input(|machine, now| machine.replica.take_former_id(now));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crdt_core::OrSet;
+
+    use super::*;
+    use crate::drive::Node;
+    use crate::{Config, MemoryStorage, ScopeId};
+
+    /// The store's thread tells those who wait first, and the replica only when it gets the lock.
+    #[test]
+    fn an_edit_right_after_the_news_of_a_failed_store_is_refused_and_changes_nothing() {
+        let node = Node::<OrSet<String>>::open(MemoryStorage::new(), Config::new(ScopeId::named("a"))).unwrap();
+        node.core.durable.update(|durable| durable.failed = Some("no room".into()));
+
+        let refused = node.edit(|set| set.insert("more")).wait();
+        assert!(matches!(refused, Err(NodeError::Refused(EditError::Failed))), "{refused:?}");
+        assert!(node.read(|set| set.is_empty()));
     }
 }
