@@ -26,13 +26,22 @@ function asKnownTo(old, now) {
   return Object.fromEntries(Object.keys(old).map((key) => [key, key === "data" ? now[key] : asKnownTo(old[key], now[key])]));
 }
 
+/** An edit takes a new writer id in each run, and the tag of its document follows that. Only the sample is never edited. */
+function withSteadyTag([, path], answer) {
+  const isEdited = answer.body?.etag && !path.startsWith(`documents/${documentId}`);
+  return isEdited ? { ...answer, body: { ...answer.body, etag: typeof answer.body.etag } } : answer;
+}
+
 async function servesWhole(context, { data, exchanges }, place) {
   const relay = await makeRelay(SETTINGS);
   const doc = crdt.createDoc({ schema: schemaOf(crdt.t, Object.keys(data)), documentId });
   context.after(() => Promise.all([doc.dispose(), relay.stop()]));
   await place(relay);
   await relay.start();
-  for (const { request, answer } of exchanges) assert.deepEqual(asKnownTo(answer, await answerOf(relay, request)), answer);
+  for (const { request, answer } of exchanges) {
+    const now = asKnownTo(answer, await answerOf(relay, request));
+    assert.deepEqual(withSteadyTag(request, now), withSteadyTag(request, answer));
+  }
   crdt.link(doc, relay);
   assert.deepEqual((await doc.readAt("linearizable", LONG, () => dataOf(doc))).value, data);
   await doc.commit(() => doc.root.red.set("bob", 2), LONG);
