@@ -4,7 +4,8 @@
 //! socket's thread: read, merge, queue the batch ─► store's writer: flush ─► socket's thread: encode, write each socket
 //! ```
 //!
-//! Under load, presence also waits for the edit that it points into, and leaves in the same write.
+//! Under load, edits that follow each other closely share a batch. Presence then waits for the edit that it points into, and
+//! leaves in the same write. A quiet relay holds nothing back.
 
 #[cfg(feature = "tcp")]
 mod answer;
@@ -23,10 +24,14 @@ use crate::wire::frame::{GOSSIP, PUSH};
 const GATHERED_BYTES_MAX: usize = 4 << 10;
 /// Gossip waits at most this long for an edit. That is enough for a gathered flush.
 const GOSSIP_DELAY_MAX: Duration = Duration::from_millis(40);
-/// It waits only for so long after the last edit under load.
+/// Edits and gossip are gathered for so long after the last edit under load.
 const TYPING_PAUSE: Duration = Duration::from_secs(2);
 /// An edit that goes to so many links is a load by itself.
 const CROWD: usize = 32;
+/// The pause between two batches under load. A picture that moves 20 times a second still moves.
+const BATCH_EVERY: Duration = Duration::from_millis(50);
+/// So many pushes within that time are a load, too: a message for each edit would cost the clients more than the edits do.
+const BUSY_PUSHES: usize = 64;
 
 #[derive(Default)]
 pub(super) struct Turns {
@@ -35,6 +40,9 @@ pub(super) struct Turns {
     /// The links to wake at the end of this turn.
     unwoken: Vec<Outgoing>,
     has_pushed: bool,
+    /// The pushes to all links since the count began.
+    pushes: usize,
+    counts_since: Steady,
     has_gossiped: bool,
     gathers_until: Steady,
     gossip_due: Option<Steady>,
@@ -53,6 +61,7 @@ impl Turns {
         let kind = frame.get(1).copied();
         let waits = link.push_quietly(frame, bytes_max);
         self.has_pushed |= kind == Some(PUSH);
+        self.pushes += usize::from(kind == Some(PUSH));
         // Nothing waits on a link that was cut.
         if waits == 0 || waits > GATHERED_BYTES_MAX {
             link.wake();
@@ -63,18 +72,35 @@ impl Turns {
         }
         waits
     }
+
+    /// Judges the load after a turn with pushes, and returns how long the next batch has to wait.
+    fn pause_after_push(&mut self, is_loaded: bool, now: Steady) -> Duration {
+        if now >= self.counts_since + BATCH_EVERY {
+            self.counts_since = now;
+            self.pushes = 0;
+        }
+        if is_loaded || self.pushes >= BUSY_PUSHES {
+            self.gathers_until = now + TYPING_PAUSE;
+        }
+        if now < self.gathers_until { BATCH_EVERY } else { Duration::ZERO }
+    }
 }
 
 impl Driver {
     /// Wakes the links that have something to write. Returns when gossip that still waits has to leave.
     pub(super) fn end_turn(&self, machine: &mut Machine) -> Option<Steady> {
-        let Machine { turns, links, .. } = machine;
+        let Machine { turns, links, replica, .. } = machine;
         let (load, scope) = turns.load.as_ref()?;
         turns.unwoken.drain(..).for_each(|link| link.wake());
-        let (now, has_pushed) = (self.now().steady, std::mem::take(&mut turns.has_pushed));
-        if has_pushed && (load.update(|load| load.note([*scope], Instant::now())) || links.len() >= CROWD) {
-            turns.gathers_until = now + TYPING_PAUSE;
+
+        let now = self.now().steady;
+        let has_pushed = std::mem::take(&mut turns.has_pushed);
+        // A sleeping replica pushes nothing, so this one is awake.
+        if has_pushed {
+            let is_relay_busy = load.update(|load| load.note([*scope], Instant::now()));
+            replica.set_batch_every(turns.pause_after_push(is_relay_busy || links.len() >= CROWD, now));
         }
+
         if std::mem::take(&mut turns.has_gossiped) {
             turns.gossip_due.get_or_insert(if now < turns.gathers_until { now + GOSSIP_DELAY_MAX } else { now });
         }
@@ -87,5 +113,30 @@ impl Driver {
     /// The backlog of a link on which so many bytes wait. Those of a turn are none, so their write need not be reported.
     pub(crate) fn backlog(&self, bytes: usize) -> usize {
         if self.takes_turns && bytes <= GATHERED_BYTES_MAX { 0 } else { bytes }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the pause after a second in which an edit went to so many links every 5 ms.
+    fn pause_after_typing(turns: &mut Turns, links: usize, from_ms: u64) -> Duration {
+        let mut pause = Duration::ZERO;
+        for ms in (from_ms..from_ms + 1_000).step_by(5) {
+            turns.pushes += links;
+            pause = turns.pause_after_push(false, Steady(ms));
+        }
+        pause
+    }
+
+    #[test]
+    fn edits_are_gathered_only_under_load_and_for_a_short_while_after_it() {
+        let mut turns = Turns::default();
+        assert_eq!(pause_after_typing(&mut turns, 2, 0), Duration::ZERO, "three users");
+        assert_eq!(pause_after_typing(&mut turns, 20, 1_000), BATCH_EVERY, "a busy room");
+        assert_eq!(pause_after_typing(&mut turns, 2, 2_000), BATCH_EVERY, "the room may be busy again soon");
+        assert_eq!(pause_after_typing(&mut turns, 2, 4_000), Duration::ZERO, "it has stayed quiet");
+        assert_eq!(turns.pause_after_push(true, Steady(6_000)), BATCH_EVERY, "the relay is busy with other documents");
     }
 }

@@ -42,9 +42,8 @@ type Opener = dyn Fn(ScopeId) -> Result<Option<Started>, NodeError> + Send + Syn
 /// A node, and its versions if its store can keep some.
 type Started = (RelayNode, Option<Arc<VersionHistory>>);
 
-/// Where many edit at once, each edit as a message of its own to each client would cost all of them more than the edit. A
-/// picture that moves 20 times a second still moves.
-const BATCH_EVERY: Duration = Duration::from_millis(50);
+/// How often a relay that stops looks whether the engine has all edits.
+const UNSENT_POLL_EVERY: Duration = Duration::from_millis(50);
 
 /// The newest records of a document that stay in memory, where they take several times their bytes. The store has the others.
 const LOG_MEMORY_BYTES: usize = 4 << 10;
@@ -330,7 +329,6 @@ pub(super) fn opener(
             config.limits.links_max = usize::MAX;
             config.limits.log_memory_bytes_max = LOG_MEMORY_BYTES;
             config.limits.log_bytes_max = config.limits.log_bytes_max.min(versions.budget.max() / LOG_PART);
-            config.timing.batch_every = BATCH_EVERY;
             // A batch gathers acknowledgements already. If they leave with its edits, a client wakes up once for both.
             config.timing.announce_after = Duration::ZERO;
             let node =
@@ -536,7 +534,7 @@ impl OpenDocuments {
     pub(crate) async fn sent(&self) {
         for (_, place) in self.0.all() {
             while place.0.lock().await.as_ref().is_some_and(|opened| opened.has_unsent()) {
-                tokio::time::sleep(BATCH_EVERY).await;
+                tokio::time::sleep(UNSENT_POLL_EVERY).await;
             }
         }
     }
