@@ -244,6 +244,26 @@ impl<S: Model> Repairs<S> {
         (link.is_paced, link.is_bounded) = (true, is_bounded);
     }
 
+    /// Repairs with this peer spend bytes to save round trips, until one succeeds. The side that opens the first one passes the
+    /// size of the largest summary that its Hello may carry.
+    pub(crate) fn save_trips(&mut self, peer: PeerId, summary_bytes_max: Option<usize>, now: Steady) {
+        let link = self.links.get_or_insert_with(peer, || Link::new(now));
+        link.saves_trips = true;
+        link.first_summary_bytes_max = summary_bytes_max;
+    }
+
+    /// The open repair with this peer, if this side has replied in it that it has nothing new.
+    pub(crate) fn with_empty_reply(&self, peer: PeerId) -> Option<RepairId> {
+        self.open.get(&peer).filter(|exchange| exchange.has_empty_reply()).map(|exchange| exchange.id)
+    }
+
+    /// Ends a repair [with an empty reply](Self::with_empty_reply) as the peer's Done would.
+    pub(crate) fn end_without_done(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
+        let Some(exchange) = self.open.remove(&peer) else { return };
+        let step = self.with(peer, view, out, |work| exchange.end_as_told(work));
+        self.settle(peer, exchange, step, view, out);
+    }
+
     /// Repairs with this peer go by state until one succeeds.
     pub(crate) fn avoid_log(&mut self, peer: PeerId, now: Steady) {
         let link = self.links.get_or_insert_with(peer, || Link::new(now));

@@ -88,7 +88,7 @@ pub(crate) fn tell<S: Model>(
     let want = view.state.live_outside(&theirs.seen);
     let common = told.seen.intersection(&theirs.seen);
     // Without an alphabet no sketch is chosen.
-    let sizes = |least| Sizes { theirs, want: &want, common: &common, alphabet: None, least };
+    let sizes = |least| Sizes { theirs, want: &want, common: &common, alphabet: None, least, saves_trips: false };
     let mut plan = if needed { Plan::Log } else { choose(&sizes(theirs.plan), view).plan };
     if plan == Plan::Log {
         match records(&told.received.difference(&theirs.received)) {

@@ -16,7 +16,6 @@ use super::{RepairAction, Theirs, Told, Work};
 use crate::model::{DataType, Model, StateOps as _};
 use crate::terms::{PeerId, Plan, RepairTier, Steady, Transfer};
 use crate::wire::{CancelReason, Hello, Message, RepairId, SummaryOf, TransferMessage};
-use tell::{fits_hello, spares_much};
 
 /// An honest peer needs two at most, unless its frames come twice.
 const ASKS_MAX: u8 = 8;
@@ -37,6 +36,8 @@ pub(super) struct Exchange<S: Model> {
     pub(super) has_slot: bool,
     /// How often this side has answered a hello by asking for a summary.
     asks: u8,
+    /// Whether this side has replied that it has nothing new.
+    is_reply_empty: bool,
     /// How long it may stay silent.
     idle_max: Duration,
     /// Shared, as it is needed beside what changes.
@@ -111,7 +112,19 @@ impl<S: Model> Exchange<S> {
     fn new(id: RepairId, told: Told, phase: Phase<S>, work: &Work<'_, '_, S>) -> Self {
         let opened_here = matches!(phase, Phase::Asked { .. });
         let (now, idle_max, told) = (work.view.now.steady, work.view.idle_max, Arc::new(told));
-        Self { id, started: now, opened_here, heard: now, brought: 0, has_slot: false, asks: 0, idle_max, told, phase }
+        Self {
+            id,
+            started: now,
+            opened_here,
+            heard: now,
+            brought: 0,
+            has_slot: false,
+            asks: 0,
+            is_reply_empty: false,
+            idle_max,
+            told,
+            phase,
+        }
     }
 
     /// Says hello; `briefly` without a summary, so that the answer is short.
@@ -119,19 +132,16 @@ impl<S: Model> Exchange<S> {
         let told = Told::now(work.view);
         let phase = Phase::Asked { leg: Leg::new(work.view.state.data_type()), again: false, summarised: false };
         let mut exchange = Self::new(id, told, phase, work);
-        let base = work.link.newest();
-        let unchanged = base.is_some_and(|(hash, _)| hash == exchange.told.received_hash);
-        // Whoever told of another table could not read what leaves this one out.
-        let knows = work.link.retired.is_none_or(|theirs| theirs == exchange.told.retired);
-        let base = exchange.worth_its_name(base, knows, work);
-        let summary = exchange.summary(work.link.least, base, knows, work);
-        // Nothing changed since both were equal: most likely nothing did there.
-        let is_needed = !unchanged || work.link.least != Plan::Ask;
-        let inline = !briefly && (fits_hello(&summary) && is_needed || spares_much(&summary, &exchange.told.received));
+        let summary = match work.link.first_summary_bytes_max.take() {
+            _ if briefly => None,
+            Some(bytes_max) => exchange.first_summary(bytes_max, work),
+            None => exchange.routine_summary(work),
+        };
         if let Phase::Asked { summarised, .. } = &mut exchange.phase {
-            *summarised = inline;
+            *summarised = summary.is_some();
         }
-        let hello = exchange.hello(inline.then_some(summary), content, work);
+
+        let hello = exchange.hello(summary, content, work);
         work.send(hello);
         exchange
     }
@@ -380,10 +390,19 @@ impl<S: Model> Exchange<S> {
         {
             return Step::Ends(Some(tier_of(*plan)));
         }
-        let Phase::Told { joined, check, tier, .. } = &self.phase else { return Step::Goes };
-        if check.is_some_and(|check| check != theirs) {
+        if matches!(self.phase, Phase::Told { check: Some(check), .. } if check != theirs) {
             return Step::Diverges;
         }
+        self.end_as_told(work)
+    }
+
+    pub(super) fn has_empty_reply(&self) -> bool {
+        self.is_reply_empty
+    }
+
+    /// Ends a repair that was opened here, once the peer has all that was told.
+    pub(super) fn end_as_told(&self, work: &mut Work<'_, '_, S>) -> Step {
+        let Phase::Told { joined, tier, .. } = &self.phase else { return Step::Goes };
         work.link.agree(work.view.sketch.key().set(joined), joined.clone());
         work.has(joined);
         Step::Ends(Some(*tier))

@@ -38,6 +38,10 @@ pub(super) struct Link {
     pub(super) is_paced: bool,
     /// The other end is not trusted with memory, and no quota limits it.
     pub(super) is_bounded: bool,
+    /// Somebody waits for the first repair, so it spends bytes to save round trips.
+    pub(super) saves_trips: bool,
+    /// The next Hello leaves before the peer has named its limits, with a summary of at most so many bytes.
+    pub(super) first_summary_bytes_max: Option<usize>,
     /// The entries that a transfer has just brought to the peer's stage, as far as they are still live.
     pub(super) given: DotSet,
     /// How many transfers or parts the peer was sent since the last repair that succeeded.
@@ -65,6 +69,8 @@ impl Link {
             kept: None,
             is_paced: false,
             is_bounded: false,
+            saves_trips: false,
+            first_summary_bytes_max: None,
             given: DotSet::new(),
             transfers: 0,
             needs_stage: false,
@@ -77,6 +83,7 @@ impl Link {
     /// A repair has succeeded.
     pub(super) fn succeed(&mut self) {
         (self.least, self.wasted) = (Plan::Ask, 0);
+        self.saves_trips = false;
         (self.given, self.transfers, self.needs_stage) = (DotSet::new(), 0, false);
     }
 

@@ -20,6 +20,8 @@ const RUN_BYTES: u64 = 3;
 const ROW_BYTES: u64 = 20;
 /// So many writers are left out of the estimates. They take little, as the link mostly knows their ids.
 const FREE_ROWS: usize = 64;
+/// The least that the first cells take where round trips count. They settle some hundred differences without a question for more.
+const GENEROUS_WINDOW_BYTES: usize = 4 << 10;
 
 /// How much of what differs is known before anything is sent.
 pub(super) struct Choice {
@@ -42,11 +44,13 @@ pub(super) struct Sizes<'a> {
     pub(super) alphabet: Option<&'a Alphabet>,
     /// The least that is asked for.
     pub(super) least: Plan,
+    /// Whether a round trip costs more than a few kilobytes.
+    pub(super) saves_trips: bool,
 }
 
 /// Decides how to answer.
 pub(super) fn choose<S: Model>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choice {
-    let Sizes { theirs, want, common, alphabet, least } = sizes;
+    let Sizes { theirs, want, common, alphabet, least, saves_trips } = sizes;
     let live_len = view.state.live_len() as u64;
     let live_common = live_len - want.len();
     let rows = ROW_BYTES * common.replica_count().saturating_sub(FREE_ROWS) as u64;
@@ -57,7 +61,9 @@ pub(super) fn choose<S: Model>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choice 
     let wide = alphabet.is_some_and(Alphabet::is_wide);
     let cell = cell_bytes(wide) as u64;
     let (retired_here, retired_there) = estimate(theirs, want, view);
-    let first = window(retired_here + retired_there);
+    // A set of live dots that is smaller than this window is sent in its place.
+    let window_min = if *saves_trips { GENEROUS_WINDOW_BYTES / cell_bytes(wide) } else { 0 };
+    let first = window(retired_here + retired_there).max(window_min);
     let most = (live_common.saturating_mul(8) / 5).min(bitmap / cell).min(CELLS_MAX as u64);
     let done =
         |plan| Choice { plan, window: first, window_max: usize::try_from(most).unwrap_or(usize::MAX).max(first) };
@@ -91,7 +97,7 @@ pub(super) fn choose<S: Model>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choice 
     let may_sketch = rank(*least) <= rank(Plan::Sketch) && alphabet.is_some();
     if may_sketch && is_mostly_text(common, view) {
         // Counts of dots do not tell how many runs differ. It may be one.
-        let first = window(2);
+        let first = window(2).max(window_min);
         if first as u64 * cell <= set {
             return Choice {
                 plan: Plan::Edges,

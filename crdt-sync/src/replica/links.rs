@@ -24,6 +24,10 @@ pub(super) struct Links<S: Model> {
     linked: bool,
     /// One of them was no hint link.
     had_peer: bool,
+    /// One of them led to a home.
+    had_home: bool,
+    /// The last link with a repair right behind its introduction has ended before any repair succeeded.
+    has_lost_first_repair: bool,
     /// One of them was a datagram link. Only those repeat their introduction.
     #[cfg(not(crdt_small))]
     had_datagrams: bool,
@@ -58,6 +62,8 @@ impl<S: Model> Links<S> {
             peers: Few::new(),
             linked: false,
             had_peer: false,
+            had_home: false,
+            has_lost_first_repair: false,
             #[cfg(not(crdt_small))]
             had_datagrams: false,
             seed,
@@ -87,6 +93,14 @@ impl<S: Model> Links<S> {
 
     pub(super) fn had_peer(&self) -> bool {
         self.had_peer
+    }
+
+    pub(super) fn had_home(&self) -> bool {
+        self.had_home
+    }
+
+    pub(super) fn has_lost_first_repair(&self) -> bool {
+        self.has_lost_first_repair
     }
 
     pub(super) fn seed(&self) -> u64 {
@@ -126,6 +140,9 @@ impl<S: Model> Links<S> {
         let Some(gone) = self.peers.remove(&link) else { return };
         self.held_bytes -= gone.held;
         self.held.retain(|held| held.peer != link);
+        if gone.is_repaired_at_once {
+            self.has_lost_first_repair = !gone.is_repaired;
+        }
         #[cfg(any(test, feature = "sim"))]
         if gone.kind == LinkKind::Stream {
             self.kept_writer = Some(gone.writer);
@@ -176,7 +193,12 @@ impl<S: Model> Links<S> {
     }
 
     pub(super) fn set_home(&mut self, link: PeerId) {
+        self.had_home = true;
         self.change(link, |peer| peer.is_home = true);
+    }
+
+    pub(super) fn note_repaired_at_once(&mut self, link: PeerId) {
+        self.change(link, |peer| peer.is_repaired_at_once = true);
     }
 
     /// A peer says who it is. Returns what it said before.

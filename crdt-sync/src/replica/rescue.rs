@@ -136,6 +136,11 @@ impl<S: Model> Rescue<S> {
         &mut self.guard
     }
 
+    /// Whether the peer on this link may have other edits under the dots of unconfirmed own ones.
+    pub(super) fn has_doubts(&self, link: PeerId) -> bool {
+        self.watch.has_doubts(link)
+    }
+
     pub(super) fn watch_mut(&mut self) -> &mut Watch<S> {
         &mut self.watch
     }

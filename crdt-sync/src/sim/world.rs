@@ -51,6 +51,8 @@ pub struct World<S: Enrolled, M: Holds<S> = S> {
     peers: u64,
     /// The first so many replicas take the others for writers.
     servers: usize,
+    /// On each stream, the replica with the higher number acts as the client of the other.
+    has_eager_clients: bool,
     /// Parcels that lie about, oldest first.
     parcels: Vec<parcels::Parcel>,
     clients: Vec<clients::Client<S>>,
@@ -150,6 +152,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             transcript: Transcript::default(),
             peers: 0,
             servers: 0,
+            has_eager_clients: false,
             parcels: Vec::new(),
             clients,
             expected: Vec::new(),

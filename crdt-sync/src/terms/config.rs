@@ -187,11 +187,12 @@ impl fmt::Debug for Authorise {
 /// Intervals and timeouts. The defaults suit most applications.
 #[derive(Clone, Debug)]
 pub struct Timing {
-    /// Edits made within this time are stored and sent together, as one record. Default: 5 ms.
+    /// Edits made within this time are stored and sent together, as one record. A replica with a
+    /// [home](crate::Replica::set_home) sends its first edit after a pause at once. Default: 5 ms.
     pub flush_after: Duration,
     /// The shortest time between two batches of received records. The first record after a pause is stored and forwarded
     /// at once; those that follow it within this time share the next write to disk, and one message to each peer. A
-    /// replica without a disk does not wait. Default: 0. `crdt-relay` uses 50 ms, as it serves many clients.
+    /// replica without a disk does not wait. Default: 0. `crdt-relay` uses 50 ms while it is busy.
     pub batch_every: Duration,
     /// The delay before received records are acknowledged, so that one acknowledgement covers many. Default: 20 ms.
     pub announce_after: Duration,

@@ -56,6 +56,10 @@ impl Open {
     /// The feature bit of a voter that confirms edits, but does not vote on commits. Voters in JavaScript set it.
     pub const ABSTAINS: u64 = 32;
 
+    /// The feature bit of a client that [opens the first repair](crate::Replica::repair_at_once) on this link, so that the other
+    /// end need not.
+    pub const REPAIRS_FIRST: u64 = 64;
+
     /// Its id, and its former one.
     pub(crate) fn names(&self) -> impl Iterator<Item = ReplicaId> {
         core::iter::once(self.replica).chain(self.former)

@@ -3,6 +3,7 @@
 
 mod clone_detected;
 mod crash_at_every_boundary;
+mod eager_clients;
 mod faults;
 mod flapping;
 mod flood;

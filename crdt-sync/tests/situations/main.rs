@@ -47,6 +47,7 @@ mod sessions;
 mod strange;
 mod timestamps;
 mod transfers;
+mod trips;
 mod unlogged;
 mod unshown;
 mod upgrade;

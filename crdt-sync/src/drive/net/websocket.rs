@@ -15,6 +15,7 @@ mod shared;
 use std::io;
 use std::sync::Arc;
 
+use futures_util::future::try_join;
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::net::TcpListener;
@@ -174,9 +175,16 @@ pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>)
     let link = async move {
         let _home = home;
         let mut backoff = Backoff::new().renewing(greeting.token_source().is_some());
+        let mut was_reached = true;
         while !core.is_closed() {
             backoff.begin();
-            let ended = connect_once(&core, &route, &*greeting).await;
+            // In a box, so that a link does not keep the memory of its handshake.
+            let opened = Box::pin(open_with(&route, &*greeting, &core.limits, was_reached)).await;
+            was_reached = opened.is_ok();
+            let ended = match opened {
+                Ok(link) => carry(&core, link, &*greeting).await,
+                Err(error) => Err(error),
+            };
             let error = ended.as_ref().err().and_then(|error| error.get_ref()?.downcast_ref());
             if error.is_some_and(|error| greeting.gives_up(error)) {
                 return;
@@ -194,35 +202,46 @@ pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>)
     Service::spawn(link)
 }
 
-async fn connect_once(core: &Arc<Driver>, route: &Route, greeting: &dyn Greeting) -> io::Result<()> {
-    // In a box, so that a link does not keep the memory of its handshake.
-    let link = Box::pin(open(route, greeting, &core.limits)).await?;
+async fn carry(core: &Arc<Driver>, link: Link, greeting: &dyn Greeting) -> io::Result<()> {
     // Between relays it says nothing of who else can be reached there.
     let may_rest = greeting.is_to_home() && greeting.channel().is_some();
     frames(core, link, greeting.is_to_home(), may_rest, greeting.link_callback()).await
 }
 
 /// Opens a link, and shows the token.
+#[cfg(feature = "relay")]
 pub(crate) async fn open(route: &Route, greeting: &dyn Greeting, limits: &Limits) -> io::Result<Link> {
-    let mut headers = HeaderMap::new();
-    greeting.add_headers(&mut headers);
-    let mut socket = match greeting.channel() {
-        Some((shared, label)) => {
-            if let Ok(name) = utf8_percent_encode(&label.name, NON_ALPHANUMERIC).to_string().try_into() {
-                headers.insert(NAME, name);
-            }
-            shared.open(route, headers, label, limits).await?
-        }
-        None => route.open(headers, limits).await?.0,
-    };
-    let token = match greeting.token_source() {
-        Some(get) => Some(timeout(GREETING_WITHIN, get()).await??),
-        None => greeting.token(),
-    };
+    open_with(route, greeting, limits, false).await
+}
+
+/// If the server `was_reached` last time, the token is fetched during the handshake. During an outage it is fetched afterwards,
+/// so that each failed attempt does not cost the application a request.
+async fn open_with(route: &Route, greeting: &dyn Greeting, limits: &Limits, was_reached: bool) -> io::Result<Link> {
+    let socket = handshake(route, greeting, limits);
+    let token = fetch_token(greeting);
+    let (mut socket, token) = if was_reached { try_join(socket, token).await? } else { (socket.await?, token.await?) };
+
     if let Some(token) = token {
         socket.send(Message::Text(token.into())).await.map_err(io_error)?;
     }
     Ok(socket)
+}
+
+async fn handshake(route: &Route, greeting: &dyn Greeting, limits: &Limits) -> io::Result<Link> {
+    let mut headers = HeaderMap::new();
+    greeting.add_headers(&mut headers);
+    let Some((shared, label)) = greeting.channel() else { return Ok(route.open(headers, limits).await?.0) };
+    if let Ok(name) = utf8_percent_encode(&label.name, NON_ALPHANUMERIC).to_string().try_into() {
+        headers.insert(NAME, name);
+    }
+    shared.open(route, headers, label, limits).await
+}
+
+async fn fetch_token(greeting: &dyn Greeting) -> io::Result<Option<String>> {
+    match greeting.token_source() {
+        Some(get) => Ok(Some(timeout(GREETING_WITHIN, get()).await??)),
+        None => Ok(greeting.token()),
+    }
 }
 
 /// Every socket keeps a buffer of this size for reading, and one for writing. The usual 128 KiB each are a gigabyte for
@@ -248,13 +267,14 @@ async fn frames(
     on_link: Option<Arc<OnLink>>,
 ) -> io::Result<()> {
     let (outgoing, incoming) = socket.split();
-    let prepare: Prepare = Box::new(move |replica, peer, _| {
+    let prepare: Prepare = Box::new(move |replica, peer, now| {
         replica.limit_frames(peer, FRAME_BYTES);
         if may_rest {
             replica.let_rest(peer);
         }
         if is_to_home {
             replica.set_home(peer);
+            replica.repair_at_once(peer, now);
         }
         if let Some(on_link) = on_link {
             on_link(peer);

@@ -53,6 +53,7 @@ impl<S: Model> Exchange<S> {
         if missing.is_empty() || work.view.can_push(&missing) && work.may_push(&missing) {
             let mut finish = self.finish(DotSet::new(), &DotSet::new(), 0, work);
             finish.since = missing.difference(&self.told.received);
+            self.is_reply_empty = missing.is_empty();
             self.push(missing, finish, work);
             self.phase = Phase::Told { sketched: None, joined, check: None, tier: RepairTier::Log };
             return Step::Goes;
@@ -159,6 +160,7 @@ impl<S: Model> Exchange<S> {
                 Ok(kept) => kept,
                 Err(stop) => return self.stop(stop, work),
             };
+        self.is_reply_empty = want.is_empty() && retired.is_empty() && joined == theirs.received;
         let finish = Finish { since, since_ahead, frontier, retired, ..self.finish(kept, &want, check, work) };
         work.send(Message::Finish(Box::new(finish)));
         self.phase = Phase::Told { sketched: None, joined, check: Some(check), tier };

@@ -13,14 +13,45 @@ use crate::wire::{Finish, Hello, Message, SummaryOf};
 
 /// A summary that travels with the Hello is at most about this large.
 const HELLO_SUMMARY_BYTES_MAX: usize = 1_024;
-/// What a run, and an id that is new to the link, take in a summary, about.
+/// What a run takes in a summary, about.
 const RUN_BYTES: usize = 5;
+/// What a writer takes beside that, if the link does not know its id.
+const ID_BYTES: usize = 17;
 /// What the name of a base takes.
 const BASE_BYTES: usize = 8;
 
 impl<S: Model> Exchange<S> {
+    /// The summary for a Hello that follows the introduction at once, if it takes at most so many bytes.
+    pub(super) fn first_summary(&self, bytes_max: usize, work: &Work<'_, '_, S>) -> Option<SummaryOf> {
+        let limits = &work.view.config.limits;
+        let fits = |summary: &SummaryOf| {
+            let ids = summary.received.replica_count() + summary.ahead.replica_count() + summary.staged.replica_count();
+            let runs = listed_runs(summary);
+            ID_BYTES * ids + RUN_BYTES * runs <= bytes_max.min(work.view.room())
+                && ids <= limits.dictionary_ids_max.min(limits.set_replicas_max)
+                && runs <= limits.set_runs_max
+        };
+        // A peer with another table of retired writers would have to ask again, so they are left out only for want of room.
+        let lists_retired = self.summary(Plan::Ask, None, false, work);
+        Some(lists_retired).filter(fits).or_else(|| Some(self.summary(Plan::Ask, None, true, work)).filter(fits))
+    }
+
+    /// The summary for any other Hello, if the peer is likely to need it and it is small.
+    pub(super) fn routine_summary(&self, work: &Work<'_, '_, S>) -> Option<SummaryOf> {
+        let base = work.link.newest();
+        // Nothing changed since both were equal: most likely nothing did there.
+        let unchanged = base.is_some_and(|(hash, _)| hash == self.told.received_hash);
+        let is_needed = !unchanged || work.link.least != Plan::Ask;
+
+        // Whoever told of another table could not read what leaves this one out.
+        let knows = work.link.retired.is_none_or(|theirs| theirs == self.told.retired);
+        let base = self.worth_its_name(base, knows, work);
+        let summary = self.summary(work.link.least, base, knows, work);
+        (fits_hello(&summary) && is_needed || spares_much(&summary, &self.told.received)).then_some(summary)
+    }
+
     /// The base, if leaving its dots out saves more than naming it takes.
-    pub(super) fn worth_its_name<'b>(
+    fn worth_its_name<'b>(
         &self,
         base: Option<(u64, &'b DotSet)>,
         knows: bool,
@@ -75,7 +106,8 @@ impl<S: Model> Exchange<S> {
         let alphabet = Alphabet::of(&common);
         let may_push = || work.may_push(&self.told.received.difference(&theirs.received));
         let least = if matches!(least, Plan::Ask | Plan::Log) && !may_push() { Plan::Sketch } else { least };
-        let sizes = Sizes { theirs, want: &want, common: &common, alphabet: alphabet.as_ref(), least };
+        let saves_trips = work.link.saves_trips;
+        let sizes = Sizes { theirs, want: &want, common: &common, alphabet: alphabet.as_ref(), least, saves_trips };
         let choice = choose(&sizes, view);
 
         let knows = theirs.retired == self.told.retired;
@@ -141,14 +173,19 @@ impl<S: Model> Exchange<S> {
 }
 
 /// Whether a summary is small enough to travel with the Hello.
-pub(super) fn fits_hello(summary: &SummaryOf) -> bool {
-    let runs = |dots: &DotSet| dots.runs().take(HELLO_SUMMARY_BYTES_MAX).count();
+fn fits_hello(summary: &SummaryOf) -> bool {
+    RUN_BYTES * listed_runs(summary) <= HELLO_SUMMARY_BYTES_MAX
+}
+
+/// Counts the runs in a summary, but only as far as a Hello might carry them.
+fn listed_runs(summary: &SummaryOf) -> usize {
+    const COUNTED_MAX: usize = 4_096;
     let sets = [&summary.received, &summary.ahead, &summary.frontier, &summary.staged];
-    sets.into_iter().map(|dots| RUN_BYTES * runs(dots)).sum::<usize>() <= HELLO_SUMMARY_BYTES_MAX
+    sets.into_iter().map(|dots| dots.runs().take(COUNTED_MAX).count()).sum()
 }
 
 /// Whether a summary leaves out most of very many writers. If the peer had to ask for it, both sides would list them all.
-pub(super) fn spares_much(summary: &SummaryOf, received: &DotSet) -> bool {
+fn spares_much(summary: &SummaryOf, received: &DotSet) -> bool {
     let listed = summary.received.replica_count() + summary.frontier.replica_count();
     received.replica_count() > HELLO_SUMMARY_BYTES_MAX.max(16 * listed)
 }

@@ -189,10 +189,8 @@ impl<S: Model> Replica<S> {
             // It may read on; to write, it needs a fresh id.
             self.say_refused(from, 0, RefuseReason::RetiredId);
         }
-        let counts = self.links.get(from).is_some_and(|peer| peer.kind != LinkKind::Hint);
-        // One side opens the first repair, or both would do the same work.
-        if first && counts && (self.id() > replica) {
-            self.repair_with(from, now);
+        if first {
+            self.begin_first_repair(from, replica, now);
         }
     }
 

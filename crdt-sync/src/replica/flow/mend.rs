@@ -13,14 +13,57 @@ use crate::replica::links::peer::Peer;
 use crate::replica::rescue::screen::Shown;
 use crate::storage::Stage;
 use crate::terms::{Durability, Event, FrameError, LinkKind, Now, PeerId, RepairTier, Ticket, Transfer};
-use crate::wire::{CancelReason, Message, TransferMessage, last_dots};
+use crate::wire::{CancelReason, Message, RepairId, TransferMessage, last_dots};
+
+/// The largest summary that is sent before the peer has said what it takes. It names about 600 writers.
+const FIRST_SUMMARY_BYTES_MAX: usize = 16 << 10;
+/// The same after a link has ended without a repair, as the size may have been the reason.
+const CAUTIOUS_SUMMARY_BYTES_MAX: usize = 128;
 
 impl<S: Model> Replica<S> {
+    /// Opens the first repair on a stream to a server without waiting for its introduction. Call this right after
+    /// [`peer_up`](Self::peer_up), before you poll for frames.
+    ///
+    /// A client without new edits then reports [`Event::Repaired`] after one round trip, and one with edits after two. In
+    /// return, that repair may take a few kilobytes more. With [`Config::authorise`](crate::Config::authorise), this call does
+    /// nothing, as a stranger would learn who has written here.
+    pub fn repair_at_once(&mut self, server: PeerId, now: Now) {
+        let is_new_stream = |peer: &Peer| peer.kind == LinkKind::Stream && peer.open.is_none() && !peer.closed;
+        if !self.links.get(server).is_some_and(is_new_stream) || self.config.authorise.is_some() {
+            return;
+        }
+
+        let summary_bytes_max =
+            if self.links.has_lost_first_repair() { CAUTIOUS_SUMMARY_BYTES_MAX } else { FIRST_SUMMARY_BYTES_MAX };
+        self.links.note_repaired_at_once(server);
+        self.delivery.repairs.save_trips(server, Some(summary_bytes_max), now.steady);
+        self.open_repair(server, now);
+    }
+
+    /// Decides who opens the first repair on a link. Only one side does, or both would do the same work.
+    pub(super) fn begin_first_repair(&mut self, link: PeerId, other: ReplicaId, now: Now) {
+        let Some(peer) = self.links.get(link) else { return };
+        if peer.is_repaired_at_once {
+            // The repair may have timed out while the peer was silent.
+            self.repair_with(link, now);
+        } else if peer.owes_first_repair() {
+            self.delivery.repairs.save_trips(link, None, now.steady);
+        } else if self.id() > other {
+            self.repair_with(link, now);
+        }
+    }
+
     /// Opens a repair with the peer on this link, unless one is in progress. The replica also does so by itself: when a
     /// link comes up, when edits are missing, and periodically.
     pub fn repair_with(&mut self, peer: PeerId, now: Now) {
         let partner = |peer: &Peer| peer.is_open() && peer.kind != LinkKind::Hint && !peer.only_reads();
-        if !self.links.get(peer).is_some_and(partner) || self.journal.has_failed() || self.quota.bars(peer).is_some() {
+        if self.links.get(peer).is_some_and(partner) && self.quota.bars(peer).is_none() {
+            self.open_repair(peer, now);
+        }
+    }
+
+    fn open_repair(&mut self, peer: PeerId, now: Now) {
+        if self.journal.has_failed() {
             return;
         }
         // A repair speaks of closed records alone.
@@ -52,6 +95,18 @@ impl<S: Model> Replica<S> {
         }
         self.carry_out(actions, now);
         self.tell_repair(from);
+
+        if let Some(repair) = self.needs_no_done(from) {
+            self.delivery.rounds.await_disk(self.journal.last_ticket(), from, repair);
+            self.repairs_durable(self.journal.durable_ticket(), now);
+        }
+    }
+
+    /// The repair with a server that is over as soon as its result is stored here. This side had nothing to send in it, and
+    /// awaits no record to compare, so the server's Done would tell nothing.
+    fn needs_no_done(&self, server: PeerId) -> Option<RepairId> {
+        self.links.get(server).filter(|peer| peer.is_repaired_at_once && !self.rescue.has_doubts(server))?;
+        self.delivery.repairs.with_empty_reply(server)
     }
 
     /// Says that a repair is under way, if one is and it was not said.
@@ -289,6 +344,11 @@ impl<S: Model> Replica<S> {
     pub(super) fn repairs_durable(&mut self, ticket: Ticket, now: Now) {
         while let Some((peer, repair)) = self.delivery.rounds.take_durable(ticket) {
             self.step_repair(Some(peer), now, |repairs, view, actions| repairs.committed(peer, repair, view, actions));
+            if self.needs_no_done(peer) == Some(repair) {
+                self.step_repair(Some(peer), now, |repairs, view, actions| {
+                    repairs.end_without_done(peer, view, actions)
+                });
+            }
         }
     }
 

@@ -50,8 +50,7 @@ impl<S: DotStore> Replica<S> {
     /// log the records that it receives. Their changes still appear in `Batch::put` and `Batch::remove`. If that link leads to
     /// its [home](Self::set_home), it stores them within 200 ms, and acknowledges them within another 400 ms. These times
     /// replace `batch_every` and `announce_after` of [`Timing`](crate::Timing). Own edits, calls and repairs do not wait.
-    /// With a store, its first edit after a pause does not even wait for `flush_after`. It logs its own records only until the
-    /// home has them.
+    /// It logs its own records only until the home has them.
     ///
     /// A tab keeps its id here like any other replica, unless it has given the id back.
     ///

@@ -99,7 +99,8 @@ impl<S: Model> Replica<S> {
         let checks_all = self.delivery.rounds.checks_all(self.journal.received().replica_count());
         let is_due = |peer: &Peer| repairs && !rest.spares(&self.view(), peer) && self.view().is_worth_a_repair(peer);
         let mut free = self.view().partners(|id, peer| {
-            (checks_all || !peer.is_in_step()) && !self.delivery.repairs.is_open(id) && is_due(peer)
+            let is_busy = self.delivery.repairs.is_open(id) || peer.owes_first_repair() && !peer.is_repaired_at_once;
+            (checks_all || !peer.is_in_step()) && !is_busy && is_due(peer)
         });
         // Peers for which pushes were dropped come first.
         let behind: Vec<PeerId> =

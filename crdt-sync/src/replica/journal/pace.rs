@@ -39,10 +39,10 @@ impl<S: Model> Journal<S> {
         self.disk.durable == self.disk.last
     }
 
-    /// When a record that is opened now has to be closed. A leaf with a disk counts from its last batch, so the first edit after
-    /// a pause needs no timer.
-    pub(super) fn flush_due(&self, config: &Config, is_leaf: bool, now: Now) -> Steady {
-        let since = if is_leaf && self.has_disk() { self.disk.last_at } else { now.steady };
+    /// When a record that is opened now has to be closed. A client counts from its last record, so the first edit after a
+    /// pause needs no timer.
+    pub(super) fn flush_due(&self, config: &Config, is_client: bool, now: Now) -> Steady {
+        let since = if is_client { self.recorded_at } else { now.steady };
         now.steady.max(since + config.timing.flush_after)
     }
 

@@ -86,6 +86,8 @@ pub(crate) struct Peer {
     pub(crate) repair_bytes: u64,
     /// It passes questions on to voters that are not linked here.
     pub(crate) is_home: bool,
+    /// This side has opened the first repair, right behind its introduction.
+    pub(crate) is_repaired_at_once: bool,
     /// Periodic repairs with it may pause.
     pub(crate) may_rest: bool,
     /// It was asked for an id.
@@ -153,6 +155,7 @@ impl Peer {
             repairing: false,
             repair_bytes: 0,
             is_home: false,
+            is_repaired_at_once: false,
             may_rest: false,
             borrowing: false,
             rank: Rank::Server,
@@ -195,6 +198,12 @@ impl Peer {
     /// Whether only a fault can have kept an edit from it: it was repaired, and its link has lost nothing since.
     pub(crate) fn is_in_step(&self) -> bool {
         self.kind == LinkKind::Stream && self.is_repaired && !self.has_failed_repair && !self.behind
+    }
+
+    /// Whether it has promised to open the first repair, and no repair has ended yet.
+    pub(crate) fn owes_first_repair(&self) -> bool {
+        let has_promised = self.open.as_ref().is_some_and(|open| open.features & Open::REPAIRS_FIRST != 0);
+        has_promised && !self.is_repaired && !self.has_failed_repair
     }
 
     /// It may read here and not write.

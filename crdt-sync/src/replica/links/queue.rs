@@ -8,7 +8,7 @@ use super::{Links, Transmit};
 use crate::model::{DeltaOps as _, Model};
 use crate::replica::journal::Journal;
 use crate::replica::journal::log::Log;
-use crate::terms::{Config, Event, LinkKind, Opening, PeerId, RefuseReason, Ticket};
+use crate::terms::{Config, Event, LinkKind, Open, Opening, PeerId, RefuseReason, Ticket};
 use crate::wire::{Answer, Message, Refuse, SlotMessage, Stats, Tier, Verdict};
 
 /// Room for questions and answers on a link that pushes have filled.
@@ -119,9 +119,15 @@ impl<S: Model> Links<S> {
         postmark: Option<Opening>,
         on_disk: &DotSet,
     ) {
-        let Some((peer, message)) = self.ready.pop_front() else { return };
+        let Some((peer, mut message)) = self.ready.pop_front() else { return };
         // The link may have gone, and what was said on it with it.
         let Some(link) = self.peers.get_mut(&peer) else { return };
+        // The introduction was queued before the driver said what the link is for.
+        if let Message::Open(open) = &mut message
+            && link.is_repaired_at_once
+        {
+            open.features |= Open::REPAIRS_FIRST;
+        }
         link.writer.postmark = postmark;
         #[cfg(crdt_small)]
         let written = link.writer.try_write_all(&message, link.path_bytes_max);

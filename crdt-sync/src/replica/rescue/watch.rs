@@ -77,6 +77,10 @@ impl<S: Model> Watch<S> {
         self.doubts.iter().filter(|doubt| doubt.hash.is_some()).map(|doubt| doubt.first).collect()
     }
 
+    pub(super) fn has_doubts(&self, link: PeerId) -> bool {
+        self.doubts.iter().any(|doubt| doubt.link == link)
+    }
+
     /// Looks for the answer.
     pub(crate) fn hear(&mut self, from: PeerId, message: &Message<S>, events: &mut VecDeque<Event>) {
         self.doubts.retain_mut(|doubt| match message {

@@ -93,6 +93,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Ok(refused)
     }
 
+    /// On streams that come up from now on, the replica with the higher number [repairs at once](crate::Replica::repair_at_once).
+    pub fn let_clients_repair_at_once(&mut self) {
+        self.has_eager_clients = true;
+    }
+
     pub(super) fn link_up(&mut self, number: usize) -> Result<(), Violation> {
         let link = &self.links[number];
         if link.comes_up_at.is_none_or(|at| at > self.now) || link.is_up() {
@@ -124,10 +129,14 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
         for side in [first, 1 - first] {
             let is_to_client = ends[side].node < self.servers && ends[1 - side].node >= self.servers;
+            let is_eager = self.has_eager_clients && ends[side].node > ends[1 - side].node;
             self.input(ends[side].node, |replica, now| {
                 replica.peer_up(fresh[side], kind, now);
                 if is_to_client {
                     replica.limit_to_writing(fresh[side]);
+                }
+                if is_eager {
+                    replica.repair_at_once(fresh[side], now);
                 }
             })?;
         }

@@ -90,6 +90,7 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
       let cancel = () => {};
       let end: ((cause?: unknown) => void) | undefined;
       let stopped = false;
+      let wasReached = true;
 
       const again = (code: number | undefined, refused: boolean, cause: unknown) => {
         if (stopped) return;
@@ -128,10 +129,14 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
           if (openMs >= GOOD_MS) pauseMax = RETRY_MS;
           again(code, refused, cause);
         };
+        // The token is fetched during the handshake. In an outage it waits for that, so that failed attempts cost no requests.
+        const token = wasReached ? prefetch(options.token, () => !stopped) : options.token;
+        wasReached = false;
         const call: Call = {
           documentId,
           opened(socket) {
-            const carried = carry(socket, host, options.token, frameMax, closed);
+            wasReached = true;
+            const carried = carry(socket, host, token, frameMax, closed);
             end = carried.end;
             void carried.begin();
           },
@@ -184,6 +189,14 @@ function findWebSocket(): Constructor {
 
 function openOf(Socket: Constructor): (url: string, protocols: string[]) => WebSocketLike {
   return (url, protocols) => new Socket(url, protocols);
+}
+
+/** Asks for the token as soon as the caller has returned. A failure is reported only if the socket opens. */
+function prefetch(token: WebSocketOptions["token"], isWanted: () => boolean): WebSocketOptions["token"] {
+  if (typeof token !== "function") return token;
+  const fetched = Promise.resolve().then(() => (isWanted() ? token() : ""));
+  fetched.catch(() => {});
+  return () => fetched;
 }
 
 type Closed = (openMs: number, code: number | undefined, refused: boolean, cause: unknown, wasAnswered: boolean) => void;
