@@ -80,6 +80,8 @@ export function idsOf(items: readonly unknown[]): readonly string[] {
 export function migrate<const Old extends Schema, S extends Schema>(doc: Doc<S>, migration: Migration<Old, S>): boolean;
 /** Runs a migration whose new fields have left the schema. Call it before the migration that reads them. */
 export function migrate<const Old extends Schema, const New extends Schema, S extends Schema>(doc: Doc<S>, migration: EarlierMigration<Old, New>): boolean;
+/** Takes both forms. TypeScript explains a refused call by the last overload, so this one names what is wrong in `to`. */
+export function migrate<const Old extends Schema, S extends Schema, const New extends Schema = S>(doc: Doc<S>, migration: Migration<Old, NoInfer<New>> & { readonly into?: New }): boolean;
 export function migrate(doc: Doc<Schema>, migration: AnyMigration): boolean {
   const { name, from } = migration;
   if (typeof name !== "string" || name === "") throw new CrdtError("BAD_VALUE", "a migration needs a name");
