@@ -93,6 +93,15 @@ test("edits and imports in closed documents are sent after a restart, a few at a
   assert.deepEqual([after.status.snapshot().unsent, server.links.now, server.links.most <= 4], [[], 0, true]);
 });
 
+test("a single document waits for its server", async (context) => {
+  const server = serve(context, () => "open");
+  (await server.docOf("a")).root.body.update("there");
+  const doc = await openDoc({ schema, documentId: "a", store: memoryStore(), links: [server] });
+  context.after(() => doc.dispose());
+  await doc.whenSynced(soon);
+  assert.equal(doc.snapshot().body, "there");
+});
+
 test("a document that synced while it was closed reports its conflicts when it is opened", async (context) => {
   const [server, told] = [serve(context), []];
   const [documents, office] = [await start(context, { server }), await server.docOf("a")];

@@ -23,7 +23,7 @@ import { Policies } from "../calls/policies.js";
 import type { PolicyRule } from "../calls/rules.js";
 import { Session } from "../calls/session.js";
 import type { Span } from "../calls/span.js";
-import type { Status } from "./status.js";
+import { isSynced, type Status, SYNC_WAIT } from "./status.js";
 import type { Store } from "../store/store.js";
 import { UndoHistory, type UndoOptions } from "../fields/undo.js";
 import type { Value } from "../base/values.js";
@@ -270,6 +270,14 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   until<R>(f: () => R, options: Within): Promise<R> {
     const { asks } = this.inside.calls;
     return asks.spans.around("until", () => asks.until(f, options, this.status));
+  }
+
+  /**
+   * Waits until the document has what the server has, and the server has all edits from here: by default for 30 seconds.
+   * @throws `NOT_YET` if that did not happen in time, `UNAUTHORIZED` if the server refuses, and `UNAVAILABLE` without a server.
+   */
+  async whenSynced(options: Within = SYNC_WAIT): Promise<void> {
+    await this.until(() => isSynced(this.status.snapshot()), options);
   }
 
   /**

@@ -1,8 +1,10 @@
+import { CrdtError } from "../base/errors.js";
 import { keepUnwrapped } from "../base/foreign.js";
 import type { Deferred } from "../base/deferred.js";
 import { type Field, START_SNAPSHOT } from "../base/field.js";
 import { soon } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
+import type { Within } from "../calls/level.js";
 
 /** Whether a document is stored and synced. */
 export interface Status {
@@ -139,3 +141,13 @@ export class StatusField implements Pick<Field<Status>, "snapshot" | "subscribe"
 }
 
 keepUnwrapped(StatusField.prototype, "Field");
+
+/** @internal */
+export const SYNC_WAIT: Within = { within: 30_000 };
+
+/** @internal @throws if it is no use to wait. */
+export function isSynced({ server, reason }: { readonly server: string; readonly reason?: string }): boolean {
+  if (server === "none") throw new CrdtError("UNAVAILABLE", "whenSynced needs a link to a server, or the option server of openDocuments");
+  if (server === "refused") throw new CrdtError("UNAUTHORIZED", reason ?? "the server has refused this client");
+  return server === "synced";
+}

@@ -7,14 +7,14 @@ import { Listeners } from "../base/listeners.js";
 import type { VoterOptions, Within } from "../calls/level.js";
 import { type DocOptions, openDoc, type StoredDoc } from "../document/doc.js";
 import type { Hub } from "../document/port.js";
-import type { Status } from "../document/status.js";
+import { isSynced, type Status, SYNC_WAIT } from "../document/status.js";
 import { checkSchema, type Schema } from "../fields/schema.js";
 import { type Lease, take } from "../store/locks.js";
 import type { Store } from "../store/store.js";
 import { alone, type Catalog, CATALOG_ID, deleteAll, deleteOne, hasEnded, inTime, isUnsent, openCatalog, reread, unknownTo } from "./catalog.js";
 import { CatalogConflicts } from "./conflicts.js";
 import { gated } from "./gate.js";
-import { countAsUnsent, type DocHandle, hasUnsent, isSynced, Shared, SYNC_WAIT } from "./handle.js";
+import { countAsUnsent, type DocHandle, hasUnsent, Shared } from "./handle.js";
 import { type Obstacle, send, Sender } from "./sender.js";
 import { Turns } from "./turns.js";
 

@@ -1,4 +1,3 @@
-import { CrdtError } from "../base/errors.js";
 import type { Within } from "../calls/level.js";
 import type { Inspection, StoredDoc } from "../document/doc.js";
 import type { Schema } from "../fields/schema.js";
@@ -20,16 +19,6 @@ export interface DocHandle<S extends Schema> {
    * @throws `STORAGE` if edits can't be stored. Then the replica stays open.
    */
   close(): Promise<void>;
-}
-
-/** @internal */
-export const SYNC_WAIT: Within = { within: 30_000 };
-
-/** @internal @throws if it is no use to wait. */
-export function isSynced({ server, reason }: { readonly server: string; readonly reason?: string }): boolean {
-  if (server === "none") throw new CrdtError("UNAVAILABLE", "whenSynced needs the option server");
-  if (server === "refused") throw new CrdtError("UNAUTHORIZED", reason ?? "the server has refused this client");
-  return server === "synced";
 }
 
 /** @internal */
@@ -91,7 +80,7 @@ export class Shared {
     return {
       doc,
       closed,
-      whenSynced: async (options = SYNC_WAIT) => void (await doc.until(() => isSynced(doc.status.snapshot()), options)),
+      whenSynced: (options) => doc.whenSynced(options),
       close: async () => {
         end();
         if (this.#handles.delete(end)) await this.released();
