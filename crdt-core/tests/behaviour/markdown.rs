@@ -204,7 +204,7 @@ fn a_mended_typo_keeps_comments_mentions_wrappers_and_concurrent_typing() {
 
 #[test]
 fn no_stored_value_becomes_markup_or_a_script() {
-    for url in ["javascript:a()", " JaVa\tscript:a()", "data:text/html,x", "data:image/svg+xml;,x"] {
+    for url in ["javascript:a()", " JaVa\tscript:a()", "data:text/html,x", "data:image/svg+xmlx,x"] {
         let content = json!([{ "text": "<i>", "marks": { "link": { "href": url } } }, { "embed": { "type": "image", "src": url } }]);
         let code = json!({ "attrs": { "type": "codeBlock", "language": "\"><i>" } });
         let quoted = json!({ "content": [{ "embed": { "type": "image", "src": "/\"", "alt": "\"" } }] });
@@ -215,6 +215,26 @@ fn no_stored_value_becomes_markup_or_a_script() {
             page.0.to_html().unwrap(),
             "<h1>&lt;i&gt;</h1><pre><code></code></pre><p><img src=\"/&quot;\" alt=\"&quot;\"></p>"
         );
+    }
+}
+
+#[test]
+fn an_svg_is_exported_as_an_image_and_not_as_a_link() {
+    let url = "data:image/svg+xml;base64,AA";
+    let content =
+        json!([{ "text": "a", "marks": { "link": { "href": url } } }, { "embed": { "type": "image", "src": url } }]);
+    let page = Page::of(&json!([{ "content": content }]));
+    assert_eq!(page.0.to_html().unwrap(), format!("<p>a<img src=\"{url}\" alt=\"\"></p>"));
+    assert_eq!(page.markdown(), format!("a![]({url})\n"));
+}
+
+#[test]
+fn a_mended_word_keeps_the_settings_of_its_link() {
+    let link = json!({ "link": { "href": "/a", "target": "_blank" } });
+    let page = |words: &str| Page::of(&json!([{ "content": [{ "text": "see " }, { "text": words, "marks": link }] }]));
+    for words in ["a green tea", "the black tea", "the green cup"] {
+        let mended = page("the green tea").assigned(None, &format!("see [{words}](/a)"));
+        assert_eq!(mended.blocks(), page(words).blocks());
     }
 }
 

@@ -200,7 +200,7 @@ test("a caption stays, whatever it begins with, and the data of a document with 
     await sleep(0);
     assert.ok(JSON.stringify(body.snapshot()).includes(JSON.stringify(`${caption} too`)), caption);
   }
-  for (const type of ["text/html", "\tTEXT/HTML;base64", "image/svg+xml", "application/xhtml+xml", "text/xml", "text/javascript", "application/pdf"]) {
+  for (const type of ["text/html", "\tTEXT/HTML;base64", "application/xhtml+xml", "text/xml", "text/javascript", "application/pdf"]) {
     assert.equal((await shown({ url: `data:${type},<a>` })).url, "", type);
   }
 });

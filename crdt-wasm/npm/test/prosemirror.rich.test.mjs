@@ -295,7 +295,10 @@ test("a schema that checks nothing itself gets no script from peers", () => {
   const fine = { embed: { type: "image", src: "data:image/png;base64,AA", alt: "JavaScript: a book" }, marks: { link: { href: "mailto:a@b.c" }, "comment:Data: 3, 4": { id: "Data: 3, 4" } } };
   body.assign([{ attrs: { type: "heading", level: "ttp://www.w3.org/1999/xhtml script" }, content: [...content, fine] }]);
   // An SVG runs no script in an image.
-  const shown = [{ text: "xxxx", marks: {} }, { embed: { type: "image", src: links[3] }, marks: {} }, { text: "xx", marks: {} }, fine];
+  const svg = { embed: { type: "image", src: links[3], $defaults: { alt: null, title: null } }, marks: {} };
+  const untitled = (attrs) => ({ ...attrs, $defaults: { title: null } });
+  const kept = { embed: untitled(fine.embed), marks: { ...fine.marks, link: untitled(fine.marks.link) } };
+  const shown = [{ text: "xxxx", marks: {} }, svg, { text: "xx", marks: {} }, kept];
   assert.deepEqual(blocksOf(nodeOf(body, basic)), [{ attrs: { type: "heading", level: 1 }, content: shown }]);
 });
 

@@ -1,16 +1,17 @@
 // An editor shows what the writer stored, whatever its own defaults are. What it hides for safety stays stored.
-import "./rich/dom.mjs";
+import { PRODUCTS } from "./rich/products.mjs";
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { nodeOf } from "crdt-wasm/prosemirror-rich";
+import { nodeOf, richCollab } from "crdt-wasm/prosemirror-rich";
 import { bindQuill } from "crdt-wasm/quill";
 import { Schema } from "prosemirror-model";
-import { Plugin } from "prosemirror-state";
+import { EditorState, NodeSelection, Plugin } from "prosemirror-state";
+import { EditorView } from "prosemirror-view";
 import Quill from "quill";
 
-import { sleep } from "./help.mjs";
+import { meet, sleep } from "./help.mjs";
 import { editor, replica } from "./rich/editor.mjs";
 
 const SVG = `data:image/svg+xml;base64,${btoa('<svg xmlns="http://www.w3.org/2000/svg"><circle r="9"/></svg>')}`;
@@ -22,10 +23,10 @@ function schemaOf(user) {
   const media = { group: "block", attrs: { ...attrs, src: { default: null } } };
   return new Schema({
     nodes: {
-      doc: { content: "block+" },
-      paragraph: { group: "block", content: "text*", attrs },
+      doc: { content: "block+", attrs },
+      paragraph: { group: "block", content: "text*", attrs, toDOM: () => ["p", 0] },
       quote: { group: "block", content: "block+", attrs },
-      image: { ...media, toDOM: (node) => ["img", { src: node.attrs.src }] },
+      image: { ...media, parseDOM: [{ tag: "img[src]" }], toDOM: (node) => ["img", { src: node.attrs.src }] },
       linkedImage: { ...media, toDOM: ({ attrs: { src } }) => ["a", { href: src }, ["img", { src }]] },
       frame: { ...media, toDOM: (node) => ["iframe", { src: node.attrs.src }] },
       figure: { ...media, content: "text*", toDOM: (node) => ["figure", ["embed", { src: node.attrs.src }], ["p", 0]] },
@@ -37,7 +38,7 @@ function schemaOf(user) {
     marks: {
       bold: {},
       comment: { attrs, excludes: "" },
-      link: { attrs: { ...attrs, href: {} }, toDOM: (mark) => ["a", { href: mark.attrs.href }] },
+      link: { attrs: { ...attrs, href: {}, target: { default: user } }, toDOM: (mark) => ["a", { href: mark.attrs.href }] },
     },
   });
 }
@@ -56,16 +57,43 @@ function quillOf(context, blocks) {
   return { body, quill };
 }
 
-test("a block, a wrapper, an embed, a mark and each part of a table keep the default of their writer", async () => {
-  const schema = schemaOf("Ann");
-  const view = await editor(replica(1), schema);
-  const node = (type, ...content) => schema.node(type, null, content);
-  const paragraph = node("paragraph", schema.text("tea", [schema.mark("comment")]));
-  view.dispatch(view.state.tr.insertText("first"));
-  const table = node("table", node("row", node("cell", paragraph)));
-  view.dispatch(view.state.tr.insert(view.state.doc.content.size, [node("quote", paragraph), node("image"), table]));
+for (const writer of ["Ann", null]) {
+  test(`each kind of node and mark keeps the default ${writer} of its writer`, async () => {
+    const schema = schemaOf(writer);
+    const view = await editor(replica(1), schema);
+    const node = (type, ...content) => schema.node(type, null, content);
+    const paragraph = node("paragraph", schema.text("tea", [schema.mark("comment"), schema.mark("link", { href: "/" })]));
+    view.dispatch(view.state.tr.insertText("first"));
+    const table = node("table", node("row", node("cell", paragraph)));
+    view.dispatch(view.state.tr.insert(view.state.doc.content.size, [node("quote", paragraph), node("image"), table]));
 
-  assert.deepEqual(nodeOf(view.doc.root.body, schemaOf("Bob")).toJSON(), view.state.doc.toJSON());
+    const reader = await editor(replica(2, view.doc), schemaOf("Bob"));
+    assert.deepEqual(reader.state.doc.toJSON(), view.state.doc.toJSON());
+    const written = view.doc.root.body.snapshot()[0].attrs;
+    reader.dispatch(reader.state.tr.split(3));
+    assert.deepEqual(reader.doc.root.body.snapshot()[0].attrs, written);
+  });
+}
+
+test("a value that is set back to null stays null, and a snapshot has no value for it", async () => {
+  const view = await editor(replica(1), schemaOf(null));
+  view.dispatch(view.state.tr.insertText("tea"));
+  for (const author of ["Eve", null]) {
+    view.dispatch(view.state.tr.setNodeAttribute(0, "author", author).setDocAttribute("author", author));
+    const read = nodeOf(view.doc.root.body, schemaOf("Bob"));
+    assert.deepEqual([read.attrs.author, read.firstChild.attrs.author], [author, author]);
+    assert.equal(view.doc.root.body.snapshot()[0].attrs.author, author ?? undefined);
+  }
+});
+
+test("the defaults of the top node give way to a value that is set concurrently", async () => {
+  for (const ids of [[1, 2], [2, 1]]) {
+    const [ann, bob] = await Promise.all(ids.map((id) => editor(replica(id), schemaOf("nobody"))));
+    ann.dispatch(ann.state.tr.setDocAttribute("author", "Ann"));
+    bob.dispatch(bob.state.tr.insertText("tea"));
+    meet(ann.doc, bob.doc);
+    assert.equal(bob.state.doc.attrs.author, "Ann");
+  }
 });
 
 test("typing and marking write no default into content that was stored without it", async () => {
@@ -88,6 +116,19 @@ test("an SVG shows only as the source of an img, also in a node view", async () 
     const sources = Object.fromEntries(state.doc.children.map(({ type, attrs }) => [type.name, attrs.src]));
     assert.deepEqual(sources, { image: SVG, linkedImage: null, frame: null });
   }
+});
+
+test("BlockNote shows an SVG in an image block, and not as a file or a link", async () => {
+  const docs = [replica(1), replica(2)];
+  const [ann, bob] = docs.map((doc) => PRODUCTS.BlockNote([richCollab(doc.root.body)]));
+  await sleep(0);
+  const blocks = [["image", true], ["image", false], ["file", true]].map(([type, showPreview]) => ({ type, props: { url: SVG, showPreview } }));
+  ann.editor.replaceBlocks(ann.editor.document, blocks);
+  meet(...docs);
+  await sleep(0);
+  assert.deepEqual(bob.editor.document.slice(0, blocks.length).map(({ props }) => props.url), [SVG, "", ""]);
+  assert.equal(bob.view.dom.querySelector("img").getAttribute("src"), SVG);
+  for (const { close } of [ann, bob]) close();
 });
 
 test("Quill shows an SVG as an image, and not as a video", (context) => {
@@ -139,6 +180,24 @@ for (const [holder, block] of Object.entries(HOLDERS)) {
     });
   }
 }
+
+test("a hidden source outlasts cut and paste, and other HTML does not get it", async (context) => {
+  const { body } = replica(1).root;
+  body.assign([{ content: [{ embed: { type: "image", src: PAGE } }] }, { content: "tea" }]);
+  const state = EditorState.create({ schema: schemaOf("Bob"), plugins: [richCollab(body)] });
+  const view = new EditorView(document.createElement("div"), { state, handleScrollToSelection: () => true });
+  context.after(() => view.destroy());
+  const sources = () => body.snapshot().flatMap(({ content }) => content.flatMap(({ embed }) => embed?.src ?? []));
+  await sleep(0);
+
+  view.dispatch(view.state.tr.setSelection(NodeSelection.create(view.state.doc, 0)));
+  const { dom } = view.serializeForClipboard(view.state.selection.content());
+  view.dispatch(view.state.tr.deleteSelection());
+  view.pasteHTML("<img src='/other'>", {});
+  assert.deepEqual(sources(), []);
+  view.pasteHTML(`<meta charset="utf-8">${dom.innerHTML}`, {});
+  assert.deepEqual(sources(), [PAGE]);
+});
 
 test("a hidden link outlasts another mark on its text", async () => {
   const link = { href: PAGE };

@@ -261,6 +261,8 @@ impl FlowEdit<'_, '_> {
                 .iter()
                 .for_each(|end| _ = inherited.entry(*end).or_default().insert(mark.key.into(), mark.value.clone()));
         }
+        let completions = completed_marks(placed);
+
         // For each key, its last stroke and the number of the letter that would continue it.
         let (mut strokes, mut open) =
             (Vec::<(Range<usize>, &str, Value)>::new(), BTreeMap::<&str, (usize, usize)>::new());
@@ -268,7 +270,14 @@ impl FlowEdit<'_, '_> {
             placed.iter().filter(|token| token.next.character != '\n').enumerate()
         {
             let had = from.map(|[_, base]| &base.inline.marks).or(inherited.get(end)).unwrap_or(&NO_INLINE.marks);
-            for (key, value) in changes(had, &next.inline.marks) {
+            for (key, mut value) in changes(had, &next.inline.marks) {
+                let wanted = next.inline.marks.get(key).filter(|_| from.is_none());
+                if let Some(stored) = wanted.and_then(|wanted| completions.get(&(key, wanted))) {
+                    if had.get(key).is_some_and(|inherited| stored.contains(inherited)) {
+                        continue;
+                    }
+                    value = stored.first().map_or(value, |stored| Value::clone(stored));
+                }
                 let going_on = open.get(key).filter(|(stroke, letter)| *letter == nth && strokes[*stroke].2 == value);
                 let stroke = going_on.map_or(strokes.len(), |(stroke, _)| *stroke);
                 match strokes.get_mut(stroke) {
@@ -315,6 +324,24 @@ impl FlowEdit<'_, '_> {
             self.sweep(all);
         }
     }
+}
+
+/// Finds the marks that the base has without some of their fields, as Markdown has no `target` for a link. Returns the stored values
+/// by the key and the value in the base. New text with such a mark gets the stored one, or it would split that mark.
+fn completed_marks<'a>(placed: &[Placed<'a>]) -> BTreeMap<(&'a str, &'a Value), BTreeSet<&'a Value>> {
+    let mut completions = BTreeMap::<_, BTreeSet<_>>::new();
+    for token in placed {
+        let Some([now, base]) = token.from else { continue };
+        for (key, known) in &base.inline.marks {
+            if let (Value::Record(some), Some(stored @ Value::Record(all))) = (known, now.inline.marks.get(key))
+                && some != all
+                && some.iter().all(|(name, value)| all.get(name) == Some(value))
+            {
+                completions.entry((key.as_str(), known)).or_default().insert(stored);
+            }
+        }
+    }
+    completions
 }
 
 /// The position before the block at an index, and that behind each token from there. Embeds of tables that do not show have no token.

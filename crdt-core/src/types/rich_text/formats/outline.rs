@@ -140,8 +140,10 @@ fn safe_url(url: &str, is_image: bool) -> Option<&str> {
     let start = url.split_inclusive([':', '/', '?', '#']).next()?.to_ascii_lowercase();
     let is_raster =
         ["png", "gif", "jpeg", "webp", "avif"].iter().any(|it| url.starts_with(&format!("data:image/{it};")));
+    // An SVG runs no script as the source of an `img`.
+    let is_svg = url.strip_prefix("data:image/svg+xml").is_some_and(|rest| rest.starts_with([';', ',']));
     let is_known = ["http:", "https:", "mailto:", "tel:", "ftp:"].contains(&start.as_str());
-    (!start.ends_with(':') || is_known || is_image && is_raster).then_some(url)
+    (!start.ends_with(':') || is_known || is_image && (is_raster || is_svg)).then_some(url)
 }
 
 /// Gets a mark, its value, and its content: as it is stored, and as it is written.

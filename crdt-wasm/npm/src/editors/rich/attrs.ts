@@ -13,6 +13,8 @@ const RESERVED = ["type", "path", "table", "span", "header", "here"];
 const WRAPPERS_MAX = 100;
 /** To store null would remove the attribute, and bring its default back. */
 const NULL = [null];
+/** A record of the writer's defaults, for attributes that have no key of their own: those that are null, and those of the top node. */
+export const DEFAULTS = "$defaults";
 
 export const keyOf = (name: string, prefix = ""): string => (prefix || (RESERVED.includes(name) ? "." : "")) + name;
 
@@ -41,16 +43,17 @@ export function idsIn(attrs: Attrs): number[] {
 
 export const paragraphOf = ({ nodes }: Schema): NodeType | undefined => (nodes.paragraph?.isTextblock ? nodes.paragraph : Object.values(nodes).find((type) => type.isTextblock));
 
-/** Settings of the editor for all links. Markdown cannot hold them, so a letter mended there would split a link that stores them. */
-const LINK_SETTINGS = ["target", "rel", "class"];
-
-/** Includes the defaults, as a reader may have other ones. It leaves out those that are null, and {@link LINK_SETTINGS}. */
+/** Includes the defaults, as a reader may have other ones. Those that are null go to {@link DEFAULTS}, so programs find no value for them. */
 export function storedAttrs({ attrs, type }: Node | Mark, prefix = ""): Record<string, Value> {
   const stored: Record<string, Value> = {};
+  const nulls: Record<string, null> = {};
   for (const [name, value] of Object.entries(attrs)) {
-    const mayOmit = value === null || value === undefined || (type.name === "link" && LINK_SETTINGS.includes(name));
-    if (!mayOmit || value !== type.spec.attrs?.[name]?.default) stored[keyOf(name, prefix)] = typeof value === "string" ? asTypedCaption(value) : (JSON.parse(JSON.stringify(value) ?? "null") ?? NULL);
+    const isDefault = value === type.spec.attrs?.[name]?.default;
+    if (isDefault && value === undefined) continue;
+    if (isDefault && value === null && type !== type.schema.topNodeType) nulls[name] = null;
+    else stored[keyOf(name, prefix)] = typeof value === "string" ? asTypedCaption(value) : (JSON.parse(JSON.stringify(value) ?? "null") ?? NULL);
   }
+  if (Object.keys(nulls).length > 0) stored[prefix + DEFAULTS] = nulls;
   return stored;
 }
 
@@ -81,8 +84,9 @@ const trust = (type: object) => !viewed.has(type) && trusted.add(type);
 /** A node without content, or a mark. Attributes that are unsafe, or that the schema refuses, get their defaults. A mark with a script goes. */
 export function created<T extends NodeType | MarkType>(type: T, stored: Attrs, prefix = ""): ReturnType<T["create"]> | undefined {
   const attrs: Record<string, Value> = {};
+  const defaults: Attrs = Object(get(stored, prefix + DEFAULTS));
   for (const [name, { default: usual }] of Object.entries(type.spec.attrs ?? {})) {
-    const value = get(stored, keyOf(name, prefix));
+    const value = get(stored, keyOf(name, prefix)) ?? (Object.hasOwn(defaults, name) ? (defaults[name] ?? NULL) : null);
     // Schemas put such numbers into tags and styles unchecked.
     const fits = typeof usual !== "number" || typeof value === "number" || (typeof value === "string" && /^[\w.%/-]*$/.test(value));
     if (equal(value, NULL)) attrs[name] = null;
@@ -191,6 +195,6 @@ export function dialectOf(schema: Schema): Dialect {
 export function knowsAttr(schema: Schema, key: string): boolean {
   const { nodes } = schema;
   const [, wrapper, name = key] = /^(?:(.+)\^\d+)?\.(.+)$/s.exec(key) ?? [];
-  const has = (type: NodeType | undefined) => type !== undefined && (name[0] === "#" ? dialectOf(schema).knows(name.slice(1)) : Object.hasOwn(type.spec.attrs ?? NONE, name));
+  const has = (type: NodeType | undefined) => type !== undefined && (name[0] === "#" ? dialectOf(schema).knows(name.slice(1)) : name === DEFAULTS || Object.hasOwn(type.spec.attrs ?? NONE, name));
   return key === "type" || key === "path" || (wrapper ? has(nodes[wrapper]) : Object.values(nodes).some((type) => type.isTextblock && has(type)));
 }

@@ -5,7 +5,7 @@ import { match } from "../../fields/plain/compare.js";
 import { type Attrs, cached, changesOf, commonEnds, EMBED, equal, NONE, only } from "../../fields/rich/blocks.js";
 import { alignReplacedBlocks, behindFirstLine, type Draft, type GridDraft, isUnwritten, mayContinue, type Token } from "../../fields/rich/draft.js";
 import type { Flow, Table } from "../../fields/rich/lines.js";
-import { shownMarkup } from "./attrs.js";
+import { DEFAULTS, shownMarkup } from "./attrs.js";
 import { childrenOf, flowAttrsOf, gridOf, isTable, type Leaf, leavesOf, type Located, rowOf } from "./flatten.js";
 import { handOverOf } from "./handover.js";
 import { flows, Renderer, sources } from "./render.js";
@@ -23,6 +23,14 @@ const shownAttrs = (node: Node, { type, header }: Attrs): Attrs => ({ ...flowAtt
 
 /** The same as they were before an edit. A new row or cell has had no defaults, so it stores those of its writer. */
 const formerAttrs = (node: Node, stored: Attrs, isNew: boolean): Attrs => only(shownAttrs(node, stored), (key) => !isNew || Object.hasOwn(stored, key));
+
+/**
+ * The attributes of a top node that its first edit stores as the defaults of that writer. They compete with no value that somebody
+ * has set concurrently.
+ */
+function topDefaults({ attrs }: Node): Attrs {
+  return Object.keys(attrs).length > 0 ? { [DEFAULTS]: JSON.parse(JSON.stringify(attrs)) } : NONE;
+}
 
 export class Comparison {
   readonly #mapping: Transaction["mapping"];
@@ -81,7 +89,9 @@ export class Comparison {
     for (const token of news) if (token.grid && token.old) this.#keepRows(token.old, token);
     const handovers = structure.complete(olds, news, before[head - 1], pins);
     carryHiddenAttrs(olds, news);
-    const draft: Draft = { base, root: this.#root, from: first < 0 ? to : first, to, olds, news, attrs: [shownAttrs(old, base.attrs), flowAttrsOf(node)] };
+    const isFirstEdit = !base.id && isUnwritten(base) && !(DEFAULTS in base.attrs);
+    const attrs = [shownAttrs(old, base.attrs), { ...flowAttrsOf(node), ...(isFirstEdit && topDefaults(old)) }] as const;
+    const draft: Draft = { base, root: this.#root, from: first < 0 ? to : first, to, olds, news, attrs };
     return beginsText ? behindFirstLine(draft) : { ...draft, handOver: handOverOf(base.id, news, handovers) };
   }
 

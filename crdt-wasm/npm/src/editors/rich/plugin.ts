@@ -4,6 +4,7 @@ import { soon } from "../../base/host.js";
 import type { RichTextField } from "../../fields/rich/field.js";
 import { isRepairInReadOnlyView } from "../prosemirror/editable.js";
 import { Binding, type Causes, REMOTE, restrain } from "./binding.js";
+import { clipboardProps } from "./clipboard.js";
 import { adaptPlugins } from "./places.js";
 import { Renderer } from "./render.js";
 import { checkField, type RichOptions } from "./session.js";
@@ -60,6 +61,7 @@ export function richCollab(field: RichTextField, options: RichOptions = {}): Plu
       return !foreign && (!tr.getMeta(REMOTE) || tr.before === state.doc);
     },
     props: {
+      ...clipboardProps(),
       handleKeyDown: (view, event) => travel(view, wayOf(event as never)),
       handleDOMEvents: {
         beforeinput(view: EditorView, event: { inputType: string; preventDefault(): void }) {

@@ -94,10 +94,17 @@ export function showsAsText(spec: unknown): boolean {
   return places.length > 0 && places.every(isForText);
 }
 
+/** BlockNote's image block makes its `img` only in a node view. Without a preview, it is exported as a link. */
+function isPreviewOfBlockNote(spec: unknown): boolean {
+  const parts = new Map(partsOf(spec));
+  return parts.get("data-content-type") === "image" && parts.has("data-file-block") && parts.get("data-show-preview") !== "false";
+}
+
 /** Whether {@link SVG_PROBE} is the source of an `img`, and otherwise at most text. */
 export function showsAsPicture(spec: unknown): boolean {
   const places = placesOfProbe(spec);
-  return places.includes(PICTURE) && places.every((place) => place === PICTURE || isForText(place));
+  const source = isPreviewOfBlockNote(spec) ? "data-url" : PICTURE;
+  return places.includes(source) && places.every((place) => place === source || isForText(place));
 }
 
 /** The stored attributes that an editor does not show, and that could run a script. */

@@ -5,7 +5,7 @@ import type { Value } from "../../base/values.js";
 import { type Attrs, changesOf, equal, get, NONE, only, without } from "../../fields/rich/blocks.js";
 import { gapsOf, isBlank } from "../../fields/rich/draft.js";
 import { GONE, IDS } from "../../fields/rich/lines.js";
-import { hashOf, idsIn, keyOf, knowsAttr, pathOf, prefixOf, type Wrapper } from "./attrs.js";
+import { DEFAULTS, hashOf, idsIn, keyOf, knowsAttr, pathOf, prefixOf, type Wrapper } from "./attrs.js";
 import { isItem, type Leaf, type Located } from "./flatten.js";
 import { typesOf } from "./grammar.js";
 import type { Handover } from "./handover.js";
@@ -16,9 +16,12 @@ import type { Placed } from "./tokens.js";
 
 const storedOf = (leaf: Leaf | undefined) => (leaf && sources.get(leaf.node)?.line.attrs) ?? NONE;
 
-/** The keys of those attributes of a leaf and its wrappers that have their defaults. */
+/** The keys of those attributes of a leaf and its wrappers that are null or have their defaults, and those of the {@link DEFAULTS}. */
 function defaultKeys({ node, attrs, around }: Leaf): string[] {
-  const keysOf = ({ attrs: own, type }: Node, prefix?: string) => Object.keys(own).flatMap((name) => (equal(own[name], type.spec.attrs![name]!.default) ? keyOf(name, prefix) : []));
+  const keysOf = ({ attrs: own, type }: Node, prefix?: string) => {
+    const names = Object.keys(own).filter((name) => own[name] === null || equal(own[name], type.spec.attrs![name]!.default));
+    return [...names, DEFAULTS].map((name) => keyOf(name, prefix));
+  };
   return [...keysOf(node), ...around.flatMap((wrapper, level) => keysOf(wrapper.node, prefixOf(pathOf(attrs), level)))];
 }
 
@@ -38,7 +41,8 @@ function knownAttrs(leaf: Leaf, edited = leaf): Attrs | undefined {
   if (equal(known, leaf.attrs) || (line && isBlank(line))) return known;
 
   const hidden = hiddenAttrs(known, leaf.attrs);
-  const standIns = defaultKeys(edited).filter((key) => (!Object.hasOwn(known, key) || Object.hasOwn(hidden, key)) && equal(get(leaf.attrs, key), get(edited.attrs, key)));
+  const mayStandIn = (key: string) => !Object.hasOwn(known, key) || Object.hasOwn(hidden, key) || key.endsWith(DEFAULTS);
+  const standIns = defaultKeys(edited).filter((key) => mayStandIn(key) && equal(get(leaf.attrs, key), get(edited.attrs, key)));
   return { ...without(known, ...standIns), ...only(leaf.attrs, (key) => standIns.includes(key)) };
 }
 
@@ -146,7 +150,11 @@ export class Structure {
 /** The attributes that a block has or could get, with those of its wrappers from a level on. */
 function ownKeys({ attrs, leaf }: Placed, shared: number): string[] {
   const [path, { schema }] = [pathOf(leaf.attrs), leaf.node.type];
-  const keysOf = (type: Node["type"], prefix?: string) => Object.keys(type.spec.attrs ?? NONE).map((name) => keyOf(name, prefix));
+  const keysOf = (type: Node["type"], prefix?: string) => {
+    const specs = type.spec.attrs ?? {};
+    const mayHaveDefaults = Object.values(specs).some((spec) => spec.default === null);
+    return [...Object.keys(specs), ...(mayHaveDefaults ? [DEFAULTS] : [])].map((name) => keyOf(name, prefix));
+  };
   return [
     "type",
     ...(shared ? [] : ["path", IDS]),

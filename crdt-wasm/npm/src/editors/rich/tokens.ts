@@ -63,6 +63,9 @@ export function storedTokens(leaf: Leaf, from: number, to: number): Placed[] {
 /** The hidden attributes of each node that an edit has removed. A later edit may put that node back. */
 const removedWith = new WeakMap<Node["attrs"], Attrs>();
 
+/** Whether an edit has removed a node that had hidden attributes. */
+export const hadHiddenAttrs = (node: Node): boolean => removedWith.has(node.attrs);
+
 /** Gives a node that was moved the attributes that are hidden for safety. A move stores it anew, from what the editor shows. */
 export function carryHiddenAttrs(olds: readonly Placed[], news: readonly Placed[]): void {
   const hasAttrs = ({ char, node }: Placed) => (char === "\n" ? node.isTextblock : !node.isText);
