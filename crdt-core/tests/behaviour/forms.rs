@@ -104,6 +104,13 @@ fn a_word_that_both_have_changed_is_reported() {
 }
 
 #[test]
+fn a_form_that_fills_an_empty_rich_text_follows_what_another_has_written() {
+    let mut form = Form::<RichText>::open("".into(), |text| text.main().insert(0, "Budget"));
+    assert_eq!(form.save("Plan".into()), []);
+    assert_eq!(form.ann.state.main().text().to_string(), "Budget\nPlan");
+}
+
+#[test]
 fn a_deleted_key_and_a_key_that_both_have_added_are_reported() {
     let under_key = |text: &str| record([("k", text.into())]);
     let form = Form::<LwwMap<String, String>>::open(under_key("old"), |map| map.remove(NOW, "k"));

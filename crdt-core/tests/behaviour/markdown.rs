@@ -277,3 +277,18 @@ fn a_page_of_blocknote_gets_its_own_names() {
         json!([blocks[0]["attrs"]["checked"], blocks[1]["attrs"]["type"], blocks[2]["content"][0]["embed"]["url"]]);
     assert_eq!((got, page.markdown().as_str()), (json!([true, "bulletListItem", "/m.png"]), markdown));
 }
+
+#[test]
+fn assigned_blocks_start_at_offset_zero_and_an_emptied_text_has_no_character() {
+    let mut page = Page::parsed("## Monday");
+    assert_eq!(page.0.main().text().to_string(), "Monday");
+
+    page = Page::of(&json!([]));
+    let _ = page.0.edit(&mut writer(3), |body| {
+        body.main().insert(0, "\nMonday");
+        body.main().set_block(0, "^gone", true);
+    });
+    assert_eq!(page.markdown(), "Monday\n");
+    let page = page.assigned(None, "");
+    assert_eq!(page.0.main().text().to_string(), "");
+}

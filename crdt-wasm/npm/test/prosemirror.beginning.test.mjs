@@ -101,3 +101,67 @@ for (const [name, open] of Object.entries(EDITORS)) {
     await Promise.all([first.close(), second.close()]);
   });
 }
+
+const MONDAY = { attrs: { type: "heading", level: 2 }, content: [{ text: "Monday", marks: {} }] };
+const MILK = { attrs: {}, content: [{ text: "milk", marks: {} }] };
+const tableOf = (...cells) => [{ content: [{ rows: [{ cells }] }] }];
+const cellsOf = (doc) => doc.root.body.snapshot()[0].content[0].rows[0].cells;
+
+test("what an editor begins stays apart from assigned blocks, a string and insertions", async () => {
+  const writers = [(body) => body.assign([MILK]), (body) => body.assign("milk"), (body) => body.insert(0, "milk")];
+  for (const ids of ORDERS) {
+    for (const write of writers) {
+      const docs = ids.map((id) => replica(id));
+      const phone = await EDITORS.TipTap(docs[0]);
+      phone.heading();
+      phone.type("Monday");
+      write(docs[1].root.body);
+      meet(...docs);
+      await phone.close();
+      assert.deepEqual(byText(docs[1].root.body.snapshot()), byText([MONDAY, MILK]), `${write}`);
+    }
+  }
+});
+
+test("what code assigns starts at offset zero, and an emptied text has no character", async () => {
+  const doc = replica(1);
+  const { body } = doc.root;
+  const phone = await EDITORS.TipTap(doc);
+  phone.type("Monday");
+  await phone.close();
+  body.assign([]);
+  assert.equal(`${body}`, "");
+  body.assign([MONDAY, MILK]);
+  assert.equal(`${body}`, "Monday\nmilk");
+});
+
+test("a form that fills an empty text follows what another has written", () => {
+  for (const data of [[MILK], "milk"]) {
+    const { body } = replica(1).root;
+    const base = body.snapshot();
+    body.insert(0, "tea");
+    body.assign(data, { base });
+    assert.equal(`${body}`, "tea\nmilk");
+  }
+});
+
+test("writers who begin a cell with different blocks keep them apart, and the cell can be covered", async () => {
+  const start = replica(9);
+  start.root.body.assign(tableOf({}, {}));
+  const inSecondCell = "<table><tr><td><p></p></td><td><p>".split("<").length - 1;
+  const code = { attrs: { type: "codeBlock" }, content: "milk" };
+  for (const ids of ORDERS) {
+    const docs = ids.map((id) => replica(id, start));
+    const phone = await EDITORS.TipTap(docs[0]);
+    phone.editor.commands.setTextSelection(inSecondCell);
+    phone.heading();
+    phone.type("Monday");
+    docs[1].root.body.assign(tableOf({}, { blocks: [code] }));
+    meet(...docs);
+    phone.close();
+    assert.deepEqual(byText(cellsOf(docs[1])[1].blocks), { Monday: MONDAY.attrs, milk: code.attrs });
+
+    docs[1].root.body.assign(tableOf({ attrs: { colspan: 2 } }, null));
+    assert.equal(cellsOf(docs[1])[1], null);
+  }
+});

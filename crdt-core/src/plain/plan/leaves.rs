@@ -62,12 +62,13 @@ impl Planner {
             _ if now.read() == *next => return Ok(()),
             #[cfg(not(crdt_small))]
             (Kind::RichText, ..) => {
-                use crate::types::rich_text::blocks::Parser;
-                if matches!(now.read(), Snapshot::Map(_)) {
+                use crate::types::rich_text::blocks::{Parser, plain_blocks};
+                let stored = now.read();
+                if matches!(stored, Snapshot::Map(_)) {
                     return Err(TooLarge.because("the rich text is too large to be read as blocks"));
                 }
                 match [Parser::STORED.blocks(&base.to_value())?, Parser::default().blocks(&next.to_value())?] {
-                    [base, next] if base == next => return Ok(()),
+                    [base, next] if base == next || stored == plain_blocks(&next).into() => return Ok(()),
                     both => {
                         self.note_blocks(now, &both);
                         Op::Blocks(both)

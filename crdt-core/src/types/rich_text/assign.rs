@@ -8,7 +8,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::blocks::{Attrs, Block, Cell, Parser, Row, plain_blocks, plain_cell};
+use super::blocks::{Attrs, Block, Cell, Parser, Row, is_blank, plain_blocks, plain_cell};
 use super::first::is_gone;
 use super::links::{Links, NO_INLINE, Token, block_attributes, changes, link_first, linked, tokens};
 use super::paint::is_shown;
@@ -48,7 +48,17 @@ impl Edit<'_, RichText> {
             main.insert(end, "\n\u{fffc}");
             stray.embed.iter().for_each(|(key, value)| main.set_embed(end + 1, key, value.clone()));
         }
-        main.assign([&now, base, next]);
+
+        // Others may have filled a text that was empty in the base. The data then follows their blocks, and joins none of them.
+        let has_content = |blocks: &[Block]| blocks.iter().any(|block| !block.content.is_empty());
+        if base.len() == 1 && !has_content(base) && has_content(&now) && has_content(next) {
+            main.assign([&now, &now, &[&now, next].concat()]);
+        } else {
+            main.assign([&now, base, next]);
+        }
+        if is_blank(next) {
+            main.restore_first_line();
+        }
         Ok(())
     }
 
@@ -82,6 +92,10 @@ impl Edit<'_, RichText> {
                 }
                 changes(&was.attrs, &wanted.attrs).for_each(|(key, value)| flow.set_attribute(key, value));
                 flow.assign(cells.map(|cell| &cell.blocks[..]));
+                // Any character in a covered cell would split the merged one.
+                if next[y].cells[x].is_none() {
+                    flow.restore_first_line();
+                }
             }
         }
     }
@@ -153,7 +167,7 @@ impl FlowEdit<'_, '_> {
         let [now, base, next] = sides.map(|side| tokens(&side[head..side.len() - tail]));
         let (mut present, mut kept) = (linked(&now, &base), linked(&base, &next));
         let mut blocks = block_attributes([&now, &base, &next], &present, &kept);
-        if head == 0 {
+        if head == 0 && (skipped == 0 || present[0].is_none()) {
             if present[0].is_none() {
                 // Others have removed the first block of the base.
                 link_first(&mut present);
@@ -178,6 +192,15 @@ impl FlowEdit<'_, '_> {
                 let id = from.and_then(|[now, _]| now.table()).map_or_else(|| self.name_table(end - 1), String::from);
                 self.edit.assign_table(&id, [&now.rows, &base.rows, &next.inline.rows]);
             }
+        }
+    }
+
+    /// Leaves no character in a flow that has only an empty block behind a first line that is gone.
+    fn restore_first_line(&mut self) {
+        let text = &self.view().text;
+        if text.len() == 1 && text.slice(..) == "\n" && is_gone(&self.view().passage(..).blocks[0].1, "") {
+            self.remove(..);
+            self.set_block(0, GONE, ());
         }
     }
 

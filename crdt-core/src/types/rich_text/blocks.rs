@@ -54,6 +54,11 @@ impl Default for Cell {
     }
 }
 
+/// Whether these are the blocks of a flow in which nothing shows.
+pub(super) fn is_blank(blocks: &[Block]) -> bool {
+    blocks == [Block::default()]
+}
+
 pub(super) const SPANS: [&str; 2] = ["rowspan", "colspan"];
 
 /// Reads plain blocks. There is at least one.

@@ -4,9 +4,9 @@ import type { Core } from "../core.js";
 import { match } from "../plain/compare.js";
 import { isPlainObject, type Spot } from "../spot.js";
 import { type Attrs, type Block, CELLS_MAX, COLUMNS_MAX, commonEnds, EMBED, equal, expandsByDefault, type Inline, NESTING_MAX, NONE, only, TABLE_LIMITS, type TableRow, without } from "./blocks.js";
-import { alignByWords, type Draft, type GridDraft, type Token, tokensOf } from "./draft.js";
+import { alignByWords, type Draft, emptied, type GridDraft, type Token, tokensOf } from "./draft.js";
 import type { RichTextField } from "./field.js";
-import { type Flow, plainCell, type Table } from "./lines.js";
+import { BLANK, type Flow, plainBlocks, plainCell, type Table } from "./lines.js";
 
 /** The moment that each snapshot shows. */
 export const moments = new WeakMap<object, readonly [Core, Flow]>();
@@ -20,7 +20,23 @@ export function planRichText(at: Spot, [base, now, data]: readonly [unknown, unk
   const [core, moment] = base === undefined || equal(base, now) ? [at.core] : (moments.get(base as object) ?? []);
   if (core !== at.core) throw at.refusal("the base of a rich text must be one of its snapshots, and no copy");
   const dialect = { knows: () => true, expands: expandsByDefault, hidesReturns: false };
-  return (field) => void field.write(draftOf(moment ?? field.cache.now(), blocks), dialect);
+  return (field) => {
+    const present = field.cache.now();
+    field.write(draftOfText(moment ?? present, present, blocks), dialect);
+  };
+}
+
+const shownBlocks = ({ lines }: Flow) => plainBlocks(lines.map(({ block }) => block));
+const hasContent = (blocks: readonly Block[]) => blocks.some(({ content }) => content.length > 0);
+
+/** The draft for a main text, which others may have filled since the base. As in crdt-core. */
+function draftOfText(base: Flow, now: Flow, blocks: readonly Block[]): Draft {
+  const seen = shownBlocks(base);
+  const shown = shownBlocks(now);
+  // Others may have filled a text that was empty in the base. The data then follows their blocks, and joins none of them.
+  if (seen.length === 1 && !hasContent(seen) && hasContent(shown) && hasContent(blocks)) return draftOf(now, [...shown, ...blocks]);
+  if (base.lines === now.lines && !now.lines[0]!.block && equal(blocks, [BLANK.block])) return emptied(now);
+  return draftOf(base, blocks);
 }
 
 export function checkedText(at: Spot, text: unknown): string {

@@ -108,6 +108,14 @@ export function behindFirstLine(draft: Draft): Draft {
   return { ...draft, olds: [first], news: [{ ...first, old: first }, ...draft.news], skipsFirstLine: true };
 }
 
+/** Leaves no character in a flow, even if its first line is gone. */
+export function emptied(base: Flow): Draft {
+  const { block, attrs } = base.lines[0]!;
+  const gone: Token[] = block ? [] : [{ char: "\n", attrs, marks: NONE, id: 0 }];
+  const olds = gone.concat(tokensOf(base.lines));
+  return { base, from: 0, to: base.lines.length, olds, news: [{ char: "\n", attrs: NONE, marks: NONE }] };
+}
+
 export const mayContinue = (old: Token, token: Token): boolean =>
   old.char === token.char && (old.char !== EMBED || (old.attrs.type === token.attrs.type && !old.table === !token.grid));
 

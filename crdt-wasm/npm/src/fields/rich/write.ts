@@ -6,7 +6,7 @@ import { Spot } from "../spot.js";
 import { checkedAttrs } from "./assign.js";
 import { type Attrs, CELLS_MAX, changesOf, COLUMNS_MAX, equal, get, NONE, only, sumOf, TABLE_LIMITS, without } from "./blocks.js";
 import type { Cache } from "./cache.js";
-import { type Dialect, type Draft, gapsOf, type GridDraft, linesOf, type Offsets, type Token, tokensOf } from "./draft.js";
+import { type Dialect, type Draft, emptied, gapsOf, type GridDraft, linesOf, type Offsets, type Token } from "./draft.js";
 import { BLANK, type Cell, type Flow, flowId, GONE, spansOf, type Table, trackId } from "./lines.js";
 import { idsOf, overlaps } from "./spans.js";
 import { type Stored } from "./stored.js";
@@ -196,7 +196,8 @@ export class Writing {
     const cellAt = (row: number, column: number): (() => Cell | null) => {
       const [id, span] = [flowId(base.id, tracks[0][row], tracks[1][column]), draft.span(row, column)];
       if (!span) {
-        if (olds.has(id)) this.flow(emptied(olds.get(id)!));
+        const covered = olds.get(id);
+        if (covered) this.flow({ ...emptied(covered), attrs: [covered.attrs, NONE] });
         return () => null;
       }
       const [flow, [rowspan, colspan]] = [olds.get(id) ?? this.cache.flow(id), span];
@@ -279,8 +280,4 @@ function keptTracks(olds: readonly string[], sources: readonly number[]): (strin
   const taken = new Set(Array.from(staying, (is) => sources[is]));
   let was = -1;
   return sources.map((source, is) => (staying.has(is) ? olds[(was = source)] : taken.has(was + 1) ? undefined : olds[++was]));
-}
-
-function emptied(base: Flow): Draft {
-  return { base, from: 0, to: base.lines.length, olds: tokensOf(base.lines), news: [{ char: "\n", attrs: NONE, marks: NONE }], attrs: [base.attrs, NONE] };
 }
