@@ -36,18 +36,25 @@ pub(crate) struct Merged {
     pub(crate) text: String,
     /// Whether both have changed one word, or filled an empty text, so that it has something that neither typed.
     pub(crate) is_blend: bool,
+    /// The same for a merge that keeps each insertion, as that of a rich text does. There, one that both have made shows twice.
+    pub(crate) is_blend_of_insertions: bool,
 }
 
 /// Combines the changes of both sides. A change that both made counts once.
 pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> Merged {
     if base == theirs {
-        return Merged { text: mine.into(), is_blend: false };
+        return Merged { text: mine.into(), is_blend: false, is_blend_of_insertions: false };
     }
     let mut changes = Vec::new();
     for (nth, side) in [theirs, mine].into_iter().enumerate() {
         hunks([base, side]).into_iter().for_each(|[gone, come]| changes.push((gone.start, gone.end, nth, &side[come])));
     }
     changes.order_by_key(|(start, end, nth, _)| (*start, *end, *nth));
+    let insertions = changes.iter().filter(|(.., text)| !text.is_empty());
+    let has_rivals = insertions
+        .clone()
+        .zip(insertions.skip(1))
+        .any(|((start, end, _, text), (next, .., other))| next < end || (next == start && other == text));
     changes.dedup_by_key(|(start, end, _, text)| (*start, *end, *text));
 
     let (mut merged, mut done) = (String::new(), 0);
@@ -68,7 +75,12 @@ pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> Merged {
     merged.push_str(&base[done..]);
 
     let shares_word = gaps.into_iter().any(|mut gap| !gap.any(|at| is_word_edge(&merged, at)));
-    Merged { is_blend: (has_overlap || shares_word) && merged != mine, text: merged }
+    let is_new = merged != mine;
+    Merged {
+        is_blend: (has_overlap || shares_word) && is_new,
+        is_blend_of_insertions: has_rivals || (shares_word && is_new),
+        text: merged,
+    }
 }
 
 fn hunks(texts: [&str; 2]) -> Vec<Hunk> {

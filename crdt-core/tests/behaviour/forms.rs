@@ -104,6 +104,23 @@ fn a_word_that_both_have_changed_is_reported() {
 }
 
 #[test]
+fn a_word_of_a_rich_text_that_both_have_changed_is_reported() {
+    let open = |base: &str, bobs: &str| {
+        Form::<RichText>::open(base.into(), |text| plain::assign(text, NOW, Value::from(bobs)).unwrap())
+    };
+    for [base, bobs, anns] in [
+        ["Draft", "Budget", "Plan"],
+        ["Buy\n10 kg", "Buy\n110 kg", "Buy\n100 kg"],
+        ["Draft one", "Plan one", "Plan two"],
+    ] {
+        open(base, bobs).take_away(anns.into(), ConflictKind::Overruled);
+    }
+    for [base, bobs, anns] in [["Buy tea", "Get tea", "Buy rice"], ["Draft", "Plan", "Plan"]] {
+        assert_eq!(open(base, bobs).save(anns.into()), [], "{bobs} and {anns}");
+    }
+}
+
+#[test]
 fn a_form_that_fills_an_empty_rich_text_follows_what_another_has_written() {
     let mut form = Form::<RichText>::open("".into(), |text| text.main().insert(0, "Budget"));
     assert_eq!(form.save("Plan".into()), []);

@@ -289,6 +289,8 @@ for (const [name, [type, data, edit, fill, kind], author] of [
   ["a number that both have corrected", [t.counter(), 11, (x) => x.assign(7), () => 7, "overruled"]],
   ["a count beside a correction", [t.pnCounter(), 0, (x) => x.increment(2), () => 7, "overruled"], "Bob"],
   ["a word that both have replaced", [t.text(), "Draft", (x) => x.update("Budget"), () => "Plan", "overruled"], "Bob"],
+  ["a word of a rich text that both have replaced", [t.richText(), "Draft", (x) => x.assign("Budget"), () => "Plan", "overruled"], "Bob"],
+  ["a number in a rich text that both have extended", [t.richText(), "10 kg", (x) => x.insert(0, "1"), () => "100 kg", "overruled"]],
   ["a cleared register", [t.lwwRegister(), "old", (x) => x.clear(), () => "Ann's", "overruled"]],
   ["a value of an mvRegister", [t.mvRegister(), ["old"], (x) => x.set("Bob's"), () => [], "overruled"], "Bob"],
   ["a value of an lwwMap", [t.lwwMap(), { a: 1, b: 1 }, (x) => x.set("a", 2), () => ({ a: 3, b: 1 }), "overruled"], "Bob"],

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use super::unseen::blends_words;
 use super::{Planned, Planner, items_of};
 use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
 use crate::collections::array::MapEach as _;
@@ -55,6 +56,9 @@ impl Planner {
             #[cfg(feature = "markdown")]
             (Kind::RichText, ..) if now.shape.format.is_some() => return self.markdown(now, base, next),
             (Kind::RichText, ..) if self.knows_absent => {
+                if self.is_save && blends_words(now, base, next) {
+                    self.note_blend(now, base);
+                }
                 let [base, next] = [base, next]
                     .map_each(|it| if let Snapshot::Foreign(number, _) = it { Some(*number) } else { None });
                 Op::Foreign(base, next)
@@ -70,7 +74,7 @@ impl Planner {
                 match [Parser::STORED.blocks(&base.to_value())?, Parser::default().blocks(&next.to_value())?] {
                     [base, next] if base == next || stored == plain_blocks(&next).into() => return Ok(()),
                     both => {
-                        self.note_blocks(now, &both);
+                        self.note_blocks(now, base, &both);
                         Op::Blocks(both)
                     }
                 }

@@ -1,6 +1,7 @@
 //! Finds the edits that a form's save takes away, although its base did not have them.
 
 use alloc::borrow::Cow;
+use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -8,8 +9,9 @@ use super::creation::dots_below;
 use super::json::container_of;
 use super::present::{displaced, letters, present};
 use super::{Planned, Planner, items_of, tree, with_stored_keys};
+use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
-use crate::data::diff::splices_between;
+use crate::data::diff::{merged, splices_between};
 use crate::data::matching::Members;
 use crate::data::snapshot::ABSENT;
 use crate::plain::{Snapshot, Stored, Type, View};
@@ -111,15 +113,28 @@ impl Planner {
         self.lose(ConflictKind::Overruled, None, search.dot);
     }
 
-    /// Notes the parts that a rich text must keep, if it has changed since the base.
+    /// Notes a word that a rich text would blend, or else the parts that it must keep, if it has changed since the base.
     #[cfg(not(crdt_small))]
-    pub(super) fn note_blocks(&mut self, now: View<'_>, blocks: &[Vec<crate::types::rich_text::blocks::Block>; 2]) {
+    pub(super) fn note_blocks(
+        &mut self,
+        now: View<'_>,
+        base: &Snapshot,
+        blocks: &[Vec<crate::types::rich_text::blocks::Block>; 2],
+    ) {
         use crate::plain::parts::Parts;
-        if self.is_save {
-            let (stored, [base, next]) = (Parts::read(&now.read()), blocks.each_ref().map(|it| Parts::of(it)));
-            if !stored.is_within(&base) {
-                self.lose(ConflictKind::Overruled, None, None).parts = Some(stored.without_removed(&base, &next));
-            }
+        use crate::types::rich_text::blocks::plain_blocks;
+        if !self.is_save {
+            return;
+        }
+        let [seen, wanted] = blocks.each_ref().map(|it| Snapshot::from(plain_blocks(it)));
+        if blends_words(now, &seen, &wanted) {
+            return self.note_blend(now, base);
+        }
+
+        let stored = Parts::read(&now.read());
+        let [base, next] = blocks.each_ref().map(|it| Parts::of(it));
+        if !stored.is_within(&base) {
+            self.lose(ConflictKind::Overruled, None, None).parts = Some(stored.without_removed(&base, &next));
         }
     }
 
@@ -155,6 +170,39 @@ impl Planner {
     fn search(&self) -> Search {
         let path = if self.is_save { self.path.clone() } else { Path::new() };
         Search { path, dot: None, has_writer: false, rich_texts: Vec::new() }
+    }
+}
+
+/// Whether a form and a later edit have changed one word of a rich text.
+pub(super) fn blends_words(now: View<'_>, base: &Snapshot, next: &Snapshot) -> bool {
+    let Stored::Leaf(Node::RichText(text)) = now.stored else { return false };
+    let Some(stored) = text.bounded_value().map(Snapshot::from) else { return false };
+    let [base, theirs, mine] = [base, &stored, next].map_each(|blocks| {
+        let mut text = String::new();
+        spell(blocks, &mut text);
+        text
+    });
+
+    // The blocks of two who fill an empty text stay apart.
+    let was_empty = base.is_empty() || base == "\n";
+    !was_empty && merged(&base, &theirs, &mine).is_blend_of_insertions
+}
+
+/// Appends the letters of plain blocks, with a line break behind each block, embed, row and cell.
+fn spell(data: &Snapshot, text: &mut String) {
+    match data {
+        Snapshot::Foreign(_, blocks) => spell(blocks, text),
+        Snapshot::List(items, _) => items.iter().for_each(|item| spell(item, text)),
+        Snapshot::Map(_) => {
+            if let Some(Snapshot::Scalar(Value::Text(letters))) = data.get("text") {
+                return text.push_str(letters);
+            }
+            for part in ["content", "rows", "cells", "blocks"] {
+                spell(data.get(part).unwrap_or(&ABSENT), text);
+            }
+            text.push('\n');
+        }
+        _ => {}
     }
 }
 

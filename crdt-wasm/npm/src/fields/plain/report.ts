@@ -69,9 +69,11 @@ export class SaveReport {
   watchRichText(steps: readonly RawStep[], base: Block[], form: Block[]): void {
     const path = this.#pathOf(steps);
     const written = this.#read("overruled", path) as Block[];
+    // The plan has a loss of its own for a word that both have changed.
+    const isPlanned = () => this.#losses.filter(([loss]) => equal(loss.path, path)).length > 1;
     this.#losses.push([
       { kind: "overruled", path, written },
-      (shown) => removesUnseen(base, form, written, shown as Block[]),
+      (shown) => removesUnseen(base, form, written, shown as Block[]) && !isPlanned(),
     ]);
   }
 
