@@ -186,7 +186,7 @@ const instructionsOf = (counts) => new Map([...counts].filter(([what]) => what.e
 test("the first and the last letter of a cell read no more of a long table than of a short one", async () => {
   let column = 0;
   const costs = async (rows) => {
-    const fill = (body) => body.assign([{ content: [{ rows: times(rows, (row) => ({ cells: times(4, () => ({ blocks: row ? "words" : "" })) })) }] }]);
+    const fill = (body) => body.assign([{ content: [{ rows: times(rows, (row) => ({ cells: times(4, () => ({ attrs: { $defaults: { colwidth: null } }, blocks: row ? "words" : "" })) })) }] }]);
     // From the right, so that the positions stay.
     column = 4;
     const keys = { letter: (tr) => tr.insertText("x", 4 * column--), backspace: (tr) => tr.delete(4 * column + 4, 4 * column + 5) };
