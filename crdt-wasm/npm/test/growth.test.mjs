@@ -181,6 +181,21 @@ test("a key in an editor costs as much in a long block as in a short one, here a
   assert.deepEqual(grown, []);
 });
 
+test("a key of others takes the short path, whatever the length of its block", async () => {
+  // Reading the line anew and comparing its content takes over 1,100.
+  const BLOCKS_MAX = 950;
+  const middle = ({ nodeSize }) => nodeSize >> 1;
+  const keys = { letter: (tr, doc) => tr.insertText("x", middle(doc)), backspace: (tr, doc) => tr.delete(middle(doc), middle(doc) + 1) };
+  const costs = (count) => costsOfKeys("long block", (body) => body.assign([{ content: "One line of a long paragraph goes on. ".repeat(count) }]), keys);
+  const few = await costs(10);
+  const many = await costs(10_000);
+  for (const key in keys) {
+    const what = `long block, ${key} there: blocks of JavaScript`;
+    assert.ok(many.get(what) <= Math.min(few.get(what), BLOCKS_MAX), `${what}: ${few.get(what)} to ${many.get(what)}`);
+  }
+  assert.deepEqual(grownOf(few, many, FLAT), []);
+});
+
 const instructionsOf = (counts) => new Map([...counts].filter(([what]) => what.endsWith("instructions")));
 
 test("the first and the last letter of a cell read no more of a long table than of a short one", async () => {

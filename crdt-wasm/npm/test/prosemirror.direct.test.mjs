@@ -15,13 +15,14 @@ import { eachSeed, editor, holding, replica } from "./rich/editor.mjs";
 
 /** An editor with this plugin takes only the general path. */
 const GENERAL = new Plugin({});
-const ran = { write: 0, stepTo: 0, declined: 0 };
+const ran = { write: 0, stepTo: 0, key: 0, declined: 0 };
 for (const [name, stateAt] of [["write", 1], ["stepTo", 0]]) {
   const method = DirectEdits.prototype[name];
   DirectEdits.prototype[name] = function (...args) {
     if (args[stateAt].plugins.includes(GENERAL)) return undefined;
     const result = method.apply(this, args);
     ran[result ? name : "declined"]++;
+    if (result && name === "stepTo" && args[1].key?.after === args[1].lines) ran.key++;
     return result;
   };
 }
@@ -147,7 +148,7 @@ for (const product of Object.keys(PRODUCTS)) {
       const before = { ...ran };
       edit();
       await sync();
-      assert.deepEqual(ran, { ...before, write: before.write + 1, stepTo: before.stepTo + 1 }, name);
+      assert.deepEqual(ran, { ...before, write: before.write + 1, stepTo: before.stepTo + 1, key: before.key + Number(name !== "bold") }, name);
       assert.deepEqual(there.view.state.doc.toJSON(), view.state.doc.toJSON());
     }
     assert.equal(`${docs[1].root.body}`, "\none\nwox words\nthree");

@@ -6,6 +6,7 @@ import { type Attrs, equal, NONE, only, sharedEnds, sumOf } from "../../fields/r
 import type { IndexedFlow } from "../../fields/rich/cache.js";
 import type { Offsets, Token } from "../../fields/rich/draft.js";
 import type { RichTextField } from "../../fields/rich/field.js";
+import type { Key } from "../../fields/rich/keys.js";
 import { type Flow, GONE, type Line, RUNS_KIND } from "../../fields/rich/lines.js";
 import { cut, overlaps } from "../../fields/rich/spans.js";
 import { within } from "../../fields/rich/stretches.js";
@@ -13,6 +14,7 @@ import { writeMarks } from "../../fields/rich/write.js";
 import { Spot } from "../../fields/spot.js";
 import { dialectOf, shownMarks, storedMarks } from "./attrs.js";
 import { childrenOf, inlineOf, leavesOf } from "./flatten.js";
+import { addKey } from "./key.js";
 import { type Renderer, sources } from "./render.js";
 import { setMap, sizeOf } from "./steps.js";
 import { Structure } from "./structure.js";
@@ -101,6 +103,9 @@ export class DirectEdits {
    */
   stepTo(state: EditorState, now: Flow): Transaction | undefined {
     const { lines, attrs } = this.#moment;
+    const { key } = now as IndexedFlow;
+    if (key?.before === lines && key.after === now.lines && attrs === now.attrs) return this.#stepOfKey(state, now, key);
+
     const [index, rest] = sharedEnds(lines, now.lines);
     if (attrs !== now.attrs || lines.length !== now.lines.length || index + 1 + rest !== lines.length) return undefined;
     const [old, line] = [lines[index]!, now.lines[index]!];
@@ -113,8 +118,7 @@ export class DirectEdits {
     const path = isSplice && isText && this.#pathOf(index, state);
     if (!path) return undefined;
 
-    let [block, start] = [state.doc, 0];
-    for (const nth of path) [block, start] = [block.child(nth), start + sizeOf(childrenOf(block), nth) + 1];
+    const { block, start } = blockAt(state.doc, path);
     const content = this.#renderer.inline(runs, block.type);
     const next = block.content.cut(0, from).append(content).append(block.content.cut(to));
     // Plugins highlight code only if a step has all of its block.
@@ -125,6 +129,19 @@ export class DirectEdits {
       setMap(tr, changedRanges(old, line, from, to, start));
     }
     this.#advance(tr.doc, now, index, block.copy(next));
+    return tr;
+  }
+
+  #stepOfKey(state: EditorState, now: Flow, key: Key): Transaction | undefined {
+    const path = this.#pathOf(key.line, state);
+    if (!path) return undefined;
+    const { block, start } = blockAt(state.doc, path);
+    if (block.type.spec.code) return undefined;
+
+    const { tr } = state;
+    addKey(tr, block, start, key);
+    const edited = path.reduce((node, nth) => node.child(nth), tr.doc);
+    this.#advance(tr.doc, now, key.line, edited);
     return tr;
   }
 
@@ -150,6 +167,17 @@ export class DirectEdits {
     const $start = this.#rendered.resolve(leaf!.pos + 1);
     return Array.from({ length: $start.depth }, (_, depth) => $start.index(depth));
   }
+}
+
+/** The node to which some indexes lead, and where its content begins. */
+function blockAt(doc: Node, path: readonly number[]): { block: Node; start: number } {
+  let block = doc;
+  let start = 0;
+  for (const nth of path) {
+    start += sizeOf(childrenOf(block), nth) + 1;
+    block = block.child(nth);
+  }
+  return { block, start };
 }
 
 /** Recognises one step that replaces a range of a text block by text, or steps that only mark text of one block. */

@@ -1,6 +1,7 @@
 // Keeps the latest moment of a rich text, and reads only the ranges again that Rust names. It asks, and waits for no event: so it is
 // right inside of edits and listeners, too.
 import { CELLS_MAX, EMBED, equal, NESTING_MAX, NONE, sharedEnds, withPart } from "./blocks.js";
+import { type Key, Keys } from "./keys.js";
 import { BLANK, extended, type Flow, flowId, type Line, lineOf, type Run, type Table, tableIdOf, trackId } from "./lines.js";
 import type { Ids } from "./spans.js";
 import { END, type Stored } from "./stored.js";
@@ -13,6 +14,8 @@ export interface IndexedFlow extends Flow {
   readonly blocks: readonly Line["block"][];
   /** The lines with embeds of tables. */
   readonly holders: readonly Line[];
+  /** The last key that took the short path. It has led to this moment if its `after` are these lines. */
+  readonly key?: Key;
 }
 
 type Range = readonly [from: number, to: number];
@@ -54,6 +57,7 @@ function withTables(line: Line, tableOf: (run: Run) => Table | undefined): Line 
 
 export class Cache {
   readonly #stored: Stored;
+  readonly #keys: Keys;
   readonly #flows = new Map<string, IndexedFlow>();
   #tables = new Map<string, Shown>();
   #strays = new Map<string, Line>();
@@ -63,6 +67,7 @@ export class Cache {
 
   constructor(stored: Stored) {
     this.#stored = stored;
+    this.#keys = new Keys(stored);
   }
 
   /** The main text as it is now. Tables whose embed is gone follow it. */
@@ -70,13 +75,25 @@ export class Cache {
     // Listeners run first. They may come here, too.
     this.#stored.field.core.machine.catchUp();
     const from = this.#stored.ask(RichQuestion.Changes, "", 0, 0, this.#revision);
-    const [revision, isKnown] = [from.raw(8), from.byte() > 0 && this.#root !== undefined];
+    const revision = from.raw(8);
+    const isKnown = from.byte() > 0 && this.#root !== undefined;
     if (isKnown && from.done) return this.#root!;
+
     const changes = new Map<string, Range[]>(isKnown ? [] : Array.from(this.#flows.keys(), (id) => [id, [[0, END]]]));
     while (!from.done) {
       const [id, range] = [from.blockText(), [from.u32(), from.u32()] as const];
       if (!changes.get(id)?.push(range)) changes.set(id, [range]);
     }
+
+    const ranges = changes.get("");
+    const mayBeKey = isKnown && changes.size === 1 && ranges?.length === 1 && this.#strays.size === 0;
+    const typed = mayBeKey && this.#keys.follow(this.flow(""), ranges[0]![0], ranges[0]![1]);
+    if (typed) {
+      this.#flows.set("", typed);
+      this.#revision = revision;
+      return (this.#root = typed);
+    }
+
     // Most edits in a cell leave all tables, rows and spans as they are.
     let isReshaped = !isKnown;
     for (const [id, ranges] of changes) {

@@ -12,12 +12,20 @@ export interface Kind<T> {
 const lastFound = new WeakMap<object, readonly [index: number, start: number]>();
 
 /** The item in which an offset lies. */
-function find<T>({ size }: Kind<T>, items: readonly T[], offset: number): [index: number, start: number] {
+export function find<T>({ size }: Kind<T>, items: readonly T[], offset: number): [index: number, start: number] {
   let [index, start] = lastFound.get(items) ?? [0, 0];
   while (index > 0 && start > offset) start -= size(items[--index]!);
   while (index < items.length && start + size(items[index]!) <= offset) start += size(items[index++]!);
   if (index > 0) lastFound.set(items, [index, start]);
   return [index, start];
+}
+
+/** A copy of an array with another item at a place that {@link find} has given. */
+export function withItem<T>(items: readonly T[], place: readonly [index: number, start: number], item: T): T[] {
+  const copy = items.slice();
+  copy[place[0]] = item;
+  if (place[0] > 0) lastFound.set(copy, place);
+  return copy;
 }
 
 /** What lies in a range. */

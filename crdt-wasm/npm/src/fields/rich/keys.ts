@@ -1,0 +1,163 @@
+// The short path of the cache for a key: letters that came into one run of the main text, or left it. It takes only these letters
+// from Rust, and changes that run in place of building the line anew. All else is left to `Cache`.
+import type { Reader } from "../../base/bytes.js";
+import { readValue } from "../../base/values.js";
+import { RichQuestion } from "../../ffi/tables.js";
+import { type Attrs, equal } from "./blocks.js";
+import type { IndexedFlow } from "./cache.js";
+import { type Line, type Run, RUNS_KIND } from "./lines.js";
+import { type Ids, IDS_KIND } from "./spans.js";
+import type { Stored } from "./stored.js";
+import { find, spliced, withItem } from "./stretches.js";
+
+/** The one edit that lies between two moments. It either inserts or removes. */
+export interface Key {
+  readonly before: readonly Line[];
+  readonly after: readonly Line[];
+  /** The index of its line, and its offset in that. */
+  readonly line: number;
+  readonly at: number;
+  readonly removed: number;
+  /** One run, or none. */
+  readonly inserted: readonly Run[];
+}
+
+/** Characters that start a block, that editors hide or replace, or that have two ids. */
+const SPECIAL = /[\n\r\u2028\ufffc\ud800-\udfff]/;
+
+const { freeze } = Object;
+
+/**
+ * Keeps a string in two parts, split behind its last edit. An engine joins strings without a copy, but copies all of the result for
+ * its first slice. So keys in a row must not slice it.
+ */
+class Caret {
+  /** What the last edit has removed. */
+  removed = "";
+  #text = "";
+  #head = "";
+  #tail = "";
+
+  splice(text: string, at: number, count: number, inserted: string): string {
+    const end = at + count;
+    if (end !== this.#head.length || text !== this.#text) {
+      this.#head = text.slice(0, end);
+      this.#tail = text.slice(end);
+    }
+    this.removed = count > 0 ? this.#head.slice(at) : "";
+    this.#head = count > 0 ? this.#head.slice(0, at) : this.#head + inserted;
+    return (this.#text = this.#head + this.#tail);
+  }
+}
+
+export class Keys {
+  readonly #inRun = new Caret();
+  readonly #inLine = new Caret();
+
+  constructor(readonly stored: Stored) {}
+
+  /** Follows the one range that has changed in the main text. @returns the next moment, or nothing if that was no key. */
+  follow(flow: IndexedFlow, from: number, to: number): IndexedFlow | undefined {
+    // The attributes of the whole flow are reported at its start.
+    if (from === 0) return undefined;
+
+    // The answer has the form that `Stored.passage` reads.
+    const answer = this.stored.ask(RichQuestion.Passage, "", from, to);
+    const lineStart = answer.u32();
+    const at = answer.u32() - lineStart;
+    const length = answer.u32() - lineStart;
+    answer.skip(1);
+    const text = answer.blockText();
+    if (SPECIAL.test(text)) return undefined;
+
+    // Text without a line break lies in one block. Its count and its position come before its attributes.
+    answer.skip(8);
+    const attrs = readValue(answer);
+    const embeds = answer.u32();
+    const marks = embeds === 0 && readEvenMarks(answer, from, to);
+    if (!marks) return undefined;
+
+    const index = lineStart === 0 ? 0 : flow.starts.indexOf(readId(answer, 1));
+    const id = text ? readId(answer, text.length) : 0;
+    const next = answer.done ? undefined : readId(answer, 1);
+    const old = flow.lines[index];
+    if (!old || Number.isNaN(id) || next !== flow.starts[index + 1]) return undefined;
+
+    const removed = old.text.length + text.length - length;
+    const isKey = text ? removed === 0 : removed > 0;
+    if (!isKey || old.tables.length > 0 || !equal(attrs, old.attrs)) return undefined;
+    const line = this.#edited(old, at, removed, { text, marks }, id);
+    if (!line) return undefined;
+
+    const lines = withSlot(flow.lines, index, line);
+    const blocks = withSlot(flow.blocks, index, line.block);
+    const sizes = withSlot(flow.sizes, index, length + 1);
+    const key = { before: flow.lines, after: lines, line: index, at, removed, inserted: line.parts![2] };
+    return { ...flow, lines, blocks, sizes, key };
+  }
+
+  /** @returns nothing if a run would come or go. */
+  #edited(old: Line, at: number, removed: number, typed: Run, id: number): Line | undefined {
+    // Typed text goes on with the run before it, unless it has the marks of the next one.
+    let place = find(RUNS_KIND, old.runs, removed > 0 ? at : at - 1);
+    if (removed === 0 && !takes(old.runs[place[0]], typed)) place = find(RUNS_KIND, old.runs, at);
+    const [index, start] = place;
+    const run = old.runs[index];
+    if (!run || (removed === 0 && !takes(run, typed))) return undefined;
+    if (removed >= run.text.length || at + removed > start + run.text.length) return undefined;
+
+    const words = this.#inRun.splice(run.text, at - start, removed, typed.text);
+    if (SPECIAL.test(this.#inRun.removed)) return undefined;
+
+    const changed = freeze({ text: words, marks: run.marks });
+    const runs = withItem(old.runs, place, changed);
+    const content = withItem(old.block!.content, place, changed);
+    const middle = removed > 0 ? [] : [{ text: typed.text, marks: run.marks }];
+    return {
+      id: old.id,
+      attrs: old.attrs,
+      spans: spansAfter(old, at, removed, [id, typed.text.length]),
+      runs,
+      tables: old.tables,
+      text: runs.length === 1 ? words : this.#inLine.splice(old.text, at, removed, typed.text),
+      block: freeze({ attrs: old.block!.attrs, content: freeze(content) }),
+      parts: [old.runs, at, middle, old.runs, at + removed],
+    };
+  }
+}
+
+/** Reads the marks of a range. @returns nothing unless each covers all of it. */
+function readEvenMarks(answer: Reader, from: number, to: number): Attrs | undefined {
+  const marks: [string, unknown][] = [];
+  for (let left = answer.u32(); left > 0; left--) {
+    const start = answer.u32();
+    const end = answer.u32();
+    const isSpelledOut = answer.u32() === marks.length;
+    if (start > from || end < to || !isSpelledOut) return undefined;
+    marks.push([answer.blockText(), readValue(answer)]);
+  }
+  return Object.fromEntries(marks) as Attrs;
+}
+
+/** Reads the id of the first of some characters. @returns NaN unless their ids ascend by one. */
+function readId(answer: Reader, count: number): number {
+  const id = answer.float();
+  return answer.u32() === count ? id : NaN;
+}
+
+/** The ids of a line after a key. Those of letters that are typed in a row go on from the last. */
+function spansAfter({ spans }: Line, at: number, removed: number, typed: Ids): readonly Ids[] {
+  if (removed > 0) return spliced(IDS_KIND, spans, at, [], spans, at + removed);
+  const place = find(IDS_KIND, spans, at - 1);
+  const [index, start] = place;
+  const longer = start + spans[index]![1] === at && IDS_KIND.join(spans[index]!, typed);
+  return longer ? withItem(spans, place, longer) : spliced(IDS_KIND, spans, at, [typed], spans, at);
+}
+
+const takes = (run: Run | undefined, { marks }: Run) => run !== undefined && !run.embed && equal(run.marks, marks);
+
+function withSlot<T>(all: readonly T[], index: number, item: T): T[] {
+  const copy = all.slice();
+  copy[index] = item;
+  return copy;
+}
