@@ -63,11 +63,13 @@ impl Driver {
         &self,
         f: impl FnOnce(&mut AnyReplica, Now) -> Result<R, ParcelError>,
     ) -> Result<Result<R, NodeError>, ParcelError> {
-        self.input(
-            |machine, now| {
-                if self.was_closed() { Ok(Err(NodeError::Closed)) } else { f(&mut machine.replica, now).map(Ok) }
-            },
-        )
+        self.input(|machine, now| {
+            if self.was_closed() {
+                return Ok(Err(NodeError::Closed));
+            }
+            // A caller may hear of a failed store before the replica does.
+            if self.has_failed() { Err(ParcelError::StoreFailed) } else { f(&mut machine.replica, now).map(Ok) }
+        })
     }
 
     /// Puts questions to the replica. Their answers come to whoever expects them.
@@ -113,6 +115,19 @@ mod tests {
 
         let refused = node.edit(|set| set.insert("more")).wait();
         assert!(matches!(refused, Err(NodeError::Refused(EditError::Failed))), "{refused:?}");
+        assert!(node.read(|set| set.is_empty()));
+    }
+
+    #[test]
+    fn a_parcel_right_after_the_news_of_a_failed_store_is_refused_and_changes_nothing() {
+        let open = || Node::<OrSet<String>>::open(MemoryStorage::new(), Config::new(ScopeId::named("a"))).unwrap();
+        let sender = open();
+        sender.edit(|set| set.insert("more")).wait().unwrap();
+        let parcel = sender.export_all().unwrap().wait().unwrap();
+        let node = open();
+        node.core.durable.update(|durable| durable.failed = Some("no room".into()));
+
+        assert!(matches!(node.import(&parcel), Err(ParcelError::StoreFailed)));
         assert!(node.read(|set| set.is_empty()));
     }
 }
