@@ -482,6 +482,31 @@ mod tokio_driver {
         both_hear_each_other(&a, &b).await;
     }
 
+    #[cfg(feature = "websocket")]
+    #[tokio::test]
+    async fn an_invalid_handshake_gets_an_http_error() {
+        use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        let server = node();
+        let _listening = crdt_sync::drive::websocket::listen(&server, listener);
+        let answer = async |headers: &str| {
+            let mut socket = tokio::net::TcpStream::connect(address).await.unwrap();
+            let request = format!("GET / HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n{headers}\r\n\r\n");
+            socket.write_all(request.as_bytes()).await.unwrap();
+            let mut answer = String::new();
+            socket.read_to_string(&mut answer).await.unwrap();
+            answer
+        };
+
+        let other_version = answer("Sec-WebSocket-Version: 8\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==").await;
+        assert!(other_version.starts_with("HTTP/1.1 426"), "{other_version}");
+        assert!(other_version.contains("Sec-WebSocket-Version: 13"), "{other_version}");
+        let without_key = answer("Sec-WebSocket-Version: 13").await;
+        assert!(without_key.starts_with("HTTP/1.1 400"), "{without_key}");
+    }
+
     #[cfg(feature = "tls")]
     mod certificates {
         use super::*;

@@ -18,13 +18,15 @@ use std::sync::Arc;
 use futures_util::future::try_join;
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use tokio::net::TcpListener;
+use tokio::io::AsyncWriteExt as _;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
-use tokio_tungstenite::accept_hdr_async_with_config;
+use tokio_tungstenite::tungstenite::error::ProtocolError;
 use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
-use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, header};
-use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode, header};
+use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
+use tokio_tungstenite::{WebSocketStream, accept_hdr_async};
 
 pub(crate) use alive::{Alive, Ear, PACE};
 pub use endpoint::Endpoint;
@@ -51,6 +53,9 @@ pub(crate) const NAME: &str = "crdt-document";
 /// A server closes with this code when whoever came may not have what it asked for. Only another token changes that.
 pub(crate) const NOT_LET_IN: u16 = 4001;
 
+/// The body of the answer to an invalid handshake.
+pub(crate) const INVALID_HANDSHAKE: &str = "this is no valid handshake for a WebSocket of version 13\n";
+
 /// A page hears of a frame only when all of it is there, and gives up a link that is silent for long. So frames are
 /// short enough that the slowest line, with 1 KiB a second, brings one within that time.
 pub(crate) const FRAME_BYTES: usize = 32 << 10;
@@ -65,15 +70,35 @@ pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener) -> Service {
 }
 
 fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> Service {
-    Service::spawn(accept(listener, sockets_max(&core.limits), move |stream| {
+    Service::spawn(accept(listener, sockets_max(&core.limits), move |mut stream| {
         let core = Arc::clone(&core);
         async move {
             stream.set_nodelay(true)?;
-            let greeting = accept_hdr_async_with_config(Ear::new(stream), echo_protocol, Some(bounds(&core.limits)));
-            let socket = timeout(GREETING_WITHIN, greeting).await?.map_err(io_error)?;
+            timeout(GREETING_WITHIN, answer_handshake(&mut stream)).await??;
+            let bounds = Some(bounds(&core.limits));
+            let socket = WebSocketStream::from_raw_socket(Ear::new(stream), Role::Server, bounds).await;
             frames(&core, Box::new(Alive::new(socket, PACE, &Buffers::default())), false, false, None).await
         }
     }))
+}
+
+/// Accepts a handshake, or refuses it with an HTTP error. The library for WebSockets would only close the socket.
+///
+/// The library refuses bytes behind the request, so none are lost with the socket that it returns.
+async fn answer_handshake(stream: &mut TcpStream) -> io::Result<()> {
+    let Some(error) = accept_hdr_async(&mut *stream, echo_protocol).await.err() else { return Ok(()) };
+
+    let status = status_of_invalid_handshake(&error);
+    let length = INVALID_HANDSHAKE.len();
+    let headers = format!("Sec-WebSocket-Version: 13\r\nConnection: close\r\nContent-Length: {length}\r\n");
+    let _ = stream.write_all(format!("HTTP/1.1 {status}\r\n{headers}\r\n{INVALID_HANDSHAKE}").as_bytes()).await;
+    Err(io_error(error))
+}
+
+/// The status that RFC 6455 asks for.
+pub(crate) fn status_of_invalid_handshake(error: &Error) -> StatusCode {
+    let has_other_version = matches!(error, Error::Protocol(ProtocolError::MissingSecWebSocketVersionHeader));
+    if has_other_version { StatusCode::UPGRADE_REQUIRED } else { StatusCode::BAD_REQUEST }
 }
 
 /// A browser that has offered a subprotocol gives up unless the server names it.

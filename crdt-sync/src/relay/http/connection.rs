@@ -14,17 +14,17 @@ use futures_util::FutureExt as _;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
-use hyper::{Request, StatusCode, header};
+use hyper::{Request, header};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncWriteExt as _, copy, sink};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
-use tokio_tungstenite::tungstenite::error::{Error, ProtocolError};
 use tokio_tungstenite::tungstenite::handshake::server::create_response_with_body;
 
 use super::Api;
 use super::head::{HEAD_BYTES_MAX, Head, REFUSAL};
 use super::stream::{Impatient, Rewound, Socket};
+use crate::drive::net::websocket::{INVALID_HANDSHAKE, status_of_invalid_handshake};
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN};
 use crate::relay::auth::clients::ConnectionPermit;
 use crate::relay::base::close_reason::CloseReason;
@@ -120,10 +120,8 @@ impl Api {
 /// Returns the answer that RFC 6455 asks for if a handshake is invalid. The library for WebSockets would only close the socket.
 fn refusal_of_handshake(request: &Request<Incoming>) -> Option<Response> {
     let error = create_response_with_body(request, || ()).err()?;
-    let has_other_version = matches!(error, Error::Protocol(ProtocolError::MissingSecWebSocketVersionHeader));
-    let status = if has_other_version { StatusCode::UPGRADE_REQUIRED } else { StatusCode::BAD_REQUEST };
     let headers = [(header::SEC_WEBSOCKET_VERSION, "13"), (header::CONNECTION, "close")];
-    Some((status, headers, "this is no valid handshake for a WebSocket of version 13\n").into_response())
+    Some((status_of_invalid_handshake(&error), headers, INVALID_HANDSHAKE).into_response())
 }
 
 fn head_of(request: &Request<Incoming>) -> Vec<u8> {
