@@ -15,6 +15,8 @@ mod delta;
 mod editor;
 #[cfg(any(feature = "drive", feature = "sim"))]
 mod erased;
+#[cfg(feature = "relay")]
+pub(crate) mod footprint;
 mod state;
 
 use core::marker::PhantomData;

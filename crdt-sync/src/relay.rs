@@ -281,14 +281,15 @@ impl Relay {
     async fn tidy(&self) {
         let mut tick = interval(TIDY_EVERY);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut quota = self.settings.borrow().config.document_bytes_max;
+        let mut quota = None;
         loop {
             tick.tick().await;
             let RelayConfig {
                 document_idle_seconds: idle, documents_memory_bytes: bytes_max, document_bytes_max, ..
             } = self.settings.borrow().config;
-            if std::mem::replace(&mut quota, document_bytes_max) != quota {
-                self.documents.open.set_quota(quota).await;
+            let share = self.documents.budget.document_max() as u64;
+            if quota.replace((document_bytes_max, share)) != quota {
+                self.documents.open.set_quota(document_bytes_max, share).await;
             }
             let bytes = self.documents.open.close_idle(Duration::from_secs(idle), bytes_max).await;
             gauge!("crdt_relay_documents_memory_bytes").set(bytes as f64);

@@ -282,10 +282,18 @@ impl<S: Model> Repairs<S> {
         Some((self.open.get(&peer).filter(|exchange| exchange.id == repair)?.taken()?, self.staged.amount()))
     }
 
+    /// If this repair is open, the entries that wait for its end: its own, and the stage.
+    #[cfg(feature = "relay")]
+    pub(crate) fn arrived(&self, peer: PeerId, repair: RepairId) -> Option<Vec<&S::Delta>> {
+        let exchange = self.open.get(&peer).filter(|exchange| exchange.id == repair)?;
+        Some(exchange.arrived().into_iter().chain([self.staged.entries()]).collect())
+    }
+
     /// What this peer has sent is not wanted. The stage goes, unless another transfer needs it.
-    pub(crate) fn discard(&mut self, peer: PeerId, out: &mut Vec<RepairAction<S>>) {
+    /// A repair that `was_cut` has left its entries there, even if it was no transfer.
+    pub(crate) fn discard(&mut self, peer: PeerId, was_cut: bool, out: &mut Vec<RepairAction<S>>) {
         let has_staged = self.links.get_mut(&peer).is_some_and(|link| core::mem::take(&mut link.needs_stage));
-        if has_staged && !self.is_stage_needed() {
+        if (has_staged || was_cut) && !self.is_stage_needed() {
             self.clear_stage(out);
         }
     }

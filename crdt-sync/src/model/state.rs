@@ -9,6 +9,8 @@ use crdt_core::{
 };
 
 use super::delta::fits;
+#[cfg(feature = "relay")]
+use super::footprint::Footprint;
 use super::{Constructors, Holds, Model, data_type};
 
 /// Names the model of a state, as [`DeltaOf`](super::DeltaOf) does for a delta.
@@ -33,6 +35,9 @@ pub trait StateOps<M: Model>: Any {
     #[cfg(feature = "feed")]
     fn dots_digest(&self) -> u64;
     fn content_digest(&self) -> u128;
+    /// Calls [`Footprint::of`].
+    #[cfg(feature = "relay")]
+    fn footprint(&self) -> Footprint;
     fn encode(&self) -> Vec<u8>;
     fn untyped(&self) -> Option<&Document>;
     fn restrict(&self, dots: &DotSet) -> M::Delta;
@@ -112,6 +117,11 @@ impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
     #[cfg(feature = "feed")]
     fn dots_digest(&self) -> u64 {
         self.dots_digest()
+    }
+
+    #[cfg(feature = "relay")]
+    fn footprint(&self) -> Footprint {
+        Footprint::of(self)
     }
 
     fn content_digest(&self) -> u128 {

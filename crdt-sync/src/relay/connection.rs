@@ -44,6 +44,7 @@ use crate::relay::cluster::Cluster;
 use crate::relay::cluster::owner::{self, Way};
 use crate::relay::config::RelayLimits;
 use crate::relay::documents::Documents;
+use crate::relay::documents::open::memory::Trusted;
 use crate::relay::documents::open::{Guest, Who};
 use crate::relay::documents::rooms::Place;
 use crate::relay::storage::store_failed;
@@ -396,7 +397,12 @@ impl Connections {
         });
         let backlog = (!connection.pass.is_relay).then(|| Backlog::new(&self.documents.budget));
         let throttle = ClientThrottle { connection, share: &permit.share, guest, settings: &self.settings, backlog };
-        let intake = match Intake::new(&throttle, guest, access == Access::Serve, &self.documents.budget).await {
+        let trusted = match access {
+            Access::Serve => Some(Trusted::Server),
+            Access::Write if trusts_writers => Some(Trusted::Writer),
+            Access::Write | Access::Read => None,
+        };
+        let intake = match Intake::new(&throttle, guest, trusted, &self.documents.budget).await {
             Ok(intake) => intake,
             Err(shortage) => return Some(shortage.into()),
         };

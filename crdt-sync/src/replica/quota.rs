@@ -1,6 +1,9 @@
 //! The quota: how large writers may make the data, and which of them wait for room. `flow/ration.rs` applies it.
+//!
+//! A relay also gives it a document's share of the memory. The result of an edit then has to fit in both measures.
 
 mod gauge;
+mod limit;
 
 pub(super) use gauge::size_of;
 
@@ -8,28 +11,26 @@ use core::time::Duration;
 
 use crdt_core::Moves;
 
-use self::gauge::{Gauge, Growth, adds_only_tombstones, bound_of_entries, size_of_entries};
-use crate::model::{DeltaOps as _, Model, StateOps as _};
+use self::gauge::Measure;
+use self::limit::Limit;
+use crate::model::{DeltaOps as _, Model};
 use crate::repair::Amount;
 use crate::terms::few::Few;
 use crate::terms::{Now, OverQuota, PeerId, Steady};
+#[cfg(feature = "relay")]
+use crate::wire::RepairId;
 
 /// After a refusal a writer rests this long, and a millisecond for each `REST_BYTES` that it has sent in vain.
 const REST: Duration = Duration::from_millis(200);
 const REST_BYTES: u64 = 8_000;
-/// New tombstones may exceed the quota by half, or by this if that is more.
-const SPARE_BYTES_MIN: u64 = 2 << 20;
-/// What they may add to data that is larger still. It is little, as each opening grants it anew.
-const SPARE_BYTES_ABOVE: u64 = 64 << 10;
-/// While the data takes less than this part of the quota, short edits are not encoded to find their size.
-const AMPLE_PART: u64 = 2;
 
 #[derive(Default)]
 pub(super) struct Quota {
-    bytes_max: Option<u64>,
-    gauge: Gauge,
-    /// The size of the data when an edit first did not fit.
-    full_at: Option<u64>,
+    encoded: Limit,
+    /// Only a relay has one.
+    memory: Option<Limit>,
+    #[cfg(feature = "relay")]
+    uploads: Few<PeerId, Upload>,
     holds: Few<PeerId, Hold>,
     /// What servers have said of the edits from here.
     refusals: Few<PeerId, OverQuota>,
@@ -39,10 +40,43 @@ pub(super) struct Quota {
 #[derive(Clone, Copy)]
 pub(super) struct Excess {
     pub(super) over: OverQuota,
+    /// They were refused before all had arrived.
+    pub(super) is_early: bool,
+    measure: Measure,
     /// The size of their entries.
-    pub(super) sent: u64,
+    sent: u64,
     /// They would fit if the data were smaller than this.
-    pub(super) fits_below: u64,
+    fits_below: u64,
+}
+
+impl Excess {
+    /// An upload is too large by itself, so no room in the data would help.
+    pub(super) fn of_upload(over: OverQuota) -> Self {
+        Self { over, is_early: true, measure: Measure::Encoded, sent: over.bytes, fits_below: 0 }
+    }
+}
+
+/// The memory of the entries that wait for the end of a writer's repair.
+#[cfg(feature = "relay")]
+struct Upload {
+    repair: RepairId,
+    /// Those that earlier repairs have left.
+    earlier: u64,
+    /// An upper bound for all of them.
+    all: u64,
+}
+
+/// Why an upload cannot go on.
+pub(super) enum Overflow {
+    /// It is larger than any data that may result.
+    Upload(OverQuota),
+    /// It may fit without the entries that other repairs have staged.
+    Stage,
+}
+
+/// An upload may exceed a limit by a quarter, as each frame repeats some keys.
+pub(super) fn upload_bytes_max(ceiling: u64) -> u64 {
+    ceiling.saturating_add(ceiling / 4)
 }
 
 /// A writer whose edits did not fit.
@@ -57,86 +91,121 @@ struct Hold {
 
 impl Quota {
     pub(super) fn set(&mut self, bytes_max: u64) {
-        if self.bytes_max.replace(bytes_max) != Some(bytes_max) {
-            self.full_at = None;
-            self.holds.values_mut().for_each(|hold| hold.has_news = true);
+        if self.encoded.set(bytes_max) {
+            self.retry_all();
         }
     }
 
-    /// A page is nobody's server, so its build leaves the checks out.
+    #[cfg(feature = "relay")]
+    pub(super) fn limit_memory(&mut self, bytes_max: u64, seed: u64) {
+        self.memory.insert(Limit::new(Measure::Memory { seed })).set(bytes_max);
+    }
+
+    /// Changes the limit on memory, if there is one.
+    #[cfg(feature = "relay")]
+    pub(super) fn set_memory(&mut self, bytes_max: u64) {
+        if self.memory.as_mut().is_some_and(|limit| limit.set(bytes_max)) {
+            self.retry_all();
+        }
+    }
+
+    fn retry_all(&mut self) {
+        self.holds.values_mut().for_each(|hold| hold.has_news = true);
+    }
+
+    fn limits(&mut self) -> impl Iterator<Item = &mut Limit> {
+        core::iter::once(&mut self.encoded).chain(&mut self.memory)
+    }
+
     pub(super) fn bytes_max(&self) -> Option<u64> {
-        self.bytes_max.filter(|_| cfg!(not(crdt_small)))
+        self.encoded.bytes_max()
     }
 
     pub(super) fn measure<S: Model>(&mut self, state: &S::State) -> u64 {
-        self.gauge.measure::<S>(state)
+        self.encoded.gauge.measure::<S>(state)
     }
 
-    /// The largest size that edits can leave behind: the quota, unless the data is larger already.
+    /// The largest encoded size that edits can leave behind.
     pub(super) fn ceiling<S: Model>(&mut self, state: &S::State) -> u64 {
-        self.bytes_max().map_or(u64::MAX, |bytes_max| self.gauge.read::<S>(state, bytes_max).max(bytes_max))
+        self.encoded.ceiling::<S>(state)
     }
 
     /// Call this before the merge.
     pub(super) fn note_merge<S: Model>(&mut self, state: &S::State, delta: &S::Delta, moves: &Moves) {
-        if let Some(added) = self.bound_if_ample::<S>(state, delta) {
-            self.gauge.note_bound(added, moves);
-        } else if self.gauge.is_on() {
-            self.gauge.note(Growth::of::<S>(state, delta, moves));
-        }
-    }
-
-    /// An upper bound for the size of a short edit, if there is ample room for that.
-    fn bound_if_ample<S: Model>(&mut self, state: &S::State, delta: &S::Delta) -> Option<u64> {
-        let mark = self.bytes_max()? / AMPLE_PART;
-        let bound = bound_of_entries::<S>(delta)?;
-        self.gauge.is_below::<S>(state, mark.saturating_sub(bound)).then_some(bound)
+        self.limits().for_each(|limit| limit.note_merge::<S>(state, delta, moves));
     }
 
     pub(super) fn is_on(&self) -> bool {
-        self.gauge.is_on()
+        self.encoded.gauge.is_on() || self.memory.as_ref().is_some_and(|limit| limit.gauge.is_on())
     }
 
     #[inline]
     pub(super) fn note_own<S: Model>(&mut self, delta: &S::Delta) {
-        if self.gauge.is_on() {
-            self.gauge.note_own::<S>(delta);
-        }
+        self.limits().filter(|limit| limit.gauge.is_on()).for_each(|limit| limit.gauge.note_own::<S>(delta));
     }
 
     pub(super) fn check<S: Model>(&mut self, state: &S::State, delta: &S::Delta) -> Result<(), Excess> {
-        let Some(bytes_max) = self.bytes_max().filter(|_| delta.entry_count() > 0) else { return Ok(()) };
-        if self.bound_if_ample::<S>(state, delta).is_some() {
+        if self.bytes_max().is_none() || delta.entry_count() == 0 {
             return Ok(());
         }
-        let moves = state.moves_of(delta);
-        let growth = Growth::of::<S>(state, delta, &moves);
-        let Some(more @ 1..) = growth.added.checked_sub(growth.removed) else { return Ok(()) };
-        let fits_below = bytes_max.saturating_sub(more);
-        let bytes = self.gauge.read::<S>(state, fits_below) + more;
-        if bytes <= bytes_max {
+        self.limits().try_for_each(|limit| limit.check::<S>(state, delta))
+    }
+
+    /// Bounds the memory of an upload, whose next `entries` are about to join those that have `arrived`.
+    #[cfg(feature = "relay")]
+    pub(super) fn check_upload<S: Model>(
+        &mut self,
+        state: &S::State,
+        (link, repair): (PeerId, RepairId),
+        arrived: &[&S::Delta],
+        entries: &S::Delta,
+    ) -> Result<(), Overflow> {
+        let Some(limit) = &mut self.memory else { return Ok(()) };
+        let Some(bytes_max) = limit.bytes_max() else { return Ok(()) };
+        let measure = limit.gauge.measure;
+        let measure_arrived = || arrived.iter().map(|delta| measure.of_entries::<S>(delta)).sum::<u64>();
+
+        self.uploads.retain(|other, upload| *other != link || upload.repair == repair);
+        let upload = self.uploads.get_or_insert_with(link, || {
+            let earlier = measure_arrived();
+            Upload { repair, earlier, all: earlier }
+        });
+        let added = measure.of_entries::<S>(entries);
+        upload.all += added;
+        if upload.all <= bytes_max {
             return Ok(());
         }
-        // Whoever deletes a refused entry may leave a tombstone, which replaces nothing here.
-        let full = *self.full_at.get_or_insert(bytes - more);
-        let is_spared = bytes - bytes_max <= SPARE_BYTES_MIN.max(bytes_max / 2) || bytes <= full + SPARE_BYTES_ABOVE;
-        if (is_spared || growth.is_exchange(&moves)) && adds_only_tombstones::<S>(delta, &moves) {
-            return Ok(());
+
+        // Frames repeat the containers of their entries, so their sum alone refuses nothing.
+        let ceiling = limit.ceiling::<S>(state);
+        if upload.all > upload_bytes_max(ceiling) {
+            upload.all = measure_arrived() + added;
         }
-        Err(Excess { over: OverQuota { bytes, bytes_max }, sent: growth.added, fits_below })
+        if upload.all <= upload_bytes_max(ceiling) {
+            Ok(())
+        } else if upload.all.saturating_sub(upload.earlier) > ceiling {
+            Err(Overflow::Upload(OverQuota { bytes: upload.all, bytes_max }))
+        } else {
+            Err(Overflow::Stage)
+        }
     }
 
     /// Whether a record may wait for its causes. It is then merged without a check, so there must be plenty of room.
     pub(super) fn may_park<S: Model>(&mut self, state: &S::State, delta: &S::Delta, parked_bytes: usize) -> bool {
-        let parked = size_of(Amount { bytes: parked_bytes, entries: parked_bytes }) + size_of_entries::<S>(delta);
-        let mark = (self.bytes_max().unwrap_or(u64::MAX) / 2).saturating_sub(parked);
-        self.gauge.read::<S>(state, mark) < mark
+        let parked = size_of(Amount { bytes: parked_bytes, entries: parked_bytes });
+        self.limits().all(|limit| limit.has_ample_room::<S>(state, delta, parked))
     }
 
     /// A record was dropped. It may fit in a repair, together with the writer's later edits.
     pub(super) fn hold(&mut self, link: PeerId, may_delete: bool) {
         let first = || Hold { excess: None, rests_until: None, has_news: true, is_trying: false };
         self.holds.get_or_insert_with(link, first).has_news |= may_delete;
+    }
+
+    /// A repair was ended through no fault of the writer, who gets another attempt after a rest.
+    pub(super) fn postpone(&mut self, link: PeerId, now: Now) {
+        let rests_until = Some(now.steady + REST);
+        self.holds.insert(link, Hold { excess: None, rests_until, has_news: true, is_trying: false });
     }
 
     /// A repair did not fit.
@@ -173,7 +242,10 @@ impl Quota {
                 continue;
             }
             let mark = hold.excess.map_or(0, |excess| excess.fits_below);
-            if hold.has_news || self.gauge.read::<S>(state, mark) < mark {
+            let has_refused =
+                |limit: &&mut Limit| hold.excess.is_some_and(|excess| excess.measure == limit.gauge.measure);
+            let limit = self.memory.as_mut().filter(has_refused).unwrap_or(&mut self.encoded);
+            if hold.has_news || limit.gauge.read::<S>(state, mark) < mark {
                 (hold.has_news, hold.is_trying) = (false, true);
                 links.push(*link);
             }
@@ -200,5 +272,7 @@ impl Quota {
     pub(super) fn forget(&mut self, link: PeerId) {
         self.holds.remove(&link);
         self.refusals.remove(&link);
+        #[cfg(feature = "relay")]
+        self.uploads.remove(&link);
     }
 }

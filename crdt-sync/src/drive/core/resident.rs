@@ -91,10 +91,13 @@ impl Resident {
         }
     }
 
-    pub(super) fn set_quota(&mut self, bytes_max: u64) {
+    pub(super) fn set_quota(&mut self, bytes_max: u64, memory_max: u64) {
         match self {
-            Self::Asleep(sleeping) => sleeping.set_quota(bytes_max),
-            awake => AnyReplica::set_quota(awake, bytes_max),
+            Self::Asleep(sleeping) => sleeping.set_quota(bytes_max, memory_max),
+            awake => {
+                AnyReplica::set_quota(awake, bytes_max);
+                awake.set_memory_quota(memory_max);
+            }
         }
     }
 

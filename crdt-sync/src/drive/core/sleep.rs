@@ -126,8 +126,8 @@ impl Driver {
         self.post(|core| core.input_as_it_is(|_, _| ()));
     }
 
-    pub(crate) fn set_quota(&self, bytes_max: u64) {
-        self.input_as_it_is(|machine, _| machine.replica.set_quota(bytes_max));
+    pub(crate) fn set_quota(&self, bytes_max: u64, memory_max: u64) {
+        self.input_as_it_is(|machine, _| machine.replica.set_quota(bytes_max, memory_max));
     }
 
     /// Keeps the turn of a frame for as long as frames wait for the data. So only few are answered when the replica wakes.

@@ -33,7 +33,8 @@ const HEADROOM_COPIES: usize = 3;
 const FOR_WORK: usize = 4;
 /// Connections leave half as much, so that clients still reach the open documents of a full relay. A frame counts at most so much.
 const FOR_FRAMES: usize = 8;
-/// A document stops growing at one of so many parts of the account. Up to there it can be loaded, compacted and read as JSON.
+/// The quota stops a document at one of so many parts of the account. Up to there it can be loaded, compacted and read as JSON,
+/// even with the spare capacity that the quota does not count.
 const FOR_ONE_DOCUMENT: usize = 10;
 
 #[derive(Clone)]
@@ -203,6 +204,17 @@ impl Budget {
     pub(crate) fn check(&self, size: usize, work: usize) -> Result<(), Shortage> {
         let (max, kept) = (self.max(), size.saturating_mul(1 + HEADROOM_COPIES));
         if kept.saturating_add(work.max(max / FOR_WORK)) <= max { Ok(()) } else { Err(Shortage::Limit) }
+    }
+
+    /// The bytes to reserve for a read of a document of this size. A large read uses the document's headroom for the rest: it is
+    /// small values that take much to read, and those take little to compact.
+    pub(crate) fn for_read(&self, size: usize, work: usize) -> Result<usize, Shortage> {
+        let max = self.max();
+        if size.saturating_add(work) > max {
+            return Err(Shortage::Limit);
+        }
+        let free = (max - max / FOR_FRAMES).saturating_sub(size * (1 + HEADROOM_COPIES));
+        Ok(work.min(free))
     }
 
     /// Waits until somebody lacks memory that documents hold. Returns the target for [`excess`](Self::excess).

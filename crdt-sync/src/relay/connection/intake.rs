@@ -1,6 +1,7 @@
 //! Counts a link in the account, and the data that it brings in that of its document.
 //!
-//! A link whose data finds no room is closed with the reason. Nothing of that data was acknowledged, so the sender keeps it.
+//! A link whose data finds no room in the account is closed with the reason. Nothing of that data was acknowledged, so the sender
+//! keeps it. Whether a writer's data fits its document is for the quota to judge, which keeps the link.
 //!
 //! Waking a document takes memory, and making room takes documents that may sleep. So a frame holds no memory while it waits for its
 //! document, and does not keep that awake while it waits for memory. A frame with much data is taken in once it has both. Any other
@@ -19,8 +20,8 @@ use crate::relay::base::budget::{Budget, Holding, Shortage};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::charge::Growth;
 use crate::relay::documents::open::Guest;
-use crate::relay::documents::open::memory::Input;
-use crate::wire::frame::{ENTRIES, may_bring_data, plain_len};
+use crate::relay::documents::open::memory::Trusted;
+use crate::wire::frame::{may_bring_data, plain_len};
 
 /// About what an idle link takes, with its socket.
 pub(super) const LINK_BYTES: usize = 28 << 10;
@@ -38,7 +39,7 @@ type DataPermit = (Growth, Option<Holding>, Awake);
 pub(super) struct Intake<'i, T> {
     inner: &'i T,
     guest: &'i Guest,
-    is_server: bool,
+    trusted: Option<Trusted>,
     uncounted: AtomicUsize,
     refusal: Watch<Option<CloseReason>>,
     _link: Holding,
@@ -48,11 +49,11 @@ impl<'i, T> Intake<'i, T> {
     pub(super) async fn new(
         inner: &'i T,
         guest: &'i Guest,
-        is_server: bool,
+        trusted: Option<Trusted>,
         budget: &Budget,
     ) -> Result<Self, Shortage> {
         let link = Box::pin(budget.hold_for_connection(LINK_BYTES)).await?;
-        Ok(Self { inner, guest, is_server, uncounted: AtomicUsize::new(0), refusal: Watch::default(), _link: link })
+        Ok(Self { inner, guest, trusted, uncounted: AtomicUsize::new(0), refusal: Watch::default(), _link: link })
     }
 
     /// Resolves when a frame has found no room.
@@ -69,12 +70,13 @@ impl<'i, T> Intake<'i, T> {
 
     /// Never resolves after a refusal.
     async fn room(&self, frame: &[u8]) -> Option<Holding> {
-        let input = match frame {
-            _ if self.is_server => Input::FromServer,
-            [_, ENTRIES, ..] => Input::Upload,
-            _ => Input::Edit,
+        let room = async {
+            if let Some(sender) = self.trusted {
+                self.guest.check_growth(sender).await?;
+            }
+            self.guest.room_to_grow(BUFFER_BYTES_MAX.min(frame.len() * FRAMES_BUFFERED)).await
         };
-        match self.guest.room_to_grow(input, BUFFER_BYTES_MAX.min(frame.len() * FRAMES_BUFFERED)).await {
+        match room.await {
             Ok(buffer) => buffer,
             Err(shortage) => {
                 self.refusal.update(|refusal| *refusal = Some(shortage.into()));

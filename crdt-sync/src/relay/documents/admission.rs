@@ -98,7 +98,7 @@ impl Admission {
         size = size.or((most <= self.budget.max() / UNSURVEYED_PART).then_some(most));
         let shortage = match self.reserve(document, stored, &mut size, since).await? {
             Ok((rows, state)) => {
-                self.forget(document);
+                self.forget_refusal(document);
                 return Ok(Some(Loading { _rows: rows, _state: state, _turn: turn }));
             }
             Err(shortage) => shortage,
@@ -162,12 +162,33 @@ impl Admission {
         self.refused.read(|all| Some(all.get(&document)?.shortage.into()))
     }
 
-    pub(super) fn forget(&self, document: ScopeId) {
+    pub(super) fn forget_refusal(&self, document: ScopeId) {
         self.refused.update(|all| all.remove(&document));
+    }
+
+    /// Ends all warnings about a document that was deleted.
+    pub(super) fn forget(&self, document: ScopeId) {
+        self.forget_refusal(document);
         self.at_limit.update(|all| all.retain(|(id, _), _| *id != document));
     }
 
-    /// Raises a warning about an open document. It ends after a while, or when the document is deleted or loaded again.
+    /// Counts an edit that a document has refused at a limit of so many bytes, and raises a warning.
+    pub(crate) fn report_full(&self, document: ScopeId, bytes_max: u64) {
+        metrics::counter!("crdt_relay_growth_refused").increment(1);
+        let text = if self.is_share(bytes_max) {
+            "the document is full, as it is too large for the relay's memory: raise `memory_bytes`"
+        } else {
+            "the document is full, as it has reached its quota: raise `document_bytes_max`"
+        };
+        self.warn(document, text);
+    }
+
+    /// Whether a limit is a document's share of the memory, and not `document_bytes_max`.
+    pub(crate) fn is_share(&self, bytes_max: u64) -> bool {
+        bytes_max == self.budget.document_max() as u64
+    }
+
+    /// Raises a warning about an open document. It ends after a while, or when the document is deleted.
     pub(super) fn warn(&self, document: ScopeId, text: &'static str) {
         self.at_limit.update(|all| {
             if all.len() >= REFUSALS_MAX {

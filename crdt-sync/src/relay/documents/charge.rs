@@ -5,11 +5,14 @@
 
 use std::sync::{Arc, OnceLock};
 
+use super::admission::Admission;
 use crate::drive::core::watch::Watch;
+use crate::model::footprint::VALUE_BYTES;
 use crate::relay::base::budget::{Budget, Holding, Reservation};
 use crate::repair::Amount;
+use crate::terms::ScopeId;
 
-/// The end of an upload holds it as entries, as rows, and on its way to the store.
+/// The end of an upload holds its weight as entries, as rows, and on its way to the store.
 const UPLOAD_COPIES: usize = 3;
 /// Small entries take so many times their weight in memory. Large values take little more than their weight.
 const BYTES_PER_WEIGHT: usize = 5;
@@ -24,6 +27,7 @@ pub(crate) struct Charge(Arc<Shared>);
 #[derive(Default)]
 struct Shared {
     budget: OnceLock<Budget>,
+    admission: OnceLock<(Arc<Admission>, ScopeId)>,
     state: Watch<(Sizes, Option<Holding>)>,
 }
 
@@ -32,6 +36,8 @@ pub(super) struct Sizes {
     /// The document, and the unfinished uploads to it, at the last weighing.
     pub(super) weighed: usize,
     pub(super) staged: usize,
+    /// The most that those uploads take when they end.
+    pub(super) staged_peak: usize,
     /// The most that inputs have added since.
     pub(super) grown: usize,
     /// What the document takes in place of `weighed`, while it sleeps.
@@ -51,6 +57,17 @@ impl Charge {
         self.change(|_| ());
     }
 
+    pub(super) fn report_to(&self, admission: &Arc<Admission>, document: ScopeId) {
+        self.0.admission.get_or_init(|| (Arc::clone(admission), document));
+    }
+
+    /// Tells the operator that the document has refused an edit at a limit of so many bytes.
+    pub(crate) fn report_full(&self, bytes_max: u64) {
+        if let Some((admission, document)) = self.0.admission.get() {
+            admission.report_full(*document, bytes_max);
+        }
+    }
+
     pub(crate) fn budget(&self) -> Option<&Budget> {
         self.0.budget.get()
     }
@@ -68,16 +85,19 @@ impl Charge {
     /// Takes the result of a weighing.
     pub(crate) fn settle(&self, weighed: usize, Amount { bytes, entries }: Amount) {
         let beyond_letters = bytes.saturating_sub(entries * LETTER_BYTES);
-        let staged = bytes + (beyond_letters * (BYTES_PER_WEIGHT - 1)).min(entries * ENTRY_BYTES_MAX);
-        self.change(|sizes| *sizes = Sizes { weighed, staged, grown: 0, asleep: None });
+        let containers = |entry_bytes: usize| (beyond_letters * (BYTES_PER_WEIGHT - 1)).min(entries * entry_bytes);
+        let staged = bytes + containers(VALUE_BYTES);
+        let staged_peak = bytes * UPLOAD_COPIES + containers(ENTRY_BYTES_MAX);
+        self.change(|sizes| *sizes = Sizes { weighed, staged, staged_peak, grown: 0, asleep: None });
     }
 
     pub(super) fn set_asleep(&self, bytes: Option<usize>) {
         self.change(|sizes| sizes.asleep = bytes);
     }
 
-    /// Announces an input that adds at most so many bytes.
+    /// Announces an input that adds at most so many bytes. The quota leaves it no more than about the document's share.
     pub(crate) fn growth(&self, bytes: usize) -> Growth {
+        let bytes = self.budget().map_or(bytes, |budget| bytes.min(budget.document_max()));
         Growth { charge: self.clone(), bytes, _memory: None }
     }
 
@@ -90,9 +110,13 @@ impl Charge {
         self.0.state.update(|(sizes, holding)| {
             f(sizes);
             if let Some(budget) = self.budget() {
-                let Sizes { weighed, staged, grown, asleep } = *sizes;
-                let bytes = asleep.unwrap_or(weighed) + staged * UPLOAD_COPIES + grown;
-                let size = if asleep.is_some() { 0 } else { weighed + staged };
+                let Sizes { weighed, staged, staged_peak, grown, asleep } = *sizes;
+                let bytes = asleep.unwrap_or(weighed) + staged_peak + grown;
+
+                // An upload may replace the data. Its copies are freed before the result is compacted, so they stand in for up
+                // to half of the headroom.
+                let larger = weighed.max(staged);
+                let size = if asleep.is_some() { 0 } else { larger - staged.min(larger / 2) };
                 holding.get_or_insert_with(|| budget.held(0)).set(bytes, size);
             }
         });

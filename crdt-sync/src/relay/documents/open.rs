@@ -20,8 +20,8 @@ use super::dirty::{Dirty, Marker};
 use super::presence::Presence;
 use super::rooms::Rooms;
 use super::statistics::Statistics;
-use super::versions::Versions;
 use super::versions::history::VersionHistory;
+use super::versions::{Versions, own_limits};
 use super::{Outbox, RelayNode, Replication};
 use crate::drive::core::Driver;
 use crate::drive::core::disk::Done;
@@ -150,7 +150,10 @@ impl Opened {
         room: OwnedSemaphorePermit,
         Table { replication, bytes, admission, sleep_after, .. }: &Table,
     ) -> Self {
-        admission.get().iter().for_each(|admission| statistics.charge.attach(&admission.budget));
+        if let Some(admission) = admission.get() {
+            statistics.charge.attach(&admission.budget);
+            statistics.charge.report_to(admission, document);
+        }
         Self {
             loader: Loader::attach(
                 document,
@@ -344,6 +347,8 @@ pub(super) fn opener(
             Ok(node)
         };
         let node = replication.start(document, Box::new(start))?;
+        let share = versions.budget.document_max() as u64;
+        node.core.with_replica(|replica, _| replica.limit_memory(share, own_limits().seed));
         node.core.observe(Presence::default())?;
         let history = VersionHistory::open(&versions, &repository, tenure, document, &node);
         Ok(Some((node, Some(history))))
@@ -392,11 +397,11 @@ impl OpenDocuments {
         }
     }
 
-    /// Tells all open documents their quota. This wakes none.
-    pub(crate) async fn set_quota(&self, bytes_max: u64) {
+    /// Tells all open documents their quota, and their share of the memory. This wakes none.
+    pub(crate) async fn set_quota(&self, bytes_max: u64, memory_max: u64) {
         for (_, place) in self.0.all() {
             if let Some(opened) = &*place.0.lock().await {
-                opened.node.core.driver().post(move |core| core.set_quota(bytes_max));
+                opened.node.core.driver().post(move |core| core.set_quota(bytes_max, memory_max));
             }
         }
     }
@@ -604,7 +609,7 @@ impl Table {
         }
         let Some(room) = self.room().await else {
             // An earlier lack of memory is not the reason for this refusal.
-            self.admission.get().iter().for_each(|admission| admission.forget(scope));
+            self.admission.get().iter().for_each(|admission| admission.forget_refusal(scope));
             return Ok(None);
         };
         let _loading = match self.admission.get() {

@@ -3,8 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crdt_core::codec::DEPTH_MAX;
-use crdt_core::{Causal, Document, DotStore as _};
+use crdt_core::{Causal, Document};
 
 use super::RelayNode;
 use super::charge::Charge;
@@ -12,7 +11,8 @@ use super::dirty::Marker;
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::Observer;
 use crate::drive::core::watch::Watch;
-use crate::terms::{NodeError, Steady};
+use crate::model::footprint::Footprint;
+use crate::terms::{Event, NodeError, Steady};
 
 /// About what a node without data takes.
 pub(super) const EMPTY_BYTES: usize = 32 << 10;
@@ -37,6 +37,8 @@ pub(crate) struct Known {
     pub(crate) stands: bool,
     /// An estimate of its memory while it is awake.
     pub(crate) bytes: usize,
+    /// The memory of its data as the quota counts it.
+    pub(crate) counted_bytes: usize,
     /// What it takes instead, while it sleeps.
     asleep_bytes: Option<usize>,
     /// The number of changes that the estimate covers, and when the next one may begin. `None` while one is being made.
@@ -112,22 +114,23 @@ impl Statistics {
     fn weigh(&self, replica: &AnyReplica, changes: u64) {
         let (start, stats) = (Instant::now(), replica.stats());
         let log = stats.log_bytes.min(replica.config().limits.log_memory_bytes_max);
-        let bytes = EMPTY_BYTES + state_bytes(replica.data::<Document>()) + log + stats.parked_bytes;
+        let footprint = Footprint::of(replica.data::<Document>());
+        let bytes = EMPTY_BYTES + footprint.allocated + log + stats.parked_bytes;
         let mut staged = replica.unmerged();
         staged.bytes += replica.unfinished_bytes();
         self.charge.settle(bytes, staged);
         let next = Instant::now() + PAUSE_MAX.min(start.elapsed() * PAUSE_FACTOR);
-        self.known.update(|known| (known.bytes, known.weighed) = (bytes, Some((changes, next))));
+        self.known.update(|known| {
+            known.bytes = bytes;
+            known.counted_bytes = EMPTY_BYTES + footprint.counted;
+            known.weighed = Some((changes, next));
+        });
     }
 }
 
 /// An estimate of its memory. This walks all of it.
 pub(super) fn state_bytes(state: &Causal<Document>) -> usize {
-    let mut bytes = state.heap_bytes();
-    // That leaves out what keys and values own, such as the letters of a string.
-    let data: &Document = state;
-    data.visit(&mut |dots, place| bytes += Document::weigh(&data.entry(dots.first(), &place), DEPTH_MAX).unwrap_or(0));
-    bytes
+    Footprint::of(state).allocated
 }
 
 struct Observing {
@@ -136,6 +139,12 @@ struct Observing {
 }
 
 impl Observer for Observing {
+    fn event(&mut self, event: &Event) {
+        if let Event::WriterOverQuota { over, .. } = event {
+            self.statistics.charge.report_full(over.bytes_max);
+        }
+    }
+
     fn settled(&mut self, replica: &AnyReplica) -> Option<Steady> {
         let has_woken = self.statistics.known.update(|known| {
             (known.is_empty, known.stands) = (replica.received().is_empty(), replica.stands());

@@ -27,14 +27,13 @@ use crate::relay::base::idempotency::{Hash, IdempotencyKey, IdempotencyKeys};
 use crate::relay::cluster::engine::LogNeed;
 use crate::relay::cluster::owner::{self, Way};
 use crate::relay::documents::existence::exists;
-use crate::relay::documents::open::memory::Input;
 use crate::relay::documents::open::{Guest, Who};
 use crate::relay::documents::versions::State;
-use crate::terms::{Ack, Level, NodeError, ScopeId, Token};
+use crate::terms::{Ack, Level, NodeError, OverQuota, ScopeId, Token};
 
 /// Applying a patch copies its strings so often at most.
 const BYTES_PER_BODY_BYTE: usize = 32;
-/// A document as JSON takes so many times its own memory while it is written.
+/// A document as JSON takes so many times its counted memory while it is written.
 const BYTES_PER_READ_BYTE: usize = 6;
 
 /// How long a deletion or a fork waits for the log of an engine. They have no `within_ms`.
@@ -59,8 +58,20 @@ impl Api {
             if !self.documents.open.has(id) {
                 self.documents.rooms.forget(id);
             }
+            if let Some(over) = problem.over_quota() {
+                return self.refuse_growth(id, over);
+            }
             if problem.is_no_voters() { self.no_voters() } else { problem }
         })
+    }
+
+    /// Tells the operator of a full document, and the caller which setting limits it.
+    fn refuse_growth(&self, id: ScopeId, over: OverQuota) -> Reply {
+        let admission = &self.documents.admission;
+        admission.report_full(id, over.bytes_max);
+
+        let limit = CloseReason::MEMORY_LIMIT;
+        if admission.is_share(over.bytes_max) { Reply::problem(413, limit.why, limit) } else { over.into() }
     }
 
     /// Commits that have stopped are the relay's fault. Asking a relay that was set up without voters is the caller's.
@@ -97,9 +108,9 @@ impl Api {
                 let _place = place?;
                 let schema = schema.as_deref().map(schema::parse).transpose()?;
                 let guest = self.guest_of_existing(id, &token, LogNeed::Nothing, within).await?;
-                let (budget, bytes) =
-                    (self.documents.budget.clone(), guest.memory_bytes().saturating_mul(BYTES_PER_READ_BYTE));
-                budget.check(guest.memory_bytes(), bytes)?;
+                let budget = self.documents.budget.clone();
+                let work = guest.counted_bytes().saturating_mul(BYTES_PER_READ_BYTE);
+                let bytes = budget.for_read(guest.memory_bytes(), work)?;
                 // It waits for room now, but takes none before it has its level: that may take a minute.
                 drop(budget.reserve_capped(bytes).await?);
                 let reserve = move || budget.try_reserve(bytes);
@@ -112,7 +123,7 @@ impl Api {
                 let guest = self.guest(id, need, within).await?;
                 let is_commit = level.asks_quorum() && is_conditional;
                 if !patch.only_removes() {
-                    guest.room_to_grow(Input::Edit, 0).await.map_err(cannot_grow)?;
+                    guest.room_to_grow(0).await?;
                 }
                 let memory = guest.charge().growth_within(memory);
                 let write = Write { condition, ..self.write(id, key, &body, majority, within)? };
@@ -396,11 +407,6 @@ pub(super) fn unread<R>(error: ReadError<R>) -> Reply {
         ReadError::Node(error) => error.into(),
         missed => not_yet(missed),
     }
-}
-
-fn cannot_grow(shortage: Shortage) -> Reply {
-    let limit = CloseReason::MEMORY_LIMIT;
-    if shortage == Shortage::Limit { Reply::problem(413, limit.why, limit) } else { shortage.into() }
 }
 
 pub(super) fn not_found() -> Reply {

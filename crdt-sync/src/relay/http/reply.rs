@@ -26,10 +26,14 @@ pub(crate) struct Reply {
     /// That of the body, until it is sent.
     #[serde(skip)]
     memory: Option<Reservation>,
+    /// The cause, if the quota has refused a write.
+    #[serde(skip)]
+    over_quota: Option<Box<OverQuota>>,
 }
 
 impl Reply {
-    pub(super) const DONE: Self = Self { status: 204, body: String::new(), is_bytes: false, tag: None, memory: None };
+    pub(super) const DONE: Self =
+        Self { status: 204, body: String::new(), is_bytes: false, tag: None, memory: None, over_quota: None };
 
     pub(super) fn ok(body: &Json) -> Self {
         Self::json(body.to_string())
@@ -53,6 +57,10 @@ impl Reply {
 
     pub(super) fn tag(&self) -> Option<&str> {
         self.tag.as_deref()
+    }
+
+    pub(super) fn over_quota(&self) -> Option<OverQuota> {
+        self.over_quota.as_deref().copied()
     }
 
     pub(super) fn is_ok(&self) -> bool {
@@ -175,7 +183,7 @@ impl From<Shortage> for Reply {
 
 impl From<OverQuota> for Reply {
     fn from(over: OverQuota) -> Self {
-        Self::problem(413, "quota", over)
+        Self { over_quota: Some(Box::new(over)), ..Self::problem(413, "quota", over) }
     }
 }
 

@@ -56,22 +56,22 @@ impl Api {
         let history = guest.history.clone().ok_or(Trouble::Off)?;
         match wish {
             Wish::List => {
-                history.with_store(|store| Ok(Reply::ok(&json!({ "versions": listed(store, &store.read()?) })))).await
+                history.with_archive(|store| Ok(Reply::ok(&json!({ "versions": listed(store, &store.read()?) })))).await
             }
             Wish::Save { name } => history.with_store(move |store| save(store, name.as_deref())).await,
             Wish::View { id, schema } => history.with_store(move |store| show(store, id, schema.as_deref())).await,
             Wish::Encode { id } => {
-                history.with_store(move |store| Ok(Reply::bytes(&view(&store.read()?, id)?.encode()))).await
+                history.with_archive(move |store| Ok(Reply::bytes(&view(&store.read()?, id)?.encode()))).await
             }
             Wish::Diff { from, to } => {
                 history.with_memory(TO_COMPARE, move |store, _memory| diff(store, from, to)).await
             }
             Wish::Delete { id } => {
                 history
-                    .with_store(move |store| store.delete(id)?.then_some(Reply::DONE).ok_or_else(|| no_version(id)))
+                    .with_archive(move |store| store.delete(id)?.then_some(Reply::DONE).ok_or_else(|| no_version(id)))
                     .await
             }
-            Wish::DeleteAll => history.with_store(|store| Ok(store.delete_all().map(|()| Reply::DONE)?)).await,
+            Wish::DeleteAll => history.with_archive(|store| Ok(store.delete_all().map(|()| Reply::DONE)?)).await,
             Wish::Erase { path, force, schema } => {
                 let (shape, kept) =
                     (schema.as_ref().map_or(Ok(Shape::new(Type::Any)), schema::shape_of)?, Arc::new(OnceLock::new()));

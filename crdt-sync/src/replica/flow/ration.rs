@@ -10,7 +10,7 @@ use crate::model::{DeltaOps as _, Model};
 use crate::replica::Replica;
 use crate::replica::delivery::inbox::missing_cause;
 use crate::replica::links::peer::Rank;
-use crate::replica::quota::{Excess, size_of};
+use crate::replica::quota::{Excess, Overflow, size_of, upload_bytes_max};
 use crate::terms::{Event, Now, Open, OverQuota, PeerId};
 use crate::wire::{CancelReason, Fate, Message, Payload, Record, RepairId, SlotMessage, TransferMessage};
 
@@ -22,6 +22,18 @@ impl<S: Model> Replica<S> {
     /// servers are never refused. The size is estimated, within about 2 %.
     pub fn set_quota(&mut self, bytes_max: u64) {
         self.quota.set(bytes_max);
+    }
+
+    /// Has the quota also limit the memory that the data takes. `seed` is a random number.
+    #[cfg(feature = "relay")]
+    pub(crate) fn limit_memory(&mut self, bytes_max: u64, seed: u64) {
+        self.quota.limit_memory(bytes_max, seed);
+    }
+
+    /// Changes that limit.
+    #[cfg(feature = "relay")]
+    pub(crate) fn set_memory_quota(&mut self, bytes_max: u64) {
+        self.quota.set_memory(bytes_max);
     }
 
     /// The size of the data as a quota counts it: its encoded bytes, and 8 more for each entry. This encodes the whole state.
@@ -74,7 +86,7 @@ impl<S: Model> Replica<S> {
                 self.say_over_quota(from, over);
                 false
             }
-            (Message::Entries { repair, .. }, _) => self.ration_upload(from, *repair, bytes_max, now),
+            (Message::Entries { repair, entries, .. }, _) => self.ration_upload(from, *repair, entries, bytes_max, now),
             (Message::Slot(SlotMessage::Propose { call, value, .. }), _) => {
                 let Payload::Edit(delta) = &value.payload else { return true };
                 // If its slot is taken, it has to hear by which commit.
@@ -89,24 +101,42 @@ impl<S: Model> Replica<S> {
     }
 
     /// Bounds the stage. An upload may replace all the data, so only its own size can refuse it early.
-    fn ration_upload(&mut self, from: PeerId, repair: RepairId, bytes_max: u64, now: Now) -> bool {
-        let Some((came, staged)) = self.delivery.repairs.taken(from, repair) else { return true };
-        let (bytes, ceiling) = (size_of(came), self.quota.ceiling::<S>(&self.state));
-        // Each frame repeats some keys.
-        if bytes > ceiling.saturating_add(ceiling / 4) {
-            self.refuse_repair(
-                from,
-                repair,
-                Excess { over: OverQuota { bytes, bytes_max }, sent: bytes, fits_below: 0 },
-                now,
-            );
-        } else if size_of(staged) > ceiling.saturating_mul(3) {
-            self.end_repair(from, repair, now);
-            self.step_repair(None, now, |repairs, _, actions| repairs.clear_stage(actions));
-        } else {
-            return true;
+    fn ration_upload(&mut self, from: PeerId, repair: RepairId, entries: &S::Delta, bytes_max: u64, now: Now) -> bool {
+        match self.check_upload(from, repair, entries, bytes_max) {
+            Ok(()) => return true,
+            Err(Overflow::Upload(over)) => self.refuse_repair(from, repair, Excess::of_upload(over), now),
+            Err(Overflow::Stage) => {
+                self.quota.postpone(from, now);
+                self.end_repair(from, repair, now);
+                self.step_repair(None, now, |repairs, _, actions| repairs.clear_stage(actions));
+            }
         }
         false
+    }
+
+    #[cfg_attr(not(feature = "relay"), allow(unused_variables, reason = "only a relay limits the memory of entries"))]
+    fn check_upload(
+        &mut self,
+        from: PeerId,
+        repair: RepairId,
+        entries: &S::Delta,
+        bytes_max: u64,
+    ) -> Result<(), Overflow> {
+        if let Some((came, staged)) = self.delivery.repairs.taken(from, repair) {
+            let ceiling = self.quota.ceiling::<S>(&self.state);
+            if size_of(came) > upload_bytes_max(ceiling) {
+                return Err(Overflow::Upload(OverQuota { bytes: size_of(came), bytes_max }));
+            }
+            if size_of(staged) > ceiling.saturating_mul(3) {
+                return Err(Overflow::Stage);
+            }
+        }
+
+        #[cfg(feature = "relay")]
+        if let Some(arrived) = self.delivery.repairs.arrived(from, repair) {
+            self.quota.check_upload::<S>(&self.state, (from, repair), &arrived, entries)?;
+        }
+        Ok(())
     }
 
     /// Returns whether a pushed record may be taken in.
@@ -143,7 +173,7 @@ impl<S: Model> Replica<S> {
     fn refuse_repair(&mut self, peer: PeerId, repair: RepairId, excess: Excess, now: Now) {
         self.quota.refuse(peer, excess, now);
         self.end_repair(peer, repair, now);
-        self.step_repair(Some(peer), now, |repairs, _, actions| repairs.discard(peer, actions));
+        self.step_repair(Some(peer), now, |repairs, _, actions| repairs.discard(peer, excess.is_early, actions));
         self.say_over_quota(peer, excess.over);
     }
 

@@ -1,4 +1,4 @@
-//! The size of the data. To measure it costs an encoding of all, so edits only move an estimate.
+//! The size of the data. To measure it costs a pass over all, so edits only move an estimate.
 
 use std::borrow::Cow;
 
@@ -16,23 +16,61 @@ const TOMBSTONE_BYTES: u64 = 32;
 /// A short edit has at most so many entries, of at most this weight together.
 const SHORT_ENTRIES_MAX: usize = 64;
 const SHORT_WEIGHT_MAX: usize = 16 << 10;
+/// Entries count at most so many times their weight in memory, even if each has all its containers to itself.
+#[cfg(feature = "relay")]
+const MEMORY_PER_WEIGHT: u64 = 32;
 
 pub(crate) fn size_of(amount: Amount) -> u64 {
     amount.bytes as u64 + ENTRY_BYTES * amount.entries as u64
 }
 
-pub(super) fn size_of_entries<S: Model>(delta: &S::Delta) -> u64 {
-    match delta.entry_count() {
-        0 => 0,
-        entries => size_of(Amount { bytes: delta.encode().len(), entries }),
-    }
+/// The unit of a size.
+#[derive(Clone, Copy, PartialEq, Default)]
+pub(super) enum Measure {
+    /// The encoded bytes, and a few more for each entry.
+    #[default]
+    Encoded,
+    /// The counted [footprint](crate::model::footprint::Footprint). The seed is for hash tables, as writers choose the keys.
+    #[cfg(feature = "relay")]
+    Memory { seed: u64 },
 }
 
-/// An upper bound for [`size_of_entries`] that encodes nothing, if the edit is short. Entries take at most twice their weight.
-pub(super) fn bound_of_entries<S: Model>(delta: &S::Delta) -> Option<u64> {
-    let entries = delta.entry_count();
-    let weight = (entries <= SHORT_ENTRIES_MAX).then(|| delta.weigh().0).filter(|sum| *sum <= SHORT_WEIGHT_MAX)?;
-    Some(size_of(Amount { bytes: 2 * weight, entries }))
+impl Measure {
+    fn of_state<S: Model>(self, state: &S::State) -> u64 {
+        match self {
+            Self::Encoded => size_of(Amount { bytes: state.encode().len(), entries: state.live_len() }),
+            #[cfg(feature = "relay")]
+            Self::Memory { .. } => state.footprint().counted as u64,
+        }
+    }
+
+    pub(super) fn of_entries<S: Model>(self, delta: &S::Delta) -> u64 {
+        match (self, delta.entry_count()) {
+            (_, 0) => 0,
+            (Self::Encoded, entries) => size_of(Amount { bytes: delta.encode().len(), entries }),
+            #[cfg(feature = "relay")]
+            (Self::Memory { seed }, _) => {
+                let mut state = delta.data_type().state_with_seed(seed);
+                state.merge_borrowed(delta);
+                self.of_state::<S>(&state)
+            }
+        }
+    }
+
+    /// An upper bound for [`of_entries`](Self::of_entries) that copies nothing. `None` if the exact size is worth its cost.
+    pub(super) fn bound_of_entries<S: Model>(self, delta: &S::Delta) -> Option<u64> {
+        match self {
+            // Encoded entries take at most twice their weight.
+            Self::Encoded => {
+                let entries = delta.entry_count();
+                let weight =
+                    (entries <= SHORT_ENTRIES_MAX).then(|| delta.weigh().0).filter(|sum| *sum <= SHORT_WEIGHT_MAX)?;
+                Some(size_of(Amount { bytes: 2 * weight, entries }))
+            }
+            #[cfg(feature = "relay")]
+            Self::Memory { .. } => (delta.weigh().0 as u64).checked_mul(MEMORY_PER_WEIGHT),
+        }
+    }
 }
 
 /// The sizes of the entries that a merge adds and removes. Both are upper bounds, as entries share keys and ids with others.
@@ -43,7 +81,7 @@ pub(crate) struct Growth {
 }
 
 impl Growth {
-    pub(super) fn of<S: Model>(state: &S::State, delta: &S::Delta, moves: &Moves) -> Self {
+    pub(super) fn of<S: Model>(measure: Measure, state: &S::State, delta: &S::Delta, moves: &Moves) -> Self {
         let with_replaced = |dots: &DotSet| {
             let mut dots = dots.clone();
             dots.union_with(&moves.replaced);
@@ -51,11 +89,11 @@ impl Growth {
         };
         let is_all = moves.added == *delta.own() && delta.retired().is_empty();
         let added = if is_all {
-            size_of_entries::<S>(delta)
+            measure.of_entries::<S>(delta)
         } else {
-            size_of_entries::<S>(&delta.restrict(&with_replaced(&moves.added)))
+            measure.of_entries::<S>(&delta.restrict(&with_replaced(&moves.added)))
         };
-        Self { added, removed: size_of_entries::<S>(&state.restrict(&with_replaced(&moves.removed))) }
+        Self { added, removed: measure.of_entries::<S>(&state.restrict(&with_replaced(&moves.removed))) }
     }
 
     /// Whether each new entry takes the place of one that is about as long, or longer.
@@ -79,6 +117,7 @@ pub(super) fn adds_only_tombstones<S: Model>(delta: &S::Delta, moves: &Moves) ->
 
 #[derive(Default)]
 pub(super) struct Gauge {
+    pub(super) measure: Measure,
     /// `None` until somebody asks.
     bytes: Option<u64>,
     /// How wrong that may be.
@@ -88,13 +127,18 @@ pub(super) struct Gauge {
 }
 
 impl Gauge {
+    #[cfg(feature = "relay")]
+    pub(super) fn new(measure: Measure) -> Self {
+        Self { measure, ..Self::default() }
+    }
+
     pub(super) fn is_on(&self) -> bool {
         cfg!(not(crdt_small)) && self.bytes.is_some()
     }
 
     pub(super) fn measure<S: Model>(&mut self, state: &S::State) -> u64 {
-        let bytes = size_of(Amount { bytes: state.encode().len(), entries: state.live_len() });
-        *self = Self { bytes: Some(bytes), error: 0, has_shrunk: false };
+        let bytes = self.measure.of_state::<S>(state);
+        *self = Self { measure: self.measure, bytes: Some(bytes), error: 0, has_shrunk: false };
         bytes
     }
 
@@ -132,7 +176,7 @@ impl Gauge {
 
     /// An own edit, which the state already has.
     pub(super) fn note_own<S: Model>(&mut self, delta: &S::Delta) {
-        self.note(Growth { added: size_of_entries::<S>(delta), removed: 0 });
+        self.note(Growth { added: self.measure.of_entries::<S>(delta), removed: 0 });
         self.has_shrunk |= !delta.retired().is_empty();
     }
 }

@@ -1,7 +1,7 @@
 // The account that bounds the relay's whole memory. With `memory_bytes` at 96 MiB it has 24 MiB, and a document may take 2.4 MiB.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
@@ -29,6 +29,29 @@ async function patiently(request) {
 
 async function fill(relay, name, count) {
   for (const at of range(count / 4)) assert.equal((await patiently(() => add(relay, name, ...range(4).map((key) => 4 * at + key)))).status, 200);
+}
+
+const isStored = (doc) => doc.status.snapshot().server === "synced" && doc.status.snapshot().unacked === 0;
+const warnings = async (relay) => (await relay.call("GET", "status")).warnings.join();
+
+/** Kinds of data, with the values that one patch adds. The quota is out of the way, so the memory is their limit. */
+const KINDS = {
+  "small rows": { count: 250, value: (key, price) => ({ name: `article number ${key}`, price }) },
+  "large values": { count: 1, value: photo },
+};
+const NO_QUOTA = "document_bytes_max = 134_217_728";
+const TABLE = { rows: t.lwwMap(), title: t.lwwRegister() };
+
+/** Patches the document "table" until the relay refuses. Returns the keys that it has. */
+async function fillTable(relay, { count, value }) {
+  const keys = [];
+  for (;;) {
+    const more = range(count).map((at) => `row ${keys.length + at}`);
+    const ops = more.map((key) => ({ op: "set", path: ["rows", key], value: value(key, 1) }));
+    const { status, code } = await patiently(() => relay.patch("table", { rows: "lwwMap" }, ops));
+    if (status !== 200) return assert.deepEqual([status, code], [413, "memory_limit"]), keys;
+    keys.push(...more);
+  }
 }
 
 function setLimit(relay, bytes) {
@@ -75,16 +98,88 @@ test("a document stops growing while it can still be opened, whatever its quota,
   await until(() => doc.root.all.size > 5_000, "a client has the numbers");
 });
 
-test("an upload that does not fit is refused with the reason, and arrives once there is room", async (context) => {
-  const relay = await startApi(context, settings(SMALL, "document_bytes_max = 134_217_728"));
+for (const [name, kind] of Object.entries(KINDS)) {
+  test(`a document that is full of ${name} can be read and rewritten, and comes back after its folder was lost`, async (context) => {
+    const relay = await startApi(context, settings(SMALL, NO_QUOTA), { embedded: true });
+    const keys = await fillTable(relay, kind);
+    const rows = async () => (await patiently(() => relay.get("table"))).data?.rows ?? {};
+    assert.equal(Object.keys(await rows()).length, keys.length);
+
+    const op = { op: "set", path: ["rows", keys[0]], value: kind.value(keys[0], 2) };
+    assert.equal((await patiently(() => relay.patch("table", { rows: "lwwMap" }, [op]))).status, 200);
+
+    const { doc } = relay.client("table", TABLE);
+    await until(() => doc.root.rows.size === keys.length, "a client has the table");
+    doc.edit(() => keys.forEach((key) => doc.root.rows.set(key, kind.value(key, 3))));
+    await until(() => isStored(doc), "the relay has stored the new values");
+    assert.deepEqual((await rows())[keys[0]], doc.root.rows.get(keys[0]));
+
+    await relay.kill();
+    rmSync(relay.file("data"), { recursive: true });
+    await relay.start();
+    await until(async () => Object.keys(await rows()).length === keys.length, "the client has brought the table back");
+  });
+
+  test(`a client with too many ${name} stays linked and hears others, and its upload arrives once there is room`, async (context) => {
+    const relay = await startApi(context, settings(SMALL, NO_QUOTA));
+    const { doc } = relay.client("table", TABLE);
+    await until(() => isStored(doc), "the client is linked");
+    const count = 150 * kind.count;
+    doc.edit(() => range(count).forEach((key) => doc.root.rows.set(`${key}`, kind.value(key, 1))));
+    await until(() => doc.status.snapshot().overQuota, "the client is told why");
+    assert.ok(doc.status.snapshot().unacked > 0);
+    assert.match(await warnings(relay), /the document is full.*memory_bytes/);
+
+    relay.client("table", TABLE).doc.root.title.set("prices");
+    await until(() => doc.root.title.value === "prices", "it hears a colleague");
+    const { refused } = await relay.call("GET", "status");
+    assert.deepEqual([refused.busy ?? 0, refused.memory_limit ?? 0], [0, 0]);
+    assert.equal((await patiently(() => relay.count("other"))).status, 200);
+
+    await setLimit(relay, LARGE);
+    await until(() => isStored(doc), "the client has tried again");
+    assert.equal(Object.keys((await relay.get("table")).data.rows).length, count);
+  });
+
+  test(`a peer takes the rewrite of a document that is full of ${name}`, async (context) => {
+    const relays = await Promise.all([0, 1].map(() => makeApi(context, settings(SMALL, NO_QUOTA), { embedded: true })));
+    const [one, other] = relays;
+    relays.forEach((relay, at) => relay.configure(`[[peers]]\naddress = "${new URL(relays[1 - at].url).host}"\ntokens = "a word that only relays know"\n`));
+    await Promise.all(relays.map((relay) => relay.start()));
+    const keys = await fillTable(one, kind);
+    const { doc } = one.client("table", TABLE);
+    await until(() => doc.root.rows.size === keys.length, "a client has the table");
+
+    doc.edit(() => keys.forEach((key) => doc.root.rows.set(key, kind.value(key, 2))));
+    const last = (rows) => JSON.stringify(rows?.[keys.at(-1)]);
+    await until(async () => last((await other.get("table")).data?.rows) === last(doc.root.rows.snapshot()), "the peer has the new values");
+    assert.equal((await other.call("GET", "status")).refused.memory_limit ?? 0, 0);
+  });
+}
+
+test("a refusal by the quota raises a warning and counts for the alert, also after the document has slept", async (context) => {
+  const address = `127.0.0.1:${await freePort()}`;
+  const relay = await startApi(context, settings(LARGE, `status = "${address}"\ndocument_bytes_max = 50_000\ndocument_sleep_ms = 200`));
+  const metric = async (name) => Number((await (await fetch(`http://${address}/metrics`)).text()).match(new RegExp(`^crdt_relay_${name} (.*)`, "m"))[1]);
   const { doc } = relay.client("album", SCHEMA);
-  for (const key of range(70)) doc.root.photos.set(`${key}`, photo());
-  await until(() => /memory_bytes/.test(doc.status.snapshot().reason), "the client is told why");
-  assert.ok(doc.status.snapshot().unacked > 0);
-  assert.equal((await patiently(() => relay.count("other"))).status, 200);
-  await setLimit(relay, LARGE);
-  await until(() => doc.status.snapshot().unacked === 0, "the client has tried again");
-  assert.equal(Object.keys((await relay.get("album")).data.photos).length, 70);
+  doc.root.photos.set("title", "holidays");
+  await until(() => isStored(doc), "the title is stored");
+  assert.equal((await add(relay, "album", "first")).code, "quota");
+  assert.equal(await metric("growth_refused_total"), 1);
+
+  await until(async () => (await metric("documents_asleep")) === 1, "the document sleeps");
+  assert.equal((await relay.get("album")).status, 200);
+  assert.match(await warnings(relay), /the document is full.*document_bytes_max/);
+});
+
+test("the versions of a full document can be listed and deleted", async (context) => {
+  const relay = await startApi(context, settings(SMALL, NO_QUOTA));
+  await fill(relay, "table", 16);
+  assert.equal((await patiently(() => relay.call("POST", "documents/table/versions", { body: "{}" }))).status, 200);
+  await fillTable(relay, KINDS["large values"]);
+
+  assert.equal((await patiently(() => relay.call("GET", "documents/table/versions"))).versions?.length, 1);
+  assert.equal((await patiently(() => relay.call("DELETE", "documents/table/versions/1"))).status, 204);
 });
 
 test("more documents with clients than fit sleep in turn, and only busy ones keep a further one waiting", async (context) => {

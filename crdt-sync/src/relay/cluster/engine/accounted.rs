@@ -9,7 +9,7 @@ use futures_util::{StreamExt as _, stream};
 use crate::drive::engine::{Engine, Pages, Reply};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::charge::{Charge, Growth};
-use crate::relay::documents::open::memory::Input;
+use crate::relay::documents::open::memory::Trusted;
 use crate::terms::ScopeId;
 
 /// Merging a message takes so many times its bytes at most, as for a frame.
@@ -26,10 +26,10 @@ pub(super) struct Accounted<E> {
 impl<E> Accounted<E> {
     async fn room(&self, document: ScopeId, bytes: usize) -> Option<Growth> {
         let budget = self.charge.budget().filter(|_| bytes > 0)?;
-        if !self.charge.may_grow(Input::FromServer) {
+        if self.charge.check_growth(Trusted::Server).is_err() {
             warn!(%document, "its edits stay in NATS: {}", CloseReason::MEMORY_LIMIT);
         }
-        while !self.charge.may_grow(Input::FromServer) {
+        while self.charge.check_growth(Trusted::Server).is_err() {
             tokio::time::sleep(RETRY_EVERY).await;
         }
         Some(self.charge.growth_within(budget.reserve_in_turn(bytes * BYTES_PER_MESSAGE_BYTE).await))

@@ -19,32 +19,38 @@ const PAUSE: Duration = Duration::from_millis(10);
 const BUSY_AWAITED: Duration = Duration::from_millis(500);
 /// Closing a document compacts it, which takes memory first.
 const CLOSING_MAX: usize = 4;
+/// A document is weighed again when its inputs may have added one of so many parts of its share.
+const UNWEIGHED_PART: usize = 2;
 
-/// What is about to make a document larger.
+/// A sender whose edits no quota judges. It is stopped only so that the document can still be loaded.
 #[derive(Clone, Copy)]
-pub(crate) enum Input {
-    Edit,
-    /// Entries that are staged until all have come. They may replace the data, so both together may exceed the limit a little.
-    Upload,
-    /// Another server may have gone a little beyond the same limit, and all must converge.
-    FromServer,
+pub(crate) enum Trusted {
+    /// A client under `trust_writers`.
+    Writer,
+    /// Another server may have filled the same document with other data, and all must converge.
+    Server,
 }
 
-impl Input {
-    fn fits(self, Sizes { weighed, staged, grown, .. }: Sizes, max: usize) -> bool {
-        let (data, all) = (weighed + grown, weighed + staged + grown);
+impl Trusted {
+    fn may_send(self, Sizes { weighed, staged, grown, .. }: Sizes, share: usize) -> bool {
+        let most = share + share / 3 * 2;
         match self {
-            Self::Edit => data < max,
-            Self::Upload => data < max && all < max + max / 5,
-            Self::FromServer => all < max + max / 3 * 2,
+            Self::Writer => weighed + grown < share && weighed + staged + grown < most,
+            // Its own quota has judged the result, so an upload may replace the data.
+            Self::Server => weighed.max(staged) + grown < most,
         }
     }
 }
 
 impl Charge {
-    /// Whether the document, as it was weighed last, may grow by this.
-    pub(crate) fn may_grow(&self, input: Input) -> bool {
-        self.budget().is_none_or(|budget| input.fits(Sizes { grown: 0, ..self.sizes() }, budget.document_max()))
+    /// Whether the document, as it was weighed last, takes more from this sender. If not, the operator is told.
+    pub(crate) fn check_growth(&self, sender: Trusted) -> Result<(), Shortage> {
+        let Some(share) = self.budget().map(Budget::document_max) else { return Ok(()) };
+        if sender.may_send(Sizes { grown: 0, ..self.sizes() }, share) {
+            return Ok(());
+        }
+        self.report_full(share as u64);
+        Err(Shortage::Limit)
     }
 }
 
@@ -53,18 +59,30 @@ impl Guest {
         &self.statistics.charge
     }
 
-    /// Waits until the document may grow, and takes so many bytes for the input itself.
-    pub(crate) async fn room_to_grow(&self, input: Input, bytes: usize) -> Result<Option<Holding>, Shortage> {
+    /// The memory of the data as the quota counts it.
+    pub(crate) fn counted_bytes(&self) -> usize {
+        self.statistics.known().counted_bytes
+    }
+
+    /// Fails if the document takes no more from this sender.
+    pub(crate) async fn check_growth(&self, sender: Trusted) -> Result<(), Shortage> {
+        let charge = self.charge();
+        if charge.budget().is_none_or(|budget| sender.may_send(charge.sizes(), budget.document_max())) {
+            return Ok(());
+        }
+
+        // What was added since the last weighing is only an upper bound.
+        self.statistics.weigh_now(&self.node).await;
+        charge.check_growth(sender)
+    }
+
+    /// Waits until the account has room for more data, and takes so many bytes for the input itself.
+    pub(crate) async fn room_to_grow(&self, bytes: usize) -> Result<Option<Holding>, Shortage> {
         let Some(budget) = self.charge().budget() else { return Ok(None) };
-        if !input.fits(self.charge().sizes(), budget.document_max()) {
+
+        // Upper bounds must not fill the account, as input that arrives then is refused without a wait.
+        if self.charge().sizes().grown > budget.document_max() / UNWEIGHED_PART {
             self.statistics.weigh_now(&self.node).await;
-            // What others have added meanwhile is only an upper bound.
-            if !self.charge().may_grow(input) {
-                metrics::counter!("crdt_relay_growth_refused").increment(1);
-                self.loader
-                    .warn("the document is full, as it is too large for the relay's memory: raise `memory_bytes`");
-                return Err(Shortage::Limit);
-            }
         }
         budget.hold(bytes, Instant::now() + WAIT_MAX).await.map(Some)
     }

@@ -27,6 +27,10 @@ const BYTES_PER_STATE_BYTE: usize = 4;
 pub(crate) const BYTES_PER_STORED_BYTE: usize = 200;
 /// Above one of so many parts of the account, that bound gives way to a closer estimate.
 const ROUGH_PART: usize = 4;
+/// Work on the versions alone holds them decoded, and as bytes or as the state of one of them.
+const ARCHIVE_COPIES: usize = 3;
+/// In place of a multiple of the memory of a read, for work that does not copy the present state.
+const ARCHIVE_ONLY: usize = 0;
 
 /// Lets one at a time use the versions, until the document closes.
 pub(crate) struct VersionHistory {
@@ -97,6 +101,14 @@ impl VersionHistory {
         work: impl FnOnce(&mut VersionStore) -> Result<R, E> + Send + 'static,
     ) -> Result<R, E> {
         self.with_memory(1, move |store, _memory| work(store)).await
+    }
+
+    /// The same for work that does not copy the present state, and so is possible on a full document.
+    pub(crate) async fn with_archive<R: Send + 'static, E: From<Trouble> + Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut VersionStore) -> Result<R, E> + Send + 'static,
+    ) -> Result<R, E> {
+        self.with_memory(ARCHIVE_ONLY, move |store, _memory| work(store)).await
     }
 
     /// The same for work that takes so many times the memory of a read, and may keep it afterwards.
@@ -227,12 +239,17 @@ impl VersionStore {
         let state = self.node.core.read(|replica| state_bytes(replica.data::<Document>()));
         let stored = self.stored_bytes.get().unwrap_or(0) + self.found.as_ref().map_or(0, |(_, bytes, _)| bytes.len());
         let most = stored.saturating_mul(BYTES_PER_STORED_BYTE).saturating_add(state * BYTES_PER_STATE_BYTE);
-        let mut bytes = most.saturating_mul(times);
+        let mut bytes = most.saturating_mul(times.max(1));
         if bytes > budget.max() / ROUGH_PART {
             // Versions mostly hold the same kind of data as the document. A save has five copies of both, and a restore eight.
             let encoded = self.node.core.read(|replica| replica.data::<Document>().encode().len());
             let density = (state as f64 / encoded.max(1) as f64).clamp(1.0, BYTES_PER_STORED_BYTE as f64);
-            let both = ((stored as f64 * density) as usize).saturating_add(state);
+            let archive = (stored as f64 * density) as usize;
+            if times == ARCHIVE_ONLY {
+                let work = archive.saturating_mul(ARCHIVE_COPIES);
+                return budget.for_read(state, work).map_err(|_| Trouble::MemoryLimit);
+            }
+            let both = archive.saturating_add(state);
             bytes = both.saturating_mul(BYTES_PER_STATE_BYTE + (2 * times).div_ceil(3));
         }
         budget.check(state, bytes).map(|()| bytes).map_err(|_| Trouble::MemoryLimit)

@@ -244,8 +244,9 @@ impl<S: Model> Sleeping<S> {
         self.send(peer, Message::Gossip(bytes));
     }
 
-    pub(crate) fn set_quota(&mut self, bytes_max: u64) {
+    pub(crate) fn set_quota(&mut self, bytes_max: u64, memory_max: u64) {
         self.quota.set(bytes_max);
+        self.quota.set_memory(memory_max);
     }
 
     pub(crate) fn set_backlog(&mut self, peer: PeerId, bytes: usize) {

@@ -1,0 +1,113 @@
+//! A bound on the size of the data in one measure, and whether the result of an edit is within it.
+
+use crdt_core::Moves;
+
+use super::Excess;
+use super::gauge::{Gauge, Growth, Measure, adds_only_tombstones};
+use crate::model::{Model, StateOps as _};
+use crate::terms::OverQuota;
+
+/// New tombstones may exceed the quota by half, or by this if that is more.
+const SPARE_BYTES_MIN: u64 = 2 << 20;
+/// What they may add to data that is larger still. It is little, as each opening grants it anew.
+const SPARE_BYTES_ABOVE: u64 = 64 << 10;
+/// A limit on memory may be exceeded only by this part, or the data could not be loaded again.
+#[cfg(feature = "relay")]
+const SPARE_MEMORY_PART: u64 = 5;
+/// While the data takes less than this part of the limit, edits count with an upper bound and are not measured.
+const AMPLE_PART: u64 = 2;
+
+#[derive(Default)]
+pub(super) struct Limit {
+    bytes_max: Option<u64>,
+    pub(super) gauge: Gauge,
+    /// The size of the data when an edit first did not fit.
+    full_at: Option<u64>,
+}
+
+impl Limit {
+    #[cfg(feature = "relay")]
+    pub(super) fn new(measure: Measure) -> Self {
+        Self { gauge: Gauge::new(measure), ..Self::default() }
+    }
+
+    /// Returns whether that is a change.
+    pub(super) fn set(&mut self, bytes_max: u64) -> bool {
+        let is_new = self.bytes_max.replace(bytes_max) != Some(bytes_max);
+        self.full_at.take_if(|_| is_new);
+        is_new
+    }
+
+    /// A page is nobody's server, so its build leaves the checks out.
+    pub(super) fn bytes_max(&self) -> Option<u64> {
+        self.bytes_max.filter(|_| cfg!(not(crdt_small)))
+    }
+
+    /// The largest size that edits can leave behind: the limit, unless the data is larger already.
+    pub(super) fn ceiling<S: Model>(&mut self, state: &S::State) -> u64 {
+        self.bytes_max().map_or(u64::MAX, |bytes_max| self.gauge.read::<S>(state, bytes_max).max(bytes_max))
+    }
+
+    /// Call this before the merge.
+    pub(super) fn note_merge<S: Model>(&mut self, state: &S::State, delta: &S::Delta, moves: &Moves) {
+        if !self.gauge.is_on() {
+            return;
+        }
+        match self.bound_if_ample::<S>(state, delta) {
+            Some(added) => self.gauge.note_bound(added, moves),
+            None => self.gauge.note(Growth::of::<S>(self.gauge.measure, state, delta, moves)),
+        }
+    }
+
+    /// An upper bound for the size of an edit, if there is ample room for that.
+    fn bound_if_ample<S: Model>(&mut self, state: &S::State, delta: &S::Delta) -> Option<u64> {
+        let mark = self.bytes_max()? / AMPLE_PART;
+        let bound = self.gauge.measure.bound_of_entries::<S>(delta).filter(|bound| *bound < mark)?;
+        self.gauge.is_below::<S>(state, mark - bound).then_some(bound)
+    }
+
+    pub(super) fn check<S: Model>(&mut self, state: &S::State, delta: &S::Delta) -> Result<(), Excess> {
+        let Some(bytes_max) = self.bytes_max() else { return Ok(()) };
+        if self.bound_if_ample::<S>(state, delta).is_some() {
+            return Ok(());
+        }
+
+        let measure = self.gauge.measure;
+        let moves = state.moves_of(delta);
+        let growth = Growth::of::<S>(measure, state, delta, &moves);
+        let Some(more @ 1..) = growth.added.checked_sub(growth.removed) else { return Ok(()) };
+        let fits_below = bytes_max.saturating_sub(more);
+        let before = self.gauge.read::<S>(state, fits_below);
+        let bytes = before + more;
+        if bytes <= bytes_max {
+            return Ok(());
+        }
+
+        let spare = match measure {
+            Measure::Encoded => SPARE_BYTES_MIN.max(bytes_max / 2),
+            #[cfg(feature = "relay")]
+            Measure::Memory { .. } => bytes_max / SPARE_MEMORY_PART,
+        };
+        let is_within_spare = bytes - bytes_max <= spare;
+
+        // Accepted data may have come to exceed the limit a little, and must fit again after its store was lost.
+        if measure != Measure::Encoded && is_within_spare && before <= spare {
+            return Ok(());
+        }
+
+        // Whoever deletes a refused entry may leave a tombstone, which replaces nothing here.
+        let full = *self.full_at.get_or_insert(before);
+        let is_spared = is_within_spare || bytes <= full + SPARE_BYTES_ABOVE;
+        if (is_spared || growth.is_exchange(&moves)) && adds_only_tombstones::<S>(delta, &moves) {
+            return Ok(());
+        }
+        Err(Excess { over: OverQuota { bytes, bytes_max }, is_early: false, measure, sent: growth.added, fits_below })
+    }
+
+    /// Whether the data would stay below half the limit with this edit, and with so many bytes more.
+    pub(super) fn has_ample_room<S: Model>(&mut self, state: &S::State, delta: &S::Delta, more: u64) -> bool {
+        let Some(bytes_max) = self.bytes_max() else { return true };
+        let mark = (bytes_max / AMPLE_PART).saturating_sub(more + self.gauge.measure.of_entries::<S>(delta));
+        self.gauge.read::<S>(state, mark) < mark
+    }
+}
