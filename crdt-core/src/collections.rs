@@ -1,7 +1,6 @@
 //! Containers and algorithms that know nothing of replication.
 
 pub(crate) mod align;
-pub(crate) mod array;
 pub(crate) mod hash;
 pub(crate) mod keyed;
 pub(crate) mod nested;

@@ -35,7 +35,6 @@ use alloc::vec::Vec;
 
 use self::results::Results;
 use crate::collections::hash::{xxh3_64, xxh3_128};
-use crate::collections::nested::Nested as _;
 use crate::{Causal, Dot, DotSet, DotStore, EditError, ReplicaId};
 
 /// An edit that counts once, however many replicas make it while they are apart. Use it to fill a new field from an old one.
@@ -180,7 +179,7 @@ impl Migration {
     }
 
     fn writers(self, part: Part, seen: &DotSet) -> Vec<ReplicaId> {
-        seen.rows().map(|(writer, _)| writer).filter(|writer| Self::of(*writer) == Some((self, part))).into_vec()
+        seen.rows().map(|(writer, _)| writer).filter(|writer| Self::of(*writer) == Some((self, part))).collect()
     }
 }
 

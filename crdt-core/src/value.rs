@@ -16,7 +16,6 @@ use crate::ReplicaId;
 use crate::codec::{
     Canonical, ColumnTag, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, VALUE_BYTES_MAX,
 };
-use crate::collections::nested::Nested as _;
 
 mod fields;
 pub use fields::Fields;
@@ -187,8 +186,8 @@ pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     /// Writes many at once.
     #[doc(hidden)]
     fn write_column(items: &[&Self], to: &mut Encoder<'_>) {
-        let values: Vec<Value> = items.iter().map(|item| to.value_of(*item)).into_vec();
-        to.values(&values.iter().into_vec());
+        let values: Vec<Value> = items.iter().map(|item| to.value_of(*item)).collect();
+        to.values(&values.iter().collect::<Vec<_>>());
     }
 
     /// Reads many at once.

@@ -38,7 +38,6 @@ pub(crate) use stage::Amount;
 use core::time::Duration;
 use std::sync::Arc;
 
-use crdt_core::small::Nested as _;
 use crdt_core::{Dot, DotSet, DotStore};
 
 use crate::model::{DataType, DeltaOf, Model, StateOf, StateOps as _, data_type};
@@ -349,7 +348,7 @@ impl<S: Model> Repairs<S> {
     /// How many go on, the bytes of entries that came in one of them at most, and those that came in cut ones.
     #[cfg(feature = "sim")]
     pub(crate) fn load(&self) -> (usize, usize, usize) {
-        let heaviest = self.open.values().map(Exchange::bytes).greatest().unwrap_or(0);
+        let heaviest = self.open.values().map(Exchange::bytes).max().unwrap_or(0);
         (self.slots_taken(), heaviest, self.staged.amount().bytes)
     }
 
@@ -357,7 +356,7 @@ impl<S: Model> Repairs<S> {
     #[must_use]
     pub fn deadline(&self) -> Option<Steady> {
         let idle = self.open.values().map(Exchange::deadline);
-        idle.chain(self.staged.deadline()).chain(self.look_at).least()
+        idle.chain(self.staged.deadline()).chain(self.look_at).min()
     }
 
     /// Opens a repair with a peer, unless there is one.
@@ -406,7 +405,7 @@ impl<S: Model> Repairs<S> {
                 || now >= exchange.started + view.config.timing.repair_idle_max
         };
         let held = self.open.iter().filter(|(peer, exchange)| exchange.has_slot && in_vain(**peer, exchange));
-        let Some(peer) = held.least_by_key(|(_, exchange)| exchange.heard).map(|(peer, _)| *peer) else { return false };
+        let Some(peer) = held.min_by_key(|(_, exchange)| exchange.heard).map(|(peer, _)| *peer) else { return false };
         if let Some(exchange) = self.open.remove(&peer) {
             self.with(peer, view, out, |work| work.link.wasted += 1);
             self.settle(peer, exchange, Step::Cancels(CancelReason::Busy), view, out);
@@ -451,8 +450,7 @@ impl<S: Model> Repairs<S> {
             let link = self.links.get(peer);
             (link.map_or(0, |link| link.wasted), core::cmp::Reverse((link.map(|link| link.since), *peer)))
         };
-        let next =
-            if self.favours_oldest { self.waiting[0] } else { self.waiting.iter().copied().least_by_key(rank)? };
+        let next = if self.favours_oldest { self.waiting[0] } else { self.waiting.iter().copied().min_by_key(rank)? };
         self.take_turn(next);
         self.turn = Some(next);
         self.turn
@@ -722,7 +720,7 @@ impl<S: Model> Repairs<S> {
     pub fn timeout(&mut self, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         let idle = |exchange: &Exchange<S>| view.now.steady >= exchange.deadline();
         let late: Vec<PeerId> =
-            self.open.iter().filter(|(_, exchange)| idle(exchange)).map(|(peer, _)| *peer).into_vec();
+            self.open.iter().filter(|(_, exchange)| idle(exchange)).map(|(peer, _)| *peer).collect();
         for peer in late {
             if let Some(exchange) = self.open.remove(&peer) {
                 self.settle(peer, exchange, Step::Cancels(CancelReason::Idle), view, out);

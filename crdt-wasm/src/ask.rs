@@ -2,7 +2,6 @@
 
 use core::time::Duration;
 
-use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Dot, DotSet, Node, ReplicaId};
 use crdt_sync::{Achieved, Ack, Call, Config, Guarantees, Level, Outcome, Session, Steady, Token, Voters};
 
@@ -20,7 +19,7 @@ pub(crate) fn set_voters(config: &mut Config, bytes: &[u8]) -> Result<(), Code> 
     let mut from = In::new(bytes);
     let fresh = f64::from_bits(from.u64()?) as u64;
     config.keep_fresh = Some(fresh).filter(|fresh| *fresh > 0).map(Duration::from_millis);
-    let ids: Vec<ReplicaId> = from.rest().chunks(16).map(convert::id).try_into_vec()?;
+    let ids: Vec<ReplicaId> = from.rest().chunks(16).map(convert::id).collect::<Result<Vec<_>, _>>()?;
     if !ids.is_empty() {
         config.voters = Some(Voters::new(ids).map_err(|_| Code::OutOfRange)?);
     }

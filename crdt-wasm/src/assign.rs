@@ -4,7 +4,6 @@
 //! at each rich text, and where another history may take over. Mostly it is one run, which the call that plans it also writes.
 
 use crdt_sync::crdt_core::plain::{self, Loss, Patch, Shape, Stored, Sweep, View, Write, Writing};
-use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Dot, Element as _, Kind, Path, Step, Timestamp, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -242,7 +241,7 @@ impl Doc {
     fn spell_keys(&self, (path, op): &mut Write, steps: usize) {
         let is_whole = steps == path.len();
         let last = if let plain::Op::Remove(step) = op { Some(step).filter(|_| is_whole) } else { None };
-        let mut all = path[..steps].iter_mut().chain(last).peekable().into_vec();
+        let mut all: Vec<_> = path[..steps].iter_mut().chain(last).peekable().collect();
         all.truncate(all.iter().rposition(|step| matches!(step, Step::Key(Value::Int(_)))).map_or(0, |at| at + 1));
         let mut view = Some(View::new(&self.shape, Stored::Record(self.data())));
         for step in all {
@@ -266,7 +265,7 @@ impl Doc {
         let (writing, step) = (Writing::new(&shape, &write, stamp, Sweep::Nested), Default::default());
         self.transact(None, &mut |root, handles| apply(root, &handles.way(handle)?, &Op::Json(writing, &step)))?;
         if self.outline.is_some() {
-            self.batch.add_written(path.into_iter().chain(write.0).chain(step.take()).into_vec(), self.seed);
+            self.batch.add_written(path.into_iter().chain(write.0).chain(step.take()).collect(), self.seed);
         }
         Ok(removes)
     }

@@ -1,7 +1,6 @@
 //! Which place of a document a handle stands for.
 
 use crdt_sync::crdt_core::small::BTreeMap;
-use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Canonical, Dot, Kind, Path, Step, Value};
 
 use crate::code::Code;
@@ -64,7 +63,7 @@ pub(crate) struct Handle {
 }
 
 pub(crate) fn path_of(way: &[&Handle]) -> Path {
-    way.iter().map(|handle| handle.name.step()).into_vec()
+    way.iter().map(|handle| handle.name.step()).collect()
 }
 
 /// The places of one document that have numbers.

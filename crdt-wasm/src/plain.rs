@@ -1,7 +1,6 @@
 //! The functions of the seam for plain data. crdt-core decides all; these only translate.
 
 use crdt_sync::crdt_core::plain::{self, PlainError, PlainErrorKind, Planner, Snapshot, Stored, View};
-use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Kind, Parent, Step, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -164,8 +163,8 @@ pub fn remove_keys(doc: u32, handle: u32, key: &[u8]) -> f64 {
     changed(with_draft(doc, |doc| {
         let map = doc.view(handle)?;
         let steps = if key.is_empty() { map.steps() } else { vec![Step::Key(doc.stored_as(handle, key)?)] };
-        let shown =
-            steps.into_iter().filter_map(|step| Some((map.below(&step)?.shape.kind()?, step.into_value()))).into_vec();
+        let shown: Vec<_> =
+            steps.into_iter().filter_map(|step| Some((map.below(&step)?.shape.kind()?, step.into_value()))).collect();
         shown
             .iter()
             .try_fold(false, |changed, (kind, key)| Ok(doc.edit(handle, &Op::RemoveKind(key, *kind))? | changed))
@@ -201,7 +200,7 @@ pub fn compare(data: &[u8]) -> Vec<u8> {
                 let number = |it: &Snapshot| {
                     if let Snapshot::Scalar(Value::Int(int)) = it { (*int).try_into().ok() } else { None }
                 };
-                plain::rising(&numbers.iter().map(number).into_vec())
+                plain::rising(&numbers.iter().map(number).collect::<Vec<_>>())
                     .into_iter()
                     .for_each(|stays| out.u8(stays.into()));
             }

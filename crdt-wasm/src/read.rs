@@ -1,6 +1,5 @@
 //! What is at a place, as an answer to JavaScript.
 
-use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Document, DocumentList, DocumentMap, DocumentTree, Kind, Node, ReplicaId, Value};
 
 use crate::code::Code;
@@ -141,7 +140,7 @@ impl<'s> Place<'s> {
             Self::Leaf(Node::OrSet(set)) => items(set.iter(), out),
             Self::Leaf(Node::RwSet(set)) => items(set.iter(), out),
             Self::Leaf(Node::LwwMap(map)) => {
-                let entries: Vec<_> = map.iter().into_vec();
+                let entries: Vec<_> = map.iter().collect();
                 out.u32(entries.len());
                 for (key, value) in entries {
                     out.value(key);
@@ -159,9 +158,9 @@ impl<'s> Place<'s> {
 
 /// Texts in one run, as that is how JavaScript reads many of them soonest.
 fn items<'v>(items: impl Iterator<Item = &'v Value>, out: &mut Out) {
-    let items: Vec<&Value> = items.into_vec();
+    let items: Vec<&Value> = items.collect();
     let texts: Vec<&str> =
-        items.iter().filter_map(|item| if let Value::Text(text) = item { Some(&**text) } else { None }).into_vec();
+        items.iter().filter_map(|item| if let Value::Text(text) = item { Some(&**text) } else { None }).collect();
     let all_texts = texts.len() == items.len();
     out.u8(u8::from(all_texts));
     out.u32(items.len());

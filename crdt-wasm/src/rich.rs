@@ -2,7 +2,6 @@
 
 use core::ops::Range;
 
-use crdt_sync::crdt_core::small::MapEach as _;
 use crdt_sync::crdt_core::small::{BTreeMap, hash_of};
 use crdt_sync::crdt_core::types::rich_text::{Axis, Expand, Flow, FlowId, Rewrite};
 use crdt_sync::crdt_core::{Anchor, Canonical as _, Edit, Kind, Node, RichText, Side};
@@ -197,7 +196,7 @@ fn write_changes(all: &RichText, since: u64, out: &mut Out) {
 
 fn write_table(all: &RichText, id: &str, out: &mut Out) {
     let table = all.table(id);
-    let [height, width] = [Axis::Rows, Axis::Columns].map_each(|axis| {
+    let [height, width] = [Axis::Rows, Axis::Columns].map(|axis| {
         out.u32(table.tracks(axis).len());
         table.tracks(axis).iter().for_each(|track| out.bytes(track.as_bytes()));
         table.tracks(axis).len()

@@ -1,6 +1,5 @@
 //! Trees, with their functions of the seam.
 
-use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{DocumentTree, Dot, Edit, Kind, Parent};
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -123,7 +122,7 @@ impl Doc {
         let TreeOp::Create(parent, index) = op else { return Ok(None) };
         Ok(self.tree(handle)?.and_then(|tree| match parent {
             // No index chooses its place.
-            Parent::Strays => tree.children(parent).filter(|node| node.replica() == self.writer()).greatest(),
+            Parent::Strays => tree.children(parent).filter(|node| node.replica() == self.writer()).max(),
             _ => tree.child(parent, index),
         }))
     }

@@ -2,7 +2,6 @@
 //!
 //! Whoever takes another tab's unsent edits from the store marks them as left, before it sends anything.
 
-use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Delta, Document, Dot, DotSet, ReplicaId};
 use crdt_sync::{Batch, Replica, Unsent};
 
@@ -88,7 +87,7 @@ pub(crate) struct Ledger {
 impl Ledger {
     pub(crate) fn new(mut loaded: Checkpoints, acks: &Acks) -> Self {
         loaded.drop_confirmed(acks);
-        let unconfirmed = acks.iter().filter_map(|(id, acked)| Dot::new(id, acked.checked_add(1)?)).into_vec();
+        let unconfirmed: Vec<_> = acks.iter().filter_map(|(id, acked)| Dot::new(id, acked.checked_add(1)?)).collect();
         let next = loaded.all.last().map_or(0, |(number, _)| number.saturating_add(1));
         Self { loaded, unconfirmed, own: Vec::new(), leaving: Vec::new(), next }
     }
@@ -104,9 +103,9 @@ impl Ledger {
             replica.watch_edits(first, loaded.records.iter().find(|(dot, _)| *dot == first).map(|(_, hash)| *hash));
         }
         let owns_all = loaded.unsent().all(|unsent| is_own(&unsent.first));
-        let unsent = loaded.unsent().filter(|_| owns_all).cloned().into_vec();
+        let unsent: Vec<_> = loaded.unsent().filter(|_| owns_all).cloned().collect();
         // The next batch marks those that the replica has not taken.
-        self.own = loaded.unsent().map(name_of).into_vec();
+        self.own = loaded.unsent().map(name_of).collect();
         replica.guard_edits(unsent, is_shared);
     }
 

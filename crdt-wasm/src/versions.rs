@@ -1,7 +1,6 @@
 //! The functions of the seam for versions and authors. An archive comes and goes as bytes: its only copy is that in the store.
 
 use crdt_sync::crdt_core::codec::DecodeLimits;
-use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{
     Archive, Authors, Causal, Change, Delta, Document, DotSet, Edit, EditError, GSet, Kind, Merge as _, Node,
     ReplicaId, Retention, Value,
@@ -220,7 +219,7 @@ impl Doc {
             skipped = old.restore_as(root, &shape, &|_| false);
             Ok(())
         })?;
-        crate::change::write(&skipped.into_iter().map(crate::change::at).into_vec(), &self.handles, out);
+        crate::change::write(&skipped.into_iter().map(crate::change::at).collect::<Vec<_>>(), &self.handles, out);
         crate::change::write(&changes, &self.handles, out);
         Ok(())
     }

@@ -10,7 +10,7 @@
 //! A reader leaves out the latest visits one by one, until the rest is just what one of them started from. The last dots of those
 //! visits cover everything. To all other code, and to older releases, such an id is as random as any.
 
-use crdt_sync::crdt_core::small::{Nested as _, Sort as _};
+use crdt_sync::crdt_core::small::Sort as _;
 use crdt_sync::crdt_core::{COUNTER_MAX, Dot, DotSet, ReplicaId};
 
 const RANDOM_BITS: u32 = 72;
@@ -36,7 +36,7 @@ pub(crate) fn frontier_of(dots: &DotSet) -> DotSet {
         return frontier;
     }
     let recent = start(writers.saturating_sub(OVERLAP_MAX), 0)..start(writers, 0);
-    let mut visits = dots.runs().map(|(id, ..)| id).filter(|id| recent.contains(&start_in(*id))).into_vec();
+    let mut visits: Vec<_> = dots.runs().map(|(id, ..)| id).filter(|id| recent.contains(&start_in(*id))).collect();
     visits.dedup();
     visits.order_by_key(|id| start_in(*id));
     let mut digest = dots.digest();

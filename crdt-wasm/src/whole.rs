@@ -1,6 +1,5 @@
 //! What differs in lists and maps of whole items.
 
-use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{DocumentList, DocumentMap, Edit, Value};
 
 use crate::code::Code;
@@ -40,5 +39,5 @@ pub(crate) fn write_keys(map: &DocumentMap, out: &mut Out) {
 }
 
 fn keys(map: &DocumentMap) -> Vec<Value> {
-    map.iter().filter(|(_, node)| node.as_whole().flatten().is_some()).map(|(key, _)| key.clone()).into_vec()
+    map.iter().filter(|(_, node)| node.as_whole().flatten().is_some()).map(|(key, _)| key.clone()).collect()
 }

@@ -4,7 +4,6 @@
 //! an edit of the replica. Here only the first write of a batch can be refused, so the window never cuts one in half.
 
 use crdt_sync::crdt_core::DotSet;
-use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::{Ack, Call, Outcome};
 
 use crate::replica::Doc;
@@ -52,10 +51,10 @@ impl Doc {
         let lacking = |known: &DotSet| own.difference(known).len();
         let others = self.replica.active_among(&own).filter(|(id, _)| *id != self.replica.id());
         let Some(voters) = &self.replica.config().voters else {
-            return others.map(|(_, known)| lacking(&known)).greatest().unwrap_or(0);
+            return others.map(|(_, known)| lacking(&known)).max().unwrap_or(0);
         };
         // What linked voters have said counts, too: the store remembers that over a restart.
-        let mut each: Vec<u64> = others.filter(|(id, _)| voters.contains(*id)).map(|(_, has)| lacking(&has)).into_vec();
+        let mut each: Vec<u64> = others.filter(|(id, _)| voters.contains(*id)).map(|(_, has)| lacking(&has)).collect();
         each.extend(self.replica.votes().then_some(0));
         let holds_for_most = |most: &u64| each.iter().filter(|one| *one <= most).count() >= voters.majority();
         each.iter().copied().filter(holds_for_most).fold(lacking(&window.confirmed), u64::min)

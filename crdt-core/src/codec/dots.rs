@@ -6,7 +6,6 @@ use super::ids::Origin;
 use super::packed::Frame;
 use super::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::clock::dot::COUNTER_MAX;
-use crate::collections::nested::Nested as _;
 use crate::collections::small::SmallVec;
 use crate::{Dot, DotRun, DotSet};
 
@@ -75,7 +74,7 @@ impl Encoder<'_> {
         // Keys that were written out of their order have dots far apart, at three to five bytes a segment.
         if stores.clone().all(|dots| dots.into_iter().nth(1).is_none()) {
             let dots = || stores.clone().flatten();
-            let ids: Vec<u64> = dots().map(|dot| self.index_of(dot.replica())).into_vec();
+            let ids: Vec<u64> = dots().map(|dot| self.index_of(dot.replica())).collect();
             let counters = || dots().map(Dot::counter);
             let (ids_frame, counters_frame) = (Frame::of(ids.iter().copied()), Frame::of(counters()));
             if ids_frame.len(ids.len()) + counters_frame.len(ids.len()) < self.out.len() - start - 1 {

@@ -3,7 +3,6 @@
 use alloc::vec::Vec;
 
 use crate::clock::by_id::ById;
-use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::{Dot, ReplicaId};
 
@@ -76,7 +75,7 @@ impl Ids {
     /// Makes a table of these ids in ascending order, without duplicates.
     #[must_use]
     pub fn ascending(ids: impl IntoIterator<Item = ReplicaId>) -> Self {
-        let mut ids: Vec<_> = ids.into_iter().into_vec();
+        let mut ids: Vec<_> = ids.into_iter().collect();
         ids.order();
         ids.dedup();
         Self { ids, index: Index::Ascending }

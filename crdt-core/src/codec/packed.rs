@@ -5,7 +5,6 @@ use alloc::vec::Vec;
 use super::encode::varint_len;
 use super::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::Timestamp;
-use crate::collections::nested::Nested as _;
 
 /// The lowest of some integers, and how many bits the highest distance from it takes.
 pub(super) struct Frame {
@@ -101,7 +100,7 @@ impl Decoder<'_> {
             (ms >> 48 == 0).then(|| Timestamp::new(ms, counter))
         };
         let stamps = ms.into_iter().zip(counters).map(|pair| stamp(pair).ok_or(DecodeErrorKind::TooLarge));
-        stamps.try_into_vec().map_err(|kind| self.error(kind))
+        stamps.collect::<Result<Vec<_>, _>>().map_err(|kind| self.error(kind))
     }
 }
 

@@ -3,8 +3,6 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::collections::array::MapEach as _;
-use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 
 /// The hash of an element, and its index.
@@ -54,9 +52,10 @@ impl Index {
 /// With few differences, this is a longest common subsequence (Myers 1986). With more, the tokens that each side has once hold
 /// the sides together, as in patience diff.
 pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
-    let [olds, news] = [old, new].map_each(|side| Index::new(side.to_vec()));
-    let shared =
-        |side: &[Token], other: &Index| side.iter().copied().filter(|it| !other.get(it.0).is_empty()).into_vec();
+    let [olds, news] = [old, new].map(|side| Index::new(side.to_vec()));
+    let shared = |side: &[Token], other: &Index| {
+        side.iter().copied().filter(|it| !other.get(it.0).is_empty()).collect::<Vec<_>>()
+    };
     let (old, new, mut pairs) = (shared(old, &news), shared(new, &olds), Vec::new());
     if search(&old, &new, &mut pairs) == (old.len(), new.len()) {
         return pairs;
@@ -66,7 +65,7 @@ pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
         ([(_, was)], [_]) => Some(old.partition_point(|token| token.1 < *was)),
         _ => None,
     };
-    let mut anchors = new.iter().map(only).into_vec();
+    let mut anchors: Vec<_> = new.iter().map(only).collect();
     anchors.push(Some(old.len()));
     let (mut x, mut y) = (0, 0);
     for (is, holds) in rising(&anchors).into_iter().enumerate() {

@@ -27,7 +27,6 @@ pub(crate) use hashbrown::{HashTable, hash_table::Entry as TableEntry};
 #[cfg(crdt_small)]
 pub(crate) use table::{Entry as TableEntry, Table as HashTable};
 
-pub use crate::collections::array::MapEach;
 pub use crate::collections::hash::{of as hash_of, xxh3_64, xxh3_64_with_seed, xxh3_128};
 pub use crate::collections::nested::Nested;
 pub use crate::collections::sort::Sort;

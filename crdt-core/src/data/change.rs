@@ -4,7 +4,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::{Add, AddAssign, Sub, SubAssign};
 
-use crate::collections::nested::Nested as _;
 use crate::collections::small::BTreeSet;
 use crate::collections::sort::Sort as _;
 use crate::{Dot, Parent, Value};
@@ -211,7 +210,7 @@ pub(crate) fn splices(mut gone: Vec<Piece>, mut new: Vec<Piece>, may_stay: bool)
     let mut splices = Vec::new();
     loop {
         let kept = [gone.peek().map(|piece| piece.0 - before), new.peek().map(|piece| piece.0 - after)];
-        let Some(kept) = kept.into_iter().flatten().least_by_key(|kept| kept.len) else { return splices };
+        let Some(kept) = kept.into_iter().flatten().min_by_key(|kept| kept.len) else { return splices };
         before += kept;
         after += kept;
         let mut splice =

@@ -3,8 +3,6 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::collections::array::MapEach as _;
-use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::data::change::{Extent, Splice};
 
@@ -35,7 +33,7 @@ pub(crate) fn first_indexes(steps: &[(usize, ListStep)]) -> Vec<(usize, usize)> 
 
 fn follow(steps: &[(usize, ListStep)]) -> (Vec<Splice>, Vec<(usize, usize)>) {
     let splice = |at, removed, inserted| {
-        let [at, removed, inserted] = [at, removed, inserted].map_each(|len| Extent { len, utf16: len });
+        let [at, removed, inserted] = [at, removed, inserted].map(|len| Extent { len, utf16: len });
         (Vec::from([Splice { at, removed, inserted, text: String::new() }]), Vec::new())
     };
     match *steps {
@@ -65,7 +63,7 @@ fn both(first: Vec<Splice>, second: Vec<Splice>) -> Vec<Splice> {
     let (mut first, mut second) = (first.into_iter().peekable(), second.into_iter().peekable());
     // What the second list has inserted and removed so far.
     let (mut added, mut taken, mut all) = (NOTHING, NOTHING, Vec::new());
-    let least = |extents: [Option<Extent>; 2]| extents.into_iter().flatten().least_by_key(|extent| extent.len);
+    let least = |extents: [Option<Extent>; 2]| extents.into_iter().flatten().min_by_key(|extent| extent.len);
     while let Some(mut at) = least([first.peek().map(|it| it.at), second.peek().map(|it| it.at + taken - added)]) {
         let mut whole = Splice { at: at + added - taken, removed: NOTHING, inserted: NOTHING, text: String::new() };
         // What is left of an insertion of the first list, and of a removal of the second.

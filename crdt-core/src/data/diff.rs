@@ -7,9 +7,7 @@ use alloc::vec::Vec;
 
 use super::graphemes::is_grapheme_edge;
 use crate::collections::align::align;
-use crate::collections::array::MapEach as _;
 use crate::collections::hash;
-use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::{Extent, Splice};
 
@@ -28,7 +26,7 @@ pub fn splices_between(before: &str, after: &str) -> Vec<Splice> {
         at += extent(&after[core::mem::replace(&mut done, come.start)..come.start]);
         Splice { at, removed: extent(&before[gone]), inserted: extent(&after[come.clone()]), text: after[come].into() }
     };
-    hunks([before, after]).into_iter().map(splice).into_vec()
+    hunks([before, after]).into_iter().map(splice).collect()
 }
 
 /// A text with the changes of two sides.
@@ -135,7 +133,7 @@ fn between_equal(texts: [&str; 2], hunk: Hunk, token_end: fn(&str, usize) -> usi
         ranges.push(hunk[side].end..hunk[side].end);
         (ranges, tokens)
     };
-    let [(were, old), (are, new)] = [0, 1].map_each(tokens);
+    let [(were, old), (are, new)] = [0, 1].map(tokens);
     let is_equal = |[old, new]: &Hunk| texts[0][old.clone()] == texts[1][new.clone()];
     let (mut pairs, mut done, mut hunks) = (align(&old, &new), (hunk[0].start, hunk[1].start), Vec::new());
     pairs.push((old.len(), new.len()));

@@ -8,7 +8,6 @@ use super::resemblance::resembling;
 use super::snapshot::Snapshot;
 use crate::Value;
 use crate::collections::align::{Index, Token, align, rising};
-use crate::collections::array::MapEach as _;
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
 use crate::value::convert::integer;
@@ -81,7 +80,7 @@ impl<'a> Matching<'a> {
 
     /// The old and new items that may still be paired.
     pub(crate) fn unpaired(&self) -> [Vec<usize>; 2] {
-        [0, 1].map_each(|side| (0..self.is_done[side].len()).filter(|at| !self.is_done[side][*at]).into_vec())
+        [0, 1].map(|side| (0..self.is_done[side].len()).filter(|at| !self.is_done[side][*at]).collect())
     }
 
     /// Also pairs items that have only their place in common.
@@ -102,7 +101,7 @@ impl<'a> Matching<'a> {
                 }
             }
         }
-        if self.is_edited_in_place(has_tuples) { (0..self.after.len()).map(Some).into_vec() } else { self.sources }
+        if self.is_edited_in_place(has_tuples) { (0..self.after.len()).map(Some).collect() } else { self.sources }
     }
 
     fn pair(&mut self, was: usize, is: usize) {
@@ -113,16 +112,16 @@ impl<'a> Matching<'a> {
 
     /// The marks of the old and new items that are not done.
     fn open(&self, mark: &dyn Fn(&Snapshot) -> Option<u64>) -> [Vec<Token>; 2] {
-        [0, 1].map_each(|side| {
+        [0, 1].map(|side| {
             let items = [self.before, self.after][side].iter().enumerate();
-            items.filter(|(at, _)| !self.is_done[side][*at]).filter_map(|(at, item)| Some((mark(item)?, at))).into_vec()
+            items.filter(|(at, _)| !self.is_done[side][*at]).filter_map(|(at, item)| Some((mark(item)?, at))).collect()
         })
     }
 
     /// Of many equal items, those that keep their index or their order come first.
     fn pair_equal(&mut self, marks: &[Vec<Token>; 2]) {
         let left = |this: &Self| {
-            [0, 1].map_each(|side| marks[side].iter().copied().filter(|it| !this.is_done[side][it.1]).into_vec())
+            [0, 1].map(|side| marks[side].iter().copied().filter(|it| !this.is_done[side][it.1]).collect::<Vec<_>>())
         };
         let ends = marks[0].iter().zip(&marks[1]).take_while(|(old, new)| old.0 == new.0);
         ends.for_each(|(old, new)| self.pair(old.1, new.1));
@@ -169,7 +168,7 @@ impl<'a> Matching<'a> {
             let only = |(leaf, _): &Token| {
                 if let [(_, was)] = owners.get(*leaf) { Some((*was as u64, votes_of(*leaf))) } else { None }
             };
-            for votes in Index::new(leaves.iter().filter_map(only).into_vec()).groups() {
+            for votes in Index::new(leaves.iter().filter_map(only).collect()).groups() {
                 let count = votes.iter().map(|(_, count)| count).sum();
                 candidates.extend((count > 1 || !has_strings).then_some((count, votes[0].0 as usize, is)));
             }
@@ -177,7 +176,7 @@ impl<'a> Matching<'a> {
         let rank = |(nth, (votes, was, is)): (usize, &(usize, usize, usize))| {
             (!(2 * *votes as u64 + u64::from(was == is)), nth)
         };
-        for (_, nth) in Index::new(candidates.iter().enumerate().map(rank).into_vec()).groups().through(|equal| equal) {
+        for (_, nth) in Index::new(candidates.iter().enumerate().map(rank).collect()).groups().through(|equal| equal) {
             let (_, was, is) = candidates[*nth];
             if !have_other_ids(&self.before[was], &self.after[is]) {
                 self.pair(was, is);
@@ -194,9 +193,7 @@ impl<'a> Matching<'a> {
             let Some(was) = sources[is].filter(|_| stays) else { continue };
             if was > start[0] && is > start[1] {
                 gaps.push(
-                    [0, 1].map_each(|side| {
-                        (start[side]..[was, is][side]).filter(|at| !self.is_done[side][*at]).into_vec()
-                    }),
+                    [0, 1].map(|side| (start[side]..[was, is][side]).filter(|at| !self.is_done[side][*at]).collect()),
                 );
             }
             start = [was + 1, is + 1];
@@ -208,7 +205,7 @@ impl<'a> Matching<'a> {
     /// insertions would let two such edits change the length.
     fn is_edited_in_place(&self, has_tuples: bool) -> bool {
         let len = self.after.len();
-        let displaced = (0..len).filter(|is| self.sources[*is] != Some(*is)).into_vec();
+        let displaced: Vec<_> = (0..len).filter(|is| self.sources[*is] != Some(*is)).collect();
         let all = |is_so: &dyn Fn(&Snapshot) -> bool| {
             displaced.iter().all(|at| is_so(&self.before[*at]) && is_so(&self.after[*at]))
         };
@@ -219,7 +216,7 @@ impl<'a> Matching<'a> {
         {
             return false;
         }
-        let prints = Index::new(self.before.iter().map(|item| (print(item), 0)).into_vec());
+        let prints = Index::new(self.before.iter().map(|item| (print(item), 0)).collect());
         let is_common = displaced
             .iter()
             .filter_map(|is| self.sources[*is])
@@ -324,7 +321,7 @@ pub(crate) struct Members<'a>(&'a [Snapshot], Index);
 
 impl<'a> Members<'a> {
     pub(crate) fn new(elements: &'a [Snapshot]) -> Self {
-        Self(elements, Index::new(elements.iter().map(exact_print).zip(0..).into_vec()))
+        Self(elements, Index::new(elements.iter().map(exact_print).zip(0..).collect()))
     }
 
     pub(crate) fn has(&self, element: &Snapshot) -> bool {

@@ -49,7 +49,7 @@ pub(crate) fn resembling(
             }
         }
     }
-    Index::new(ranks).groups().through(|equal| equal).map(|(_, nth)| pairs[*nth]).into_vec()
+    Index::new(ranks).groups().through(|equal| equal).map(|(_, nth)| pairs[*nth]).collect()
 }
 
 /// The strings of all old items. One that several have, such as a status, does not say which item it is.
@@ -84,7 +84,7 @@ impl Strings {
                 all.push((whole, 0));
             }
         });
-        Index::new(all).groups().map(|equal| equal[0].0).into_vec()
+        Index::new(all).groups().map(|equal| equal[0].0).collect()
     }
 }
 

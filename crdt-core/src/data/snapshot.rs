@@ -6,7 +6,6 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::value::convert::integer;
 use crate::{Dot, Fields, ReplicaId, Value};
@@ -60,18 +59,18 @@ impl Snapshot {
             Self::Absent | Self::Same(_) => Value::Null,
             Self::Scalar(value) => value.clone(),
             Self::Foreign(_, blocks) => blocks.to_value(),
-            Self::List(items, _) => Value::List(items.iter().map(Self::to_value).into_vec()),
+            Self::List(items, _) => Value::List(items.iter().map(Self::to_value).collect()),
             Self::Map(entries) => {
                 let there = entries.iter().filter(|(_, data)| !data.is_absent());
-                let mut names = there.clone().filter_map(|(key, data)| Some((name_of(key)?, data))).into_vec();
+                let mut names: Vec<_> = there.clone().filter_map(|(key, data)| Some((name_of(key)?, data))).collect();
                 names.order_by(|one, other| one.0.cmp(&other.0));
                 names.dedup_by(|one, other| one.0 == other.0);
                 if names.len() < there.clone().count() {
                     let pair = |(key, data): &(Value, Self)| Value::List([key.clone(), data.to_value()].into());
-                    return Value::List(there.map(pair).into_vec());
+                    return Value::List(there.map(pair).collect());
                 }
                 let fields = names.into_iter().map(|(name, data)| (name, data.to_value()));
-                Fields::ascending(fields.into_vec()).expect("the names are sorted and differ").into()
+                Fields::ascending(fields.collect()).expect("the names are sorted and differ").into()
             }
         }
     }
@@ -112,9 +111,9 @@ impl Snapshot {
 impl From<&Value> for Snapshot {
     fn from(value: &Value) -> Self {
         match value {
-            Value::List(items) => Self::List(items.iter().map(Self::from).into_vec(), Vec::new()),
+            Value::List(items) => Self::List(items.iter().map(Self::from).collect(), Vec::new()),
             Value::Record(fields) => {
-                Self::Map(fields.iter().map(|(name, value)| (name.as_str().into(), value.into())).into_vec())
+                Self::Map(fields.iter().map(|(name, value)| (name.as_str().into(), value.into())).collect())
             }
             scalar => Self::Scalar(scalar.clone()),
         }

@@ -5,7 +5,6 @@ use alloc::vec::Vec;
 use super::copies::Copies;
 use super::origin::equals_of;
 use super::record::{Recorder, Way, way_of};
-use crate::collections::array::MapEach as _;
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
 use crate::migration::LackedFields;
@@ -69,10 +68,9 @@ impl<S: DotStore> Causal<S> {
                 if let Some(field) = lacked.around(&at) {
                     return skipped.push(field);
                 }
-                let [(here, own_root), (there, root)] =
-                    [own, other].map_each(|held| at.ask(&held.store, Detail::Around));
+                let [(here, own_root), (there, root)] = [own, other].map(|held| at.ask(&held.store, Detail::Around));
                 // Another writer may sweep hidden entries away. So an item comes and goes with all of its entries.
-                let [is_gone_here, is_gone_there] = [&here, &there].map_each(|it| it.hidden == Some(Hidden::Removed));
+                let [is_gone_here, is_gone_there] = [&here, &there].map(|it| it.hidden == Some(Hidden::Removed));
                 let mut dots = DotSet::from_iter([at.dots]);
                 if is_gone_here == is_gone_there {
                     dots.subtract(
@@ -110,7 +108,7 @@ impl<S: DotStore> Causal<S> {
                 }
             });
         }
-        let [missing, newer] = [0, 1].map_each(|side| only[side].difference(&copied[side]));
+        let [missing, newer] = [0, 1].map(|side| only[side].difference(&copied[side]));
         match root.put_copies(&self.held, &missing, None) {
             Ok(_) => _ = root.retire_runs(&runs_among(root.held(), &newer)),
             Err(error) => root.refuse(error),
@@ -150,7 +148,7 @@ impl<S: DotStore> Edit<'_, S> {
 
 /// Adds the places that both have: those that differ, and the outermost ones that read the same.
 fn add_common(old: View<'_>, now: View<'_>, path: &mut Path, common: &mut [Vec<Path>; 2]) {
-    let [was, is] = [old, now].map_each(View::read);
+    let [was, is] = [old, now].map(View::read);
     // Other restored data may name items by their ids.
     let is_equal =
         was == is && !was.has_key(TOO_LARGE) && (path.is_empty() || old.shape.is_json() || was.has_ids_of(&is));

@@ -7,7 +7,6 @@ use super::fields::{add_dots, count_fields, fields_of, in_field, leads_into, old
 use super::record::Record;
 use super::results::{Candidate, Results};
 use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_all_of, is_removed, lower_half, remover_of};
-use crate::collections::nested::Nested as _;
 use crate::data::shape::{ANY, Shape};
 use crate::{Causal, Change, Document, Dot, DotSet, DotStore, EditError, Merge as _, ReplicaId, Summary, Writer};
 
@@ -222,11 +221,12 @@ impl Migrator {
             copy.merge(others);
             copy
         };
-        let mut losers = self.losers(&results, self.needs_result(state, &results)).into_iter().map(Some).into_vec();
+        let mut losers: Vec<_> =
+            self.losers(&results, self.needs_result(state, &results)).into_iter().map(Some).collect();
         if losers.is_empty() && !self.leftovers(state, &DotSet::new(), &[], true).dots.is_empty() {
             losers.push(None);
         }
-        losers.into_iter().map(only).into_vec()
+        losers.into_iter().map(only).collect()
     }
 
     /// The first step of [`run`](Self::run).
@@ -464,7 +464,7 @@ impl Migrator {
         }
         insert_all_of(result, &holder.seen, &mut dots);
         let fields = fields_of(&holder.held, &dots);
-        let sizes = fields.iter().map(|field| in_field(&holder.held, &dots, *field).len()).into_vec();
+        let sizes: Vec<_> = fields.iter().map(|field| in_field(&holder.held, &dots, *field).len()).collect();
         Record { result, time_ms: self.time_ms, fields, sizes, history }.to_state(self.migration, Part::Record)
     }
 }

@@ -38,7 +38,7 @@ impl Record {
             let Some(Step::Element(Value::Bytes(bytes))) = path.last() else { return None };
             Some((writer, Self::decode(bytes)?))
         };
-        dots.rows().filter_map(|(writer, _)| read(writer)).into_vec()
+        dots.rows().filter_map(|(writer, _)| read(writer)).collect()
     }
 
     /// Returns a state that holds this record. If the data type is no struct, or the record is too large, it has only the dot.
@@ -66,8 +66,8 @@ impl Record {
 
     /// Counts the states in which a migration has run. Replicas that had seen equally many edits count once.
     pub(super) fn count_states(migration: Migration, seen: &DotSet) -> usize {
-        let mut edits_seen =
-            migration.writers(Part::Record, seen).iter().map(|it| lower_half(*it) >> HASH_BITS).into_vec();
+        let mut edits_seen: Vec<_> =
+            migration.writers(Part::Record, seen).iter().map(|it| lower_half(*it) >> HASH_BITS).collect();
         edits_seen.order();
         edits_seen.dedup();
         edits_seen.len()
@@ -103,9 +103,9 @@ impl Record {
 }
 
 fn bytes_of(numbers: &[u64]) -> Vec<u8> {
-    numbers.iter().through(|number| number.to_le_bytes()).into_vec()
+    numbers.iter().through(|number| number.to_le_bytes()).collect()
 }
 
 fn numbers_of(bytes: &[u8]) -> Vec<u64> {
-    bytes.as_chunks().0.iter().map(|number| u64::from_le_bytes(*number)).into_vec()
+    bytes.as_chunks().0.iter().map(|number| u64::from_le_bytes(*number)).collect()
 }

@@ -11,7 +11,6 @@ use alloc::vec::Vec;
 
 use super::record::Record;
 use super::{Migration, Part, insert_all_of, is_removed};
-use crate::collections::nested::Nested as _;
 use crate::{DotSet, ReplicaId, Summary};
 
 /// All that a state knows of the results of one migration.
@@ -86,11 +85,7 @@ impl Results {
                 has_dismissal,
                 user_edits: 0,
                 time_ms: time_ms.unwrap_or(0),
-                edits_seen: recorders
-                    .iter()
-                    .filter_map(|it| Record::edits_seen(*it, writer))
-                    .greatest()
-                    .unwrap_or(u64::MAX),
+                edits_seen: recorders.iter().filter_map(|it| Record::edits_seen(*it, writer)).max().unwrap_or(u64::MAX),
             };
             if has_rivals && result.is_live {
                 result.user_edits = count_edits(&result);
@@ -103,7 +98,7 @@ impl Results {
                 dismissed.union_with(&record.history.seen);
             }
         }
-        Self { all: writers.into_iter().map(candidate).into_vec(), void, dismissed }
+        Self { all: writers.into_iter().map(candidate).collect(), void, dismissed }
     }
 
     pub(super) fn get(&self, writer: ReplicaId) -> Option<&Candidate> {
@@ -111,13 +106,13 @@ impl Results {
     }
 
     pub(super) fn live(&self) -> Vec<ReplicaId> {
-        self.all.iter().filter(|result| result.is_live).map(|result| result.writer).into_vec()
+        self.all.iter().filter(|result| result.is_live).map(|result| result.writer).collect()
     }
 
     /// Returns the best of the live results.
     pub(super) fn winner(&self) -> Option<&Candidate> {
         let live = || self.all.iter().filter(|result| result.is_live);
-        live().greatest_by_key(|result| {
+        live().max_by_key(|result| {
             let others = || live().filter(|other| other.writer != result.writer);
             let hidden = others().map(|other| other.user_edits).sum::<u64>() + self.count_lacked(result, others());
             let is_outdated = others().any(|other| self.outdates(other, result));

@@ -69,7 +69,7 @@ impl<'a> View<'a> {
                 return all;
             }
             Stored::Map(map) => return view.survey_map(map, samples),
-            Stored::List(list) => list.data().take(samples).into_vec(),
+            Stored::List(list) => list.data().take(samples).collect(),
             Stored::Tree(tree) => tree.samples(samples),
             _ => return Survey::FITS,
         };
@@ -122,7 +122,7 @@ impl<'a> View<'a> {
             let is_struct = node.kind() == Kind::Record && shape.kind() == Some(Kind::Record);
             Some((name.as_str(), if is_struct { None } else { self.survey_node(shape, node, samples).other }?))
         };
-        record.samples(usize::MAX).filter_map(other).into_vec()
+        record.samples(usize::MAX).filter_map(other).collect()
     }
 }
 

@@ -386,7 +386,7 @@ impl<S: DotStore> Causal<S> {
     #[must_use]
     pub fn equivocations(&self, delta: &Delta<S>) -> Vec<Dot> {
         let clashes = equivocation::differing(&self.known_in(delta), &|dot| self.held.entry(dot), &delta.entries);
-        clashes.into_iter().map(|(dot, ..)| dot).into_vec()
+        clashes.into_iter().map(|(dot, ..)| dot).collect()
     }
 
     fn merge_entry(&mut self, dot: Dot, entry: S::Entry) -> bool {

@@ -20,7 +20,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::codec::{DecodeError, Decoder, Kind};
-use crate::collections::nested::Nested as _;
 use crate::data::error::PlainErrorKind;
 use crate::data::shape::{Shape, Type};
 use crate::data::snapshot::Snapshot;
@@ -86,7 +85,7 @@ pub(crate) fn shown_path(path: &[Step], start: usize) -> Path {
         }
         step => Some(step.clone()),
     };
-    path.iter().enumerate().filter_map(shown).into_vec()
+    path.iter().enumerate().filter_map(shown).collect()
 }
 
 /// A JSON object of any shape. Objects merge by key, and arrays by item. Places are named by JSON Pointers (RFC 6901).
@@ -187,7 +186,7 @@ macro_rules! json_types {
             }
 
             fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-                Ok(DocumentMap::decode_many(count, from)?.into_iter().map(|keys| Self { keys }).into_vec())
+                Ok(DocumentMap::decode_many(count, from)?.into_iter().map(|keys| Self { keys }).collect())
             }
         }
 
@@ -219,7 +218,7 @@ pub(crate) enum Act {
 
 fn names_of(pointer: &str) -> Option<Vec<String>> {
     let mut names = pointer.split('/');
-    names.next()?.is_empty().then(|| names.map(|name| name.replace("~1", "/").replace("~0", "~")).into_vec())
+    names.next()?.is_empty().then(|| names.map(|name| name.replace("~1", "/").replace("~0", "~")).collect())
 }
 
 /// None in an object.

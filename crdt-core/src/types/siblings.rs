@@ -2,7 +2,6 @@
 
 use alloc::vec::Vec;
 
-use crate::collections::nested::Nested as _;
 use crate::collections::slab::Slab;
 use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
@@ -53,7 +52,7 @@ impl<T> Siblings<T> {
 
     /// By dot.
     pub(crate) fn sorted(&self) -> Vec<&(Dot, T)> {
-        let mut entries: Vec<_> = self.iter().into_vec();
+        let mut entries: Vec<_> = self.iter().collect();
         entries.order_by_key(|(dot, _)| *dot);
         entries
     }

@@ -5,7 +5,6 @@ use core::any::Any;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::data::parent::TOPS;
 use crate::data::shape::{Shape, Type};
@@ -244,10 +243,10 @@ impl<'a> View<'a> {
     pub fn items(self) -> Vec<(Dot, Self)> {
         let shape = self.shape.item();
         match self.stored {
-            Stored::List(list) => list.ids().zip(list.data().map(|it| self.in_slot(shape, Slot::Item(it)))).into_vec(),
-            Stored::Tree(tree) => tree.ids().filter_map(|id| Some((id, self.below(&item(id))?))).into_vec(),
+            Stored::List(list) => list.ids().zip(list.data().map(|it| self.in_slot(shape, Slot::Item(it)))).collect(),
+            Stored::Tree(tree) => tree.ids().filter_map(|id| Some((id, self.below(&item(id))?))).collect(),
             Stored::Json(Shown::Array(array)) => {
-                array.items().into_iter().map(|(id, it)| (id, self.inner(shape, Stored::Json(it)))).into_vec()
+                array.items().into_iter().map(|(id, it)| (id, self.inner(shape, Stored::Json(it)))).collect()
             }
             _ => Vec::new(),
         }
@@ -295,9 +294,9 @@ impl<'a> View<'a> {
                 }
                 Snapshot::List(data, ids)
             }
-            (Stored::Tree(_), _) | (_, Some(Kind::Tree)) => Snapshot::map(
-                TOPS.iter().map(|(name, top)| ((*name).into(), self.outline(*top, with_empty))).into_vec(),
-            ),
+            (Stored::Tree(_), _) | (_, Some(Kind::Tree)) => {
+                Snapshot::map(TOPS.iter().map(|(name, top)| ((*name).into(), self.outline(*top, with_empty))).collect())
+            }
             (Stored::Record(_) | Stored::Map(_) | Stored::Json(_) | Stored::Leaf(Node::LwwMap(_)), _)
             | (_, Some(Kind::Record | Kind::OrMap | Kind::GMap | Kind::LwwMap)) => {
                 let entry = |step: Step| {
@@ -305,7 +304,7 @@ impl<'a> View<'a> {
                     let data = self.below(&step).or_else(empty)?.read_fields(with_empty);
                     Some((step.into_value(), data))
                 };
-                Snapshot::Map(self.steps().into_iter().filter_map(entry).into_vec())
+                Snapshot::Map(self.steps().into_iter().filter_map(entry).collect())
             }
             #[cfg(feature = "markdown")]
             (stored, Some(Kind::RichText)) if self.shape.format.is_some() => match (stored, self.shape.format) {
@@ -353,7 +352,7 @@ impl Step {
 }
 
 fn leaf(node: &Node) -> Snapshot {
-    let list = |values: Vec<&Value>| Snapshot::List(values.into_iter().map(Snapshot::from).into_vec(), Vec::new());
+    let list = |values: Vec<&Value>| Snapshot::List(values.into_iter().map(Snapshot::from).collect(), Vec::new());
     let sorted = |mut values: Vec<&Value>| {
         values.order();
         list(values)
@@ -368,9 +367,9 @@ fn leaf(node: &Node) -> Snapshot {
         Node::Text(text) => String::from_iter(text.chunks()).into(),
         Node::LwwRegister(register) => return register.get().map(Snapshot::from).unwrap_or_default(),
         Node::MvRegister(register) => return list(register.values()),
-        Node::GSet(set) => return sorted(set.iter().into_vec()),
-        Node::OrSet(set) => return sorted(set.iter().into_vec()),
-        Node::RwSet(set) => return sorted(set.iter().into_vec()),
+        Node::GSet(set) => return sorted(set.iter().collect()),
+        Node::OrSet(set) => return sorted(set.iter().collect()),
+        Node::RwSet(set) => return sorted(set.iter().collect()),
         Node::RichText(text) => return blocks(text),
         _ => return list(Vec::new()),
     })

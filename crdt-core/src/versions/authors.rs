@@ -2,7 +2,6 @@
 
 use alloc::vec::Vec;
 
-use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::{Dot, DotSet, DotStore as _, Edit, Element, GSet, Text};
@@ -53,7 +52,7 @@ impl<T: Element> Authors<T> {
     /// Returns the passages of a text in order: who typed each, and how many characters it has.
     #[must_use]
     pub fn passages(&self, text: &Text) -> Vec<(Option<&T>, usize)> {
-        text.origins().map(|run| (self.of(run.first()), run.len() as usize)).into_vec()
+        text.origins().map(|run| (self.of(run.first()), run.len() as usize)).collect()
     }
 
     /// Returns who wrote any of these dots, ascending. For those who edited between two versions, pass the difference of what
@@ -61,10 +60,10 @@ impl<T: Element> Authors<T> {
     #[must_use]
     pub fn among(&self, dots: &DotSet) -> Vec<&T> {
         let of_run = |(replica, first, last)| {
-            let [first, last] = [first, last].map_each(|counter| Dot::known(replica, counter));
+            let [first, last] = [first, last].map(|counter| Dot::known(replica, counter));
             self.claims[self.up_to(first)..self.up_to(last)].iter().map(|(_, user)| user).chain(self.of(first))
         };
-        let mut users = dots.runs().through(of_run).into_vec();
+        let mut users: Vec<_> = dots.runs().through(of_run).collect();
         users.order();
         users.dedup();
         users

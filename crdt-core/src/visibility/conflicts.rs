@@ -4,7 +4,6 @@ use alloc::vec::Vec;
 
 use super::removals::Removals;
 use super::{Located, Sender, add_near, part_of};
-use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
 use crate::data::snapshot::Snapshot;
@@ -289,7 +288,7 @@ impl ConflictWatch {
                     apart = DotSet::new();
                 }
                 let own = part_of(&state.held, &rest.difference(&apart));
-                let group = group.iter().filter(|lost| own.seen.contains(lost.dots.first())).into_vec();
+                let group: Vec<_> = group.iter().filter(|lost| own.seen.contains(lost.dots.first())).collect();
                 conflicts.extend(self.conflict(state, &group, [&own, &around, &viewed], remover));
                 rest = apart;
             }
@@ -306,7 +305,7 @@ impl ConflictWatch {
     ) -> Option<Conflict> {
         let Lost { dots, path, winner, .. } = group.first()?;
         let shared = |other: &&Lost| path.iter().zip(&other.path).take_while(|(one, other)| one == other).count();
-        let mut path = path[..group.iter().map(shared).least()?].to_vec();
+        let mut path = path[..group.iter().map(shared).min()?].to_vec();
         path.pop_if(|step| matches!(step, Step::Element(_)));
         let at = Located::<S>::new(*dots, first_entry(&state.held, *dots), &self.shape);
         let visibility = at.watch(&state.held.store, Detail::All).0;

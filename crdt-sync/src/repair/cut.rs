@@ -1,6 +1,5 @@
 //! Cuts entries into frames, one at a time, so that little more is copied than is sent.
 
-use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::View;
@@ -30,7 +29,7 @@ pub(super) struct Cutter {
 
 impl Cutter {
     pub(super) fn new(dots: &DotSet) -> Self {
-        let mut runs = dots.runs().into_vec();
+        let mut runs: Vec<_> = dots.runs().collect();
         runs.reverse();
         Self { runs, left: dots.len(), count: 0, patience: 0, stretched: 0 }
     }

@@ -4,7 +4,6 @@ use core::fmt;
 use core::ops::Range;
 
 use crdt_core::DotSet;
-use crdt_core::small::Nested as _;
 
 use super::cut::Cutter;
 use super::link::Link;
@@ -136,7 +135,7 @@ fn parts(dots: &DotSet, runs_max: usize) -> Vec<DotSet> {
         }
         part
     };
-    dots.runs().into_vec().chunks(runs_max.clamp(1, RUNS_PER_PART)).map(part).into_vec()
+    dots.runs().collect::<Vec<_>>().chunks(runs_max.clamp(1, RUNS_PER_PART)).map(part).collect()
 }
 
 /// A sketch that was sent in part, so that more of the same moment's can follow.

@@ -201,7 +201,7 @@ impl Calls {
         let due = self.due.into_iter().chain(self.confirmation_due());
         #[cfg(feature = "drive")]
         let due = due.chain(self.lag.due());
-        due.least()
+        due.min()
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -339,14 +339,14 @@ impl Calls {
         self.answer_late(cx, now);
         let is_due = |waiting: &Waiting| waiting.by <= now.steady || waiting.again.is_some_and(|at| at <= now.steady);
         let due: Vec<Call> =
-            self.waiting.iter().filter(|(_, waiting)| is_due(waiting)).map(|(call, _)| *call).into_vec();
+            self.waiting.iter().filter(|(_, waiting)| is_due(waiting)).map(|(call, _)| *call).collect();
         for call in due {
             self.look_at(cx, call, now);
             self.ask_again(cx, call, now);
         }
         let waiting = self.waiting.values().through(|waiting| [Some(waiting.by), waiting.again]).flatten();
         let asked = self.asked.values().map(|asked| asked.by);
-        self.due = waiting.chain(asked).chain(self.fresh_due).least();
+        self.due = waiting.chain(asked).chain(self.fresh_due).min();
     }
 
     /// Own edits have other dots. No peer was asked for the old ones (`ask.rs`), so no late answer can pass for one about the new.

@@ -11,7 +11,6 @@ mod withheld;
 use std::sync::Arc;
 
 use crdt_core::DotSet;
-use crdt_core::small::Nested as _;
 
 use self::fetches::Fetches;
 use self::gaps::Gaps;
@@ -60,7 +59,7 @@ impl<S: Model> Delivery<S> {
 
     pub(super) fn due(&self, view: &View<'_>, stats: &crate::wire::Stats) -> Option<Steady> {
         let rounds = view.peers.values().any(Peer::is_open).then(|| self.rounds.due(view, stats));
-        [rounds, self.gaps.due(), self.withheld.due(), self.repairs.deadline()].into_iter().flatten().least()
+        [rounds, self.gaps.due(), self.withheld.due(), self.repairs.deadline()].into_iter().flatten().min()
     }
 }
 

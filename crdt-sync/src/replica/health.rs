@@ -2,7 +2,6 @@
 
 use core::time::Duration;
 
-use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use crate::model::Model;
@@ -103,7 +102,7 @@ impl<S: Model> Replica<S> {
     #[must_use]
     pub fn health(&self, now: Now) -> Health {
         let view = &self.view();
-        let linked: Vec<ReplicaId> = view.linked_replicas().into_vec();
+        let linked: Vec<ReplicaId> = view.linked_replicas().collect();
         let voters = self.config().voters.as_ref().map(|voters| {
             let unreached = self.calls.unreached_voters(view, voters, now);
             VotersHealth {
@@ -130,7 +129,7 @@ impl<S: Model> Replica<S> {
                 .peers()
                 .iter()
                 .filter_map(|(link, _)| self.delivery.repairs.transfer(*link))
-                .into_vec(),
+                .collect(),
             over_quota: self.quota.refusal(),
             violations: self.stats().violations,
             #[cfg(feature = "drive")]

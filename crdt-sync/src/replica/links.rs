@@ -9,8 +9,6 @@ mod sleep;
 
 use std::collections::VecDeque;
 
-use crdt_core::small::Nested as _;
-
 use self::peer::{GREET_EVERY, Peer, Rank};
 use self::queue::Held;
 use crate::model::Model;
@@ -112,7 +110,7 @@ impl<S: Model> Links<S> {
         if !self.had_datagrams {
             return self.announce_due;
         }
-        self.peers.values().filter_map(Peer::greet_again).chain(self.announce_due).least()
+        self.peers.values().filter_map(Peer::greet_again).chain(self.announce_due).min()
     }
 
     /// Changes a peer. Returns the default if its link is down.

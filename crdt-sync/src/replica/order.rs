@@ -17,7 +17,6 @@ mod vote;
 use std::sync::Arc;
 
 use crdt_core::DotSet;
-use crdt_core::small::Nested as _;
 
 use self::change::Change;
 use self::proposals::Proposals;
@@ -117,7 +116,7 @@ impl<S: Model> Order<S> {
     }
 
     pub(super) fn due(&self) -> Option<Steady> {
-        self.due.into_iter().chain(self.change.due()).least()
+        self.due.into_iter().chain(self.change.due()).min()
     }
 
     /// Notes when there is something to do next. Where no majority can be reached, that is when somebody comes.
@@ -127,6 +126,6 @@ impl<S: Model> Order<S> {
         let may_lead = (has_to_lead || overdue.is_some()) && view.decides() && self.reaches_majority(view);
         let rest = (may_lead && has_to_lead).then_some(self.rests_until);
         let own = [self.again, overdue.filter(|_| may_lead), rest].into_iter().flatten();
-        self.due = own.chain(self.proposals_due(now.steady)).filter(|due| *due > now.steady).least();
+        self.due = own.chain(self.proposals_due(now.steady)).filter(|due| *due > now.steady).min();
     }
 }

@@ -86,7 +86,7 @@ impl<S: Model> Rights<S> {
     /// The store has failed: the answers to all calls.
     pub(super) fn close(&mut self) -> Vec<Event> {
         let calls = core::mem::take(&mut self.counters).into_iter().through(|wanted| wanted.callers);
-        calls.map(|Caller { call, .. }| Event::Answered { call, outcome: Outcome::Closed }).into_vec()
+        calls.map(|Caller { call, .. }| Event::Answered { call, outcome: Outcome::Closed }).collect()
     }
 }
 
@@ -290,8 +290,8 @@ impl<S: Model> Rights<S> {
         let holders = counter
             .holders()
             .filter(|(id, _)| !self.owns_rights_of(cx.view, *id) && !cx.view.roster.retired().contains_key(id));
-        let holders: Vec<(ReplicaId, u64)> = holders.into_vec();
-        let (of, _) = holders.iter().copied().least_by_key(rank)?;
+        let holders: Vec<(ReplicaId, u64)> = holders.collect();
+        let (of, _) = holders.iter().copied().min_by_key(rank)?;
         let granted = counter.granted_by(of, to);
         let link = Self::way_to(cx, of, None)?;
         let ask = AskRights { of, to, hops: 0, granted, amount, entry: wanted.entry.clone() };

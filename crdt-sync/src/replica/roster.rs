@@ -8,7 +8,6 @@ use std::sync::Arc;
 use core::time::Duration;
 
 use crdt_core::small::BTreeMap;
-use crdt_core::small::Nested as _;
 use crdt_core::small::xxh3_64;
 use crdt_core::{DotSet, ReplicaId};
 
@@ -301,11 +300,8 @@ impl Roster {
     /// Only ever an under-estimate, and it never shrinks: a replica counts once it has caught up with all this covers.
     pub(crate) fn advance(&mut self, mine: &DotSet, limits: &Limits) -> bool {
         let crowded = self.known_runs > limits.roster_runs_max / 2;
-        let cut = if crowded {
-            self.bases.iter_mut().filter_map(|base| Base::cut(base, mine)).into_vec()
-        } else {
-            Vec::new()
-        };
+        let cut =
+            if crowded { self.bases.iter_mut().filter_map(|base| Base::cut(base, mine)).collect() } else { Vec::new() };
         for member in self.members.values_mut() {
             // Claims about what is not here are believed until there are too many of them to keep.
             let is_due = member.runs_added > KNOWN_RUNS_MAX;
@@ -463,7 +459,7 @@ impl Roster {
         let later = self.changes.range(change.saturating_add(1)..);
         let rows: BTreeMap<ReplicaId, u64> =
             later.filter_map(|(_, (replica, _))| Some((*replica, *self.retired.get(replica)?))).collect();
-        rows.into_iter().into_vec()
+        rows.into_iter().collect()
     }
 
     /// Retirements that have become complete: all of the replica's dots are stable, and so no more of them are

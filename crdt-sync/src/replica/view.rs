@@ -7,7 +7,6 @@ mod voters;
 
 pub(super) use homes::Told;
 
-use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::identity::Identity;
@@ -66,7 +65,7 @@ impl View<'_> {
     /// Open links to peers that keep data and satisfy a condition.
     pub(super) fn partners(&self, mut fits: impl FnMut(PeerId, &Peer) -> bool) -> Vec<PeerId> {
         let open = self.peers.iter().filter(|(_, peer)| peer.is_open() && peer.kind != LinkKind::Hint);
-        open.filter(|(id, peer)| fits(**id, peer)).map(|(id, _)| *id).into_vec()
+        open.filter(|(id, peer)| fits(**id, peer)).map(|(id, _)| *id).collect()
     }
 
     /// Whether this is a client whose only link leads to its home. It passes nothing on, and after a crash its home sends

@@ -4,7 +4,6 @@ mod alone;
 
 pub(crate) use alone::{Alone, Mandate};
 
-use crdt_core::small::Nested as _;
 use crdt_core::{Document, DotSet, ReplicaId};
 
 use crate::strong::{Claim, Electorate};
@@ -276,7 +275,7 @@ impl Voting {
     }
 
     pub(super) fn followers(&self) -> Vec<PeerId> {
-        self.relay().map_or_else(Vec::new, |relay| relay.followers.iter().map(|(link, ())| *link).into_vec())
+        self.relay().map_or_else(Vec::new, |relay| relay.followers.iter().map(|(link, ())| *link).collect())
     }
 
     #[cfg(feature = "relay")]

@@ -1,6 +1,5 @@
 //! How dots are spelled as symbols.
 
-use crdt_core::small::Nested as _;
 use crdt_core::small::Sort as _;
 use crdt_core::{Dot, DotSet, ReplicaId};
 
@@ -35,7 +34,7 @@ impl Alphabet {
             if !wide && rows.iter().any(|(_, last)| *last > u64::from(u32::MAX)) {
                 return None;
             }
-            let mut ids: Vec<_> = rows.iter().map(|(id, _)| (tail(*id, wide), *id)).into_vec();
+            let mut ids: Vec<_> = rows.iter().map(|(id, _)| (tail(*id, wide), *id)).collect();
             ids.order();
             let apart = ids.windows(2).all(|pair| pair[0].0 != pair[1].0);
             apart.then(|| Self { wide, ids, dots: dots.clone() })

@@ -1,7 +1,6 @@
 //! Reading the difference off.
 
 use crdt_core::Dot;
-use crdt_core::small::Nested as _;
 
 use super::{Alphabet, SketchKey, put};
 use crate::wire::Cell;
@@ -22,7 +21,7 @@ pub fn peel(difference: &[Cell], alphabet: &Alphabet, key: SketchKey) -> Option<
             && key.hash(cell.symbol, alphabet.is_wide()).1 == cell.check
     };
     // Short prefixes hold every symbol and thin rows few: what is lone at the end of the row frees what lies before.
-    let mut queue: Vec<usize> = (0..cells.len()).filter(|at| lone(&cells[*at])).into_vec();
+    let mut queue: Vec<usize> = (0..cells.len()).filter(|at| lone(&cells[*at])).collect();
     let mut steps = 0;
     while let Some(at) = queue.pop() {
         let cell = cells[at];

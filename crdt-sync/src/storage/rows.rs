@@ -22,7 +22,6 @@ use std::sync::Arc;
 
 use crdt_core::codec::DecodeLimits;
 use crdt_core::small::BTreeMap;
-use crdt_core::small::Nested as _;
 use crdt_core::{Canonical as _, Dot, DotSet, Kind, ReplicaId};
 
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _};
@@ -94,7 +93,7 @@ impl Rows {
     pub(crate) fn of<S: Model>(_: &dyn Fn(&DotSet) -> S::Delta, dots: &DotSet) -> Self {
         let mut rows = Self::default();
         if dots.len() <= FEW {
-            rows.put = dots.iter().map(|dot| (dot, Vec::new())).into_vec();
+            rows.put = dots.iter().map(|dot| (dot, Vec::new())).collect();
         } else {
             rows.put_shared(Part { dots: dots.clone(), bytes: Vec::new(), is_text: false });
         }
@@ -351,7 +350,7 @@ impl Stored {
             self.note(&rows);
         }
         batch.put = rows.put;
-        batch.remove = remove.iter().into_vec();
+        batch.remove = remove.iter().collect();
     }
 
     /// Has the rest of a row put in again if one of its entries is put in or removed.

@@ -44,7 +44,7 @@ impl Voters {
     /// # Errors
     /// If there are none, or more than [`COUNT_MAX`](Self::COUNT_MAX).
     pub fn new(ids: impl IntoIterator<Item = ReplicaId>) -> Result<Self, VotersError> {
-        let mut ids: Vec<ReplicaId> = ids.into_iter().into_vec();
+        let mut ids: Vec<ReplicaId> = ids.into_iter().collect();
         ids.order();
         ids.dedup();
         let count = ids.len();
@@ -71,7 +71,7 @@ impl Voters {
 
     /// Tells two sets of voters apart.
     pub(crate) fn hash(&self) -> u32 {
-        let bytes: Vec<u8> = self.0.iter().through(|id| id.to_bytes()).into_vec();
+        let bytes: Vec<u8> = self.0.iter().through(|id| id.to_bytes()).collect();
         xxh3_64(&bytes) as u32
     }
 }

@@ -6,7 +6,6 @@ use super::map::Map;
 use super::set::Set;
 use super::table::{Entry, Table};
 use super::vec::OneOrMore;
-use crate::collections::nested::Nested as _;
 
 fn dice() -> impl FnMut(usize) -> usize {
     let mut state = 1u64;
@@ -111,16 +110,5 @@ fn a_hash_table_answers_as_a_set_does() {
             assert!(set.iter().all(|slot| table.find(hash(slot), |other| other == slot) == Some(slot)), "step {step}");
             assert_eq!(table.find_mut(hash(&slot), is_it).is_some(), set.contains(&slot));
         }
-    }
-}
-
-#[test]
-fn searches_break_ties_as_the_standard_ones_do() {
-    let mut roll = dice();
-    for len in 0..20 {
-        let items = (0..len).map(|at| (roll(3), at)).into_vec();
-        assert_eq!((items.iter().least(), items.iter().greatest()), (items.iter().min(), items.iter().max()));
-        assert_eq!(items.iter().least_by_key(|item| item.0), items.iter().min_by_key(|item| item.0));
-        assert_eq!(items.iter().greatest_by_key(|item| item.0), items.iter().max_by_key(|item| item.0));
     }
 }

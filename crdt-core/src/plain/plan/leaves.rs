@@ -5,8 +5,6 @@ use alloc::vec::Vec;
 use super::unseen::blends_words;
 use super::{Planned, Planner, items_of};
 use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
-use crate::collections::array::MapEach as _;
-use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::data::diff::{merged, splices_between};
 use crate::data::matching::Members;
@@ -32,8 +30,8 @@ impl Planner {
 
     pub(super) fn leaf(&mut self, now: View<'_>, kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned {
         let empty = View { stored: Stored::Empty, ..now }.read();
-        let [base, next] = [base, next].map_each(|data| if data.is_absent() { &empty } else { data });
-        let spelled = [base, next].map_each(|data| now.shape.values.spelled_in(kind, data));
+        let [base, next] = [base, next].map(|data| if data.is_absent() { &empty } else { data });
+        let spelled = [base, next].map(|data| now.shape.values.spelled_in(kind, data));
         let (base, next) = (&*spelled[0], &*spelled[1]);
         let op = match (kind, base, next) {
             _ if base == next => return Ok(()),
@@ -59,8 +57,8 @@ impl Planner {
                 if self.is_save && blends_words(now, base, next) {
                     self.note_blend(now, base);
                 }
-                let [base, next] = [base, next]
-                    .map_each(|it| if let Snapshot::Foreign(number, _) = it { Some(*number) } else { None });
+                let [base, next] =
+                    [base, next].map(|it| if let Snapshot::Foreign(number, _) = it { Some(*number) } else { None });
                 Op::Foreign(base, next)
             }
             _ if now.read() == *next => return Ok(()),
@@ -112,7 +110,7 @@ impl Planner {
     fn elements(&mut self, now: View<'_>, kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned {
         let stored = now.read();
         let (base, stored, next) = (items_of(base)?, items_of(&stored)?, items_of(next)?);
-        let [were, are, wanted] = [base, stored, next].map_each(Members::new);
+        let [were, are, wanted] = [base, stored, next].map(Members::new);
         for gone in stored.iter().filter(|element| were.has(element) && !wanted.has(element)) {
             if kind == Kind::GSet {
                 return Err(BadValue.because("nothing can be removed from a gSet"));
@@ -124,7 +122,7 @@ impl Planner {
             added.push(self.value(now, new).map_err(|error| error.under(index.into()))?);
         }
         // In one order, so that equal data gives equal seeds.
-        let mut added = added.iter().into_vec();
+        let mut added: Vec<_> = added.iter().collect();
         added.order();
         added.dedup();
         added.into_iter().try_for_each(|element| self.push(now, Op::Insert(element.clone())))

@@ -8,7 +8,6 @@ use super::unknown::{has_unknown, read_all};
 use super::{Planned, Planner, items_of};
 use crate::collections::align::{Index, rising};
 use crate::collections::hash;
-use crate::collections::nested::Nested as _;
 use crate::data::matching::{Matching, Members};
 use crate::plain::{Op, Patch, Snapshot, View};
 use crate::types::view::item;
@@ -96,10 +95,10 @@ impl Planner {
 /// Where each of some ids stands among others.
 pub(in crate::plain) fn indexes_of(ids: &[Dot], among: &[Dot]) -> Vec<Option<usize>> {
     if ids == among {
-        return (0..ids.len()).map(Some).into_vec();
+        return (0..ids.len()).map(Some).collect();
     }
-    let index = Index::new(among.iter().map(|id| hash::of(0, id)).zip(0..).into_vec());
-    ids.iter().map(|id| index.get(hash::of(0, id)).iter().map(|(_, at)| *at).find(|at| among[*at] == *id)).into_vec()
+    let index = Index::new(among.iter().map(|id| hash::of(0, id)).zip(0..).collect());
+    ids.iter().map(|id| index.get(hash::of(0, id)).iter().map(|(_, at)| *at).find(|at| among[*at] == *id)).collect()
 }
 
 /// Counts the items of a row while they are arranged, each behind the one before. Items go by their first indexes.

@@ -7,7 +7,6 @@ use super::Planner;
 use super::creation::{Creation, dots_below};
 use super::list::indexes_of;
 use crate::collections::align::{Index, Token, rising};
-use crate::collections::array::MapEach as _;
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
 use crate::data::matching::{Matching, TUPLE_MAX, id_of, is_numeric, is_telling, mix, print, votes_of};
@@ -19,7 +18,7 @@ use crate::{Dot, Kind, Step, Value};
 pub(super) fn present(now: View<'_>, items: &[(Dot, View<'_>)], base: &Snapshot) -> Vec<Option<usize>> {
     match base {
         Snapshot::List(old, ids) if ids.len() != old.len() => recognise(now, items, old),
-        Snapshot::List(_, ids) => indexes_of(ids, &items.iter().map(|(id, _)| *id).into_vec()),
+        Snapshot::List(_, ids) => indexes_of(ids, &items.iter().map(|(id, _)| *id).collect::<Vec<_>>()),
         _ => Vec::new(),
     }
 }
@@ -71,7 +70,7 @@ fn leaves(list: View<'_>, row: &Snapshot, index: usize) -> Vec<Token> {
 /// Pairs the rows of a base without ids. A wrong pair would edit somebody else's row, and a missing one only causes a report. So
 /// [`Matching`] merely proposes pairs, and each needs evidence.
 fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<Option<usize>> {
-    let (stored, id_key) = (items.iter().map(|(_, item)| item.read()).into_vec(), now.shape.id_key.as_deref());
+    let (stored, id_key) = (items.iter().map(|(_, item)| item.read()).collect::<Vec<_>>(), now.shape.id_key.as_deref());
     let matching = Matching::by_content(&stored, old, id_key, &|_| Snapshot::Absent);
     let [by_content, by_position] = [matching.sources.clone(), matching.by_position(&|_| true, now.shape.is_json())];
     let is_number = |it: &Snapshot| matches!(it, Snapshot::Scalar(_)) && is_numeric(it);
@@ -87,7 +86,7 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
             return true;
         }
         let [were, are] = owners.get_or_insert_with(|| {
-            [old, &stored].map_each(|rows| Index::new((0..rows.len()).through(|at| leaves(&rows[at], at)).into_vec()))
+            [old, &stored].map(|rows| Index::new((0..rows.len()).through(|at| leaves(&rows[at], at)).collect()))
         });
         let (mine, mut kept, mut lost) = (leaves(&old[was], was), 0, 0);
         for (leaf, _) in &mine {

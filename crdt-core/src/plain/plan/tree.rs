@@ -6,7 +6,6 @@ use alloc::vec::Vec;
 use super::list::{Row, indexes_of};
 use super::present::displaced;
 use super::{Planned, Planner, entries_of, items_of};
-use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
 use crate::collections::small::BTreeMap;
 use crate::data::snapshot::ABSENT;
@@ -39,11 +38,12 @@ fn listed(data: &Snapshot) -> Planned<Vec<Listed<'_>>> {
         return Err(BadValue.because("a tree has only root, bin and strays"));
     }
     let new = |id, parent, data, top, row| Listed { id, parent, children: Vec::new(), data, top, row };
-    let (mut all, mut ids) = ((0..3).map(|top| new(Some(TOPS[top].1), top, None, top, 0)).into_vec(), DotSet::new());
+    let (mut all, mut ids) =
+        ((0..3).map(|top| new(Some(TOPS[top].1), top, None, top, 0)).collect::<Vec<_>>(), DotSet::new());
     for (top, (name, _)) in TOPS.into_iter().enumerate() {
         let mut way = vec![top];
         for (row, node) in items_of(data.get(name).unwrap_or(&ABSENT))?.iter().enumerate() {
-            let parts @ [id, depth, data] = ["id", "depth", "data"].map_each(|part| node.get(part));
+            let parts @ [id, depth, data] = ["id", "depth", "data"].map(|part| node.get(part));
             let id = id.and_then(id_of);
             let depth = match depth {
                 None => 0,
@@ -85,7 +85,7 @@ fn moved(tree: &DocumentTree, old: &[Listed<'_>]) -> Vec<bool> {
     let mut is_moved = vec![false; old.len()];
     for Listed { id: parent, children, .. } in old {
         let index = |id: Dot| tree.position(id).filter(|_| tree.parent(id) == *parent);
-        let present = children.iter().map(|child| old[*child].node().and_then(index)).into_vec();
+        let present: Vec<_> = children.iter().map(|child| old[*child].node().and_then(index)).collect();
         for (child, is_displaced) in children.iter().zip(displaced(&present)) {
             let now = old[*child].node().and_then(|id| tree.parent(id));
             is_moved[*child] = now.is_some_and(|now| now != Parent::Strays && (is_displaced || Some(now) != *parent));
@@ -95,7 +95,7 @@ fn moved(tree: &DocumentTree, old: &[Listed<'_>]) -> Vec<bool> {
 }
 
 fn ids(all: &[Listed<'_>]) -> Vec<Dot> {
-    all.iter().map(|it| it.node().unwrap_or(Dot::known(Patch::NEW, 1))).into_vec()
+    all.iter().map(|it| it.node().unwrap_or(Dot::known(Patch::NEW, 1))).collect()
 }
 
 /// Returns the data that a base has for each of a tree's nodes, and whether any was moved since.
@@ -105,9 +105,9 @@ pub(super) fn seen<'d>(
     base: &'d Snapshot,
 ) -> (Vec<Option<&'d Snapshot>>, bool) {
     let old = listed(base).unwrap_or_default();
-    let sources = indexes_of(&nodes.iter().map(|(id, _)| *id).into_vec(), &ids(&old));
+    let sources = indexes_of(&nodes.iter().map(|(id, _)| *id).collect::<Vec<_>>(), &ids(&old));
     let has_moves = matches!(now.stored, Stored::Tree(tree) if moved(tree, &old).contains(&true));
-    (sources.into_iter().map(|was| Some(old[was?].data.unwrap_or(&ABSENT))).into_vec(), has_moves)
+    (sources.into_iter().map(|was| Some(old[was?].data.unwrap_or(&ABSENT))).collect(), has_moves)
 }
 
 /// The tree after the edits so far.
@@ -123,7 +123,7 @@ impl Draft<'_> {
 
     /// Those of its first children that a parent still has.
     fn children(&self, parent: Parent) -> Vec<Dot> {
-        self.tree.children(parent).filter(|child| !self.parents.contains_key(child)).into_vec()
+        self.tree.children(parent).filter(|child| !self.parents.contains_key(child)).collect()
     }
 
     fn is_within(&self, parent: Parent, node: Dot) -> bool {
@@ -165,13 +165,15 @@ impl Planner {
             let (parent, children) = (new[at].id.unwrap_or(Parent::Strays), core::mem::take(&mut new[at].children));
             let takes_nodes = new[at].node().map_or(parent != Parent::Strays, |id| draft.parent(id).is_some());
             let siblings = draft.children(parent);
-            let (present, mut row) =
-                (indexes_of(&children.iter().map(|it| new_ids[*it]).into_vec(), &siblings), Row::new(siblings.len()));
+            let (present, mut row) = (
+                indexes_of(&children.iter().map(|it| new_ids[*it]).collect::<Vec<_>>(), &siblings),
+                Row::new(siblings.len()),
+            );
             let staying = rising(
                 &children
                     .iter()
                     .map(|it| source(*it).filter(|was| old[old[*was].parent].id == Some(parent)))
-                    .into_vec(),
+                    .collect::<Vec<_>>(),
             );
             for (nth, child) in children.into_iter().enumerate() {
                 let Listed { data, top, row: line, .. } = new[child];

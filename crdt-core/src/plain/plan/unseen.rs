@@ -9,8 +9,6 @@ use super::creation::dots_below;
 use super::json::container_of;
 use super::present::{displaced, letters, present};
 use super::{Planned, Planner, items_of, tree, with_stored_keys};
-use crate::collections::array::MapEach as _;
-use crate::collections::nested::Nested as _;
 use crate::data::diff::{merged, splices_between};
 use crate::data::matching::Members;
 use crate::data::snapshot::ABSENT;
@@ -177,7 +175,7 @@ impl Planner {
 pub(super) fn blends_words(now: View<'_>, base: &Snapshot, next: &Snapshot) -> bool {
     let Stored::Leaf(Node::RichText(text)) = now.stored else { return false };
     let Some(stored) = text.bounded_value().map(Snapshot::from) else { return false };
-    let [base, theirs, mine] = [base, &stored, next].map_each(|blocks| {
+    let [base, theirs, mine] = [base, &stored, next].map(|blocks| {
         let mut text = String::new();
         spell(blocks, &mut text);
         text
@@ -354,7 +352,7 @@ fn typist(leaf: View<'_>, base: &str, text: &str) -> Option<Dot> {
         at += run.len() as usize;
         splices.get(next).is_some_and(|splice| splice.at.len < at)
     });
-    of_one_replica(&within.map(|run| run.last()).into_vec())
+    of_one_replica(&within.map(|run| run.last()).collect::<Vec<_>>())
 }
 
 fn of_one_replica(dots: &[Dot]) -> Option<Dot> {

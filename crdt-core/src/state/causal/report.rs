@@ -9,7 +9,6 @@ use alloc::vec::Vec;
 
 use super::Causal;
 use crate::collections::hash;
-use crate::collections::nested::Nested as _;
 use crate::collections::small::HashTable;
 use crate::collections::sort::Sort as _;
 use crate::data::change;
@@ -397,11 +396,11 @@ impl<S: DotStore> Reporter<S> {
             let Touched { path, kinds, .. } = &places[self.indexes[*at].0];
             (&path[..path.len() - 1], kinds)
         };
-        let mut order = (0..self.indexes.len()).into_vec();
+        let mut order: Vec<_> = (0..self.indexes.len()).collect();
         order.order_by(|one, other| list(one).cmp(&list(other)).then(one.cmp(other)));
         let mut found = Vec::new();
         for steps in order.chunk_by(|one, other| list(one) == list(other)) {
-            found.append(&mut compose::first_indexes(&steps.iter().map(|at| self.indexes[*at]).into_vec()));
+            found.append(&mut compose::first_indexes(&steps.iter().map(|at| self.indexes[*at]).collect::<Vec<_>>()));
         }
         found.into_iter().for_each(|(index, item)| self.places[item].before = Observed::Index(index));
     }
@@ -413,7 +412,7 @@ impl<S: DotStore> Reporter<S> {
         self.correct_indexes();
         let Reporting { is_in_order, has_paths, .. } = self.wanted;
         let mut report = Report { changes: Vec::with_capacity(self.places.len()), ..Report::default() };
-        let mut order = (0..self.places.len()).into_vec();
+        let mut order: Vec<_> = (0..self.places.len()).collect();
         if !is_in_order {
             let key = |at: &usize| {
                 let Touched { is_displaced, path, kinds, .. } = &self.places[*at];

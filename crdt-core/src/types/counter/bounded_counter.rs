@@ -260,7 +260,7 @@ impl BoundedCounter {
     /// The rights or debts of the ids that count, by id. With `like`, only its lineage is looked at.
     fn accounts(&self, like: Option<ReplicaId>, counts: &dyn Fn(ReplicaId) -> bool) -> Vec<(ReplicaId, i128)> {
         let Some(books) = self.totals.sum() else { return Vec::new() };
-        let mut accounts = books.accounts(like).filter(|(id, _)| counts(*id)).into_vec();
+        let mut accounts: Vec<_> = books.accounts(like).filter(|(id, _)| counts(*id)).collect();
         accounts.order_by_key(|(id, _)| *id);
         accounts
     }

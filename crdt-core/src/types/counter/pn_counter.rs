@@ -5,7 +5,6 @@ use alloc::vec::Vec;
 use super::totals::{Part, Total, Totals, is_totals};
 use crate::DotSet;
 use crate::codec::{DecodeError, Decoder, Encoder};
-use crate::collections::nested::Nested as _;
 use crate::collections::small::{Large, large};
 use crate::state::query;
 use crate::state::query::{Amount, Query};
@@ -94,7 +93,7 @@ impl Total for UpDown {
     fn read_column(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let up = from.column::<u64>(count)?;
         let down = from.column::<u64>(count)?;
-        Ok(up.into_iter().zip(down).map(|(up, down)| Self { up, down }).into_vec())
+        Ok(up.into_iter().zip(down).map(|(up, down)| Self { up, down }).collect())
     }
 }
 

@@ -173,7 +173,7 @@ impl<T: Total> Totals<T> {
     pub(super) fn greatest(&self, replica: ReplicaId, part: Part) -> (u64, u64) {
         match self.parts.as_ref().filter(|parts| parts.has(replica)) {
             Some(parts) => parts.greatest(replica, part),
-            None => self.rows_of(replica).map(|row| (row.total.amount(part), row.counter)).greatest(),
+            None => self.rows_of(replica).map(|row| (row.total.amount(part), row.counter)).max(),
         }
         .unwrap_or_default()
     }
@@ -372,7 +372,7 @@ impl<T: Total> Totals<T> {
     {
         let dots_of = |store: &'s Self| store.rows.iter().filter_map(|row| Dot::new(row.replica, row.counter));
         to.dots(stores.clone().map(dots_of), ENTRIES_PER_BYTE);
-        let totals: Vec<&T> = stores.through(|store| store.rows.iter().map(|row| &row.total)).into_vec();
+        let totals: Vec<&T> = stores.through(|store| store.rows.iter().map(|row| &row.total)).collect();
         T::write_column(&totals, to);
     }
 
@@ -387,7 +387,7 @@ impl<T: Total> Totals<T> {
             }
             store
         };
-        Ok(dots.into_iter().map(store).into_vec())
+        Ok(dots.into_iter().map(store).collect())
     }
 
     /// The bytes where it stands alone: a row per id of the table.
@@ -397,8 +397,8 @@ impl<T: Total> Totals<T> {
                 return to.byte(0);
             }
             to.byte(kind.code());
-            let totals: Vec<T> = self.each().map(|(_, total)| total).into_vec();
-            T::write_column(&totals.iter().into_vec(), to);
+            let totals: Vec<T> = self.each().map(|(_, total)| total).collect();
+            T::write_column(&totals.iter().collect::<Vec<_>>(), to);
         })
     }
 

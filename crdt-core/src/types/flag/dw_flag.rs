@@ -5,7 +5,6 @@ use core::fmt;
 use alloc::vec::Vec;
 
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
-use crate::collections::nested::Nested as _;
 use crate::data::change::{Observed, Path};
 use crate::types::siblings::{self, Siblings};
 use crate::{Dot, DotRun, DotStore, Edit, Undoing};
@@ -134,7 +133,7 @@ impl DotStore for DwFlag {
             });
         }
         let disables = |calls: &Siblings<bool>| calls.iter().filter(|(_, enable)| !enable).count() as u32;
-        Ok(Siblings::from_rows(calls, dots).map(|calls| Self { disables: disables(&calls), calls }).into_vec())
+        Ok(Siblings::from_rows(calls, dots).map(|calls| Self { disables: disables(&calls), calls }).collect())
     }
 
     fn heap_bytes(&self) -> usize {

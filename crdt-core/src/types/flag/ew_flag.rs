@@ -5,7 +5,6 @@ use core::fmt;
 use alloc::vec::Vec;
 
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::collections::nested::Nested as _;
 use crate::data::change::{Observed, Path};
 use crate::types::siblings::Siblings;
 use crate::{Dot, DotRun, DotStore, Edit, Removable, Undoing};
@@ -116,7 +115,7 @@ impl DotStore for EwFlag {
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let dots = from.dots(count, 1, 0)?;
-        Ok(Siblings::from_rows(core::iter::repeat(()), dots).map(|enables| Self { enables }).into_vec())
+        Ok(Siblings::from_rows(core::iter::repeat(()), dots).map(|enables| Self { enables }).collect())
     }
 
     fn heap_bytes(&self) -> usize {

@@ -122,7 +122,7 @@ fn without_replaced(tag: &Value, slot: Slot<'_, '_>) -> Value {
                     without_replaced(item, slot)
                 }
             };
-            Value::List(packed.iter().enumerate().map(item).into_vec())
+            Value::List(packed.iter().enumerate().map(item).collect())
         }
         _ => tag.clone(),
     }

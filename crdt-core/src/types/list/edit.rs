@@ -7,7 +7,6 @@ use alloc::vec::Vec;
 use super::entry::{ItemEntry, What};
 use super::items::Items;
 use super::rule::Rule;
-use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::types::sequence::{Branch, Name, Sequence};
 use crate::types::text::bounds;
@@ -24,7 +23,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
         if !cfg!(crdt_small) {
             let ids = self
                 .view()
-                .map(|list| list.slots_from(start).take(end - start).map(|slot| list.id_of(slot)).into_vec());
+                .map(|list| list.slots_from(start).take(end - start).map(|slot| list.id_of(slot)).collect::<Vec<_>>());
             ids.into_iter().flatten().for_each(|id| self.retire_unfit(|| Some(crate::types::view::item(id)), false));
         }
         let mut dots = self.view().map(|list| list.dots_in(start, end - start)).unwrap_or_default();
@@ -118,7 +117,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
         // Where no room is left, the items around move along to a new branch. Nothing is lost of what others write in them.
         let before = index - misplaced.start;
         let along: Vec<Name> =
-            list.slots_from(misplaced.start).take(misplaced.len()).map(|slot| list.name_of(slot)).into_vec();
+            list.slots_from(misplaced.start).take(misplaced.len()).map(|slot| list.name_of(slot)).collect();
         let (before, after) = along.split_at(before.min(along.len()));
         let others = |name: &&Name| Some(*name) != known.as_ref();
         before.iter().filter(others).for_each(|name| self.move_into(&branch, name));
@@ -185,7 +184,7 @@ impl<M: Removable> Items<M> {
     }
 
     pub(super) fn moves_of(&self, item: &Name) -> Vec<Dot> {
-        self.find(item).map(|slot| self.moves.of(slot).map(|(dot, _)| dot).into_vec()).unwrap_or_default()
+        self.find(item).map(|slot| self.moves.of(slot).map(|(dot, _)| dot).collect()).unwrap_or_default()
     }
 
     /// The moves of items that are not there, and those inside them, each with the id of its item.

@@ -3,7 +3,6 @@
 use super::entry::What;
 use super::items::Items;
 use super::rule::Rule;
-use crate::collections::array::MapEach as _;
 use crate::state::query::{Bond, Detail, Hidden, Visibility};
 use crate::types::json::array::packed_index;
 use crate::types::sequence::Name;
@@ -59,7 +58,7 @@ impl<M: Removable> Items<M> {
             let gap = list.resolve(&Anchor::before(&Name::new(branch, dot)));
             visibility.overrule(winner);
             visibility.values = Some(
-                [gap - usize::from(shown < gap), shown].map_each(|index| Fields::of(&[("index", &Value::from(index))])),
+                [gap - usize::from(shown < gap), shown].map(|index| Fields::of(&[("index", &Value::from(index))])),
             );
         }
         visibility.hidden.is_some()

@@ -7,7 +7,6 @@ use alloc::vec::Vec;
 
 use super::{ItemEntry, List, Rule};
 use crate::codec::{DecodeError, Decoder, Kind};
-use crate::collections::nested::Nested as _;
 use crate::state::store::store_around;
 use crate::types::sequence::Name;
 use crate::{DotStore, Edit, Removable};
@@ -139,7 +138,7 @@ impl<V: Removable> DotStore for WholeList<V> {
     store_around!(items: List<V>);
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        Ok(List::decode_many(count, from)?.into_iter().map(|items| Self { items }).into_vec())
+        Ok(List::decode_many(count, from)?.into_iter().map(|items| Self { items }).collect())
     }
 }
 

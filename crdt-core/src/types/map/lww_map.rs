@@ -73,7 +73,7 @@ struct Write<T> {
 }
 
 fn winner<T: Ord>(writes: &Ordered<Write<T>>) -> Option<&Write<T>> {
-    writes.iter().greatest_by_key(|write| (write.stamp, write.dot, &write.value))
+    writes.iter().max_by_key(|write| (write.stamp, write.dot, &write.value))
 }
 
 fn value<T: Ord>(writes: &Ordered<Write<T>>) -> Option<&T> {
@@ -270,10 +270,10 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
         }
         to.column(&keys);
         to.dots(writes.iter().map(|writes| writes.iter().map(|write| write.dot)), ENTRIES_PER_BYTE);
-        let writes: Vec<&Write<T>> = writes.into_iter().through(Ordered::iter).into_vec();
+        let writes: Vec<&Write<T>> = writes.into_iter().through(Ordered::iter).collect();
         to.stamps(writes.len(), |at| writes[at].stamp);
         writes.iter().for_each(|write| to.byte(u8::from(write.value.is_some())));
-        to.column(&writes.iter().filter_map(|write| write.value.as_ref()).into_vec());
+        to.column(&writes.iter().filter_map(|write| write.value.as_ref()).collect::<Vec<_>>());
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {

@@ -9,7 +9,6 @@ use alloc::vec::Vec;
 
 use super::GMap;
 use crate::codec::{DecodeError, Decoder, Kind};
-use crate::collections::nested::Nested as _;
 use crate::state::edit::dots_of;
 use crate::state::store::store_around;
 use crate::{DotStore, Edit, Element, Removable};
@@ -175,7 +174,7 @@ impl<K: Element, V: Removable> DotStore for OrMap<K, V> {
     store_around!(values: GMap<K, V>);
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        Ok(GMap::decode_many(count, from)?.into_iter().map(|values| Self { values }).into_vec())
+        Ok(GMap::decode_many(count, from)?.into_iter().map(|values| Self { values }).collect())
     }
 }
 

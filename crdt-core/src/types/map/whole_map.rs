@@ -9,7 +9,6 @@ use alloc::vec::Vec;
 
 use super::GMap;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::collections::nested::Nested as _;
 use crate::data::change::{Extent, Observed, Path};
 use crate::types::list::{ItemEntry, Remains};
 use crate::types::sequence::Name;
@@ -107,7 +106,7 @@ impl<K: Element, V: Removable> WholeMap<K, V> {
     }
 
     fn of(keys: Keys<K, V>) -> Self {
-        let slots = keys.values.slots().map(|(slot, _)| slot).into_vec();
+        let slots: Vec<_> = keys.values.slots().map(|(slot, _)| slot).collect();
         let mut map = Self { keys, vacant: BTreeSet::new(), unswept: BTreeSet::new() };
         slots.into_iter().for_each(|slot| map.index(slot, true));
         map
@@ -159,7 +158,7 @@ impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
     pub fn clear(&mut self) {
         self.sweep(WholeMap::add_remains);
         self.retire_unfit(|| None, false);
-        for key in self.view().map(|map| map.keys().cloned().into_vec()).unwrap_or_default() {
+        for key in self.view().map(|map| map.keys().cloned().collect::<Vec<_>>()).unwrap_or_default() {
             self.values(key).remove(..);
         }
     }
@@ -282,11 +281,11 @@ impl<K: Element, V: Removable> DotStore for WholeMap<K, V> {
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        Keys::encode_many(&stores.iter().map(|map| &map.keys).into_vec(), to);
+        Keys::encode_many(&stores.iter().map(|map| &map.keys).collect::<Vec<_>>(), to);
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        Ok(Keys::decode_many(count, from)?.into_iter().map(Self::of).into_vec())
+        Ok(Keys::decode_many(count, from)?.into_iter().map(Self::of).collect())
     }
 
     fn heap_bytes(&self) -> usize {

@@ -7,7 +7,6 @@ use alloc::vec::Vec;
 
 use super::document::DocumentMap;
 use crate::codec::{DecodeError, Decoder, Kind};
-use crate::collections::nested::Nested as _;
 use crate::state::store::store_around;
 use crate::{DotStore, Edit};
 
@@ -47,7 +46,7 @@ impl DotStore for DocumentGrowMap {
     store_around!(nodes: DocumentMap);
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        Ok(DocumentMap::decode_any(count, from)?.into_iter().map(|nodes| Self { nodes }).into_vec())
+        Ok(DocumentMap::decode_any(count, from)?.into_iter().map(|nodes| Self { nodes }).collect())
     }
 }
 

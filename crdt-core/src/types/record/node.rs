@@ -9,7 +9,6 @@ use super::document::{DocumentMap, Nodes};
 use super::grow_map::DocumentGrowMap;
 use super::list::DocumentList;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::collections::nested::Nested as _;
 use crate::data::change::{Extent, Observed, Path};
 use crate::types::counter::{BoundedCounter, Counter, GCounter, PnCounter, Rights};
 use crate::types::flag::{DwFlag, EwFlag};
@@ -222,7 +221,7 @@ macro_rules! nodes {
             pub(crate) fn encode_many(kind: Kind, nodes: &[&Self], to: &mut Encoder<'_>) {
                 match kind {
                     $(Kind::$kind => {
-                        let stores: Vec<&$store> = nodes.iter().filter_map(|node| node.$get()).into_vec();
+                        let stores: Vec<&$store> = nodes.iter().filter_map(|node| node.$get()).collect();
                         <$store>::encode_many(&stores, to);
                     })+
                 }
@@ -235,7 +234,7 @@ macro_rules! nodes {
             ) -> Result<Vec<Self>, DecodeError> {
                 match kind {
                     $(Kind::$kind => {
-                        Ok(<$store>::decode_many(count, from)?.into_iter().map(Node::$kind).into_vec())
+                        Ok(<$store>::decode_many(count, from)?.into_iter().map(Node::$kind).collect())
                     })+
                 }
             }
@@ -427,11 +426,11 @@ impl<S: DotStore> DotStore for Box<S> {
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        S::encode_many(&stores.iter().map(|store| &***store).into_vec(), to);
+        S::encode_many(&stores.iter().map(|store| &***store).collect::<Vec<_>>(), to);
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        Ok(S::decode_many(count, from)?.into_iter().map(Box::new).into_vec())
+        Ok(S::decode_many(count, from)?.into_iter().map(Box::new).collect())
     }
 
     fn heap_bytes(&self) -> usize {

@@ -5,7 +5,6 @@ use core::fmt;
 use alloc::vec::Vec;
 
 use crate::codec::{DecodeError, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
-use crate::collections::nested::Nested as _;
 use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path};
 use crate::types::siblings::{self, Siblings as Entries};
@@ -68,7 +67,7 @@ impl<T: Element> MvRegister<T> {
     /// Returns the values, in the order of their dots: none before the first write, several after concurrent writes.
     #[must_use]
     pub fn values(&self) -> Vec<&T> {
-        self.siblings.sorted().into_iter().map(|(_, value)| value).into_vec()
+        self.siblings.sorted().into_iter().map(|(_, value)| value).collect()
     }
 
     /// Returns whether the register has no value.
@@ -88,7 +87,7 @@ impl<T: Element> MvRegister<T> {
     pub fn siblings(&self) -> Siblings<T> {
         let sorted = self.siblings.sorted();
         Siblings {
-            values: sorted.iter().map(|(_, value)| value.clone()).into_vec(),
+            values: sorted.iter().map(|(_, value)| value.clone()).collect(),
             dots: sorted.iter().map(|(dot, _)| *dot).collect(),
         }
     }
@@ -169,7 +168,7 @@ impl<T: Element> DotStore for MvRegister<T> {
         if self.siblings.len() > Observed::WRITES_MAX {
             return Observed::Crowded;
         }
-        Observed::Values(self.values().into_iter().map(Element::to_value).into_vec())
+        Observed::Values(self.values().into_iter().map(Element::to_value).collect())
     }
 
     fn undo(_: &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
@@ -185,7 +184,7 @@ impl<T: Element> DotStore for MvRegister<T> {
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let dots = from.dots(count, ENTRIES_PER_BYTE, 1)?;
         let values = from.column::<T>(siblings::total(&dots))?;
-        Ok(Entries::from_rows(values, dots).map(|siblings| Self { siblings: large(siblings) }).into_vec())
+        Ok(Entries::from_rows(values, dots).map(|siblings| Self { siblings: large(siblings) }).collect())
     }
 
     fn heap_bytes(&self) -> usize {

@@ -43,11 +43,11 @@ struct Listed<'s> {
 
 impl<'s> Listed<'s> {
     fn of(flow: &'s Flow, seed: u64) -> Self {
-        let mut styles = flow.styles.iter().map(|(_, held)| held).into_vec();
+        let mut styles: Vec<_> = flow.styles.iter().map(|(_, held)| held).collect();
         styles.order_by_key(|held| held.dot);
         let mut places = Sequence::with_seed(seed);
         let names = styles.iter().through(|held| flow.names(held));
-        let named = names.map(|name| Point { branch: places.enter(&name.branch), index: name.index }).into_vec();
+        let named: Vec<_> = names.map(|name| Point { branch: places.enter(&name.branch), index: name.index }).collect();
         let mut each = named.clone();
         each.order();
         each.dedup();
@@ -93,7 +93,7 @@ pub(super) fn write(stores: &[&RichText], to: &mut Encoder<'_>) {
     if !texts.is_empty() {
         Text::encode_many(&texts, to);
     }
-    let places = styled.iter().filter(|listed| !listed.named.is_empty()).map(|listed| &listed.places).into_vec();
+    let places: Vec<_> = styled.iter().filter(|listed| !listed.named.is_empty()).map(|listed| &listed.places).collect();
     if !places.is_empty() {
         columns::write(&places, to);
     }

@@ -12,7 +12,6 @@ use super::store::{Part, RichTextEntry};
 use super::style::{Held, Shape, Style};
 use super::window::{WHOLE, Window};
 use super::{EMBED, Expand, Flow, FlowId, Rewrite, RichText};
-use crate::collections::array::MapEach as _;
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::types::text::bounds;
@@ -199,10 +198,10 @@ impl FlowEdit<'_, '_> {
 
     fn put_mark(&mut self, range: Range<usize>, key: &str, value: Value, expand: Expand) {
         let window = Window::new(self.view(), range.clone(), 1);
-        let rivals = window.marks.iter().map(|mark| mark.held).filter(|held| held.style.key == key).into_vec();
+        let rivals: Vec<_> = window.marks.iter().map(|mark| mark.held).filter(|held| held.style.key == key).collect();
         let rank = rank_above(&rivals);
         // A peer may claim the highest rank. That must not freeze the text.
-        let unbeaten = rivals.iter().filter(|held| held.style.rank == rank).map(|held| held.dot).into_vec();
+        let unbeaten: Vec<_> = rivals.iter().filter(|held| held.style.rank == rank).map(|held| held.dot).collect();
         self.put_ranked(range, key, value, expand, rank);
         self.retire(unbeaten);
     }
@@ -220,8 +219,8 @@ impl FlowEdit<'_, '_> {
     pub(super) fn set(&mut self, behind: Option<usize>, key: &str, value: Value, how: Option<Rewrite>) {
         let flow = self.view();
         let (mut rivals, mut shown, mut originals) = match behind.map(|at| (at, Window::new(flow, at..at, 0))) {
-            Some((at, window)) => (window.attributes_at(at).into_vec(), window.shown_at(at), window.originals_at(at)),
-            None => (flow.own_styles(), flow.own_styles().iter().map(|held| &*held.style).into_vec(), Vec::new()),
+            Some((at, window)) => (window.attributes_at(at).collect(), window.shown_at(at), window.originals_at(at)),
+            None => (flow.own_styles(), flow.own_styles().iter().map(|held| &*held.style).collect(), Vec::new()),
         };
         originals.retain(|held| held.style.name() == key);
         rivals.retain(|held| held.style.name() == key);
@@ -231,8 +230,8 @@ impl FlowEdit<'_, '_> {
             return;
         }
         // Those of an earlier epoch belong to another block.
-        let epoch = rivals.iter().map(|held| held.style.epoch()).greatest().unwrap_or(0);
-        let mut old = rivals.iter().filter(|held| held.style.epoch() == epoch).map(|held| held.dot).into_vec();
+        let epoch = rivals.iter().map(|held| held.style.epoch()).max().unwrap_or(0);
+        let mut old: Vec<_> = rivals.iter().filter(|held| held.style.epoch() == epoch).map(|held| held.dot).collect();
         let is_stored = value != Value::Null || how.is_some() || old.len() < rivals.len();
         originals.iter().filter(|held| flow.copies_of(&held.style) < 2).for_each(|held| old.push(held.dot));
         // An undo may bring the block's own line back, or a concurrent edit may have given it another. So a change is made
@@ -266,7 +265,7 @@ impl FlowEdit<'_, '_> {
     fn put(&mut self, style: Arc<Style>, positions: &[usize]) {
         let flow = self.view();
         let name = |at: &usize| flow.order().name(flow.order().point_at(*at).expect("the position was checked"));
-        let names = positions[..style.shape.places()].iter().map(name).into_vec();
+        let names: Vec<_> = positions[..style.shape.places()].iter().map(name).collect();
         self.edit.put(RichTextEntry { flow: self.id.clone(), part: Part::Style(style, names) });
     }
 
@@ -284,9 +283,9 @@ impl FlowEdit<'_, '_> {
             return;
         }
         let all = window.marks.iter().map(|mark| mark.held).chain(window.loose.iter().copied());
-        let ends = all
+        let ends: Vec<_> = all
             .through(|held| held.places[..2].iter().flatten().map(|end| (held.dot, flow.order().dot(*end))))
-            .into_vec();
+            .collect();
         let mut waiting = DotSet::new();
         for (style, end) in ends {
             if end.replica() != self.edit.replica() && !self.edit.has_seen(end) {
@@ -301,7 +300,7 @@ impl FlowEdit<'_, '_> {
 }
 
 fn rank_above(rivals: &[&Held]) -> u64 {
-    rivals.iter().map(|held| held.style.rank.saturating_add(1)).greatest().unwrap_or(0)
+    rivals.iter().map(|held| held.style.rank.saturating_add(1)).max().unwrap_or(0)
 }
 
 /// The strokes that some blocks should have once a range in them is replaced.
@@ -312,7 +311,7 @@ fn wanted(window: &Window<'_>, old: &Range<usize>, text: &str) -> Vec<Stroke> {
     let (before, after) = (at.checked_sub(1).filter(is_letter), Some(at).filter(is_letter));
     let mut wanted = Vec::new();
     for strokes in strokes.chunk_by(|one, other| one.1.key == other.1.key) {
-        let [left, right] = [before, after].map_each(|at| style_at(strokes, &strokes[0].1.key, at?));
+        let [left, right] = [before, after].map(|at| style_at(strokes, &strokes[0].1.key, at?));
         let expands = |style: &&Arc<Style>| style.shape.expand() == Expand::After;
         let typed = match (before, after) {
             (_, Some(_)) if !old.is_empty() => right,

@@ -17,7 +17,6 @@ use super::intervals::compare;
 use super::style::{GONE, Held, Shape, Style};
 use super::window::Window;
 use super::{Flow, FlowEdit};
-use crate::collections::nested::Nested as _;
 use crate::types::sequence::Name;
 use crate::{Dot, DotSet, Fields, ReplicaId, Value};
 
@@ -65,7 +64,7 @@ fn is_copy(rank: u64) -> bool {
 }
 
 fn top_rank(styles: &[&Held], name: &str) -> Option<u64> {
-    styles.iter().filter(|held| held.style.name() == name).map(|held| held.style.rank).greatest()
+    styles.iter().filter(|held| held.style.name() == name).map(|held| held.style.rank).max()
 }
 
 impl FlowEdit<'_, '_> {
@@ -95,7 +94,8 @@ impl<'a> Window<'a> {
             if block.len() > ATTRIBUTES_MAX || !block.iter().any(|(_, held)| is_copy(held.style.rank)) {
                 continue;
             }
-            let (order, start, own) = (flow.order(), block[0].0, block.iter().map(|(_, held)| *held).into_vec());
+            let (order, start, own) =
+                (flow.order(), block[0].0, block.iter().map(|(_, held)| *held).collect::<Vec<_>>());
             let range = start..=self.end_of_block(start);
             let markers = self.loose.iter().filter(|held| held.style.key.is_empty()).filter_map(|held| held.first());
             let markers = markers.filter(|place| range.contains(&order.index_of(*place)));
@@ -119,26 +119,26 @@ impl<'a> Window<'a> {
     pub(super) fn strays(&self, removed: &Range<usize>) -> Vec<Dot> {
         let freed = self.originals.iter().filter(|(at, _)| removed.start < *at && *at <= removed.end);
         let all = freed.map(|(_, held)| held).chain(&self.loose);
-        all.filter(|held| held.style.key.is_empty()).map(|held| held.dot).into_vec()
+        all.filter(|held| held.style.key.is_empty()).map(|held| held.dot).collect()
     }
 
     /// What the first block here shows of originals. A new `\n` may come between it and them.
     pub(super) fn adopted(&self) -> Vec<(String, Value)> {
         let shown = super::paint::fields(self.shown_at(self.blocks.start));
         let names = self.originals.iter().map(|(_, held)| held.style.name());
-        names.map(|name| (name.into(), shown.get(name).cloned().unwrap_or(Value::Null))).into_vec()
+        names.map(|name| (name.into(), shown.get(name).cloned().unwrap_or(Value::Null))).collect()
     }
 
     pub(super) fn originals_at(&self, behind: usize) -> Vec<&'a Held> {
         let originals = &self.originals[self.originals.partition_point(|(at, _)| *at < behind)..];
-        originals.iter().take_while(|(at, _)| *at == behind).map(|(_, held)| *held).into_vec()
+        originals.iter().take_while(|(at, _)| *at == behind).map(|(_, held)| *held).collect()
     }
 
     /// The styles among which those of a block or embed are chosen.
     pub(super) fn shown_at(&self, behind: usize) -> Vec<&'a Style> {
         let originals = self.originals_at(behind);
         let own = self.attributes_at(behind).filter(|held| top_rank(&originals, held.style.name()).is_none());
-        own.chain(originals.iter().copied()).map(|held| &*held.style).into_vec()
+        own.chain(originals.iter().copied()).map(|held| &*held.style).collect()
     }
 }
 

@@ -68,7 +68,7 @@ impl Flow {
     /// Returns the attributes of the whole flow, such as the colour of a cell.
     #[must_use]
     pub fn attributes(&self) -> Fields {
-        super::paint::fields(self.own_styles().iter().map(|held| &*held.style).into_vec())
+        super::paint::fields(self.own_styles().iter().map(|held| &*held.style).collect())
     }
 
     /// Returns the blocks that a range touches: at least one. A position beyond the end counts as the end.
@@ -147,7 +147,7 @@ impl Flow {
     }
 
     pub(super) fn names(&self, held: &Held) -> Vec<Name> {
-        held.places.iter().flatten().map(|place| self.order().name(*place)).into_vec()
+        held.places.iter().flatten().map(|place| self.order().name(*place)).collect()
     }
 
     pub(super) fn put_style(&mut self, dot: Dot, style: Arc<Style>, names: &[Name]) -> u32 {

@@ -8,7 +8,6 @@ use alloc::sync::Arc;
 
 use crate::Dot;
 use crate::codec::NAME_BYTES_MAX;
-use crate::collections::array::MapEach as _;
 use crate::collections::hash::xxh3_64;
 use crate::state::edit::checkpoint::Renaming;
 
@@ -38,7 +37,7 @@ impl FlowId {
     /// The table, the row and the column.
     pub(super) fn parts(&self) -> [&str; 3] {
         let mut parts = self.0.splitn(3, '/');
-        [(); 3].map_each(|()| parts.next().unwrap_or_default())
+        [(); 3].map(|()| parts.next().unwrap_or_default())
     }
 
     pub(super) fn renamed(&self, renaming: &Renaming) -> Self {

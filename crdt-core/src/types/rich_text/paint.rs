@@ -9,8 +9,6 @@ use super::parts::joined;
 use super::style::{Held, Style};
 use super::window::Window;
 use super::{EMBED, Mark, Passage};
-use crate::collections::array::MapEach as _;
-use crate::collections::nested::Nested as _;
 use crate::collections::small::BTreeSet;
 use crate::collections::sort::Sort as _;
 use crate::{Dot, Fields, Text, Value};
@@ -39,10 +37,11 @@ pub(super) fn is_shown(next: Option<&Mark<'_>>, range: &Range<usize>, key: &str,
 /// The winners among the attributes of one thing.
 pub(super) fn fields(mut styles: Vec<&Style>) -> Fields {
     styles.order();
-    let winners = styles.chunk_by(|one, other| one.key == other.key).map(|rivals| rivals[rivals.len() - 1]).into_vec();
+    let winners: Vec<_> =
+        styles.chunk_by(|one, other| one.key == other.key).map(|rivals| rivals[rivals.len() - 1]).collect();
     let shown = winners.chunk_by(|one, other| one.name() == other.name()).map(|all| (all[0].key.clone(), joined(all)));
     let shown = shown.filter(|(_, value)| *value != Value::Null);
-    Fields::ascending(shown.into_vec()).expect("styles go by key")
+    Fields::ascending(shown.collect()).expect("styles go by key")
 }
 
 impl<'a> Window<'a> {
@@ -52,7 +51,7 @@ impl<'a> Window<'a> {
         for (index, mark) in
             self.marks.iter().enumerate().filter(|(index, mark)| is_chosen(*index) && !mark.range.is_empty())
         {
-            ends.extend([mark.range.start, mark.range.end].map_each(|at| (mark.held.style.key.as_str(), at, index)));
+            ends.extend([mark.range.start, mark.range.end].map(|at| (mark.held.style.key.as_str(), at, index)));
         }
         ends.order();
         // Inverted, so that the winner comes first.
@@ -70,7 +69,7 @@ impl<'a> Window<'a> {
 
     fn strokes_among(&self, is_chosen: &dyn Fn(usize) -> bool) -> Vec<Stroke> {
         let shown = self.winners(is_chosen).into_iter().filter(|(_, index)| !self.is_null(*index));
-        shown.map(|(range, index)| (range, self.marks[index].held.style.clone())).into_vec()
+        shown.map(|(range, index)| (range, self.marks[index].held.style.clone())).collect()
     }
 
     pub(super) fn strokes(&self) -> Vec<Stroke> {
@@ -86,7 +85,7 @@ impl<'a> Window<'a> {
         let shown = self.strokes();
         let mut cuts = Vec::new();
         for (range, style) in shown.iter().chain(wanted) {
-            cuts.extend([range.start, range.end].map_each(|at| (style.key.as_str(), at)));
+            cuts.extend([range.start, range.end].map(|at| (style.key.as_str(), at)));
         }
         cuts.order();
         let mut corrections = Vec::<(Stroke, bool)>::new();
@@ -128,7 +127,7 @@ impl<'a> Window<'a> {
     /// The styles without which a reader sees the same. Those that `wait` stay, as their characters may still arrive.
     pub(super) fn unseen(&self, waits: &dyn Fn(&Held) -> bool) -> Vec<Dot> {
         let winners = self.winners(&|_| true);
-        let mut stays = self.marks.iter().map(|mark| !mark.is_inside || waits(mark.held)).into_vec();
+        let mut stays: Vec<_> = self.marks.iter().map(|mark| !mark.is_inside || waits(mark.held)).collect();
         winners.iter().for_each(|(_, index)| stays[*index] |= !self.is_null(*index));
         let below = self.strokes_among(&|index| stays[index] && !self.is_null(index));
         for (range, index) in winners {
@@ -136,7 +135,7 @@ impl<'a> Window<'a> {
             stays[index] |= next.is_some_and(|(hidden, _)| hidden.start < range.end);
         }
         let marks = self.marks.iter().zip(stays).filter(|(_, stays)| !stays).map(|(mark, _)| mark.held);
-        marks.chain(self.loose.iter().copied().filter(|held| !waits(held))).map(|held| held.dot).into_vec()
+        marks.chain(self.loose.iter().copied().filter(|held| !waits(held))).map(|held| held.dot).collect()
     }
 
     pub(super) fn shown_marks(&self) -> Vec<Mark<'a>> {
@@ -156,7 +155,7 @@ impl<'a> Window<'a> {
     pub(super) fn into_passage(self, text: &Text) -> Passage<'a> {
         let at = |behind: usize| fields(self.shown_at(behind));
         let starts = core::iter::once(self.blocks.start).chain(self.breaks.iter().map(|at| at + 1));
-        let blocks = starts.map(|start| (start, at(start))).into_vec();
+        let blocks: Vec<_> = starts.map(|start| (start, at(start))).collect();
         let (mut embeds, mut done) = (Vec::new(), self.range.start);
         for &(behind, _) in &self.attributes {
             if done < behind && behind <= self.range.end && text.slice(behind - 1..behind).starts_with(EMBED) {

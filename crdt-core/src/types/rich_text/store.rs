@@ -6,7 +6,6 @@ use alloc::vec::Vec;
 use super::style::{Shape, Style};
 use super::{Flow, FlowId, RichText, bytes};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::collections::array::MapEach as _;
 use crate::collections::hash;
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::state::query::{Bond, Detail, Near, Query, Removal};
@@ -195,7 +194,7 @@ impl DotStore for RichText {
         // Text comes back at its old places, so the copy of a style is the style itself.
         if let Part::Text(text) = &mut entry.part {
             let flow = now.and_then(|all| all.flow(&entry.flow));
-            let [now, removed] = [now, removed].map_each(|all| all?.flow(&entry.flow).map(Flow::text));
+            let [now, removed] = [now, removed].map(|all| all?.flow(&entry.flow).map(Flow::text));
             Text::undo(text, now, removed, undoing);
             if let (Query::Removal(Removal { dots, staying, .. }), Some(flow)) = (&mut undoing.query, flow) {
                 flow.add_used_blocks(*dots, &text.place(dots.first()), staying);
@@ -220,10 +219,10 @@ impl DotStore for RichText {
                 (Part::Style(_, names), Query::Copies(copies)) => copies.rivals = Some(near(names)),
                 (Part::Style(_, names), Query::Near(query)) => _ = query.found.union_with(&near(names)),
                 (Part::Text(text), Query::Near(Near { dots, is_gone: true, found })) => {
-                    found.union_with(&near(&[dots.first(), dots.last()].map_each(|dot| text.place(dot))));
+                    found.union_with(&near(&[dots.first(), dots.last()].map(|dot| text.place(dot))));
                 }
                 (Part::Text(text), Query::Near(Near { dots, found, .. })) => {
-                    flow.add_ties(&[dots.first(), dots.last()].map_each(|dot| text.place(dot)), found);
+                    flow.add_ties(&[dots.first(), dots.last()].map(|dot| text.place(dot)), found);
                 }
                 _ => {}
             }

@@ -8,8 +8,6 @@ use alloc::vec::Vec;
 use super::id::{new_table, track_between};
 use super::style::TABLE;
 use super::{Flow, FlowEdit, FlowId, RichText};
-use crate::collections::array::MapEach as _;
-use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::state::edit::dots_of;
 use crate::types::text::bounds;
@@ -91,7 +89,7 @@ impl Table {
         if flows.iter().all(|flow| flow.own_styles().iter().all(|held| held.style.name() != SPAN)) {
             return;
         }
-        let cells = flows.iter().filter_map(|flow| Some((self.position(flow)?, *flow))).into_vec();
+        let cells: Vec<_> = flows.iter().filter_map(|flow| Some((self.position(flow)?, *flow))).collect();
         let mut is_taken = alloc::vec![false; self.spans.len()];
         cells.iter().for_each(|((row, column), flow)| is_taken[row * width + column] = !flow.text.is_empty());
         // Spans that fail may overlap. Without a limit, a peer could make each cell search the whole table.
@@ -148,7 +146,7 @@ impl RichText {
     #[must_use]
     pub fn filled_tables(&self) -> Vec<&str> {
         let filled = self.slots.iter().filter(|(_, slot)| !self.at(**slot).text.is_empty());
-        let mut tables = filled.map(|(id, _)| id.parts()[0]).into_vec();
+        let mut tables: Vec<_> = filled.map(|(id, _)| id.parts()[0]).collect();
         tables.dedup();
         tables.order_by_key(|table| (self.embeds.contains_key(*table), *table));
         tables
@@ -156,7 +154,7 @@ impl RichText {
 
     fn flows_of(&self, table: &str) -> Vec<&Flow> {
         let flows = self.slots.range(FlowId::of(table, "", "")..).take_while(|(id, _)| id.parts()[0] == table);
-        flows.map(|(_, slot)| self.at(*slot)).into_vec()
+        flows.map(|(_, slot)| self.at(*slot)).collect()
     }
 }
 
@@ -188,7 +186,7 @@ impl Edit<'_, RichText> {
     /// Inserts so many empty rows or columns before the one at an index. Beyond the limits of a [`Table`], that is too large.
     pub fn insert_tracks(&mut self, table: &str, axis: Axis, index: usize, count: usize) {
         let now = self.table(table);
-        let (tracks, mut size) = (now.tracks(axis), now.tracks.each_ref().map_each(Vec::len));
+        let (tracks, mut size) = (now.tracks(axis), now.tracks.each_ref().map(Vec::len));
         size[axis as usize] = tracks.len().saturating_add(count);
         if index > tracks.len() {
             return self.refuse(EditError::OutOfBounds { at: index, len: tracks.len() });

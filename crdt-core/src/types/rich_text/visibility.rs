@@ -8,8 +8,6 @@ use alloc::vec::Vec;
 use super::style::{Held, IDS, Shape, Style};
 use super::window::{WHOLE, Window};
 use super::{Axis, Flow, FlowId, RichText};
-use crate::collections::array::MapEach as _;
-use crate::collections::nested::Nested as _;
 use crate::state::query::{Detail, Hidden, Visibility};
 use crate::types::sequence::Name;
 use crate::{Anchor, Dot, DotSet, Fields, Value};
@@ -104,11 +102,11 @@ impl Flow {
             }
         }
         let Some((rival, lost)) = chosen else { return };
-        visibility.values = Some([&style.value, &rival.value].map_each(|value| Fields::of(&[(&style.key, value)])));
+        visibility.values = Some([&style.value, &rival.value].map(|value| Fields::of(&[(&style.key, value)])));
         *style = self.on_top(if visibility.confirms { rival } else { style }, names);
         if visibility.confirms {
             let name = |at: &usize| Some(self.order().name(self.order().point_at(*at)?));
-            *names = [lost.start, lost.end - 1, lost.end].iter().filter_map(name).into_vec();
+            *names = [lost.start, lost.end - 1, lost.end].iter().filter_map(name).collect();
             let shape = match (rival.shape, names.len()) {
                 (Shape::Fixed, _) => Shape::Fixed,
                 (_, 2) => Shape::Open,
@@ -137,7 +135,7 @@ impl RichText {
         let rivals = match attribute {
             _ if !self.has_tracks(flow) => Vec::new(),
             _ if style.shape == Shape::Flow => flow.own_styles(),
-            Some((behind, _)) => window.attributes_at(*behind).into_vec(),
+            Some((behind, _)) => window.attributes_at(*behind).collect(),
             _ if !window.unseen(&|_| false).contains(&dot) => {
                 return flow.judge_parts(&window, (style, names), visibility);
             }
@@ -145,11 +143,10 @@ impl RichText {
                 let covers = |mark: &&super::window::Placed<'_>| {
                     own.is_some_and(|own| !own.range.is_empty() && mark.range.contains(&own.range.start))
                 };
-                window.marks.iter().filter(covers).map(|mark| mark.held).into_vec()
+                window.marks.iter().filter(covers).map(|mark| mark.held).collect()
             }
         };
-        let winner =
-            rivals.into_iter().filter(|held| held.style.key == style.name()).greatest_by_key(|held| &held.style);
+        let winner = rivals.into_iter().filter(|held| held.style.key == style.name()).max_by_key(|held| &held.style);
         let shown = winner.map_or(&Value::Null, |held| &held.style.value);
         if *shown == style.value || style.is_part_of(shown) {
             // A null mark with nothing below it.
@@ -165,7 +162,7 @@ impl RichText {
             None => Hidden::Removed,
         });
         visibility.origin = names.first().map(Name::id);
-        visibility.values = Some([&style.value, shown].map_each(|value| Fields::of(&[(&style.key, value)])));
+        visibility.values = Some([&style.value, shown].map(|value| Fields::of(&[(&style.key, value)])));
         if is_replaced && style.shape > Shape::Element {
             flow.judge_parts(&window, (style, names), visibility);
         } else if let Some(winner) = winner.filter(|_| !is_removal) {

@@ -105,9 +105,9 @@ impl<'s> Listed<'s> {
 /// Writes sequences, none of which is empty, without what their elements are.
 pub(crate) fn write(sequences: &[&Sequence], to: &mut Encoder<'_>) {
     to.has_sequence = true;
-    let listed: Vec<Listed<'_>> = sequences.iter().map(|sequence| Listed::of(sequence)).into_vec();
+    let listed: Vec<Listed<'_>> = sequences.iter().map(|sequence| Listed::of(sequence)).collect();
     // Not only those whose dots are written: a branch may hang on one that somebody else wrote.
-    let mut replicas: Vec<ReplicaId> = listed.iter().through(Listed::heads).map(Dot::replica).into_vec();
+    let mut replicas: Vec<ReplicaId> = listed.iter().through(Listed::heads).map(Dot::replica).collect();
     replicas.order();
     replicas.dedup();
     to.varint(replicas.len() as u64);

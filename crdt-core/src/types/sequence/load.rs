@@ -6,7 +6,6 @@ use super::Sequence;
 use super::grouped::Grouped;
 use super::order::ROOT;
 use super::rope::{Rope, Span};
-use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 
 /// So many elements fill several leaves of the rope.
@@ -19,7 +18,7 @@ impl Sequence {
         // The walk pays only for several spans, or a long one.
         if spans.len() > 1 || spans.first().is_some_and(|only| only.len > LONG) {
             let is_restored = |span: &Span| self.branch(span.branch).is_restored();
-            let restored = spans.iter().copied().filter(is_restored).into_vec();
+            let restored: Vec<_> = spans.iter().copied().filter(is_restored).collect();
             spans.retain(|span| !is_restored(span));
             self.walk(core::mem::replace(&mut spans, restored));
         }
@@ -33,7 +32,7 @@ impl Sequence {
         let children: Vec<(u32, u32)> = (1..order.slots() as u32)
             .filter(|slot| !order.known(*slot).is_restored())
             .map(|slot| (order.hook(slot).1.after(), slot))
-            .into_vec();
+            .collect();
         let mut ordered = Vec::with_capacity(spans.len() + children.len());
         let mut children = Grouped::new(&children, order.slots(), |(_, slot)| order.above(*slot));
         let place = |slot| (order.hook(slot).1, order.known(slot).head());

@@ -18,7 +18,6 @@ use super::reserved::Edge;
 use super::rope::{Gap, Span};
 use super::{DEPTH_MAX, Sequence};
 use crate::Dot;
-use crate::collections::array::MapEach as _;
 
 /// From this depth on, a writer goes on in its branch behind what it has [taken back](TAKEN_BACK), or each typo would cost a
 /// level. Others who type behind such a branch hang their text at its [`END`], so that it follows the correction.
@@ -269,7 +268,7 @@ fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head:
                 is_free && !place.1.is_reserved() && is_between(order, place, head, before, after)
             };
             let between = left.zip(right).and_then(|(left, right)| halfway(&left, &right, middle));
-            let beside = [-STEP, STEP].map_each(|step| Some(Hook { rank: hook.rank.checked_add(step)?, ..*hook }));
+            let beside = [-STEP, STEP].map(|step| Some(Hook { rank: hook.rank.checked_add(step)?, ..*hook }));
             let mut places = beside.into_iter().chain([between]).flatten().map(|hook| (above, hook));
             found = places.find(fits).or(found);
         }

@@ -14,7 +14,7 @@ use super::branch::{Branch, Hook, Name, Side};
 use super::grouped::Grouped;
 use super::order::Point;
 use super::rope::Span;
-use crate::collections::small::{BTreeMap, Nested as _, Sort as _};
+use crate::collections::small::{BTreeMap, Sort as _};
 use crate::state::query::{Basis, Bond};
 use crate::{Dot, DotRun, DotSet, ReplicaId};
 
@@ -73,7 +73,7 @@ impl Sequence {
 
     /// All elements as their branches number them: first those that a reader sees, in order.
     pub(super) fn all_owned(&self) -> Vec<Span> {
-        let mut spans = self.live().map(|span| self.owned(&span)).into_vec();
+        let mut spans: Vec<_> = self.live().map(|span| self.owned(&span)).collect();
         for ((place, _), &(restored, _)) in self.covered.iter() {
             spans.push(self.owned(&Span { restored, ..Span::new(*place, 1) }));
         }

@@ -102,7 +102,7 @@ pub(super) fn write<T: Element>(stores: &[Entries<'_, T>], several: bool, to: &m
             to.varint((at - first) as u64);
         }
     }
-    let mut elements: Vec<&T> = stores.iter().through(|store| &store.elements).copied().into_vec();
+    let mut elements: Vec<&T> = stores.iter().through(|store| &store.elements).copied().collect();
     let mut places = 0..;
     let mut left = repeats.iter().peekable();
     elements.retain(|_| {
@@ -188,7 +188,7 @@ pub(super) fn read<T: Element>(
     count: usize,
     from: &mut Decoder<'_>,
 ) -> Result<(Vec<DotsOfStore>, Elements<T>), DecodeError> {
-    let dots = from.dot_segments(count, ENTRIES_PER_BYTE)?.into_iter().map(DotsOfStore).into_vec();
+    let dots: Vec<_> = from.dot_segments(count, ENTRIES_PER_BYTE)?.into_iter().map(DotsOfStore).collect();
     let total: usize = dots.iter().map(|dots| dots.len()).sum();
     let mut repeats: Vec<(usize, usize)> = Vec::new();
     if from.peek() == Some(REPEATS) {

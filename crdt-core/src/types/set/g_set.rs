@@ -9,7 +9,6 @@ use alloc::vec::Vec;
 use super::column::{self, Entries, Found};
 use crate::codec::{Canonical, DEPTH_MAX, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
-use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
 use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path, Step};
@@ -211,7 +210,7 @@ impl<T: Element> DotStore for GSet<T> {
     fn undo(_: &mut Self::Entry, _: Option<&Self>, _: Option<&Self>, _: &mut crate::Undoing) {}
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        let entries: Vec<_> = stores.iter().map(|store| store.entries()).into_vec();
+        let entries: Vec<_> = stores.iter().map(|store| store.entries()).collect();
         column::write(&entries, true, to);
     }
 
@@ -229,7 +228,7 @@ impl<T: Element> DotStore for GSet<T> {
             }
             store
         });
-        Ok(stores.into_vec())
+        Ok(stores.collect())
     }
 
     fn heap_bytes(&self) -> usize {
@@ -243,7 +242,7 @@ impl<T: Element> Canonical for GSet<T> {
         write(Form::Plain, [], |to| {
             to.byte(Kind::GSet.code());
             to.varint(self.len() as u64);
-            let mut elements: Vec<&T> = self.iter().into_vec();
+            let mut elements: Vec<&T> = self.iter().collect();
             if !T::ORDERED_AS_VALUES {
                 elements.sort_by_cached_key(|element| to.value_of(*element));
             }

@@ -10,7 +10,6 @@ use alloc::vec::Vec;
 use super::column::{self, Entries, Found};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
-use crate::collections::nested::Nested as _;
 use crate::collections::ordered::{At, Ordered};
 use crate::collections::small::SmallVec;
 use crate::collections::small::{Large, large};
@@ -278,7 +277,7 @@ impl<T: Element> DotStore for OrSet<T> {
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        let entries: Vec<_> = stores.iter().map(|store| store.entries()).into_vec();
+        let entries: Vec<_> = stores.iter().map(|store| store.entries()).collect();
         let several = stores.iter().zip(&entries).any(|(store, entries)| entries.len() > store.len());
         column::write(&entries, several, to);
     }

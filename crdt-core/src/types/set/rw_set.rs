@@ -9,7 +9,6 @@ use alloc::vec::Vec;
 use super::column::{self, Entries, Found};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
-use crate::collections::nested::Nested as _;
 use crate::collections::ordered::{At, Ordered};
 use crate::collections::small::SmallVec;
 use crate::collections::small::{Large, large};
@@ -212,7 +211,7 @@ impl<T: Element> DotStore for RwSet<T> {
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        let entries: Vec<_> = stores.iter().map(|store| store.entries()).into_vec();
+        let entries: Vec<_> = stores.iter().map(|store| store.entries()).collect();
         let mut elements = Vec::with_capacity(entries.len());
         for of_store in &entries {
             let mut of_set = Entries::with_capacity(of_store.len());

@@ -20,7 +20,6 @@ use super::forest::Forest;
 use super::position::{DIGITS_MAX, Digit, Position, WHOLE};
 use crate::Parent;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Ids};
-use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
 use crate::{Dot, DotStore as _, Removable, ReplicaId};
 
@@ -33,7 +32,7 @@ impl<M: Removable> Forest<M> {
         let mut writing = Writing(Ids::with_seed(trees.first().map_or(0, |tree| tree.graph.nodes.seed())));
         let (mut full, mut before) = (Vec::new(), None);
         for Self { graph, data, .. } in trees {
-            let mut nodes = graph.nodes.slots().map(|(node, _)| node).into_vec();
+            let mut nodes: Vec<_> = graph.nodes.slots().map(|(node, _)| node).collect();
             nodes.order_by_key(|node| graph.id(*node));
             to.varint(nodes.len() as u64);
             for node in nodes {

@@ -7,7 +7,6 @@ use super::forest::Forest;
 use super::position::{DIGITS_MAX, Position};
 use super::shape::slot_of;
 use crate::Parent;
-use crate::collections::nested::Nested as _;
 use crate::types::list::Remains;
 use crate::{Dot, Edit, EditError, Removable};
 
@@ -110,13 +109,13 @@ impl<M: Removable> Edit<'_, Forest<M>> {
 
     /// Removes all nodes that this replica sees in the bin.
     pub fn empty_bin(&mut self) {
-        let nodes = self.view().map(|tree| tree.descendants(Parent::Bin).map(|(node, _)| node).into_vec());
+        let nodes = self.view().map(|tree| tree.descendants(Parent::Bin).map(|(node, _)| node).collect());
         self.remove_nodes(nodes.unwrap_or_default());
     }
 
     /// Removes all nodes that this replica sees, also those in the bin.
     pub fn clear(&mut self) {
-        self.remove_nodes(self.view().map(|tree| tree.ids().into_vec()).unwrap_or_default());
+        self.remove_nodes(self.view().map(|tree| tree.ids().collect()).unwrap_or_default());
     }
 
     fn remove_nodes(&mut self, outline: Vec<Dot>) {
@@ -150,7 +149,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
     fn put_move(&mut self, node: Dot, new: Edge, stays: &dyn Fn(u32) -> bool) -> Result<(), EditError> {
         let (Forest { graph, .. }, slot) = self.find(node)?;
         let stays = |edge: u32| graph.edge(edge).is_birth() || stays(edge) && graph.edge(edge).rank < new.rank;
-        let old = graph.edges_of(slot).filter(|edge| !stays(*edge)).map(|edge| graph.dot(edge)).into_vec();
+        let old: Vec<_> = graph.edges_of(slot).filter(|edge| !stays(*edge)).map(|edge| graph.dot(edge)).collect();
         self.put(TreeEntry { node, what: What::Edge(new) });
         old.into_iter().for_each(|dot| self.retire_here(dot));
         Ok(())
@@ -176,7 +175,9 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         // Each keeps its rank, so that any concurrent move of it wins.
         let rank = |node| tree.edge_of(node).map_or(0, |edge| edge.rank).max(RANK_OF_SHIFT);
         let children = (start..end).filter_map(|index| tree.child_slot(parent, index));
-        for (nth, (node, rank)) in children.map(|it| (tree.graph.id(it), rank(it))).into_vec().into_iter().enumerate() {
+        for (nth, (node, rank)) in
+            children.map(|it| (tree.graph.id(it), rank(it))).collect::<Vec<_>>().into_iter().enumerate()
+        {
             let position = stem.extended(nth, self.next_dot(1).ok_or(EditError::Exhausted)?);
             self.put_move(node, Edge { parent, position, rank }, &|_| true)?;
         }

@@ -91,7 +91,7 @@ impl<M: Removable> Forest<M> {
 
     /// Iterates over all nodes below a parent, as an outline lists them. Each comes with its depth, which is 0 for the children.
     pub fn descendants(&self, parent: Parent) -> impl Iterator<Item = (Dot, usize)> {
-        let mut rows = self.row(parent).into_iter().map(Ordered::iter).into_vec();
+        let mut rows: Vec<_> = self.row(parent).into_iter().map(Ordered::iter).collect();
         core::iter::from_fn(move || {
             loop {
                 if let Some(&node) = rows.last_mut()?.next() {
@@ -118,7 +118,7 @@ impl<M: Removable> Forest<M> {
 
     /// The data of some nodes, without working out the shape.
     pub(crate) fn samples(&self, count: usize) -> Vec<&M> {
-        self.data.iter().rev().take(count).into_vec()
+        self.data.iter().rev().take(count).collect()
     }
 
     pub(super) fn shape(&self) -> &Shape {

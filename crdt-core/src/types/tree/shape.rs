@@ -18,7 +18,6 @@ use spin::Once;
 use super::graph::Graph;
 use crate::Dot;
 use crate::Parent;
-use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
 use crate::collections::small::BTreeSet;
 
@@ -41,7 +40,7 @@ impl LazyShape {
         }
         self.shape.0.call_once(|| {
             let mut shape = Box::<Shape>::default();
-            shape.seat_all(graph, graph.nodes.slots().map(|(node, _)| node).into_vec());
+            shape.seat_all(graph, graph.nodes.slots().map(|(node, _)| node).collect());
             shape.steps = 0;
             shape
         })
@@ -157,7 +156,7 @@ impl Shape {
 
     /// The nodes that may take another edge when the one with this id comes or goes.
     pub(super) fn dependents(&self, graph: &Graph, id: Dot) -> Vec<u32> {
-        let mut nodes = self.waiting.range((id, 0)..=(id, u32::MAX)).map(|(_, node)| *node).into_vec();
+        let mut nodes: Vec<_> = self.waiting.range((id, 0)..=(id, u32::MAX)).map(|(_, node)| *node).collect();
         if let Some(children) = graph.find(id).and_then(|node| self.children(node)) {
             nodes.extend(children.iter());
         }
@@ -266,7 +265,7 @@ impl Shape {
                 is_worn |= *cycles > CYCLES_MAX;
             }
             let weight = |at: &usize| self.edge_of(way[*at]).map(|edge| graph.weight(edge));
-            let loser = cycle.greatest_by_key(weight).expect("a cycle has a node");
+            let loser = cycle.max_by_key(weight).expect("a cycle has a node");
             node = way[loser];
             way.drain(loser..).for_each(|passed| self.seats[row(passed)].walk = start);
             self.set_listed(graph, node, false);

@@ -9,7 +9,6 @@ use super::shape::{LazyShape, slot_of};
 use crate::DotSet;
 use crate::Parent;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
-use crate::collections::array::MapEach as _;
 use crate::collections::ordered::Ordered;
 use crate::collections::small::BTreeSet;
 use crate::data::change::{Extent, Observed, Path, Step};
@@ -293,7 +292,7 @@ impl<M: Removable> DotStore for Forest<M> {
         }
         match what {
             What::Data(data) => {
-                let [now, removed] = [now, removed].map_each(|tree| tree?.stored(*node));
+                let [now, removed] = [now, removed].map(|tree| tree?.stored(*node));
                 M::undo(data, now, removed, undoing);
             }
             What::Edge(edge) => match &mut undoing.query {

@@ -5,7 +5,6 @@ use super::forest::Forest;
 use super::position::{DIGITS_MAX, Position};
 use super::shape::slot_of;
 use crate::Parent;
-use crate::collections::array::MapEach as _;
 use crate::data::parent::TOPS;
 use crate::data::snapshot::spell_id;
 use crate::state::query::{Hidden, Visibility};
@@ -47,7 +46,7 @@ impl<M: Removable> Forest<M> {
         in_force.into_iter().for_each(|edge| visibility.overrule(graph.dot(edge)));
         visibility.hidden = Some(if in_force.is_none() || is_tied { Hidden::Overruled } else { Hidden::Outranked });
         visibility.origin = if let Parent::Node(parent) = own.parent { Some(parent) } else { None };
-        visibility.values = Some([Some(own), shown].map_each(|edge| self.described(node, edge)));
+        visibility.values = Some([Some(own), shown].map(|edge| self.described(node, edge)));
     }
 
     fn described(&self, node: u32, edge: Option<&Edge>) -> Value {

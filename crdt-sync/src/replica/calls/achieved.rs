@@ -119,7 +119,7 @@ impl Calls {
         match &waiting.aim {
             Aim::Acked { ack: Ack::Active, .. } => {
                 let holders = view.roster.active().filter(|(_, known)| known.has(&waiting.need));
-                Outcome::Unknown(receipt(waiting, Ack::Active, &holders.map(|(id, _)| id).into_vec()))
+                Outcome::Unknown(receipt(waiting, Ack::Active, &holders.map(|(id, _)| id).collect::<Vec<_>>()))
             }
             Aim::Acked { ack, by } => Outcome::Unknown(receipt(waiting, *ack, by)),
             Aim::Fresh { .. } | Aim::PassedOn(_) => Outcome::Busy,

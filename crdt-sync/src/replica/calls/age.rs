@@ -85,7 +85,7 @@ impl Calls {
         });
         let heard = ages.filter(|(_, age)| age.is_some() || !faulty!(view.config, SilentVoterSkipped));
         // Never is older than any time.
-        heard.greatest_by_key(|(_, age)| (age.is_none(), *age))
+        heard.max_by_key(|(_, age)| (age.is_none(), *age))
     }
 
     /// Whether the machine has slept and nobody has noticed yet. Many steady clocks stand still then.

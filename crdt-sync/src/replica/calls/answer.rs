@@ -3,7 +3,6 @@
 use core::time::Duration;
 
 use crdt_core::DotSet;
-use crdt_core::small::Nested as _;
 
 use super::{Action, Aim, Calls, Context};
 use crate::replica::view::View;
@@ -43,8 +42,8 @@ impl Calls {
     /// The questions whose edits are on disk by now.
     pub(crate) fn take_answerable(&mut self, view: &View<'_>) -> Vec<(PeerId, Ask)> {
         let ready = self.asked.iter().filter(|(_, asked)| Self::has_on_disk(view, &asked.ask.need));
-        let ready = ready.map(|(key, _)| *key).into_vec();
-        ready.iter().filter_map(|key| Some((key.0, self.asked.remove(key)?.ask))).into_vec()
+        let ready: Vec<_> = ready.map(|(key, _)| *key).collect();
+        ready.iter().filter_map(|key| Some((key.0, self.asked.remove(key)?.ask))).collect()
     }
 
     /// Counts this voter for the edits that it has on disk.
@@ -67,7 +66,7 @@ impl Calls {
     /// Tells peers whose time is over that it is.
     pub(super) fn answer_late(&mut self, cx: &mut Context<'_>, now: Now) {
         let late = self.asked.iter().filter(|(_, asked)| asked.by <= now.steady);
-        let late: Vec<(PeerId, u64)> = late.map(|(key, _)| *key).into_vec();
+        let late: Vec<(PeerId, u64)> = late.map(|(key, _)| *key).collect();
         for (from, call) in late {
             self.asked.remove(&(from, call));
             cx.actions.push(Action::Answer(from, Answer::bare(call, Verdict::Late)));

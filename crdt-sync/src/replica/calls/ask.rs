@@ -7,7 +7,6 @@
 //! ```
 //! Questions and answers name a few dots each. Edits themselves take the same way as always: by push and repair.
 
-use crdt_core::small::Nested as _;
 use crdt_core::{Dot, DotSet, ReplicaId};
 
 use super::age::{Age, is_bounded};
@@ -111,7 +110,7 @@ impl Calls {
         for waiting in self.waiting.values_mut() {
             waiting.told.retain(|told, helped| *helped || *told != link);
         }
-        let calls: Vec<Call> = self.waiting.iter().map(|(call, _)| *call).into_vec();
+        let calls: Vec<Call> = self.waiting.iter().map(|(call, _)| *call).collect();
         calls.into_iter().for_each(|call| self.ask_others(cx, call, now));
     }
 
@@ -156,7 +155,7 @@ impl Calls {
     /// any longer; when the voter comes back, it says so again.
     pub(crate) fn forget_asked(&mut self, view: &View<'_>, peer: PeerId, replica: Option<ReplicaId>) {
         if replica.is_some() {
-            let linked: Vec<ReplicaId> = view.linked_replicas().into_vec();
+            let linked: Vec<ReplicaId> = view.linked_replicas().collect();
             // Those that were heard through a home were not linked, either.
             let gone = self.ages.iter_mut().filter(|(voter, _)| !linked.contains(voter));
             gone.for_each(|(_, age)| age.give_up());

@@ -9,7 +9,6 @@
 
 use core::time::Duration;
 
-use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::answer::{ASKED_PER_LINK_MAX, WITHIN_MS_MAX};
@@ -72,7 +71,7 @@ impl Calls {
             Aim::PassedOn(passed) if passed.from == link => Some((*call, passed.ask.call)),
             _ => None,
         });
-        all.into_vec()
+        all.collect()
     }
 
     /// Nobody waits there any more.

@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use crdt_core::small::{Nested as _, Sort as _};
+use crdt_core::small::Sort as _;
 use crdt_core::{Dot, DotSet};
 
 use super::{Calls, Context};
@@ -79,7 +79,7 @@ impl Calls {
                 .unwrap_or(0);
         };
         let others = view.roster.active().filter(|(id, _)| voters.contains(*id) && !view.is_me(*id));
-        let mut each: Vec<u64> = others.map(|(_, known)| known.lacking(&own).len()).into_vec();
+        let mut each: Vec<u64> = others.map(|(_, known)| known.lacking(&own).len()).collect();
         each.extend(view.votes().then(|| own.difference(view.on_disk).len()));
         // In causal order whoever has an edit has those before it: what so many voters have is what the last of them has.
         each.order();

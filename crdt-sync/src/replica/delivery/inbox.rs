@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use crdt_core::small::Nested as _;
 use crdt_core::small::{BTreeMap, BTreeSet};
 use crdt_core::{Dot, DotSet, ReplicaId};
 
@@ -159,7 +158,7 @@ impl<S: Model> Inbox<S> {
 
     /// Drops what a repair has brought in the meantime.
     pub(crate) fn drop_received(&mut self, received: &DotSet) {
-        let here: Vec<Own> = self.parked.keys().filter(|own| own.is_within(received)).copied().into_vec();
+        let here: Vec<Own> = self.parked.keys().filter(|own| own.is_within(received)).copied().collect();
         for own in here {
             self.take(own);
         }

@@ -7,7 +7,6 @@
 //! second more.
 
 use crdt_core::ReplicaId;
-use crdt_core::small::Nested as _;
 
 use crate::replica::links::peer::WAYS_MAX;
 use crate::replica::view::View;
@@ -54,7 +53,7 @@ impl Ways {
     /// A link to `end` is down. Returns the writers that need another way. One that led to the writer itself has no substitute.
     pub(crate) fn lose(&mut self, by: PeerId, end: Option<ReplicaId>) -> Vec<ReplicaId> {
         let lost = self.ways.iter().filter(|(writer, way)| **way == by && end != Some(**writer));
-        let lost = lost.map(|(writer, _)| *writer).into_vec();
+        let lost: Vec<_> = lost.map(|(writer, _)| *writer).collect();
         self.ways.retain(|_, way| *way != by);
         lost
     }

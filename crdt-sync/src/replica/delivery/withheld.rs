@@ -3,7 +3,6 @@
 use core::time::Duration;
 use std::collections::VecDeque;
 
-use crdt_core::small::Nested as _;
 use crdt_core::{Dot, DotSet};
 
 use crate::replica::view::View;
@@ -31,7 +30,7 @@ impl Withheld {
     }
 
     pub(crate) fn links(&self) -> Vec<PeerId> {
-        self.waits.iter().map(|(link, _)| *link).into_vec()
+        self.waits.iter().map(|(link, _)| *link).collect()
     }
 
     /// Notes that a writer waits for these dots. Returns false if there are none.

@@ -9,7 +9,6 @@
 
 use std::sync::Arc;
 
-use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::connect::HELLO;
@@ -158,7 +157,7 @@ impl<S: Model> Replica<S> {
             Message::Known(rows) => {
                 let rows = rows.iter().filter(|(id, _)| !self.view().is_reserved(*id));
                 Some(Message::Known(
-                    rows.map(|(id, has)| (*id, self.view().credible(from, has).into_owned())).into_vec(),
+                    rows.map(|(id, has)| (*id, self.view().credible(from, has).into_owned())).collect(),
                 ))
             }
             Message::Retirements(mut rows) => {

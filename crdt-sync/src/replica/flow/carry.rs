@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::receive::News;
@@ -212,7 +211,7 @@ impl<S: Model> Replica<S> {
             tell(asked, |_| records, is_proof, bytes_max, &view)
         });
         let mut messages = told.map_err(|reason| ParcelError::of(reason, &self.config))?;
-        let rows: Vec<_> = self.retired().into_vec();
+        let rows: Vec<_> = self.retired().collect();
         let parts = rows.chunks((frame / 2 / RETIREMENT_BYTES).max(1)).map(|part| Message::Retirements(part.to_vec()));
         messages.extend(parts);
         // A message system carries many small parcels for all. Its readers have seen the postmarks themselves.

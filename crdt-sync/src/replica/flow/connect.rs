@@ -1,7 +1,6 @@
 //! Links that come up, say who is there, break the rules, and go down.
 
 use crdt_core::DotSet;
-use crdt_core::small::Nested as _;
 
 use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
@@ -127,7 +126,7 @@ impl<S: Model> Replica<S> {
     /// Says again who is here, under a new id.
     pub(super) fn introduce_again(&mut self) {
         let links = self.links.peers().iter().filter(|(_, peer)| peer.kind != LinkKind::Hint);
-        let links: Vec<PeerId> = links.map(|(link, _)| *link).into_vec();
+        let links: Vec<PeerId> = links.map(|(link, _)| *link).collect();
         links.into_iter().for_each(|link| self.greet(link));
     }
 

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use crate::model::{Model, StateOps as _};
@@ -22,7 +21,7 @@ impl<S: Model> Replica<S> {
             return;
         }
         let open: Vec<PeerId> =
-            self.links.peers().iter().filter(|(_, peer)| peer.is_open()).map(|(id, _)| *id).into_vec();
+            self.links.peers().iter().filter(|(_, peer)| peer.is_open()).map(|(id, _)| *id).collect();
         let is_leaf = self.view().is_leaf();
         for to in open {
             let pushed = self.push_new(to, &records);
@@ -53,7 +52,7 @@ impl<S: Model> Replica<S> {
                 !known || faulty!(self.config, PushedAgain)
             })
             .map(|(record, _)| record.clone())
-            .into_vec();
+            .collect();
         self.push(to, lacking)
     }
 
@@ -85,7 +84,7 @@ impl<S: Model> Replica<S> {
         if faulty!(self.config, HintIsAcked)
             && self.links.get(to).is_some_and(|peer| peer.kind == crate::terms::LinkKind::Hint)
         {
-            let members: Vec<_> = self.roster.active().map(|(member, _)| member).into_vec();
+            let members: Vec<_> = self.roster.active().map(|(member, _)| member).collect();
             members.into_iter().for_each(|member| self.roster.believe(member, &pushed));
         }
         for frame in self.in_frames(records, self.view().frame_bytes_max(to)) {
@@ -154,7 +153,7 @@ impl<S: Model> Replica<S> {
         let limits = &self.config.limits;
         let decoded =
             records.iter().filter_map(|record| Record::decode_as(self.data_type(), &record.bytes, limits).ok());
-        let records: Vec<Arc<Record<S>>> = decoded.map(Arc::new).into_vec();
+        let records: Vec<Arc<Record<S>>> = decoded.map(Arc::new).collect();
         let mut came = DotSet::new();
         for record in &records {
             came.insert_run(record.own.replica, record.own.first, record.own.last);
@@ -184,7 +183,7 @@ impl<S: Model> Replica<S> {
             // They would be refused again, or are on their way.
             return;
         }
-        let mut writers: Vec<ReplicaId> = dots.runs().map(|(writer, ..)| writer).into_vec();
+        let mut writers: Vec<ReplicaId> = dots.runs().map(|(writer, ..)| writer).collect();
         writers.dedup();
         writers.iter().for_each(|writer| self.delivery.ways.take_way(*writer, holder));
         self.send(holder, Message::Graft(writers));

@@ -1,6 +1,5 @@
 //! Timers: everything that a replica does by itself after some time.
 
-use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use crate::model::{Model, StateOps as _};
@@ -34,7 +33,7 @@ impl<S: Model> Replica<S> {
         ]
         .into_iter()
         .flatten()
-        .least()
+        .min()
     }
 
     /// Runs all timers that are due. Calling it too early does no harm.
@@ -104,7 +103,7 @@ impl<S: Model> Replica<S> {
         });
         // Peers for which pushes were dropped come first.
         let behind: Vec<PeerId> =
-            free.iter().copied().filter(|id| self.links.get(*id).is_some_and(|peer| peer.behind)).into_vec();
+            free.iter().copied().filter(|id| self.links.get(*id).is_some_and(|peer| peer.behind)).collect();
         if !behind.is_empty() {
             free = behind;
         }
@@ -184,11 +183,11 @@ impl<S: Model> Replica<S> {
             .filter(|dots| dots.replica_count() <= MANY_WRITERS)
             .cloned()
             .map(Known::of);
-        let rows = self.roster.active().chain(own.iter().map(|own| (self.id(), own))).into_vec();
+        let rows: Vec<_> = self.roster.active().chain(own.iter().map(|own| (self.id(), own))).collect();
         let start = self.draw.below(rows.len());
         let full = self.view().frame_bytes_max(chosen) / 2;
         // As much as fits a frame; from another place on each time, so that each row has its turn.
-        let rows = (start..start + rows.len()).map(|at| rows[at % rows.len()]).into_vec();
+        let rows = (start..start + rows.len()).map(|at| rows[at % rows.len()]).collect::<Vec<_>>();
         let rows = self.links.take_untold(chosen, &rows, &self.roster, full);
         if !rows.is_empty() {
             self.send(chosen, Message::Known(rows));

@@ -6,7 +6,6 @@
 //! [`Meta`] can gain no field, so both lists are stored among its openings, with the nonce [`NO_OPENING`]. Earlier releases
 //! draw no conclusion from such rows.
 
-use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use crate::replica::roster::Roster;
@@ -33,8 +32,8 @@ impl Past {
     pub(super) fn open(meta: &Meta, received: &DotSet, present: ReplicaId) -> Self {
         let is_ours = |row: &&Opening| row.nonce == NO_OPENING;
         let mut past = Self {
-            ids: meta.openings.iter().filter(is_ours).map(|row| (row.replica, row.last)).into_vec(),
-            peers: meta.heard.iter().filter(is_ours).map(|row| row.replica).into_vec(),
+            ids: meta.openings.iter().filter(is_ours).map(|row| (row.replica, row.last)).collect(),
+            peers: meta.heard.iter().filter(is_ours).map(|row| row.replica).collect(),
         };
         if past.ids.is_empty() {
             // A store of an earlier release names its ids only here.
@@ -50,7 +49,7 @@ impl Past {
     /// Adds both lists to what is about to be stored.
     pub(in crate::replica) fn store_in(&self, mut meta: Meta) -> Meta {
         let row = |replica, last| Opening { replica, nonce: NO_OPENING, last };
-        meta.openings = self.ids().map(|(id, last)| row(id, last)).chain(meta.openings).into_vec();
+        meta.openings = self.ids().map(|(id, last)| row(id, last)).chain(meta.openings).collect();
         meta.heard.extend(self.peers.iter().map(|id| row(*id, 0)));
         meta
     }

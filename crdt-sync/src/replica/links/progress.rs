@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::Links;
@@ -73,7 +72,7 @@ impl<S: Model> Links<S> {
             return Vec::new();
         }
         let waiting = self.peers.iter_mut().filter(|(_, peer)| peer.is_open() && !peer.announce.is_empty());
-        waiting.map(|(link, peer)| (*link, core::mem::take(&mut peer.announce))).into_vec()
+        waiting.map(|(link, peer)| (*link, core::mem::take(&mut peer.announce))).collect()
     }
 
     pub(crate) fn withdraw(&mut self, dots: &DotSet) {

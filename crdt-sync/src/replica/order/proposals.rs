@@ -317,7 +317,7 @@ impl<S: Model> Order<S> {
             Origin::Here { waiting, .. } => waiting,
             Origin::Peer(..) => None,
         });
-        calls.map(|call| Event::Answered { call, outcome: Outcome::Closed }).into_vec()
+        calls.map(|call| Event::Answered { call, outcome: Outcome::Closed }).collect()
     }
 
     /// The record that is proposed under this name, for those who check what becomes of it.

@@ -8,7 +8,6 @@
 //! checkpoints := (replica (16) · counter of the first dot (8) · length (8) · running totals, as a delta)*
 //! ```
 
-use crdt_core::small::MapEach as _;
 use crdt_core::{Dot, DotSet, ReplicaId, Writer};
 
 use crate::model::{CheckpointOps as _, DataType, DeltaOps as _, Model, StateOps as _};
@@ -53,7 +52,7 @@ impl<S: Model> Checkpoints<S> {
                 let Some(left) = room.checked_sub(totals.len()) else { break };
                 room = left;
             }
-            let numbers = [first.counter(), totals.len() as u64].map_each(u64::to_le_bytes);
+            let numbers = [first.counter(), totals.len() as u64].map(u64::to_le_bytes);
             rows.push([&first.replica().to_bytes()[..], numbers.as_flattened(), &totals].concat());
         }
         rows.reverse();

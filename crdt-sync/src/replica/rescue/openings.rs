@@ -16,7 +16,6 @@
 //! A store without rows, such as that of a page, cannot keep openings. Its replica holds them in memory until it is closed.
 //! It takes only those that their own writers have named, and none that others pass on.
 
-use crdt_core::small::Nested as _;
 use crdt_core::{Dot, DotSet, ReplicaId};
 
 use super::{Action, Context, Rescue};
@@ -69,8 +68,7 @@ impl Heard {
             rows.remove(at);
         } else if rows.iter().filter(|old| old.replica == new.replica).count() >= PER_ID_MAX {
             let of_id = rows.iter().enumerate().filter(|(_, old)| old.replica == new.replica);
-            let Some((oldest, _)) = of_id.least_by_key(|(_, old)| old.last).filter(|(_, old)| old.last < new.last)
-            else {
+            let Some((oldest, _)) = of_id.min_by_key(|(_, old)| old.last).filter(|(_, old)| old.last < new.last) else {
                 return false;
             };
             rows.remove(oldest);
@@ -110,11 +108,11 @@ impl Openings {
         ids: impl Iterator<Item = (ReplicaId, u64)>,
         now: Steady,
     ) -> Self {
-        let real = |rows: &[Opening]| rows.iter().copied().filter(|row| row.nonce != NO_OPENING).into_vec();
+        let real = |rows: &[Opening]| rows.iter().copied().filter(|row| row.nonce != NO_OPENING).collect::<Vec<_>>();
         let (own, heard) = meta.map(|meta| (real(&meta.openings), real(&meta.heard))).unwrap_or_default();
         let (heard, saves) = (Heard(heard), Allowance::new(Steady(0)));
         let mut openings = Self { own, heard, is_unsaved: false, saves, passed_on: now };
-        let ids: Vec<_> = ids.into_vec();
+        let ids: Vec<_> = ids.collect();
         // A copy that takes a fresh id has the edits of its original, and may be the only one that has them.
         if let Some(was) = meta.map(|meta| meta.replica).filter(|was| ids.last().is_some_and(|(id, _)| id != was))
             && let Some(maker) = openings.maker_of(was, received.last(was))
@@ -153,7 +151,7 @@ impl Openings {
 
     /// The own opening at whose start this one has ended, and whether this one is known. If not, it has to be older than all.
     fn successor_of(&self, heard: Opening) -> Option<(Opening, bool)> {
-        let own: Vec<&Opening> = self.own.iter().filter(|own| own.replica == heard.replica).into_vec();
+        let own: Vec<&Opening> = self.own.iter().filter(|own| own.replica == heard.replica).collect();
         let known = own.iter().rposition(|own| own.nonce == heard.nonce);
         Some((**own.get(known.map_or(0, |at| at + 1))?, known.is_some()))
     }
@@ -276,7 +274,7 @@ impl<S: Model> Rescue<S> {
     pub(crate) fn meet_opening(&mut self, cx: &mut Context<'_, S>, from: PeerId, id: ReplicaId) {
         // The link of the earlier opening may not be known to be down yet.
         let is_earlier = |(link, peer): &(&PeerId, &Peer)| **link != from && peer.is(id);
-        let earlier: Vec<PeerId> = cx.view.peers.iter().filter(is_earlier).map(|(link, _)| *link).into_vec();
+        let earlier: Vec<PeerId> = cx.view.peers.iter().filter(is_earlier).map(|(link, _)| *link).collect();
         earlier.into_iter().for_each(|link| self.remember_opening(cx, link));
         if let (Some(peer), Some(link)) = (cx.view.peers.get(&from), self.links.get_mut(&from)) {
             link.reminders_left = if peer.kind == LinkKind::Datagram { 4 } else { 1 };
@@ -291,7 +289,7 @@ impl<S: Model> Rescue<S> {
         };
         let ids = [Some(open.replica), open.former];
         let is_earlier = |heard: &Opening| ids.contains(&Some(heard.replica)) && heard.nonce != open.instance;
-        for opening in self.openings_to_tell(cx.view).filter(is_earlier).into_vec() {
+        for opening in self.openings_to_tell(cx.view).filter(is_earlier).collect::<Vec<_>>() {
             cx.actions.push(Action::Send(to, Message::Heard(opening)));
         }
     }
@@ -311,9 +309,9 @@ impl<S: Model> Rescue<S> {
         }
         self.openings.passed_on = now.steady;
         self.openings.heard.0.retain(|heard| !cx.view.roster.retired().contains_key(&heard.replica));
-        let linked: Vec<ReplicaId> = cx.view.peers.values().filter_map(Peer::member).into_vec();
+        let linked: Vec<ReplicaId> = cx.view.peers.values().filter_map(Peer::member).collect();
         let absent: Vec<Opening> =
-            self.openings_to_tell(cx.view).filter(|heard| !linked.contains(&heard.replica)).into_vec();
+            self.openings_to_tell(cx.view).filter(|heard| !linked.contains(&heard.replica)).collect();
         let peers = cx.view.partners(|link, peer| is_writer(peer) && cx.view.has_room(link));
         for to in Self::some_of(cx, &peers, FAN_OUT) {
             self.tell_opening(cx, to);
@@ -326,7 +324,7 @@ impl<S: Model> Rescue<S> {
     /// At most `count` neighbours, from a random place on.
     fn some_of<T: Copy>(cx: &mut Context<'_, S>, all: &[T], count: usize) -> Vec<T> {
         let start = if all.len() > count { cx.draw.below(all.len()) } else { 0 };
-        (start..start + count.min(all.len())).map(|at| all[at % all.len()]).into_vec()
+        (start..start + count.min(all.len())).map(|at| all[at % all.len()]).collect()
     }
 
     /// The openings that a parcel passes on. Those of its receiver's ids come first.

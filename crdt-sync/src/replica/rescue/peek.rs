@@ -3,7 +3,6 @@
 //! A peer that got edits in a repair has no record of them. So the replica opens a repair as if it lacked its own edits, looks at
 //! the entries that come, and cancels. Peers of every release answer that.
 
-use crdt_core::small::Nested as _;
 use crdt_core::{Dot, DotSet, Writer};
 
 use super::{Action, Context, Rescue};
@@ -77,7 +76,7 @@ impl<S: Model> Rescue<S> {
             Message::Entries { repair: of, entries, .. } if *of == repair => {
                 peek.live.extend(entries.entry_dots().intersection(cx.view.received).iter().filter(is_asked));
                 peek.live.extend(totals_in::<S>(entries, first).iter().filter(is_asked));
-                peek.differs = cx.state.equivocations(entries).into_iter().filter(is_asked).chain(peek.differs).least();
+                peek.differs = cx.state.equivocations(entries).into_iter().filter(is_asked).chain(peek.differs).min();
                 return Some(Sight::Nothing);
             }
             Message::Finish(finish) if finish.repair == repair => true,

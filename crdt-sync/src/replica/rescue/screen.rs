@@ -15,7 +15,6 @@
 use core::time::Duration;
 use std::sync::Arc;
 
-use crdt_core::small::Nested as _;
 use crdt_core::{Dot, DotSet};
 
 use super::peek::Peek;
@@ -156,7 +155,7 @@ impl<S: Model> Rescue<S> {
     pub(crate) fn note_signs(&mut self, state: &S::State, shown: &Shown<'_, S>) -> Option<Dot> {
         let dots = self.reissuable(state);
         let lost: Vec<Opening> =
-            shown.openings.iter().copied().filter(|heard| self.openings.is_behind(*heard)).into_vec();
+            shown.openings.iter().copied().filter(|heard| self.openings.is_behind(*heard)).collect();
         let lost_of = |id| lost.iter().filter(move |heard| heard.replica == id);
         let last_of = |id| lost_of(id).map(|heard| heard.last).fold(shown.dots.last(id), u64::max);
         // Whoever has an edit of a later id has the same edits of the earlier ones.
@@ -168,7 +167,7 @@ impl<S: Model> Rescue<S> {
         let made = made.chain(differing.into_iter().filter(|dot| dots.contains(*dot)));
         let is_of_id = |dot: &Dot| dot.replica() == id;
         let suspicion = &mut self.suspicion;
-        suspicion.made_elsewhere = made.chain(suspicion.made_elsewhere).filter(is_of_id).least();
+        suspicion.made_elsewhere = made.chain(suspicion.made_elsewhere).filter(is_of_id).min();
         if named.counter() > dots.last(id) || lost_of(id).next().is_some() || suspicion.made_elsewhere.is_some() {
             suspicion.other_run = suspicion.other_run.filter(is_of_id).max(Some(named));
         }

@@ -1,7 +1,7 @@
 //! Who votes, who of them is linked, and which slot is open.
 
 use crdt_core::ReplicaId;
-use crdt_core::small::{Nested as _, Sort as _};
+use crdt_core::small::Sort as _;
 
 use super::View;
 use crate::replica::links::peer::Peer;
@@ -75,7 +75,7 @@ impl View<'_> {
     /// The other voters that are linked, each once: two relays have two links to each other.
     pub(crate) fn linked_voters(&self) -> Vec<ReplicaId> {
         let Some(voters) = &self.config.voters else { return Vec::new() };
-        let mut linked: Vec<ReplicaId> = self.linked_replicas().filter(|id| voters.contains(*id)).into_vec();
+        let mut linked: Vec<ReplicaId> = self.linked_replicas().filter(|id| voters.contains(*id)).collect();
         linked.order();
         linked.dedup();
         linked
@@ -84,7 +84,7 @@ impl View<'_> {
     /// The voters that can only be reached through a home.
     pub(crate) fn far_voters(&self, voters: &Voters) -> Vec<ReplicaId> {
         let is_near = |voter| self.is_me(voter) || self.linked_replicas().any(|linked| linked == voter);
-        voters.ids().iter().copied().filter(|voter| !is_near(*voter)).into_vec()
+        voters.ids().iter().copied().filter(|voter| !is_near(*voter)).collect()
     }
 
     /// Whether this replica may only read at all replicas that could take its commits to the voters.

@@ -7,7 +7,6 @@
 
 use std::collections::BTreeSet;
 
-use crdt_core::small::MapEach as _;
 use crdt_core::{Document, DotStore, ReplicaId, Value, Writer};
 
 use super::field::adding;
@@ -65,7 +64,7 @@ impl Claim {
     fn decode(bytes: &[u8], group: ReplicaId) -> Option<Self> {
         let (revision, [0, ids @ ..]) = bytes.split_first_chunk()? else { return None };
         let (&[store, voter], []) = ids.as_chunks() else { return None };
-        let [store, voter] = [store, voter].map_each(ReplicaId::from_bytes);
+        let [store, voter] = [store, voter].map(ReplicaId::from_bytes);
         Some(Self { revision: u32::from_le_bytes(*revision), store, voter, group })
     }
 }

@@ -69,7 +69,8 @@ impl Electorate {
         let (count, rest) = rest.split_first()?;
         let (ids, []) = rest.as_chunks() else { return None };
         let (voters, next) = ids.split_at_checked(usize::from(*count))?;
-        let set = |ids: &[[u8; 16]]| Voters::new(ids.iter().copied().map(ReplicaId::from_bytes).into_vec()).ok();
+        let set =
+            |ids: &[[u8; 16]]| Voters::new(ids.iter().copied().map(ReplicaId::from_bytes).collect::<Vec<_>>()).ok();
         let next = if next.is_empty() { None } else { Some(set(next)?) };
         Some(Self { revision: u32::from_le_bytes(*revision), voters: set(voters)?, next })
     }

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use crdt_core::codec::{Decoder, Encoder};
-use crdt_core::small::Nested as _;
 use crdt_core::{DecodeError, DecodeErrorKind, DotSet, ReplicaId};
 
 use super::sets::{read_frontier, read_live, write_frontier, write_live};
@@ -323,7 +322,7 @@ impl<S: Model> Message<S> {
                 let count = bounded(from.count(5)?, "push_records_max", limits.push_records_max)?;
                 let mut before = Before::default();
                 let record = |_| Record::read(data, &mut before, limits, from).map(Arc::new);
-                Self::Push((0..count).map(record).try_into_vec()?)
+                Self::Push((0..count).map(record).collect::<Result<Vec<_>, _>>()?)
             }
             3 => Self::Have(from.dot_set()?),
             4 => {
@@ -334,7 +333,7 @@ impl<S: Model> Message<S> {
             5 => Self::NotInLog(from.dot_set()?),
             6 | 7 => {
                 let count = bounded(from.count(1)?, "set_replicas_max", limits.set_replicas_max)?;
-                let writers = (0..count).map(|_| from.replica()).try_into_vec()?;
+                let writers = (0..count).map(|_| from.replica()).collect::<Result<Vec<_>, _>>()?;
                 if kind == 6 { Self::Prune(writers) } else { Self::Graft(writers) }
             }
             8 => Self::Hello(Hello::read(from)?),
@@ -368,12 +367,12 @@ impl<S: Model> Message<S> {
             18 => {
                 let count = bounded(from.count(2)?, "roster_max", limits.roster_max)?;
                 let row = |_| Ok((from.replica()?, from.dot_set()?));
-                Self::Known((0..count).map(row).try_into_vec::<_, DecodeError>()?)
+                Self::Known((0..count).map(row).collect::<Result<_, DecodeError>>()?)
             }
             19 => {
                 let count = bounded(from.count(2)?, "set_replicas_max", limits.set_replicas_max)?;
                 let row = |_| Ok((from.replica()?, read_last(from)?));
-                Self::Retirements((0..count).map(row).try_into_vec::<_, DecodeError>()?)
+                Self::Retirements((0..count).map(row).collect::<Result<_, DecodeError>>()?)
             }
             20 | 21 => {
                 let bytes = from.bytes()?;
@@ -477,7 +476,7 @@ impl Ask {
             if has & 4 == 0 { None } else { Some(u32::from_le_bytes(from.raw(4)?.try_into().expect("four bytes"))) };
         let count = if has & 16 == 0 { 0 } else { not_usual(from.count(1)?, 0, from)? };
         bounded(count, "voters", Voters::COUNT_MAX)?;
-        let pass_to = (0..count).map(|_| from.replica()).try_into_vec()?;
+        let pass_to = (0..count).map(|_| from.replica()).collect::<Result<Vec<_>, _>>()?;
         Ok(Self { call, voters, within_ms, need, tell: has & 2 != 0, slot: has & 8 != 0, pass_to })
     }
 }

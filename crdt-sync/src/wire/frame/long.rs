@@ -7,7 +7,6 @@
 //! Together the bytes are one frame as a hint link would carry it, without its check. So it brings its own ids, and the
 //! dictionary of the link stays small.
 
-use crdt_core::small::Nested as _;
 use crdt_core::{DecodeError, DecodeErrorKind};
 
 use super::check::{CHECK_BYTES, with_check};
@@ -44,7 +43,7 @@ impl FrameWriter {
     ) -> Result<(Vec<u8>, Vec<Vec<u8>>), FrameError> {
         self.try_write(message).map(|frame| (frame, Vec::new())).or_else(|error| {
             let mut parts = self.parts(message, path_bytes_max).ok_or(error)?.into_iter().map(with_check);
-            Ok((parts.next().expect("no frame is empty"), parts.into_vec()))
+            Ok((parts.next().expect("no frame is empty"), parts.collect()))
         })
     }
 
@@ -63,7 +62,7 @@ impl FrameWriter {
             chunks
                 .enumerate()
                 .map(|(at, bytes)| [&[Open::VERSION, PART, 0, u8::from(at < last)], bytes].concat())
-                .into_vec(),
+                .collect(),
         )
     }
 }

@@ -2,7 +2,6 @@
 
 use super::Part;
 use crate::ReplicaId;
-use crate::collections::array::MapEach as _;
 use crate::collections::ordered::Ordered;
 
 #[derive(Clone, Default)]
@@ -36,7 +35,7 @@ impl Books {
     }
 
     fn credit(&mut self, replica: ReplicaId, change: i128) {
-        for account in [None, Some(replica)].map_each(|id| (lineage_of(replica), id)) {
+        for account in [None, Some(replica)].map(|id| (lineage_of(replica), id)) {
             let at = self.accounts.find(|(other, _)| *other < account);
             match self.accounts.get_mut(at).filter(|(other, _)| *other == account) {
                 Some((_, rights)) if *rights == -change => _ = self.accounts.remove(at),

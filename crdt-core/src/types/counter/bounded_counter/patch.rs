@@ -4,7 +4,6 @@
 //! and spent, and only the transfers that change. Every release reads that, as the greatest amount among a replica's rows counts.
 
 use super::{BoundedCounter, Part, Rights, Total, Totals};
-use crate::collections::array::MapEach as _;
 use crate::collections::small::SmallVec;
 use crate::{Dot, EditError, ReplicaId, Undoing};
 
@@ -14,7 +13,7 @@ const REPEATED_TRANSFERS_MAX: usize = 32;
 impl BoundedCounter {
     /// The patch that adds these amounts, each to another part.
     pub(super) fn patch(&self, me: ReplicaId, more: &[(Part, u64)]) -> Result<Rights, EditError> {
-        let [minted, spent] = [Part::Up, Part::Down].map_each(|part| self.totals.amount(me, part));
+        let [minted, spent] = [Part::Up, Part::Down].map(|part| self.totals.amount(me, part));
         let mut patch = Rights { minted, spent, ..Rights::default() };
         for &(part, amount) in more.iter().filter(|(_, amount)| *amount > 0) {
             patch.raise(part, self.totals.amount(me, part).checked_add(amount).ok_or(EditError::Overflow)?);

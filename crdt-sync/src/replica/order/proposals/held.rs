@@ -2,8 +2,6 @@
 //!
 //! Once a voter may have such a proposal, those edits must keep their dots. So it waits until a peer has said what it has.
 
-use crdt_core::small::Nested as _;
-
 use super::{Origin, Proposal};
 use crate::model::Model;
 use crate::replica::order::{Action, Context, Order};
@@ -41,7 +39,7 @@ impl<S: Model> Order<S> {
     /// The edits were issued again. Whoever has built on them has to propose anew.
     pub(crate) fn pass_own_proposals(&mut self, cx: &mut Context<'_, S>, now: Now) {
         let is_here = |one: &mut Proposal<S>| matches!(one.origin, Origin::Here { .. }) && !one.may_be_out();
-        let passed: Vec<_> = self.proposals.waiting.extract_if(.., is_here).into_vec();
+        let passed: Vec<_> = self.proposals.waiting.extract_if(.., is_here).collect();
         passed.iter().for_each(|proposal| self.conclude(cx, proposal, Fate::Passed, now));
     }
 }

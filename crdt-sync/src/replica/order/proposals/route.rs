@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use crdt_core::small::Nested as _;
-
 use super::{HOPS_MAX, Origin, Proposal, WITHIN_MAX};
 use crate::model::Model;
 use crate::replica::links::peer::Rank;
@@ -148,7 +146,7 @@ impl<S: Model> Order<S> {
             Some(last) => links.iter().find(|link| **link > last),
             None => {
                 let proposals = &self.proposals;
-                links.iter().least_by_key(|link| (proposals.is_silent(**link, now), Some(**link) != proposals.fastest))
+                links.iter().min_by_key(|link| (proposals.is_silent(**link, now), Some(**link) != proposals.fastest))
             }
         };
         next.or(links.first()).copied()
