@@ -1,7 +1,6 @@
 //! Who may import whom. `docs/internals/architecture.md` has the picture.
 
 mod core;
-mod page;
 
 use std::fs;
 use std::path::Path;

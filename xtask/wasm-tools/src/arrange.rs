@@ -1,4 +1,4 @@
-//! Gives functions and their locals the numbers with which the wasm compresses best. What it does stays the same.
+//! Gives functions the numbers with which the wasm compresses best. What it does stays the same.
 
 use std::cmp::Reverse;
 use std::convert::Infallible;
@@ -8,13 +8,12 @@ use wasm_encoder::reencode::{self, Reencode};
 use wasm_encoder::{CodeSection, FunctionSection, MemArg, Module};
 use wasmparser::{CodeSectionReader, FunctionSectionReader, Operator, Parser, Payload};
 
-use crate::{locals, order};
+use crate::order;
 
 /// So many functions have a number of one byte.
 const SHORT_NUMBERS: usize = 128;
 
 pub(crate) fn arrange(wasm: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
-    let wasm = &locals::renumber(wasm)?;
     let functions = wasmparser::validate(wasm)?.as_ref().function_count() as usize;
     let (mut bodies, mut calls) = (Vec::new(), vec![0; functions]);
     for payload in Parser::new(0).parse_all(wasm) {

@@ -57,7 +57,7 @@ const GROUPS: usize = FINAL_DIGITS;
 const CONSTANT_GROUPS: usize = Column::Callees as usize + 1;
 const OFFSET_GROUPS: usize = CONSTANT_GROUPS + GROUPS;
 
-/// `local.get 0`; see `locals.rs`.
+/// `local.get 0`, which often holds the address of the stack frame. A wrong guess only costs bytes.
 const GET_FRAME: &[u8] = &[0x20, 0];
 
 /// Returns a module that exports the arguments of `unpack`.

@@ -14,8 +14,6 @@ pub(crate) struct Linked<'w> {
     /// The instructions of each function, and the bytes of each piece of data. Texts may overlap.
     pub(crate) parts: Vec<Range<usize>>,
     pub(crate) exported: Vec<Range<usize>>,
-    /// The functions by which a `Box<dyn FnOnce>` is called. The table of each `dyn Fn` and `dyn FnMut` names one, too.
-    pub(crate) once_shims: Vec<Range<usize>>,
     /// Where a reference stands, and the part that it names.
     pub(crate) references: BTreeMap<usize, Range<usize>>,
 }
@@ -48,15 +46,7 @@ impl<'w> Linked<'w> {
                         for table in tables {
                             let Linking::SymbolTable(symbols) = table? else { continue };
                             for symbol in symbols {
-                                let symbol = symbol?;
-                                let part = part(symbol, &functions, &segments).unwrap_or_default();
-                                if let SymbolInfo::Func { name: Some(name), .. } = symbol
-                                    && name.contains("call_once")
-                                    && name.contains("vtable")
-                                {
-                                    linked.once_shims.push(part.clone());
-                                }
-                                linked.parts.push(part);
+                                linked.parts.push(part(symbol?, &functions, &segments).unwrap_or_default());
                             }
                         }
                     }

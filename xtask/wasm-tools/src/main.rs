@@ -10,11 +10,9 @@
 #![forbid(unsafe_code)]
 
 mod arrange;
-mod copies;
 mod glue;
 mod inline;
 mod linked;
-mod locals;
 mod meter;
 mod order;
 mod traps;
@@ -78,7 +76,6 @@ fn bindgen(input: &Path, folder: &Path) -> Result<(), Box<dyn Error>> {
     for name in ["linking", "reloc.CODE", "reloc.DATA"] {
         module.customs.remove_raw(name);
     }
-    copies::call(module, module.get_memory_id()?);
     walrus::passes::gc::run(module);
     fs::write(folder.join("crdt.wasm"), module.emit_wasm())?;
     Ok(())

@@ -3,8 +3,6 @@
 //! Nobody reads the message of a panic in a page: the instance traps, and the package gives it up with its memory. So code
 //! that can only lead to a trap is overwritten with zeros, and so is all that only such code refers to. A zero is the instruction
 //! that traps, and wasm-opt leaves zeros out. The check that leads to a panic stays.
-//!
-//! The code that calls a `Box<dyn FnOnce>` goes the same way. No page has such a box, but each `&dyn Fn` would keep that code.
 
 use std::collections::HashSet;
 use std::error::Error;
@@ -24,7 +22,7 @@ pub(crate) fn shorten(wasm: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
     linked.parts.iter().for_each(|part| short[part.clone()].fill(0));
     let (mut needed, mut kept) = (linked.exported.clone(), HashSet::new());
     while let Some(part) = needed.pop() {
-        if !is_location(&part, &linked, wasm) && !linked.once_shims.contains(&part) && kept.insert(part.clone()) {
+        if !is_location(&part, &linked, wasm) && kept.insert(part.clone()) {
             short[part.clone()].copy_from_slice(&wasm[part.clone()]);
             needed.extend(linked.references.range(part).map(|(_, named)| named.clone()));
         }
