@@ -52,6 +52,7 @@ pub(crate) fn steps(scope: Scope) -> Vec<Step> {
         (SHIP, Step::new("engine: nats", 45, engine::nats).needs(&[TESTS])),
         (SHIP, Step::new("engine: sequencers", 90, engine::sequencers).needs(&[TESTS])),
         (TEST, Step::new("lints", 240, || passed(lints::workspace())).when_idle()),
+        (TEST, Step::new("lints: small", 90, lints::small).when_idle()),
         // CI has no time for the site, so `soak` builds it, too.
         (&[Scope::Ship], Step::new("documentation", 150, site::build).needs(&[WASM]).when_idle()),
         (SHIP, Step::new("released API", 120, release::api::check).when_idle()),

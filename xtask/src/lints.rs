@@ -5,7 +5,7 @@ use std::process::Command;
 use crate::programs::WORKSPACE;
 use crate::run::{self, Outcome};
 use crate::steps::{Checked, passed};
-use crate::{fuzz, new_user};
+use crate::{fuzz, new_user, tools, wasm};
 
 pub(crate) fn format() -> Checked {
     run::run(&mut run::cargo(["fmt", "--all", "--check"]))?;
@@ -20,6 +20,13 @@ pub(crate) fn format() -> Checked {
 
 pub(crate) fn workspace() -> Outcome {
     run::run(run::cargo(["clippy", "--all-targets"]).args(WORKSPACE).args(["--", "-Dwarnings"]))
+}
+
+/// Lints the libraries as the npm package compiles them. Clippy passes its flags to each member of the workspace.
+pub(crate) fn small() -> Checked {
+    tools::ensure_target(wasm::TARGET)?;
+    let mut clippy = run::cargo(["clippy", "--locked", "--package", "crdt-wasm", "--target", wasm::TARGET]);
+    passed(run::run(clippy.args(["--", wasm::SMALL, "-Dwarnings"])))
 }
 
 /// Lints the programs outside the workspace, except the benches.

@@ -14,7 +14,7 @@ pub(crate) const WORKSPACE: [&str; 3] = ["--locked", "--workspace", "--all-featu
 pub(crate) const ALL_CASES: [(&str, &str); 1] = [("TEST_CASES", "full")];
 
 /// So many cases need an optimised build, which plain `cargo test` does not make.
-const OPTIMISED: &str = "--config=.config/optimised-tests.toml";
+pub(crate) const OPTIMISED: &str = "--config=.config/optimised-tests.toml";
 
 /// The names of the two steps that build, for [`Step::needs`].
 pub(crate) const TESTS: &str = "build: tests";

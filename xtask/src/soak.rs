@@ -17,7 +17,7 @@ use crate::programs::{self, PROGRAMS, Programs, TESTS};
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Checked, Step, Verdict, is_selected, no_such_step, passed, retain};
 use crate::web::{self, BUILDS, WASM};
-use crate::{builds, cargo_test, engine, new_user, page, release, setup, site, test, tools, workspace};
+use crate::{builds, cargo_test, engine, new_user, page, passes, release, setup, site, test, tools, wasm, workspace};
 use rounds::{CORE, Suite};
 use schedule::Task;
 
@@ -68,6 +68,7 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
         Task::fixed("storm: seeded faults", 60, &[TESTS], || storm(Runner::StormControls, |tests| tests)),
         // The floors of coverage hold from 1,000 histories on, and only for the fixed seed.
         rust("laws: coverage", 450, || named(CORE, &["random_histories"]).env("LAWS_HISTORIES", 1_000)),
+        Task::fixed("laws: small", 600, &[], move || small_laws(seed)),
         rust("laws: each history of two", 320, || each_short_history(2, 8)),
         rust("laws: each history of three", 450, || each_short_history(3, 5)),
         rust("many entries of one place", 80, || {
@@ -121,6 +122,22 @@ fn ignored(runner: Runner) -> Result<Tests, Failure> {
 fn each_short_history(replicas: u64, depth: u64) -> Tests {
     let tests = named(CORE, &["every_short_history"]).env("LAWS_CONFIGURATIONS", 1_500);
     tests.env("LAWS_REPLICAS", replicas).env("LAWS_DEPTH", depth)
+}
+
+/// Runs the laws on the variant of crdt-core that the npm package has.
+fn small_laws(seed: u64) -> Checked {
+    let arguments = ["test", "--locked", "--package=crdt-core", "--test=small", programs::OPTIMISED];
+    let mut command = passes::few(run::cargo(arguments));
+    // In the folder of the one build, other flags would rebuild everything each time.
+    command.env("CARGO_ENCODED_RUSTFLAGS", wasm::SMALL).env("CARGO_TARGET_DIR", run::target_dir().join("small"));
+    command.envs(programs::ALL_CASES).env("LAWS_SEED", seed.to_string());
+
+    // Without the flag, that program has no tests, and passes.
+    let output = run::printed(&mut command)?;
+    if !output.contains("random_histories ... ok") {
+        return Err(Failure::new("no test ran"));
+    }
+    Ok(Verdict::Covered(format!("seed {seed}")))
 }
 
 fn long_log() -> Checked {
