@@ -30,6 +30,7 @@ mod encode;
 mod error;
 mod extreme;
 mod ids;
+mod memo;
 mod packed;
 
 pub use column::ColumnTag;
@@ -37,6 +38,8 @@ pub use decode::{DecodeLimits, Decoder};
 pub use encode::Encoder;
 pub use error::{DecodeError, DecodeErrorKind};
 pub use ids::Ids;
+#[doc(hidden)]
+pub use memo::Memo;
 
 pub use crate::state::bytes::{Canonical, decode};
 pub(crate) use decode::Typing;

@@ -15,6 +15,8 @@ pub(crate) enum ShortPath {
     Write,
     /// It is read without one.
     Read,
+    /// The way to its element is the one before. A codec without a memo never takes this path.
+    LastWay,
     /// A register removes what it overwrites without describing that place again to a reporter or a history.
     KnownPlace,
     /// An undo step drops what it has overwritten itself.
@@ -27,7 +29,7 @@ pub(crate) enum ShortPath {
 
 std::thread_local! {
     /// How often each was taken. None while it is closed.
-    static TAKEN: [Cell<Option<u64>>; 7] = const { [const { Cell::new(Some(0)) }; 7] };
+    static TAKEN: [Cell<Option<u64>>; 8] = const { [const { Cell::new(Some(0)) }; 8] };
 }
 
 impl ShortPath {

@@ -209,6 +209,8 @@ pub use wire::{DeltaCodec, ParcelError, Stats, Tier, Traffic, Violations};
 #[doc(hidden)]
 pub use terms::{Ballot, Open, Plan};
 #[doc(hidden)]
+#[doc(hidden)]
+pub use wire::has_check;
 pub use wire::{
     Announcement, Answer, Ask, AskRights, CancelReason, Cell, Extension, Fate, Finish, FrameReader, FrameWriter, Hello,
     Message, Payload, Promise, Record, Refuse, RepairId, Reply, SlotMessage, SummaryOf, TransferMessage, Verdict,

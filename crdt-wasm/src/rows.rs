@@ -33,7 +33,6 @@ use crate::acks::Acks;
 use crate::code::Code;
 use crate::convert::{In, Out};
 use crate::time_bounds::{self, TimeBounds};
-use crate::unchecked::has_check;
 use crate::unsent::{Checkpoints, Ledger, Name, Row, name_of};
 
 /// The version of rows that are not records.
@@ -545,7 +544,7 @@ fn verified(value: &[u8]) -> Result<&[u8], Code> {
     match value {
         [FORMAT, ..] => Ok(value),
         [_, row @ .., _, _, _, _] if checked(row) == value => Ok(row),
-        _ if has_check(value) => Err(Code::UnsupportedFormat),
+        _ if crdt_sync::has_check(value) => Err(Code::UnsupportedFormat),
         _ => Err(Code::BadBytes),
     }
 }

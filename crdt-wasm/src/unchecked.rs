@@ -1,17 +1,12 @@
 //! Deltas of the first release: pushes that end without a check. Applications keep them, in logs and queues of their own.
 
-use crdt_sync::with_check;
+use crdt_sync::{has_check, with_check};
 
 /// The version of frames, and the kind of a push.
 const PUSH: [u8; 2] = [1, 2];
 
 /// Longer frames are not searched for a flipped bit, as that costs the square of their length.
 const SEARCHED_BYTES_MAX: usize = 512;
-
-/// Whether the last four bytes are the check of the others.
-pub(crate) fn has_check(bytes: &[u8]) -> bool {
-    bytes.split_last_chunk::<4>().is_some_and(|(bare, _)| with_check(bare.to_vec()) == bytes)
-}
 
 /// The frame with a check, if it may be a push that never had one.
 ///

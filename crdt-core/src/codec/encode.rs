@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use super::Memo;
 use super::ids::{Ids, Origin};
 use crate::{Dot, Kind, ReplicaId};
 
@@ -9,6 +10,7 @@ use crate::{Dot, Kind, ReplicaId};
 pub struct Encoder<'t> {
     pub(crate) out: Vec<u8>,
     ids: &'t Ids,
+    pub(crate) memo: Option<&'t Memo>,
     /// Where columns of dots start.
     pub(crate) origin: Option<Origin>,
     pub(crate) has_sequence: bool,
@@ -30,7 +32,22 @@ impl<'t> Encoder<'t> {
     /// Continues after the bytes in `out`.
     #[must_use]
     pub fn append_to(out: Vec<u8>, ids: &'t Ids) -> Self {
-        Self { out, ids, origin: ids.origin(), has_sequence: false, flags_left: 0, is_in_struct: false, version: 1 }
+        Self {
+            out,
+            ids,
+            memo: None,
+            origin: ids.origin(),
+            has_sequence: false,
+            flags_left: 0,
+            is_in_struct: false,
+            version: 1,
+        }
+    }
+
+    /// Uses the work that earlier encoders have left in a memo, and leaves its own there.
+    #[doc(hidden)]
+    pub fn remember_in(&mut self, memo: &'t Memo) {
+        self.memo = Some(memo);
     }
 
     /// Takes room for so many flags of wide structs, if there is any.

@@ -4,9 +4,9 @@ use std::prelude::rust_2024::*;
 
 use super::ShortPath;
 use super::histories::{Board, board, play, schema_of};
-use crate::codec::{Decoder, Encoder, Ids};
-use crate::types::sequence::tests::seeds;
-use crate::{Delta, Document, DotStore, ReplicaId};
+use crate::codec::{Decoder, Encoder, Ids, Memo};
+use crate::types::sequence::tests::{Chance, seeds};
+use crate::{Causal, Delta, Document, DotStore, ReplicaId, Writer};
 
 /// As a connection's table: not ascending, and without one of the writers.
 fn table() -> Ids {
@@ -55,4 +55,70 @@ fn a_single_entry_has_the_bytes_and_the_refusals_of_the_general_codec() {
     }
     let (taken, floor) = ([ShortPath::Write, ShortPath::Read].map(ShortPath::taken), 20 * seeds.count() as u64);
     assert!(taken.iter().all(|taken| *taken > floor), "{taken:?} written and read");
+}
+
+/// Two writers type into a text and into the items of a list. They mostly go on where they were.
+fn keystrokes(seed: u64) -> Vec<Delta<Document>> {
+    let chance = &mut Chance::new(seed);
+    let mut writers = [1, 2].map(|id| Writer::new(ReplicaId::from_u128(id)));
+    let mut state = Causal::<Document>::new();
+    let mut typed = Vec::new();
+    let _ = state.edit(&mut writers[0], |root| (0..2).for_each(|_| _ = root.list("lines").push()));
+    for _ in 0..12 {
+        let writer = &mut writers[chance.below(2)];
+        let line = chance.below(3).checked_sub(1);
+        let place = chance.below(100);
+        let mut cursor = None;
+        for _ in 0..=chance.below(4) {
+            let mut press = |text: &mut crate::Edit<'_, crate::Text>| {
+                let at = cursor.get_or_insert(place % (text.view().map_or(0, crate::Text::len) + 1));
+                text.insert(*at, "k");
+                *at += 1;
+            };
+            let (delta, ()) = state.edit(writer, |root| match line {
+                Some(line) => press(&mut root.list("lines").at(line).text(())),
+                None => press(&mut root.text("body")),
+            });
+            typed.push(delta);
+        }
+    }
+    typed
+}
+
+#[test]
+fn a_memo_changes_no_byte_and_no_refusal() {
+    let mut ids = table();
+    ids.insert(ReplicaId::from_u128(2));
+    let seeds = seeds(10);
+    for seed in seeds.clone() {
+        let of_writer = Memo::default();
+        let of_reader = Memo::default();
+        for delta in keystrokes(seed) {
+            let write = |memo: Option<&Memo>| {
+                let mut to = Encoder::new(&ids);
+                to.memo = memo;
+                delta.write_to(&mut to);
+                (to.has_sequence(), to.into_bytes())
+            };
+            let read = |memo: Option<&Memo>, bytes: &[u8]| {
+                let mut from = Decoder::new(bytes, &ids);
+                from.memo = memo;
+                Delta::<Document>::read_from(delta.own().clone(), &mut from)
+                    .map(|read| (read.encode(), from.remaining()))
+            };
+            assert_eq!(write(Some(&of_writer)), write(None), "seed {seed}");
+
+            let (_, bytes) = write(None);
+            for at in 0..bytes.len() {
+                let flipped = [&bytes[..at], &[bytes[at] ^ 1], &bytes[at + 1..]].concat();
+                let raised = [&bytes[..at], &[bytes[at].wrapping_add(2)], &bytes[at + 1..]].concat();
+                for damaged in [&flipped[..], &raised[..], &bytes[..at]] {
+                    // Each damaged frame meets the memo of the whole one.
+                    assert_eq!(read(Some(&of_reader), &bytes), Ok((delta.encode(), 0)), "seed {seed}");
+                    assert_eq!(read(Some(&of_reader), damaged), read(None, damaged), "seed {seed}: {damaged:?}");
+                }
+            }
+        }
+    }
+    assert!(ShortPath::LastWay.taken() > 100 * seeds.count() as u64);
 }

@@ -31,6 +31,8 @@ pub(super) struct Links<S: Model> {
     had_datagrams: bool,
     /// Keys the hash tables of what is read: ids and keys may be chosen to collide.
     seed: u64,
+    /// The memo of the last hint link that went down. An application may open one such link for each frame.
+    memo: crdt_core::codec::Memo,
     announce_due: Option<Steady>,
     held: VecDeque<Held<S>>,
     held_bytes: usize,
@@ -65,6 +67,7 @@ impl<S: Model> Links<S> {
             #[cfg(not(crdt_small))]
             had_datagrams: false,
             seed,
+            memo: Default::default(),
             announce_due: None,
             held: VecDeque::new(),
             held_bytes: 0,
@@ -119,7 +122,11 @@ impl<S: Model> Links<S> {
     }
 
     pub(super) fn add(&mut self, config: &Config, link: PeerId, kind: LinkKind, now: Now) {
-        self.peers.insert(link, Peer::new(kind, config, self.seed, now.steady));
+        let mut peer = Peer::new(kind, config, self.seed, now.steady);
+        if kind == LinkKind::Hint {
+            peer.reader.memo = core::mem::take(&mut self.memo);
+        }
+        self.peers.insert(link, peer);
         self.linked = true;
         self.had_peer |= kind != LinkKind::Hint;
         #[cfg(not(crdt_small))]
@@ -140,6 +147,9 @@ impl<S: Model> Links<S> {
         self.held.retain(|held| held.peer != link);
         if gone.is_repaired_at_once {
             self.has_lost_first_repair = !gone.is_repaired;
+        }
+        if gone.kind == LinkKind::Hint {
+            self.memo = gone.reader.memo;
         }
         #[cfg(any(test, feature = "sim"))]
         if gone.kind == LinkKind::Stream {

@@ -27,12 +27,14 @@ pub(super) mod sets;
 #[cfg(any(feature = "relay", feature = "sim"))]
 mod shrink;
 
+#[doc(hidden)]
+pub use check::has_check;
 pub use check::with_check;
 pub use codec::DeltaCodec;
 pub(crate) use pack::plain_len;
 
 use check::{CHECK_BYTES, checked};
-use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids, VERSION_MAX};
+use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids, Memo, VERSION_MAX};
 use crdt_core::small::Sort as _;
 use crdt_core::{DecodeErrorKind, DotStore, ReplicaId};
 use pack::{Packer, Past};
@@ -57,6 +59,12 @@ const PLAIN: u8 = 0;
 /// From this kind on, frames of a kind that is not known are skipped.
 const SKIPPED_FROM: u8 = 128;
 const HEARD: u8 = 128;
+
+/// Whether codecs keep the way to the last keystroke. A page has few links, and a server would keep one for each of thousands.
+const HAS_MEMOS: bool = cfg!(crdt_small);
+
+/// The room with which a frame begins. That of a page takes a keystroke with its scope and ids; a server has many frames waiting.
+const ROOM_BYTES: usize = if cfg!(crdt_small) { 256 } else { 64 };
 
 /// Whether this build knows frames of a kind.
 fn is_known(kind: u8) -> bool {
@@ -148,6 +156,7 @@ pub struct FrameWriter {
     bytes_max: usize,
     /// None until a stream pushes an edit of a text or list. Other records repeat too little to pay for it.
     packer: Option<Packer>,
+    memo: Memo,
     /// Whether the peer is [`outdated`]: it reads a refusal only without a check.
     pub(crate) is_for_outdated: bool,
     /// Whether the peer takes [`long`] frames.
@@ -168,6 +177,7 @@ impl FrameWriter {
             ids_max: limits.dictionary_ids_max,
             bytes_max: bytes_max(link, limits),
             packer: None,
+            memo: Memo::default(),
             is_for_outdated: false,
             writes_long: false,
             postmark: None,
@@ -211,7 +221,10 @@ impl FrameWriter {
         let new = self.take_in_ids(message, &mut flags);
         let postmark =
             self.postmark.take().map(|postmark| postmark::write(postmark, &self.ids)).inspect(|_| flags |= EXTENSIONS);
-        let mut to = Encoder::new(&self.ids);
+        let mut to = Encoder::append_to(Vec::with_capacity(ROOM_BYTES), &self.ids);
+        if HAS_MEMOS {
+            to.remember_in(&self.memo);
+        }
         to.byte(Open::VERSION);
         to.byte(kind);
         to.byte(flags | if new.is_empty() { 0 } else { NEW_IDS });
@@ -306,6 +319,7 @@ pub struct FrameReader {
     limits: Limits,
     ids: Ids,
     past: Past,
+    pub(crate) memo: Memo,
     seed: u64,
     opened: bool,
     out_of_step: bool,
@@ -343,6 +357,7 @@ impl FrameReader {
             limits: limits.clone(),
             ids: Ids::default(),
             past: Past::default(),
+            memo: Memo::default(),
             seed: 0,
             opened: false,
             out_of_step: false,
@@ -541,6 +556,9 @@ impl FrameReader {
             seed: self.seed,
         };
         let mut from = Decoder::within(frame, head.body, &self.ids, limits);
+        if HAS_MEMOS {
+            from.remember_in(&self.memo);
+        }
         let message = Message::read_body(data, head.kind, self.scope, &self.limits, &mut from)
             .map_err(|error| self.named(error))?;
         let extensions =

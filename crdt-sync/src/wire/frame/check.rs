@@ -23,6 +23,12 @@ pub fn with_check(mut frame: Vec<u8>) -> Vec<u8> {
     frame
 }
 
+/// Returns whether the last four bytes are the checksum of the others.
+#[must_use]
+pub fn has_check(frame: &[u8]) -> bool {
+    checked(frame, false).is_some()
+}
+
 /// A frame without its check; none if the two do not fit. A fault `trusts` every check.
 pub(super) fn checked(frame: &[u8], trusts: bool) -> Option<&[u8]> {
     let (bare, check) = frame.split_last_chunk::<CHECK_BYTES>()?;
