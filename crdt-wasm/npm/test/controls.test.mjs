@@ -20,7 +20,7 @@ const FAULTS = [
   ["a snapshot is not made anew", "fields/base.js", "this.reading.fresh = false;", "void 0;", "doc", "snapshots are frozen"],
   ["a snapshot is always made anew", "fields/base.js", "read.fresh = true;", "", "doc", "snapshots are frozen"],
   ["nested edits are told one by one", "fields/core.js", "if (--this.#depth === 0)", "if (--this.#depth >= 0)", "doc", "listeners hear"],
-  ["a listener's error stops the others", "base/listeners.js", "soon(() => {", "((f) => f())(() => {", "doc", "a listener that was"],
+  ["a listener's error stops the others", "base/listeners.js", "throwLater(error);", "throw error;", "doc", "a listener that was"],
   ["texts are ordered as the language does it", "base/values.js", "return (isHalf(a) ? a + 0x1_0000 : a) - (isHalf(b) ? b + 0x1_0000 : b);", "return a - b;", "values", "the order of names"],
   ["half characters are let through", "base/values.js", "throw bad(\"text with half a surrogate pair\");", "void 0;", "values", "what would not come back"],
   ["Vue wraps the objects of the package", "base/foreign.js", "Object.defineProperty(prototype,", "void (prototype,", "foreign", "no framework wraps"],

@@ -3,22 +3,24 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { createDoc, t, takeInstructions } from "./growth/meter.mjs";
+import { createDeltaCodec, createDoc, t, takeBlocks, takeInstructions } from "./growth/meter.mjs";
 
+/** The most instructions, and for some rows the most blocks of the package's JavaScript. */
 const BOUNDS = {
-  "a keystroke, with its merge at a second replica": 145_000,
-  "a new item by push": 82_000,
-  "a new item from data": 152_000,
-  "a frame that drags 200 shapes, with undo and onChange": 73_000_000,
+  "a keystroke, with the codec and its merge at a second replica": { instructions: 117_000, blocks: 365 },
+  "a new item by push": { instructions: 82_000 },
+  "a new item from data": { instructions: 152_000 },
+  "a frame that drags 200 shapes, with undo and onChange": { instructions: 73_000_000 },
 };
 
 const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
 
-/** The mean cost of some steps, with all that they put off to microtasks. */
-async function costOf(count, step) {
+/** The cost of some steps for each of so many units, with all that they put off to microtasks. */
+async function costOf(count, step, units = count) {
   const settled = () => new Promise(setImmediate);
   await settled();
   takeInstructions();
+  takeBlocks();
   let sum = 0;
   for (let nth = 0; nth < count; nth++) {
     step(nth);
@@ -26,23 +28,28 @@ async function costOf(count, step) {
     // The meter counts modulo 2³², so it is read after each step.
     sum += takeInstructions();
   }
-  return sum / count;
+  return { instructions: sum / units, blocks: takeBlocks(true, false) / units };
 }
 
 function bounded(what, measure) {
   test(what, async (context) => {
-    const count = Math.round(await measure());
-    const line = `${count.toLocaleString("en")} instructions, and the bound is ${BOUNDS[what].toLocaleString("en")}`;
-    context.diagnostic(line);
-    assert.ok(count > 0 && count <= BOUNDS[what], line);
+    const cost = await measure();
+    for (const [unit, bound] of Object.entries(BOUNDS[what])) {
+      const count = Math.round(cost[unit]);
+      const line = `${count.toLocaleString("en")} ${unit}, and the bound is ${bound.toLocaleString("en")}`;
+      context.diagnostic(line);
+      assert.ok(count > 0 && count <= bound, line);
+    }
   });
 }
 
-bounded("a keystroke, with its merge at a second replica", async () => {
+bounded("a keystroke, with the codec and its merge at a second replica", async () => {
   const options = { schema: { body: t.text() }, documentId: "d" };
   const here = createDoc(options);
   const there = createDoc({ ...options, initial: here.encode() });
-  here.onDelta((delta) => there.merge(delta));
+  const sender = createDeltaCodec();
+  const receiver = createDeltaCodec();
+  here.onDelta((delta) => there.merge(receiver.unpack(sender.pack(delta))));
   // Somebody types nine letters and takes one back, and goes to another place after 200 keys.
   let [text, at] = ["", 0];
   const press = (nth) => {
@@ -62,9 +69,9 @@ async function costOfCard(fill) {
   const card = t.struct({ title: t.lwwRegister(), done: t.ewFlag(), rank: t.lwwRegister() });
   const doc = createDoc({ schema: { cards: t.list(card) }, documentId: "d" });
   const all = times(2_000, (rank) => ({ title: `What to do about card ${rank}`, done: rank % 2 === 0, rank }));
-  const cost = await costOf(1, () => doc.edit(() => fill(doc.root.cards, all)));
+  const cost = await costOf(1, () => doc.edit(() => fill(doc.root.cards, all)), all.length);
   assert.deepEqual(doc.root.cards.snapshot(), all);
-  return cost / all.length;
+  return cost;
 }
 
 bounded("a new item by push", () =>

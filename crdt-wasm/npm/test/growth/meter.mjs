@@ -19,7 +19,7 @@ Date.now = () => 1_800_000_000_000;
 performance.now = () => 0;
 
 // The engine counts only in code that it loads afterwards.
-export const { createDoc, migrate, t, initSync } = await import("crdt-wasm/slim");
+export const { createDeltaCodec, createDoc, migrate, t, initSync } = await import("crdt-wasm/slim");
 initSync(readFileSync(new URL("../../build/metered.wasm", import.meta.url)));
 const { steps } = (await import("../../dist/raw.js")).initSync();
 
@@ -31,11 +31,12 @@ export function takeInstructions() {
 }
 
 /** The blocks of JavaScript since the last call. The check of the stack is left out: its many fixed steps would hide others. */
-export function takeBlocks(withLibraries = true) {
+export function takeBlocks(withLibraries = true, withGlue = true) {
   let count = 0;
   engine.post("Profiler.takePreciseCoverage", (_, { result }) => {
     const scripts = result.filter(({ url }) => url.includes("/dist/") && !url.endsWith("/room.js") && (withLibraries || !url.includes("/node_modules/prosemirror-")));
-    for (const { ranges } of scripts.flatMap(({ functions }) => functions)) for (const range of ranges) count += range.count;
+    const counted = scripts.filter(({ url }) => withGlue || !url.endsWith("/raw.js"));
+    for (const { ranges } of counted.flatMap(({ functions }) => functions)) for (const range of ranges) count += range.count;
   });
   return count;
 }
