@@ -221,6 +221,8 @@ impl<S: DotStore> Reporter<S> {
         let (number, known, outline) = (self.entries.len(), self.places.len(), self.wanted.outline);
         let kind = kinds.last().copied().unwrap_or(S::KIND);
         let (mut innermost, mut is_outlined) = (None, false);
+        // A merge reads the way only for a new place, and once for the items on it and for its end.
+        let mut looked = None;
         let mut lists = (0..kinds.len()).filter(|store| matches!(kinds[*store], Kind::List | Kind::Tree));
         for at in 0..path.len() {
             let is_around = |store: usize| store + 1 < kinds.len();
@@ -240,7 +242,11 @@ impl<S: DotStore> Reporter<S> {
                     } else {
                         // An edit in an item may bring the item back, or be the last that was left of it.
                         let item = self.find(path, kinds).unwrap_or_else(|| {
-                            let index = if self.is_edit { index } else { index_at(&state.look(entry).0, at) };
+                            let index = if self.is_edit {
+                                index
+                            } else {
+                                index_at(&looked.get_or_insert_with(|| state.look(entry)).0, at)
+                            };
                             let item = self.add(path.to_vec(), kinds.to_vec(), number, observed_at(index));
                             self.places[item].is_item = true;
                             if let Some(index) = index.filter(|_| !self.indexes.is_empty()) {
@@ -273,7 +279,7 @@ impl<S: DotStore> Reporter<S> {
             _ if is_outlined => None,
             Kind::List => innermost,
             _ => Some(self.find(&path, &kinds).unwrap_or_else(|| {
-                let before = if self.is_edit { observed } else { state.look(entry).1 };
+                let before = if self.is_edit { observed } else { looked.unwrap_or_else(|| state.look(entry)).1 };
                 self.add(path, kinds, number, before)
             })),
         };
