@@ -136,6 +136,8 @@ pub use state::causal::EditOptions;
 pub use state::causal::report::{Report, Reporting};
 #[doc(hidden)]
 pub use state::edit::detached::{Built, Detached};
+#[doc(hidden)]
+pub use state::edit::overwrite::Overwrite;
 
 pub use clock::dot::{Dot, DotRun, ReplicaId};
 pub use clock::dot_set::DotSet;

@@ -76,6 +76,8 @@ pub use crate::state::patch::{Op, Patch, Sweep, Write, Writing};
 #[doc(hidden)]
 pub use crate::types::json::array::packed_id;
 #[doc(hidden)]
+pub use crate::types::json::overwrite::JsonScalar;
+#[doc(hidden)]
 pub use crate::types::view::{Stored, View};
 #[cfg(feature = "json")]
 pub use json::{assign_json, to_json};

@@ -6,6 +6,7 @@ mod bytes;
 mod data;
 mod histories;
 mod leaves;
+mod overwrite;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum ShortPath {

@@ -13,6 +13,17 @@ pub(crate) const ROOT: u32 = 0;
 /// How deep containers may lie in each other.
 const DEPTH_MAX: usize = 32;
 
+/// Added to the kind of a list or map whose items are whole.
+const WHOLE: u32 = 0x100;
+
+/// Returns the kind with a number, and whether its items are whole.
+pub(crate) fn kind_of(number: u32) -> Result<(Kind, bool), Code> {
+    let is_whole = [Kind::List, Kind::OrMap].into_iter().any(|known| known as u32 + WHOLE == number);
+    let code = if is_whole { number - WHOLE } else { number };
+    let kind = Kind::KNOWN.iter().copied().find(|known| *known as u32 == code).ok_or(Code::Schema)?;
+    Ok((kind, is_whole))
+}
+
 /// What a place is called in its parent.
 #[derive(Clone, PartialEq)]
 pub(crate) enum Name {

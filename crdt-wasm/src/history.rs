@@ -15,6 +15,7 @@ impl Doc {
     /// Has a history record the edits that follow, or none.
     pub(crate) fn history_record(&mut self, history: u32, joins: bool) -> Result<(), Code> {
         if history != self.recording || !joins && self.histories.get(history).is_some() {
+            self.make_overwrites();
             self.attach_new_items()?;
         }
         self.recording = history;

@@ -38,7 +38,7 @@ impl<'s> Place<'s> {
         let mut place = self;
         for handle in way {
             let node = match (place, &handle.name) {
-                (Self::Record(record), Name::Field(name)) => record.get(name.as_str(), handle.kind),
+                (Self::Record(record), Name::Field(name)) => record.stored(name, handle.kind),
                 (Self::Map(map), Name::Key(key)) if handle.in_whole => map.whole(key.clone())?.get((), handle.kind),
                 (Self::Map(map), Name::Key(key)) => map.get(key.clone(), handle.kind),
                 (Self::Tree(tree), Name::Item(id)) => tree.data(*id)?.get((), handle.kind),

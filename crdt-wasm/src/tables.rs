@@ -35,6 +35,15 @@ macro_rules! tables {
 }
 
 tables! {
+    /// What `write_at` or `overwrite_json` has done.
+    Overwritten {
+        /// The register was not overwritten in place.
+        No = 0,
+        /// A reader sees the same value as before.
+        Unchanged = 1,
+        Changed = 2,
+    }
+
     /// Why a call was refused. `npm/src/base/errors.ts` adds the codes that only JavaScript gives.
     Code {
         Disposed = 2,

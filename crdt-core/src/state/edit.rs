@@ -5,6 +5,7 @@ pub(crate) mod detached;
 pub(crate) mod draft;
 mod expired;
 mod keeping;
+pub(crate) mod overwrite;
 #[cfg(not(crdt_small))]
 mod respell;
 mod scope;

@@ -4,11 +4,13 @@
 //! shown.rs   how it is stored, and what a reader sees
 //! array.rs   the order of an array
 //! write.rs   one edit
+//! overwrite.rs   finds the edits that only overwrite a register
 //! visibility.rs   what it hides
 //! sweep.rs   what is left of removed containers
 //! ```
 
 pub(crate) mod array;
+pub(crate) mod overwrite;
 pub(crate) mod shown;
 mod sweep;
 pub(crate) mod visibility;

@@ -298,6 +298,7 @@ pub(super) fn types() -> Vec<Type> {
             Typed "remove_expired": expiring::removal,
             TypedAll "iter/keys/clear of expiring keys": expiring::all,
             Typed "write_json": typed::planned_json,
+            Typed "json_scalar": typed::found_json,
             Edit "a new register": f.register(NEW + n).write(n),
             Edit "remove": assert_eq!(f.remove(n), 1),
             TypedAll "iter/keys/clear typed": typed::all_of_or_map,
@@ -317,7 +318,7 @@ pub(super) fn types() -> Vec<Type> {
             Typed "a write and its undo above a long step": pasts::long_step,
             ReadAll "iter": f.iter().count(),
         }
-        Record, record, ["record/document"] {
+        Record, record, ["record/document", "record/overwrite"] {
             fill: f.register(n.to_string()).write(n),
             churn: f.register("0").write(n),
             Read "get": f.get(n.to_string(), Kind::MvRegister),
@@ -326,6 +327,7 @@ pub(super) fn types() -> Vec<Type> {
             Edit "register": f.register(n.to_string()).write(n),
             Edit "remove": assert_eq!(f.remove(n.to_string()), 1),
             Edit "remove_kind": assert_eq!(f.remove_kind(n.to_string(), Kind::MvRegister), 1),
+            Typed "stored/overwritable/overwrite": typed::overwritten_field,
             ReadAll "iter": f.iter().count(),
         }
         GMap, grow_map, ["map/grow_map"] {

@@ -3,8 +3,8 @@
 
 use crdt_core::plain::{Op, Sweep, Writing};
 use crdt_core::{
-    Causal, Counter, DocumentMap, DotStore, GMap, Json, List, Max, Merged, OrMap, Parent, Step, Timestamp, Tree, Value,
-    WholeJson, WholeList, WholeMap, Writer,
+    Causal, Counter, Document, DocumentMap, Dot, DotStore, GMap, Json, Kind, List, Max, Merged, OrMap, Parent, Step,
+    Timestamp, Tree, Value, WholeJson, WholeList, WholeMap, Writer,
 };
 
 use super::field::id;
@@ -96,6 +96,22 @@ pub(super) fn planned_json(size: u64) -> Call {
     }
     Box::new(move |n| {
         map.edit(&mut writer, |map| Writing::new(&shape, &put(n), now, Sweep::Never).write_json(map)).1.unwrap();
+    })
+}
+
+/// The search for a scalar that the npm package overwrites in place.
+pub(super) fn found_json(size: u64) -> Call {
+    let (map, _) = filled::<DocumentMap>(size, |map, key| map.lww(key.to_string()).write(Timestamp::new(1, 0), key));
+    let next = Dot::new(id(1), 1).unwrap();
+    Box::new(move |n| assert!(map.json_scalar(false, &[n.to_string().into()], next).is_some()))
+}
+
+pub(super) fn overwritten_field(size: u64) -> Call {
+    let (mut fields, mut writer) =
+        filled::<Document>(size, |fields, name| fields.lww(name.to_string()).write(Timestamp::new(1, 0), name));
+    Box::new(move |n| {
+        let (old, _) = fields.stored(&n.to_string(), Kind::LwwRegister).unwrap().overwritable().unwrap();
+        fields.edit(&mut writer, |fields| fields.overwrite(old, Timestamp::new(2, 0), Value::Null)).1.unwrap();
     })
 }
 

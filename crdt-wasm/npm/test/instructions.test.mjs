@@ -10,7 +10,11 @@ const BOUNDS = {
   "a keystroke, with the codec and its merge at a second replica": { instructions: 117_000, blocks: 365 },
   "a new item by push": { instructions: 82_000 },
   "a new item from data": { instructions: 152_000 },
-  "a frame that drags 200 shapes, with undo and onChange": { instructions: 73_000_000 },
+  "a write of a drag in a list, with undo and onChange": { instructions: 23_000, blocks: 90 },
+  "the same if the listener reads every change": { instructions: 30_000, blocks: 270 },
+  "a write of a drag in a map": { instructions: 45_000, blocks: 150 },
+  "a write of a drag in JSON": { instructions: 60_000, blocks: 180 },
+  "a write of a drag that a second replica merges": { instructions: 66_000, blocks: 185 },
 };
 
 const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
@@ -88,34 +92,63 @@ bounded("a new item by push", () =>
 
 bounded("a new item from data", () => costOfCard((cards, all) => cards.assign(all)));
 
-bounded("a frame that drags 200 shapes, with undo and onChange", async () => {
-  const [FRAMES, MOVED] = [10, 200];
-  const shape = t.struct({ x: t.lwwRegister(), y: t.lwwRegister(), label: t.text(), tags: t.wholeList(t.lwwRegister()) });
-  const doc = createDoc({ schema: { shapes: t.wholeList(shape) }, documentId: "d" });
-  const { shapes } = doc.root;
-  const all = times(1_000, (at) => ({ x: 1_000 + at, y: at / 4, label: `Shape ${at}`, tags: ["a", `t${at % 7}`] }));
-  shapes.assign(all);
-  const history = doc.undo({ captureMs: Infinity });
-  const heard = new Set();
-  let frame = 0;
-  doc.onChange(() => heard.add(frame));
-  const drag = () => {
-    frame++;
-    doc.edit(() => {
-      for (let at = 0; at < MOVED; at++) {
-        const moved = shapes.at(at);
-        moved.x.set(frame);
-        moved.y.set(frame);
-      }
-    });
-    assert.equal(shapes.at(MOVED - 1).x.value, frame);
-  };
-  // The first frame also reads the list.
-  await costOf(1, drag);
-  const cost = await costOf(FRAMES, drag);
-  assert.ok(times(frame, (nth) => nth + 1).every((each) => heard.has(each)));
-  assert.deepEqual(shapes.snapshot(), all.map((data, at) => (at < MOVED ? { ...data, x: frame, y: frame } : data)));
-  assert.ok(history.undo());
-  assert.deepEqual(shapes.snapshot(), all);
+const FRAMES = 60;
+const MOVED = 200;
+const WRITES = 2 * MOVED * FRAMES;
+
+const shapes = times(4_000, (at) => ({ x: 1_000 + at, y: at / 4, label: `Shape ${at}`, tags: ["a", `t${at % 7}`] }));
+const shapesByKey = Object.fromEntries(shapes.map((data, at) => [`s${at}`, data]));
+const shape = t.struct({ x: t.lwwRegister(), y: t.lwwRegister(), label: t.text(), tags: t.wholeList(t.lwwRegister()) });
+
+function moveShape({ x, y }, to) {
+  x.set(to);
+  y.set(to);
+}
+
+/** The same shapes in each kind of container. */
+const IN_LIST = { type: t.wholeList(shape), data: shapes, move: (field, at, to) => moveShape(field.at(at), to) };
+const IN_MAP = { type: t.wholeMap(shape), data: shapesByKey, move: (field, at, to) => moveShape(field.get(`s${at}`), to) };
+const IN_JSON = { type: t.wholeJson(), data: shapesByKey, move: (field, at, to) => ["x", "y"].forEach((name) => field.setIn([`s${at}`, name], to)) };
+
+/** A document with undo and a listener. `heard` counts the batches, or their changes if the listener reads those. */
+function boardOf({ type, move }, { readsChanges = false, initial } = {}) {
+  const doc = createDoc({ schema: { shapes: type }, documentId: "d", initial });
+  const field = doc.root.shapes;
+  const drag = (frame) => doc.edit(() => times(MOVED, (at) => move(field, at, -1 - frame)));
+  const board = { doc, field, drag, history: doc.undo({ captureMs: Infinity }), heard: 0 };
+  doc.onChange((batch) => (board.heard += readsChanges ? batch.changes.length : 1));
+  return board;
+}
+
+/** The cost of each write of a drag, with the undo that takes all of it back. */
+async function costOfDrag(container, readsChanges) {
+  const board = boardOf(container, { readsChanges });
+  board.field.assign(container.data);
+  board.history.endStep();
+  board.heard = 0;
+
+  const cost = await costOf(FRAMES + 1, (frame) => (frame < FRAMES ? board.drag(frame) : board.history.undo()), WRITES);
+  assert.equal(board.heard, (FRAMES + 1) * (readsChanges ? 2 * MOVED : 1));
+  assert.deepEqual(JSON.parse(JSON.stringify(board.field)), container.data);
+  return cost;
+}
+
+bounded("a write of a drag in a list, with undo and onChange", () => costOfDrag(IN_LIST));
+bounded("the same if the listener reads every change", () => costOfDrag(IN_LIST, true));
+bounded("a write of a drag in a map", () => costOfDrag(IN_MAP));
+bounded("a write of a drag in JSON", () => costOfDrag(IN_JSON));
+
+bounded("a write of a drag that a second replica merges", async () => {
+  const here = boardOf(IN_LIST);
+  here.field.assign(shapes);
+  const there = boardOf(IN_LIST, { initial: here.doc.encode() });
+  const deltas = [];
+  await new Promise(setImmediate);
+  here.doc.onDelta((delta) => deltas.push(delta));
+  await costOf(FRAMES, here.drag);
+
+  const cost = await costOf(deltas.length, (nth) => there.doc.merge(deltas[nth]), WRITES);
+  assert.equal(there.field.at(MOVED - 1).y.value, -FRAMES);
+  assert.equal(there.heard, FRAMES);
   return cost;
 });

@@ -31,6 +31,7 @@ const EDITS = [
   [t.counter(), (counter) => counter.increment()],
   [t.orSet(), (set) => set.add([1, [2]])],
   [t.mvRegister(), (register) => register.set({ a: [1] })],
+  [t.lwwRegister(), (register) => register.set({ a: [Math.random()] })],
   [t.text(), (text) => text.insert(0, "some words")],
   [t.list(t.ewFlag()), (list) => list.insert(0)],
 ];

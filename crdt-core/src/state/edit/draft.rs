@@ -2,6 +2,8 @@
 
 use core::{fmt, mem};
 
+use alloc::vec::Vec;
+
 use super::{Observer, Transaction};
 use crate::state::causal::report::{Report, Reporter, Reporting};
 use crate::state::entries::Entries;
@@ -89,6 +91,7 @@ impl<S: DotStore> Draft<S> {
         let mut transaction = self.resume();
         transaction.observer = observer.map(|observer| observer as &mut dyn Observer<S>);
         let answer = f(&mut transaction.cursor());
+        transaction.take_replaced();
         let (taken, refused) = (transaction.taken.take(), transaction.refused);
         // To drop it would end the edit. It owns nothing any more.
         mem::forget(transaction);
@@ -108,7 +111,18 @@ impl<S: DotStore> Draft<S> {
         let Self { state, writer, started_at, delta, taken, refused } = self;
         let taken = Some(mem::replace(taken, Entries::new()));
         let (started_at, refused) = (*started_at, *refused);
-        Transaction { state, writer, started_at, delta, taken, refused, observer: None, has_entries: true, heaviest: 0 }
+        Transaction {
+            state,
+            writer,
+            started_at,
+            delta,
+            taken,
+            replaced: Vec::new(),
+            refused,
+            observer: None,
+            has_entries: true,
+            heaviest: 0,
+        }
     }
 }
 

@@ -25,7 +25,7 @@ use crate::{DotStore, Edit};
 /// ```
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct DocumentGrowMap {
-    nodes: DocumentMap,
+    pub(super) nodes: DocumentMap,
 }
 
 impl Deref for DocumentGrowMap {

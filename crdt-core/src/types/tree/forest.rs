@@ -54,6 +54,11 @@ impl<M: Removable> Forest<M> {
         self.graph.find(node).map(|node| &self.data[node as usize])
     }
 
+    /// The data in a slot, for a change that keeps the number of its entries.
+    pub(crate) fn data_in_slot(&mut self, slot: u32) -> &mut M {
+        &mut self.data[slot as usize]
+    }
+
     /// Returns what a node is a child of.
     #[must_use]
     pub fn parent(&self, node: Dot) -> Option<Parent> {

@@ -1,5 +1,14 @@
 // Generated from `crdt-wasm/src/tables.rs`: `WRITE_TABLES=1 cargo test -p crdt-wasm tables`.
 
+/** What `write_at` or `overwrite_json` has done. */
+export const enum Overwritten {
+  /** The register was not overwritten in place. */
+  No = 0,
+  /** A reader sees the same value as before. */
+  Unchanged = 1,
+  Changed = 2,
+}
+
 /** Why a call was refused. `npm/src/base/errors.ts` adds the codes that only JavaScript gives. */
 export const enum Code {
   Disposed = 2,

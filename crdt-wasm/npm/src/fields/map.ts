@@ -22,7 +22,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
    * @throws `BAD_VALUE` for a key of the wrong type, like all methods that take a key.
    */
   get(key: K): F {
-    return this.entry(key).face as F;
+    return this.faceOf(key) as F;
   }
 
   /** Writes what differs from this object or `Map`, and removes the keys that it lacks. Refused data changes nothing. */

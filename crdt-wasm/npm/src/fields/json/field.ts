@@ -1,4 +1,6 @@
+import { Writer } from "../../base/bytes.js";
 import type { Field } from "../../base/field.js";
+import { writeValue } from "../../base/values.js";
 import { Base } from "../base.js";
 import { plan } from "../plain/assign.js";
 import type { RawStep } from "../plain/read.js";
@@ -6,7 +8,8 @@ import { DataWriter } from "../plain/write.js";
 import type { AssignOptions } from "../schema.js";
 import { Spot } from "../spot.js";
 import { JsonMirror } from "./mirror.js";
-import { Wish } from "../../ffi/tables.js";
+import { Overwritten, Wish } from "../../ffi/tables.js";
+import { ok, seam } from "../../ffi/wasm.js";
 
 /** Any value that `JSON.parse` can return. */
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
@@ -32,11 +35,67 @@ export interface JsonField<T extends object = JsonObject> extends Field<T> {
   toJSON(): unknown;
 }
 
+/** Keys and indexes. */
+type Names = readonly (string | number)[];
+
+/** The wasm overwrites nothing longer in place. */
+const scalars = new Writer(16 << 10);
+
+/** Encodes some keys and indexes, and a scalar. Returns nothing for all other arguments: the plan takes those, or says what is wrong. */
+function scalarAt(path: Names, value: unknown): Uint8Array | undefined {
+  const isScalar = typeof value === "number" || typeof value === "string" || typeof value === "boolean" || value === null;
+  if (!isScalar || !Array.isArray(path)) return undefined;
+  try {
+    scalars.clear();
+    for (const name of path) {
+      if (typeof name !== "string" && !Number.isSafeInteger(name)) return undefined;
+      writeValue(name, scalars, []);
+    }
+    writeValue(value, scalars, []);
+    return scalars.done();
+  } catch {
+    return undefined;
+  }
+}
+
 /** The places in it have no objects. */
 export class JsonRoot extends Base<JsonObject> {
   #mirror: JsonMirror | undefined;
 
   setIn(path: readonly (string | number)[], value: Json): void {
+    const data = scalarAt(path, value);
+    if (!data) return this.#plan(path, value);
+    this.core.begin();
+    try {
+      if (!this.#overwrite(path, value, data)) this.#plan(path, value);
+    } finally {
+      this.core.end();
+    }
+  }
+
+  /** Returns false if the edit has to be planned, as it does more than overwrite one register. */
+  #overwrite(path: Names, value: Json, data: Uint8Array): boolean {
+    const { core } = this;
+    if (!core.admitsFreely(this)) return false;
+
+    // The histories must know of an edit before it is made, and so before it is certain.
+    const checkpoints = core.histories.map((history) => history.checkpoint());
+    core.admit(this);
+    const { doc } = core;
+    const way = core.ways.to(this);
+    const done = ok(seam.overwrite_json(doc, way.start.handle ?? 0, way.bytes, Number(this.type.json === "whole"), data));
+    if (done !== Overwritten.Changed) {
+      for (const restore of checkpoints) restore();
+      return done === Overwritten.Unchanged;
+    }
+
+    core.isBehind = true;
+    // A document holds −0 as 0.
+    core.overwrites.addJson(core.ways.address(this, way), [...path], value === 0 ? 0 : value);
+    return true;
+  }
+
+  #plan(path: Names, value: Json): void {
     this.#editIn(path, (to, at) => {
       const why = this.whyGone();
       if (why) throw at.refusal(why, "OUT_OF_RANGE");

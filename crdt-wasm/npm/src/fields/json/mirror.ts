@@ -26,7 +26,7 @@ type Told = readonly [changes: Change[], path: Path] | undefined;
 const NO_KEYS: Json = Object.freeze({});
 const NO_ITEMS: Json = Object.freeze([]);
 /** When more places were written, all is read again. */
-const WRITTEN_MAX = 4_096;
+export const WRITTEN_MAX = 4_096;
 /** Reading so many bytes costs about as much as reading an item of a list. */
 const BYTES_PER_ITEM = 16;
 
@@ -178,6 +178,18 @@ export class JsonMirror {
       at.set(name, below);
       at = below;
     }
+  }
+
+  /** Takes a scalar that has replaced another one under some keys and ids, and returns the old one. Nothing may wait to be read. */
+  overwrite(names: readonly string[], value: Json): Json | undefined {
+    let cell: Cell | undefined = this.#root;
+    for (const name of names) {
+      if (cell) cell.isStale = true;
+      cell = cell?.written(name);
+    }
+    const before = cell?.tag;
+    cell?.replace(value, undefined);
+    return before;
   }
 
   /** Reads the written places again. All writes to the field must have been noted. */

@@ -46,7 +46,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
 
   /** The field of a node. If that was removed, it is empty, and edits of it throw `OUT_OF_RANGE`. */
   get(id: string): Item<F> {
-    return this.entry(id).face as Item<F>;
+    return this.faceOf(id) as Item<F>;
   }
 
   /** The ids of the children, in order. */

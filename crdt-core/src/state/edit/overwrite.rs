@@ -1,0 +1,59 @@
+//! The short path on which a new write of a register takes the place of the old one. No entry is built, and no store is searched.
+
+use crate::state::entries::Entries;
+use crate::state::indexed::Indexed;
+use crate::{Dot, DotStore, Timestamp, Value};
+
+/// The time and the value of a write of a last-writer register.
+pub(crate) type Write = (Timestamp, Value);
+
+/// Puts a write and its dot at the place of a register's write, and returns the write that was there.
+pub(crate) type Swap<S> = fn(&mut S, &<S as DotStore>::Place, Dot, Write) -> Write;
+
+/// Describes one overwrite. A rollback, a report and an undo entry can all be made from it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Overwrite {
+    /// The dot that was retired.
+    pub old: Dot,
+    /// The dot that has its place now.
+    pub new: Dot,
+    /// The write of the old dot.
+    pub before: Write,
+    /// The write of the new dot.
+    pub after: Write,
+}
+
+impl<S: DotStore> Indexed<S> {
+    /// Gives the place of the dot `old` to a write under the dot `new`. Returns the old write.
+    pub(crate) fn swap_write(&mut self, old: Dot, new: Dot, write: Write, swap: Swap<S>) -> Write {
+        let place = self.live.remove(old).expect("only a live write is overwritten");
+        let before = swap(&mut self.store, &place, new, write);
+        let is_new = self.live.insert(new, place);
+        debug_assert!(is_new, "a write takes a dot that has no entry");
+        before
+    }
+
+    /// Copies the entry of a live dot.
+    pub(crate) fn copy_to(&self, dot: Dot, entries: &mut Entries<S>) {
+        let place = self.live.get(dot).expect("the dot is live");
+        entries.copy(dot.into(), &self.store, &place, self.live.seed());
+    }
+}
+
+/// A write that an edit has replaced, and of which it has made no entry yet.
+pub(super) struct Replaced<S: DotStore> {
+    pub(super) old: Dot,
+    pub(super) new: Dot,
+    pub(super) write: Write,
+    pub(super) swap: Swap<S>,
+}
+
+impl<S: DotStore> Replaced<S> {
+    /// Makes its entry. Only a store can spell the way to a place, so the write goes back there for a moment.
+    pub(super) fn copy_to(self, held: &mut Indexed<S>, entries: &mut Entries<S>) {
+        let newer = held.swap_write(self.new, self.old, self.write, self.swap);
+        held.copy_to(self.old, entries);
+        held.swap_write(self.old, self.new, newer, self.swap);
+    }
+}

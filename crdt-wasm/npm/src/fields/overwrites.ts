@@ -1,0 +1,140 @@
+// The changes of a batch that has only overwritten registers. They are made when somebody reads them.
+// `crdt-wasm/src/overwrite.rs` has the summary that they are made of.
+import { type Bytes, Reader } from "../base/bytes.js";
+import type { Path } from "../base/field.js";
+import { readValue, type Value } from "../base/values.js";
+import { Observation, StepType } from "../ffi/tables.js";
+import type { Change } from "./change.js";
+import type { RawChange, Telling } from "./changes.js";
+import { readId } from "./ids.js";
+import type { Json } from "./json/field.js";
+import { type JsonMirror, WRITTEN_MAX } from "./json/mirror.js";
+import type { RawStep } from "./plain/read.js";
+import type { Address } from "./way.js";
+
+/** Fields drop what they have read of an overwritten place, so they need no values. */
+const SOME_VALUE = { tag: Observation.Values, index: undefined, number: 0, values: [], splices: [] };
+
+/** A scalar that was written at some keys and indexes of a field of JSON. */
+interface JsonWrite {
+  readonly field: Address;
+  readonly names: Path;
+  readonly after: Json;
+}
+
+/** The same once its mirror has taken it, with ids in place of the indexes. */
+interface JsonChange {
+  readonly mirror: JsonMirror;
+  readonly path: Path;
+  readonly names: readonly string[];
+  readonly before: Json | undefined;
+  readonly after: Json;
+}
+
+/** A batch that has ended. */
+export interface Summary {
+  /** The places that the fields have to follow now. */
+  readonly places: readonly RawChange[];
+  /** Makes the changes for listeners. It is missing if there are none. */
+  readonly changes: (() => readonly Change[]) | undefined;
+}
+
+/** The overwrites of the open batch that have changed something. */
+export class Overwrites {
+  readonly #all: (Address | JsonWrite)[] = [];
+  /** The fields of JSON among them, with the mirrors that their changes come from. */
+  readonly #mirrors = new Map<Address, JsonMirror | undefined>();
+  #jsonSteps = 0;
+
+  get count(): number {
+    return this.#all.length;
+  }
+
+  addRegister(register: Address): void {
+    this.#all.push(register);
+  }
+
+  addJson(field: Address, names: Path, after: Json): void {
+    this.#mirrors.set(field, undefined);
+    this.#jsonSteps += names.length;
+    this.#all.push({ field, names, after });
+  }
+
+  /** Looks up the mirrors. Returns whether a summary would tell listeners what a report tells them. */
+  prepare(telling: Telling | undefined): boolean {
+    if (!telling) return true;
+    for (const field of this.#mirrors.keys()) {
+      const mirror = telling.mirrorAt(field.path);
+      if (!mirror) return false;
+      this.#mirrors.set(field, mirror);
+    }
+
+    // A mirror that has read everything again tells its changes in another order.
+    return !telling.isBehind && this.#jsonSteps <= WRITTEN_MAX;
+  }
+
+  /** Takes the summary of the batch, and brings the mirrors up to date. */
+  end(ids: Reader, values: Bytes): Summary {
+    // A report has the places in JSON behind all others, and subscribers are called in that order.
+    const places: RawChange[] = [];
+    const placesInJson: RawChange[] = [];
+    const registers: Address[] = [];
+    const inJson: JsonChange[] = [];
+    for (const write of this.#all) {
+      if ("field" in write) {
+        placesInJson.push(this.#endInJson(write, ids, inJson));
+      } else {
+        places.push({ handle: write.handle, steps: write.steps, before: SOME_VALUE, after: SOME_VALUE });
+        registers.push(write);
+      }
+    }
+
+    const changes = () => [...changesOfRegisters(registers, new Reader(values)), ...changesOfJson(inJson)];
+    return { places: places.concat(placesInJson), changes: registers.length + inJson.length > 0 ? changes : undefined };
+  }
+
+  #endInJson({ field, names: given, after }: JsonWrite, ids: Reader, changes: JsonChange[]): RawChange {
+    const steps: RawStep[] = [...field.steps];
+    const names: string[] = [];
+    for (const name of given) {
+      const value = typeof name === "string" ? name : readId(ids);
+      steps.push({ tag: value === name ? StepType.Key : StepType.Item, value });
+      names.push(value);
+    }
+
+    const mirror = this.#mirrors.get(field);
+    const before = mirror?.overwrite(names, after);
+    if (mirror && before !== after) changes.push({ mirror, path: field.path, names, before, after });
+    return { handle: field.handle, steps, before: SOME_VALUE, after: SOME_VALUE };
+  }
+}
+
+function registerChange(path: Path, before: Value | undefined, after: Value): Change {
+  return { path, kind: "register", before, after, conflict: false };
+}
+
+function changesOfRegisters(registers: readonly Address[], values: Reader): Change[] {
+  return registers.map(({ path }) => registerChange([...path], readValue(values), readValue(values)));
+}
+
+function groupBy<T>(all: readonly T[], keyOf: (each: T) => unknown): T[][] {
+  const groups = new Map<unknown, T[]>();
+  for (const each of all) {
+    const group = groups.get(keyOf(each));
+    if (group) group.push(each);
+    else groups.set(keyOf(each), [each]);
+  }
+  return [...groups.values()];
+}
+
+/** Orders the changes as a mirror does: field by field, and in each container those further down before its own. */
+function changesOfJson(all: readonly JsonChange[]): Change[] {
+  const inOrder = (changes: readonly JsonChange[], depth: number): JsonChange[] => {
+    const deeper = changes.filter(({ names }) => names.length > depth + 1);
+    const own = changes.filter(({ names }) => names.length === depth + 1);
+    return [...groupBy(deeper, ({ names }) => names[depth]).flatMap((group) => inOrder(group, depth + 1)), ...own];
+  };
+  return groupBy(all, ({ mirror }) => mirror)
+    .flatMap((changes) => inOrder(changes, 0))
+    .map(({ path, names, before, after }) => registerChange([...path, ...names], before, after));
+}

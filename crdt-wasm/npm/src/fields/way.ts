@@ -1,0 +1,102 @@
+// The way from a lasting handle to a place, which one call carries. `crdt-wasm/src/way.rs` has its bytes.
+import { type Bytes, Reader, Writer } from "../base/bytes.js";
+import type { Path } from "../base/field.js";
+import { decodeValue } from "../base/values.js";
+import { StepType } from "../ffi/tables.js";
+import type { Base } from "./base.js";
+import { readId } from "./ids.js";
+import type { RawStep } from "./plain/read.js";
+import { codeOf } from "./schema.js";
+
+/** The most items and entries of maps whose objects a document keeps for the next overwrite. */
+const KEPT_MAX = 4_096;
+
+/** Names a place for the fields that follow a change, and for listeners. */
+export interface Address {
+  readonly handle: number;
+  readonly steps: readonly RawStep[];
+  readonly path: Path;
+}
+
+export interface Way {
+  /** The deepest place on it that has a handle, or the root of a draft. */
+  readonly start: Base<unknown>;
+  readonly bytes: Bytes;
+  /** The version of the names and handles in it. */
+  readonly version: number;
+  address: Address | undefined;
+}
+
+function stepTypeIn({ type: { kind } }: Base<unknown>): StepType {
+  if (kind === "struct") return StepType.Field;
+  return kind === "list" || kind === "tree" ? StepType.Item : StepType.Key;
+}
+
+/** Makes the ways of one document. A field keeps its way, and the places above an overwritten field keep their objects. */
+export class Ways {
+  readonly #to = new Writer(Infinity);
+  #version = 0;
+  /** The lists, trees and maps that keep objects, and how many these keep together. */
+  readonly #keepers = new Set<Base<unknown>>();
+  #kept = 0;
+
+  /** Returns the way to a field. The document must have told all moves that have arrived. */
+  to(field: Base<unknown>): Way {
+    if (field.way?.version === this.#version) return field.way;
+    this.#to.clear();
+    const start = this.#write(field);
+    field.way = { start, bytes: this.#to.done(), version: this.#version, address: undefined };
+    return field.way;
+  }
+
+  #write(at: Base<unknown>): Base<unknown> {
+    if (at.handle !== undefined || !at.up) return at;
+    const start = this.#write(at.up);
+    at.followMoves();
+    this.#to.byte(stepTypeIn(at.up));
+    this.#to.u32(codeOf(at.type));
+    this.#to.block(at.key);
+    return start;
+  }
+
+  /** Returns the address of a field that was overwritten through its way. */
+  address(field: Base<unknown>, way: Way): Address {
+    return (way.address ??= this.#locate(field));
+  }
+
+  #locate(at: Base<unknown>): Address {
+    const { up, handle } = at;
+    if (handle !== undefined || !up) return { handle: handle ?? 0, steps: [], path: at.path };
+    const above = this.#locate(up);
+    const tag = stepTypeIn(up);
+    if (tag === StepType.Field) {
+      const step = { tag, value: at.type.key ?? at.name };
+      return { handle: above.handle, steps: [...above.steps, step], path: [...above.path, at.name] };
+    }
+
+    // A drag comes back to the same places in each frame.
+    this.#keep(up, at);
+
+    // The caller may have spelled the name in another way, such as −0.
+    const value = tag === StepType.Item ? readId(new Reader(at.key)) : (decodeValue(at.key) as string | number);
+    return { handle: above.handle, steps: [...above.steps, { tag, value }], path: [...above.path, value] };
+  }
+
+  #keep(container: Base<unknown>, entry: Base<unknown>): void {
+    if (this.#kept >= KEPT_MAX) this.#release();
+    if (container.keepWritten(entry)) this.#kept++;
+    this.#keepers.add(container);
+  }
+
+  #release(): void {
+    for (const container of this.#keepers) container.releaseWritten();
+    this.#keepers.clear();
+    this.#kept = 0;
+  }
+
+  /** Makes all ways anew from now on, as items have other ids, or places have other handles. */
+  forget(): void {
+    this.#version++;
+    this.#release();
+  }
+}

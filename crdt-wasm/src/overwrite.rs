@@ -1,0 +1,297 @@
+//! The short path for writes to registers that have a value.
+//!
+//! An overwrite waits until another call looks at the document, and all that have waited are then one edit. It waits only if it is
+//! too small and too shallow to be refused later. It leaves a short description, of which the undo entry and the report are made.
+//!
+//! ```text
+//! summary := ids bytes · values bytes      of the overwrites that have changed something, in order
+//! ids     := the id of each item on the way to a scalar of JSON
+//! values  := the old and the new value of each other register
+//! ```
+
+use core::ops::Range;
+
+use crdt_sync::crdt_core::codec::{Decoder, Ids};
+use crdt_sync::crdt_core::plain::JsonScalar;
+use crdt_sync::crdt_core::{
+    COUNTER_MAX, Change, Dot, DotSet, Element as _, Node, Observed, Overwrite, Path, Report, Step, Timestamp, Value,
+};
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use crate::batch::Removes;
+use crate::change;
+use crate::code::Code;
+use crate::convert::{self, Out};
+use crate::edit::Op;
+use crate::replica::Doc;
+use crate::seam::{number, with_overwrites};
+use crate::tables::Overwritten;
+
+/// The most steps from the root, and the most bytes of their keys.
+const STEPS_MAX: usize = 12;
+const WAY_BYTES_MAX: usize = 4 << 10;
+/// The most levels and bytes in a value. With a larger one, the way to the register hardly counts.
+const LEVELS_MAX: usize = 14;
+const VALUE_BYTES_MAX: usize = 16 << 10;
+/// The most overwrites in one edit.
+const WAITING_MAX: usize = 1_024;
+
+/// The overwrites of a batch that its [report](crate::batch::Batch) does not have.
+#[derive(Default)]
+pub(crate) struct Overwrites {
+    made: Vec<Overwrite>,
+    waiting: Vec<Waiting>,
+    /// The dots that the waiting ones will retire.
+    going: DotSet,
+    /// The places of those that are made, and then of those that wait.
+    targets: Vec<Target>,
+    ways: Vec<u8>,
+    /// Whether a summary would be wrong: the report has some of them, or a register was written twice.
+    needs_report: bool,
+}
+
+struct Waiting {
+    old: Dot,
+    stamp: Timestamp,
+    value: Value,
+}
+
+/// Where a register is.
+struct Target {
+    handle: u32,
+    /// Which bytes of the ways lead on from there.
+    way: Range<usize>,
+    /// The rest of the path, if the way ends at a field of JSON.
+    in_json: Path,
+}
+
+/// A write that can be overwritten.
+struct Found {
+    dot: Dot,
+    is_equal: bool,
+    in_json: Path,
+}
+
+/// Writes the last-writer register at the end of a way. Without bytes, the value is `float`.
+#[wasm_bindgen]
+pub fn write_at(doc: u32, handle: u32, way: &[u8], value: &[u8], float: f64) -> f64 {
+    answer(with_overwrites(doc, |doc| {
+        let value = if value.is_empty() { convert::number(float)? } else { convert::value(value)? };
+        doc.write_at(handle, way, value)
+    }))
+}
+
+/// Overwrites a scalar in the field of JSON at the end of a way. `data` has the keys and indexes, and then the new scalar.
+///
+/// If it answers `No`, it has written nothing, and the edit has to be planned.
+#[wasm_bindgen]
+pub fn overwrite_json(doc: u32, handle: u32, way: &[u8], is_whole: u32, data: &[u8]) -> f64 {
+    answer(with_overwrites(doc, |doc| doc.overwrite_json(handle, way, is_whole != 0, data)))
+}
+
+fn answer(done: Result<Overwritten, Code>) -> f64 {
+    number(done.map(|done| f64::from(done as u8)))
+}
+
+fn is_light(value: &Value) -> bool {
+    value.weigh(LEVELS_MAX).is_some_and(|bytes| bytes <= VALUE_BYTES_MAX)
+}
+
+fn read_values(bytes: &[u8]) -> Result<Vec<Value>, Code> {
+    let no_ids = Ids::default();
+    let mut from = Decoder::new(bytes, &no_ids);
+    let mut values = Vec::new();
+    while from.remaining() > 0 {
+        values.push(from.value()?);
+    }
+    Ok(values)
+}
+
+impl Doc {
+    fn write_at(&mut self, handle: u32, way: &[u8], value: Value) -> Result<Overwritten, Code> {
+        let found = self.find_write(way, &value, &|doc, _| {
+            let register = doc.reach(handle, way).filter(|register| register.depth <= STEPS_MAX)?;
+            let (dot, old) = register.node.overwritable()?;
+            Some(Found { dot, is_equal: *old == value, in_json: Path::new() })
+        });
+        if let Some(found) = found {
+            let done = if found.is_equal { Overwritten::Unchanged } else { Overwritten::Changed };
+            self.add_overwrite(handle, way, found, value);
+            return Ok(done);
+        }
+
+        self.make_overwrites();
+        let handle = self.pass_way(handle, way)?;
+        let stamp = self.stamp(handle)?;
+        self.edit(handle, &Op::Write(&value, stamp))?;
+        Ok(Overwritten::No)
+    }
+
+    fn overwrite_json(&mut self, handle: u32, way: &[u8], is_whole: bool, data: &[u8]) -> Result<Overwritten, Code> {
+        let mut names = if data.len() <= VALUE_BYTES_MAX { read_values(data)? } else { Vec::new() };
+        let is_scalar = |value: &Value| !matches!(value, Value::List(_) | Value::Record(_) | Value::Bytes(_));
+        let Some(value) = names.pop().filter(is_scalar) else { return Ok(Overwritten::No) };
+
+        let found = self.find_write(way, &value, &|doc, next| {
+            let field = doc.reach(handle, way).filter(|field| field.depth + names.len() <= STEPS_MAX)?;
+            let Node::OrMap(root) = field.node else { return None };
+            let JsonScalar { dot, value: old, path, .. } = root.json_scalar(is_whole, &names, next)?;
+            Some(Found { dot, is_equal: *old == value, in_json: path })
+        });
+        Ok(match found {
+            None => Overwritten::No,
+            // JSON writes only what differs.
+            Some(Found { is_equal: true, .. }) => Overwritten::Unchanged,
+            Some(found) => {
+                self.add_overwrite(handle, way, found, value);
+                Overwritten::Changed
+            }
+        })
+    }
+
+    /// Finds the write that a value replaces, if that edit can wait. `find` gets the dot that the edit will take.
+    fn find_write(&mut self, way: &[u8], value: &Value, find: &dyn Fn(&Self, Dot) -> Option<Found>) -> Option<Found> {
+        if way.len() > WAY_BYTES_MAX || !is_light(value) {
+            return None;
+        }
+        loop {
+            let found = find(self, self.next_overwrite()?)?;
+            if !self.overwrites.going.contains(found.dot) && self.overwrites.waiting.len() < WAITING_MAX {
+                return Some(found);
+            }
+            self.make_overwrites();
+        }
+    }
+
+    /// Returns the dot of the next overwrite, if nothing can refuse that.
+    fn next_overwrite(&self) -> Option<Dot> {
+        let last = self.replica.last_issued();
+        let waiting = self.overwrites.waiting.len() as u64;
+
+        // While some wait, no other call has changed the document.
+        let is_certain = waiting > 0
+            || self.trial.is_none()
+                && self.new_items.is_none()
+                && self.replica.ticket().is_ok()
+                && (self.before.is_some() || !self.is_window_full())
+                && (self.own_last()..COUNTER_MAX - WAITING_MAX as u64).contains(&last);
+        Dot::new(self.replica.id(), last + waiting + 1).filter(|_| is_certain)
+    }
+
+    fn add_overwrite(&mut self, handle: u32, way: &[u8], found: Found, value: Value) {
+        if self.before.is_none() {
+            self.before = Some(self.own_last());
+        }
+        let stamp = self.replica.stamp(self.now);
+
+        let all = &mut self.overwrites;
+        let is_repeated = |first: &Overwrite| first.new.replica() == found.dot.replica() && first.new <= found.dot;
+        all.needs_report |= all.made.first().is_some_and(is_repeated);
+        all.going.insert(found.dot);
+        all.waiting.push(Waiting { old: found.dot, stamp, value });
+
+        let start = all.ways.len();
+        all.ways.extend_from_slice(way);
+        all.targets.push(Target { handle, way: start..all.ways.len(), in_json: found.in_json });
+
+        // The watch judges and orders removals edit by edit.
+        if self.replica.watches_conflicts() {
+            self.make_overwrites();
+        }
+    }
+
+    /// Whether a handle leads to a register that an overwrite waits for.
+    pub(crate) fn awaits_overwrite(&self, handle: u32) -> Result<bool, Code> {
+        if self.overwrites.waiting.is_empty() {
+            return Ok(false);
+        }
+        let Some(crate::read::Place::Leaf(node)) = self.place(handle)? else { return Ok(false) };
+        Ok(node.overwritable().is_some_and(|(dot, _)| self.overwrites.going.contains(dot)))
+    }
+
+    /// Makes the overwrites that wait, in one edit.
+    #[inline]
+    pub(crate) fn make_overwrites(&mut self) {
+        if !self.overwrites.waiting.is_empty() {
+            self.make_waiting_overwrites();
+        }
+    }
+
+    #[inline(never)]
+    fn make_waiting_overwrites(&mut self) {
+        let Overwrites { made, waiting, going, .. } = &mut self.overwrites;
+        let known = made.len();
+        *going = DotSet::new();
+        made.reserve(waiting.len());
+        let edited = self.replica.try_edit_reporting(self.now, None, |root| {
+            for Waiting { old, stamp, value } in waiting.drain(..) {
+                made.push(root.overwrite(old, stamp, value).ok_or(Code::Unavailable)?);
+            }
+            Ok::<(), Code>(())
+        });
+        assert!(matches!(edited, Ok(Ok(_))), "an overwrite waits only if nothing can refuse it");
+
+        if let Some(history) = self.histories.get_mut(self.recording) {
+            for overwrite in &made[known..] {
+                history.join_overwrite(self.replica.state(), overwrite);
+            }
+        }
+        self.settle();
+    }
+
+    /// Adds the overwrites to the report of the batch, which is about to take other changes or to be read. None may wait.
+    #[inline]
+    pub(crate) fn report_overwrites(&mut self) {
+        if !self.overwrites.made.is_empty() {
+            self.report_made_overwrites();
+        }
+    }
+
+    #[inline(never)]
+    fn report_made_overwrites(&mut self) {
+        let fresh = Overwrites { needs_report: true, ..Overwrites::default() };
+        let Overwrites { made, targets, ways, .. } = core::mem::replace(&mut self.overwrites, fresh);
+        let Some(outline) = self.outline else { return };
+        for (Overwrite { before: (_, before), after: (_, after), .. }, target) in made.into_iter().zip(targets) {
+            let mut path = self.path_of_way(target.handle, &ways[target.way]).expect("the way was followed");
+            if !target.in_json.is_empty() {
+                path.extend(target.in_json);
+                self.batch.add_written(path, self.seed);
+            } else if before != after {
+                let [before, after] = [before, after].map(|value| Observed::Values([value].into()));
+                let mut report = Report::default();
+                report.changes.push(Change { before, after, ..change::at(path) });
+                self.batch.add(report, Removes::Nothing, outline, self.seed);
+            }
+        }
+    }
+
+    /// Writes 1 and a summary in place of the report, if the batch has done nothing but overwrite different registers. Else writes 0.
+    pub(crate) fn summarise_overwrites(&mut self, noted: usize, out: &mut Out) {
+        // A caller whose stack was full may have failed to note one.
+        let changed = self.overwrites.made.iter().filter(|it| it.before.1 != it.after.1).count();
+        let is_all = changed == noted && !self.overwrites.needs_report && self.batch.is_empty();
+        out.u8(is_all.into());
+        if !is_all {
+            return;
+        }
+        let Overwrites { made, targets, .. } = core::mem::take(&mut self.overwrites);
+
+        let ids = out.later();
+        for step in targets.iter().flat_map(|target| &target.in_json) {
+            if let Step::Item { id, .. } = step {
+                out.dot(*id);
+            }
+        }
+        out.set_len(ids);
+
+        let values = out.later();
+        for (Overwrite { before: (_, before), after: (_, after), .. }, target) in made.iter().zip(&targets) {
+            if target.in_json.is_empty() && before != after {
+                out.value(before);
+                out.value(after);
+            }
+        }
+        out.set_len(values);
+    }
+}

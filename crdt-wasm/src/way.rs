@@ -1,0 +1,116 @@
+//! The way from a lasting handle to a place, as one call carries it.
+//!
+//! ```text
+//! way := (step type u8 · kind u32 · key bytes)*      kind and key as `pass` takes them
+//! ```
+
+use crdt_sync::crdt_core::types::record::{Name, Nodes};
+use crdt_sync::crdt_core::{Kind, Node, Path, Step, Value};
+
+use crate::code::Code;
+use crate::convert::{self, In};
+use crate::handle::{Name as HandleName, ROOT, kind_of};
+use crate::read::Place;
+use crate::replica::{Doc, spelled_key};
+use crate::tables::StepType;
+
+/// One step of a way.
+struct Hop<'b> {
+    of: StepType,
+    kind: u32,
+    key: &'b [u8],
+}
+
+impl<'b> Hop<'b> {
+    fn read(from: &mut In<'b>) -> Result<Self, Code> {
+        let of = StepType::of(from.u8()?.into()).ok_or(Code::BadBytes)?;
+        Ok(Self { of, kind: from.u32()? as u32, key: from.bytes()? })
+    }
+
+    fn step(&self) -> Result<Step, Code> {
+        Ok(match self.of {
+            StepType::Field => Step::Field(str::from_utf8(self.key).map_err(|_| Code::BadValue)?.into()),
+            StepType::Item => Step::Item { id: convert::dot(self.key)?, index: None },
+            _ => Step::Key(convert::value(self.key)?),
+        })
+    }
+}
+
+/// The end of a way.
+pub(crate) struct Reached<'s> {
+    pub(crate) node: &'s Node,
+    /// The number of steps from the root.
+    pub(crate) depth: usize,
+}
+
+/// Returns what is under a key, unless it is a container with a register beside it. To an undo, that looks like a tag of JSON.
+fn untagged<'s, K: Name>(nodes: &'s Nodes<K>, key: &K, kind: Kind) -> Option<&'s Node> {
+    let is_tagged = matches!(kind, Kind::OrMap | Kind::List) && nodes.stored(key, Kind::LwwRegister).is_some();
+    nodes.stored(key, kind).filter(|_| !is_tagged)
+}
+
+impl Doc {
+    /// Follows a way through the data. Returns `None` if nothing is there, or if only its handles can tell.
+    pub(crate) fn reach(&self, handle: u32, way: &[u8]) -> Option<Reached<'_>> {
+        let mut reached = if handle == ROOT { None } else { Some(self.reach_lasting(handle)?) };
+        let mut is_in_whole = self.handles.get(handle).ok()?.is_whole;
+        let mut from = In::new(way);
+        while !from.left().is_empty() {
+            let hop = Hop::read(&mut from).ok()?;
+            let (kind, is_whole) = kind_of(hop.kind).ok()?;
+            let place = reached.as_ref().map_or_else(|| Place::Record(self.data()), |above| Place::of(above.node));
+            let node = match (place, hop.of) {
+                (Place::Record(record), StepType::Field) => record.stored(str::from_utf8(hop.key).ok()?, kind)?,
+                (Place::List(list), StepType::Item) => {
+                    untagged(list.data_of(convert::dot(hop.key).ok()?)?, &().into(), kind)?
+                }
+                (Place::Tree(tree), StepType::Item) => {
+                    untagged(tree.data(convert::dot(hop.key).ok()?)?, &().into(), kind)?
+                }
+                (Place::Map(map), StepType::Key) => {
+                    let key: Value = convert::value(hop.key).ok().filter(|key| spelled_key(map, key).is_none())?;
+                    if is_in_whole {
+                        untagged(untagged(map, &key, Kind::List)?.as_whole()??, &().into(), kind)?
+                    } else {
+                        untagged(map, &key, kind)?
+                    }
+                }
+                _ => return None,
+            };
+            reached = Some(Reached { node, depth: reached.map_or(0, |above| above.depth) + 1 });
+            is_in_whole = is_whole;
+        }
+        reached
+    }
+
+    /// Finds a field that lies in nothing but structs.
+    fn reach_lasting(&self, number: u32) -> Option<Reached<'_>> {
+        let handle = self.handles.get(number).ok().filter(|_| number < crate::table::NEVER)?;
+        let HandleName::Field(name) = &handle.name else { return None };
+        if handle.parent == ROOT {
+            return Some(Reached { node: self.data().stored(name, handle.kind)?, depth: 1 });
+        }
+        let Reached { node: Node::Record(record), depth } = self.reach_lasting(handle.parent)? else { return None };
+        Some(Reached { node: record.stored(name, handle.kind)?, depth: depth + 1 })
+    }
+
+    /// Returns a handle for the end of a way, for what comes next.
+    pub(crate) fn pass_way(&mut self, mut handle: u32, way: &[u8]) -> Result<u32, Code> {
+        let mut from = In::new(way);
+        while !from.left().is_empty() {
+            let hop = Hop::read(&mut from)?;
+            handle = self.pass(handle, hop.key, hop.kind)?;
+        }
+        Ok(handle)
+    }
+
+    /// Returns the path of the end of a way.
+    pub(crate) fn path_of_way(&self, handle: u32, way: &[u8]) -> Result<Path, Code> {
+        let mut path = self.handles.path(handle)?;
+        let mut from = In::new(way);
+        while !from.left().is_empty() {
+            path.push(Hop::read(&mut from)?.step()?);
+        }
+        Ok(path)
+    }
+}
