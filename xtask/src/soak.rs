@@ -202,7 +202,7 @@ fn large_in_javascript() -> Checked {
 
 /// Sends two megabytes over a line of 15 kB a second, twice.
 fn slow_line() -> Checked {
-    let mut command = crate::wasm::node(&["--test", "--test-reporter=tap", "--test-name-pattern=a slow line"]);
+    let mut command = wasm::node(&["--test", "--test-reporter=tap", "--test-name-pattern=a slow line"]);
     command.arg("test/browser/relay.test.mjs").env("SLOW_LINE", "1");
     let said = run::printed(command.env("CHROME", web::chromium()?).env("RELAY", Programs::Tested.relay()?))?;
     let is_its_verdict =

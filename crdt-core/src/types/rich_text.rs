@@ -14,7 +14,7 @@
 
 #[cfg(not(crdt_small))]
 mod assign;
-#[cfg(not(crdt_small))]
+#[cfg(any(not(crdt_small), feature = "markdown"))]
 pub(crate) mod blocks;
 mod bytes;
 mod edit;

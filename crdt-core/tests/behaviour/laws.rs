@@ -1,60 +1,11 @@
 //! Every type under the laws, a line for each: alone where it may stand alone, in a causal store, and nested.
+//! `laws_of_structs.rs` has the typed structs, which the variant `crdt_small` lacks.
 
-use crdt_core::History;
-use crdt_core::laws::op::RestoreOp;
-use crdt_core::laws::{Enrolled, Plain, Refused, Store, spec};
+use crdt_core::laws::{Plain, Store};
 use crdt_core::{
     BoundedCounter, Counter, Document, DotSet, DwFlag, EwFlag, GCounter, GMap, GSet, List, LwwMap, LwwRegister, Max,
     Min, MvRegister, OrMap, OrSet, PnCounter, RwSet, Text, Timestamp, VersionVector, WholeList, WholeMap,
 };
-
-crdt_core::fields! {
-    /// A struct whose fields are of every sort: nested, multi-valued, and such as may not be removed.
-    struct Cart { items: OrMap<String, Counter>, note: MvRegister<String>, paid: EwFlag, likes: PnCounter }
-}
-crdt_core::enrol_fields!(Cart {
-    items: OrMap<String, Counter>,
-    note: MvRegister<String>,
-    paid: EwFlag,
-    likes: PnCounter,
-});
-
-crdt_core::fields! {
-    /// A struct that may live under a key.
-    struct Task { title: LwwRegister<String>, tags: OrSet<u8>, done: EwFlag }
-}
-crdt_core::enrol_fields!(Task { title: LwwRegister<String>, tags: OrSet<u8>, done: EwFlag });
-
-crdt_core::fields! {
-    /// A struct with one sequence inside another.
-    struct Notes { lines: List<Text>, open: EwFlag }
-}
-crdt_core::enrol_fields!(Notes { lines: List<Text>, open: EwFlag });
-
-crdt_core::fields! {
-    /// A counter at the root, where a history can record it.
-    struct Likes { count: Counter }
-}
-
-impl Enrolled for Likes {
-    type Spec = spec::Restoring;
-
-    fn perform(likes: &mut Self::Cursor<'_>, op: &RestoreOp) -> Result<(), Refused> {
-        let mut history = History::<Self>::new(1);
-        match op {
-            RestoreOp::Add(amount) => likes.count().add((*amount).into()),
-            _ => _ = history.record(likes, |likes| likes.count().clear()).keep(),
-        }
-        if *op == RestoreOp::ClearAndUndo {
-            history.undo(likes).keep();
-        }
-        Ok(())
-    }
-
-    fn read(&self) -> i128 {
-        self.count().value()
-    }
-}
 
 crdt_test_cases::law_suite! {
     crdt_core;
@@ -74,7 +25,6 @@ crdt_test_cases::law_suite! {
     pn_counter: Store<PnCounter>;
     bounded_counter: Store<BoundedCounter>;
     counter: Store<Counter>;
-    restored_counter: Store<Likes>;
     lww_register: Store<LwwRegister<u64>>;
     mv_register: Store<MvRegister<String>>;
     ew_flag: Store<EwFlag>;
@@ -92,14 +42,11 @@ crdt_test_cases::law_suite! {
     map_of_maps_of_maps_of_sets: Store<OrMap<u8, OrMap<u16, OrMap<u8, OrSet<u32>>>>>;
     map_of_texts: Store<OrMap<u8, Text>>;
     list_of_registers: Store<List<MvRegister<u8>>>;
-    struct_with_a_list_of_texts: Store<Notes>;
     whole_map_of_whole_lists: Store<WholeMap<bool, WholeList<Text>>>;
     tree_of_texts: Store<crdt_core::Tree<Text>>;
     json: Store<crdt_core::Json>;
     whole_json: Store<crdt_core::WholeJson>;
-    map_of_structs: Store<OrMap<u8, Task>>;
     grow_map_of_rights: Store<GMap<String, BoundedCounter>>;
     grow_map_of_maps_of_sets: Store<GMap<u8, OrMap<u16, OrSet<u32>>>>;
-    a_struct: Store<Cart>;
     document: Store<Document>;
 }

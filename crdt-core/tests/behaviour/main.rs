@@ -13,6 +13,7 @@ mod hidden;
 mod identity;
 mod json;
 mod laws;
+mod laws_of_structs;
 mod lists;
 mod markdown;
 mod merge;
