@@ -104,7 +104,8 @@ export class DirectEdits {
   stepTo(state: EditorState, now: Flow): Transaction | undefined {
     const { lines, attrs } = this.#moment;
     const { key } = now as IndexedFlow;
-    if (key?.before === lines && key.after === now.lines && attrs === now.attrs) return this.#stepOfKey(state, now, key);
+    if (key?.before === lines && key.after === now.lines && attrs === now.attrs)
+      return this.#stepOfKey(state, now, key);
 
     const [index, rest] = sharedEnds(lines, now.lines);
     if (attrs !== now.attrs || lines.length !== now.lines.length || index + 1 + rest !== lines.length) return undefined;
