@@ -194,9 +194,12 @@ function openOf(Socket: Constructor): (url: string, protocols: string[]) => WebS
 /** Asks for the token as soon as the caller has returned. A failure is reported only if the socket opens. */
 function prefetch(token: WebSocketOptions["token"], isWanted: () => boolean): WebSocketOptions["token"] {
   if (typeof token !== "function") return token;
-  const fetched = Promise.resolve().then(() => (isWanted() ? token() : ""));
-  fetched.catch(() => {});
-  return () => fetched;
+  let fetched: string | Promise<string> | undefined;
+  const fetchOnce = () => (fetched ??= token());
+  Promise.resolve()
+    .then(() => (isWanted() ? fetchOnce() : undefined))
+    .catch(() => {});
+  return fetchOnce;
 }
 
 type Closed = (openMs: number, code: number | undefined, refused: boolean, cause: unknown, wasAnswered: boolean) => void;
