@@ -118,7 +118,7 @@ test("what an editor begins stays apart from assigned blocks, a string and inser
       write(docs[1].root.body);
       meet(...docs);
       await phone.close();
-      assert.deepEqual(byText(docs[1].root.body.snapshot()), byText([MONDAY, MILK]), `${write}`);
+      assert.deepEqual(byText(blocksWithText(docs[1])), byText([MONDAY, MILK]), `${write}`);
     }
   }
 });

@@ -93,6 +93,7 @@ const METHODS = {
     host.status({ state: "offline", retryMs: 0 });
     doc.reconnect();
   },
+  whenSynced: ({ doc }) => doc.whenSynced(soon),
   toJSON: ({ doc }) => doc.toJSON(),
   presence: ({ doc }) => doc.presence().set("here"),
   inspect: ({ doc }) => doc.inspect(),
