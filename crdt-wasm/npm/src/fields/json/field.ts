@@ -64,7 +64,7 @@ export class JsonRoot extends Base<JsonObject> {
 
   setIn(path: readonly (string | number)[], value: Json): void {
     const data = scalarAt(path, value);
-    if (!data) return this.#plan(path, value);
+    if (!data || path.length === 0) return this.#plan(path, value);
     this.core.begin();
     try {
       if (!this.#overwrite(path, value, data)) this.#plan(path, value);
