@@ -22,13 +22,15 @@ const CAUTIOUS_SUMMARY_BYTES_MAX: usize = 128;
 
 impl<S: Model> Replica<S> {
     /// Opens the first repair on a stream to a server without waiting for its introduction. Call this right after
-    /// [`peer_up`](Self::peer_up), before you poll for frames.
+    /// [`peer_up`](Self::peer_up) and [`limit_frames`](Self::limit_frames), before you poll for frames.
     ///
     /// A client without new edits then reports [`Event::Repaired`] after one round trip, and one with edits after two. In
     /// return, that repair may take a few kilobytes more. With [`Config::authorise`](crate::Config::authorise), this call does
     /// nothing, as a stranger would learn who has written here.
     pub fn repair_at_once(&mut self, server: PeerId, now: Now) {
-        let is_new_stream = |peer: &Peer| peer.kind == LinkKind::Stream && peer.open.is_none() && !peer.closed;
+        let is_new_stream = |peer: &Peer| {
+            peer.kind == LinkKind::Stream && peer.open.is_none() && !peer.closed && !peer.is_repaired_at_once
+        };
         if !self.links.get(server).is_some_and(is_new_stream) || self.config.authorise.is_some() {
             return;
         }

@@ -217,6 +217,7 @@ export class Links {
     link.isServer ||= port.server ?? false;
     const wire: Wire = { port, isLocal, link, close: () => {}, peer: undefined, synced: false, waiting: [], cancel: () => {}, backlog: 0 };
     if (port.frameMax !== undefined) seam.link_frames(machine.doc, number, port.frameMax);
+    if (port.server) seam.link_repair(machine.doc, number, steady(), Date.now());
     this.#wires.set(number, wire);
     link.wires.add(wire);
     if (port.onAlive) seam.link_rests(machine.doc, number);
