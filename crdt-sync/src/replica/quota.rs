@@ -23,6 +23,12 @@ use crate::wire::RepairId;
 /// After a refusal a writer rests this long, and a millisecond for each `REST_BYTES` that it has sent in vain.
 const REST: Duration = Duration::from_millis(200);
 const REST_BYTES: u64 = 8_000;
+/// An upload is large from one of so many parts of the limit on memory.
+#[cfg(feature = "relay")]
+const LARGE_UPLOAD_PART: u64 = 16;
+/// A writer loses its turn if it uploads nothing for so long.
+#[cfg(feature = "relay")]
+const TURN_IDLE_MAX: Duration = Duration::from_secs(15);
 
 #[derive(Default)]
 pub(super) struct Quota {
@@ -31,6 +37,8 @@ pub(super) struct Quota {
     memory: Option<Limit>,
     #[cfg(feature = "relay")]
     uploads: Few<PeerId, Upload>,
+    /// The writer whose large upload is under way, and until when. They take turns, as each may need the whole limit.
+    turn: Option<(PeerId, Steady)>,
     holds: Few<PeerId, Hold>,
     /// What servers have said of the edits from here.
     refusals: Few<PeerId, OverQuota>,
@@ -62,6 +70,8 @@ struct Upload {
     repair: RepairId,
     /// Those that earlier repairs have left.
     earlier: u64,
+    /// An upper bound for those that this repair has brought.
+    own: u64,
     /// An upper bound for all of them.
     all: u64,
 }
@@ -72,6 +82,9 @@ pub(super) enum Overflow {
     Upload(OverQuota),
     /// It may fit without the entries that other repairs have staged.
     Stage,
+    /// Another writer's large upload has to end first.
+    #[cfg(feature = "relay")]
+    Turn,
 }
 
 /// An upload may exceed a limit by a quarter, as each frame repeats some keys.
@@ -159,6 +172,7 @@ impl Quota {
         (link, repair): (PeerId, RepairId),
         arrived: &[&S::Delta],
         entries: &S::Delta,
+        now: Now,
     ) -> Result<(), Overflow> {
         let Some(limit) = &mut self.memory else { return Ok(()) };
         let Some(bytes_max) = limit.bytes_max() else { return Ok(()) };
@@ -166,11 +180,22 @@ impl Quota {
         let measure_arrived = || arrived.iter().map(|delta| measure.of_entries::<S>(delta)).sum::<u64>();
 
         self.uploads.retain(|other, upload| *other != link || upload.repair == repair);
+        let added = measure.of_entries::<S>(entries);
+        let own = added + self.uploads.get(&link).map_or(0, |upload| upload.own);
+
+        let has_turn = self.turn.is_some_and(|(writer, _)| writer == link);
+        if has_turn || own > bytes_max / LARGE_UPLOAD_PART {
+            if !has_turn && self.turn.is_some() {
+                return Err(Overflow::Turn);
+            }
+            self.turn = Some((link, now.steady + TURN_IDLE_MAX));
+        }
+
         let upload = self.uploads.get_or_insert_with(link, || {
             let earlier = measure_arrived();
-            Upload { repair, earlier, all: earlier }
+            Upload { repair, earlier, own, all: earlier }
         });
-        let added = measure.of_entries::<S>(entries);
+        upload.own = own;
         upload.all += added;
         if upload.all <= bytes_max {
             return Ok(());
@@ -183,7 +208,7 @@ impl Quota {
         }
         if upload.all <= upload_bytes_max(ceiling) {
             Ok(())
-        } else if upload.all.saturating_sub(upload.earlier) > ceiling {
+        } else if own.min(upload.all.saturating_sub(upload.earlier)) > ceiling {
             Err(Overflow::Upload(OverQuota { bytes: upload.all, bytes_max }))
         } else {
             Err(Overflow::Stage)
@@ -210,9 +235,14 @@ impl Quota {
 
     /// A repair did not fit.
     pub(super) fn refuse(&mut self, link: PeerId, excess: Excess, now: Now) {
+        self.end_turn(link);
         let has_news = self.holds.get(&link).is_none_or(|hold| hold.has_news);
         let rests_until = Some(now.steady + REST + Duration::from_millis(excess.sent / REST_BYTES));
         self.holds.insert(link, Hold { excess: Some(excess), rests_until, has_news, is_trying: false });
+    }
+
+    fn end_turn(&mut self, link: PeerId) {
+        self.turn.take_if(|(writer, _)| *writer == link);
     }
 
     pub(super) fn holds(&self, link: PeerId) -> bool {
@@ -225,7 +255,7 @@ impl Quota {
     }
 
     pub(super) fn due(&self) -> Option<Steady> {
-        self.holds.values().filter_map(|hold| hold.rests_until).min()
+        self.holds.values().filter_map(|hold| hold.rests_until).chain(self.turn.map(|(_, until)| until)).min()
     }
 
     /// The writers that get another attempt now. A repair that is open may be older than the news, so it has to end first.
@@ -235,10 +265,13 @@ impl Quota {
         is_open: &dyn Fn(PeerId) -> bool,
         now: Now,
     ) -> Vec<PeerId> {
+        self.turn.take_if(|(_, until)| *until <= now.steady);
+
         let mut links = Vec::new();
         for (link, hold) in self.holds.iter_mut() {
             hold.rests_until.take_if(|until| *until <= now.steady);
-            if hold.is_trying || hold.rests_until.is_some() || is_open(*link) {
+            let awaits_turn = self.turn.is_some_and(|(writer, _)| writer != *link);
+            if hold.is_trying || hold.rests_until.is_some() || awaits_turn || is_open(*link) {
                 continue;
             }
             let mark = hold.excess.map_or(0, |excess| excess.fits_below);
@@ -270,6 +303,7 @@ impl Quota {
 
     /// The link is in sync, or gone.
     pub(super) fn forget(&mut self, link: PeerId) {
+        self.end_turn(link);
         self.holds.remove(&link);
         self.refusals.remove(&link);
         #[cfg(feature = "relay")]

@@ -102,13 +102,19 @@ impl<S: Model> Replica<S> {
 
     /// Bounds the stage. An upload may replace all the data, so only its own size can refuse it early.
     fn ration_upload(&mut self, from: PeerId, repair: RepairId, entries: &S::Delta, bytes_max: u64, now: Now) -> bool {
-        match self.check_upload(from, repair, entries, bytes_max) {
+        match self.check_upload(from, repair, entries, bytes_max, now) {
             Ok(()) => return true,
             Err(Overflow::Upload(over)) => self.refuse_repair(from, repair, Excess::of_upload(over), now),
             Err(Overflow::Stage) => {
                 self.quota.postpone(from, now);
                 self.end_repair(from, repair, now);
                 self.step_repair(None, now, |repairs, _, actions| repairs.clear_stage(actions));
+            }
+            #[cfg(feature = "relay")]
+            Err(Overflow::Turn) => {
+                self.quota.postpone(from, now);
+                self.end_repair(from, repair, now);
+                self.step_repair(Some(from), now, |repairs, _, actions| repairs.discard(from, false, actions));
             }
         }
         false
@@ -121,6 +127,7 @@ impl<S: Model> Replica<S> {
         repair: RepairId,
         entries: &S::Delta,
         bytes_max: u64,
+        now: Now,
     ) -> Result<(), Overflow> {
         if let Some((came, staged)) = self.delivery.repairs.taken(from, repair) {
             let ceiling = self.quota.ceiling::<S>(&self.state);
@@ -134,7 +141,7 @@ impl<S: Model> Replica<S> {
 
         #[cfg(feature = "relay")]
         if let Some(arrived) = self.delivery.repairs.arrived(from, repair) {
-            self.quota.check_upload::<S>(&self.state, (from, repair), &arrived, entries)?;
+            self.quota.check_upload::<S>(&self.state, (from, repair), &arrived, entries, now)?;
         }
         Ok(())
     }

@@ -4,7 +4,8 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
-import { createDoc, t } from "crdt-wasm";
+import { connect, createDoc, t } from "crdt-wasm";
+import { webSocket } from "crdt-wasm/connect";
 
 import { sleep, until } from "../wait.mjs";
 import { API, makeApi, startApi } from "./http.mjs";
@@ -266,4 +267,25 @@ test("work on versions is done if it fits, and is refused with the reason if it 
   assert.deepEqual([(await post("small/versions/1/fork", { name: "copy" })).status, (await post("small/versions/1/restore", { except: [] })).status], [200, 200]);
   const { status, code } = await post("large/versions/1/restore", { except: [] });
   assert.deepEqual([status, code], [503, "memory_limit"]);
+});
+
+// Each upload once staged a whole share. Together they used up the account, and all were disconnected again and again.
+test("writers who upload to one document at once take turns, and all stay linked", async (context) => {
+  const relay = await startApi(context, settings(SMALL, NO_QUOTA));
+  const writers = range(5).map((writer) => {
+    const doc = createDoc({ schema: SCHEMA, documentId: "album" });
+    context.after(() => doc.dispose());
+    doc.edit(() => range(20).forEach((at) => doc.root.photos.set(`${writer}-${at}`, photo())));
+    return doc;
+  });
+
+  const states = new Set();
+  for (const doc of writers) {
+    connect(doc, webSocket(relay.url, { share: false }));
+    doc.status.subscribe(() => states.add(doc.status.snapshot().server));
+  }
+  await until(() => writers.every((doc) => isStored(doc) || doc.status.snapshot().overQuota), "each upload is judged");
+
+  assert.equal(writers.filter(isStored).length, 1);
+  assert.equal(states.has("offline"), false);
 });
