@@ -145,23 +145,14 @@ test("a form that fills an empty text follows what another has written", () => {
   }
 });
 
-test("writers who begin a cell with different blocks keep them apart, and the cell can be covered", async () => {
-  const start = replica(9);
-  start.root.body.assign(tableOf({}, {}));
-  const inSecondCell = "<table><tr><td><p></p></td><td><p>".split("<").length - 1;
-  const code = { attrs: { type: "codeBlock" }, content: "milk" };
-  for (const ids of ORDERS) {
-    const docs = ids.map((id) => replica(id, start));
-    const phone = await EDITORS.TipTap(docs[0]);
-    phone.editor.commands.setTextSelection(inSecondCell);
-    phone.heading();
-    phone.type("Monday");
-    docs[1].root.body.assign(tableOf({}, { blocks: [code] }));
-    meet(...docs);
-    phone.close();
-    assert.deepEqual(byText(cellsOf(docs[1])[1].blocks), { Monday: MONDAY.attrs, milk: code.attrs });
+test("a cell whose first line is gone can be covered", () => {
+  const doc = replica(1);
+  doc.root.body.assign(tableOf({}, {}));
+  const cell = doc.root.body.tables()[0].cell(0, 1);
+  cell.insert(0, "\nMonday");
+  cell.setBlock(0, { "^gone": true });
+  assert.deepEqual(cellsOf(doc)[1].blocks.map(textOf), ["Monday"]);
 
-    docs[1].root.body.assign(tableOf({ attrs: { colspan: 2 } }, null));
-    assert.equal(cellsOf(docs[1])[1], null);
-  }
+  doc.root.body.assign(tableOf({ attrs: { colspan: 2 } }, null));
+  assert.equal(cellsOf(doc)[1], null);
 });

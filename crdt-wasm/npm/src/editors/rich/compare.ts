@@ -74,10 +74,8 @@ export class Comparison {
     // An edit of the structure may lean on what the reader has repaired nearby. So it writes those repairs down.
     const pins = before.length !== after.length || middle(before).some((leaf, at) => isRepaired(leaf) || leaf.node.type !== after[head + at]!.node.type || !equal(leaf.attrs, after[head + at]!.attrs));
     if (pins) [head, tail] = this.#untouched(before, after, structure);
-    // Others can write in an empty cell that they know. Plain text shares its block with theirs, as in any paragraph.
-    const isNewCell = was < 0;
-    const mayBegin = !base.id || (!isNewCell && old.firstChild?.type !== node.firstChild?.type);
-    const beginsText = mayBegin && isUnwritten(base) && !node.inlineContent && !old.content.eq(node.content);
+    // A cell keeps its first line, as editors of 0.0.5 could not cover it by a merged cell otherwise.
+    const beginsText = !base.id && isUnwritten(base) && !node.inlineContent && !old.content.eq(node.content);
     if (beginsText) [head, tail] = [0, 0];
 
     const [gone, fresh] = [middle(before), middle(after)];
