@@ -31,12 +31,17 @@ const hasContent = (blocks: readonly Block[]) => blocks.some(({ content }) => co
 
 /** The draft for a main text, which others may have filled since the base. As in crdt-core. */
 function draftOfText(base: Flow, now: Flow, blocks: readonly Block[]): Draft {
+  if (base.lines === now.lines) {
+    const isEmptied = !now.lines[0]!.block && equal(blocks, [BLANK.block]);
+    return isEmptied ? emptied(now) : draftOf(base, blocks);
+  }
+
   const seen = shownBlocks(base);
-  const shown = shownBlocks(now);
+  if (seen.length !== 1 || hasContent(seen) || !hasContent(blocks)) return draftOf(base, blocks);
+
   // Others may have filled a text that was empty in the base. The data then follows their blocks, and joins none of them.
-  if (seen.length === 1 && !hasContent(seen) && hasContent(shown) && hasContent(blocks)) return draftOf(now, [...shown, ...blocks]);
-  if (base.lines === now.lines && !now.lines[0]!.block && equal(blocks, [BLANK.block])) return emptied(now);
-  return draftOf(base, blocks);
+  const shown = shownBlocks(now);
+  return hasContent(shown) ? draftOf(now, [...shown, ...blocks]) : draftOf(base, blocks);
 }
 
 export function checkedText(at: Spot, text: unknown): string {
