@@ -1,6 +1,8 @@
 // Random calls of fields. A place is `{ field, shape }`, and the root also has `parts`, which is `doc.root`.
 // To choose a call, this asks only what makes a document remember nothing: so a document that nobody reads stays one.
-import { contains, isJson, isList } from "./shapes.mjs";
+import { copy, pathsIn, scribbleOn } from "./data.mjs";
+import { contains, isAny, isJson, isList } from "./shapes.mjs";
+import { nthKey } from "./unusual.mjs";
 
 /** What a fill function or an edit throws on purpose. */
 export const THROWN = Object.assign(new Error("thrown on purpose"), { code: "THROWN" });
@@ -17,21 +19,28 @@ function nodesOf(tree) {
 }
 
 export class Editor {
-  /** While this is set, no call overwrites or removes what it has written itself. */
-  isTame = false;
-  /** Whether it may call `assign`, and read snapshots. */
-  mayAssign = true;
-  mayRead = true;
   /** Called with each item that a function fills. */
   onFill = () => {};
+  /** Called before each read in the middle of an edit. */
+  onRead = () => {};
 
-  constructor(dice, transcript) {
+  constructor(dice, transcript, habits) {
     this.dice = dice;
     this.transcript = transcript;
+    this.mayAssign = habits.assigns;
+    this.mayRead = habits.readsEvery > 0;
   }
 
   call(place, method, ...args) {
     return this.transcript.call(place, method, args);
+  }
+
+  /** Makes a call with data that is changed afterwards, which no document may notice. */
+  #callAndScribble(place, method, ...args) {
+    const given = copy(args);
+    const result = this.transcript.call(place, method, args, () => place.field[method](...given));
+    given.forEach(scribbleOn);
+    return result;
   }
 
   /** A place at or below this one whose shape fits, if the way that was tried leads to one. */
@@ -46,7 +55,8 @@ export class Editor {
   }
 
   #someItem(place) {
-    const [{ field, shape }, { dice }] = [place, this];
+    const { field, shape } = place;
+    const { dice } = this;
     if (isList(shape)) return field.length > 0 && itemOf(place, field.at(dice.below(field.length)));
     if (shape.kind === "tree") return field.size > 0 && itemOf(place, field.get(dice.of(nodesOf(field))));
     const key = dice.some(3, 3, () => dice.key(shape)).find((tried) => field.has(tried));
@@ -58,12 +68,12 @@ export class Editor {
   edit(place) {
     const { fields, kind } = place.shape;
     if (fields) return this.edit(partOf(place, this.dice.of(Object.keys(fields))));
-    if (hasItems(place.shape) && this.dice.below(5) < 2) return this.add(place);
+    if (place.shape.item && this.dice.below(5) < 2) return this.add(place);
     if (kind === "growMap" || (kind === "map" && this.dice.oneIn(2))) return this.edit(itemOf(place, place.field.get(this.dice.key(place.shape))));
     if (kind === "richText" && place.field.length > 0 && this.dice.oneIn(2) && this.#editTable(place)) return undefined;
     const calls = this.#callsOf(place);
     const [method, ...args] = this.dice.of(calls.length > 1 && this.dice.oneIn(12) && "clear" in place.field ? [["clear"]] : calls);
-    return this.call(place, method, ...args);
+    return this.#callAndScribble(place, method, ...args);
   }
 
   #callsOf({ field, shape }) {
@@ -81,7 +91,7 @@ export class Editor {
       case "dwFlag":
         return [["enable"], ["disable"], ["set", dice.oneIn(2)]];
       case "lwwRegister":
-        return [["set", dice.value()], ["set", dice.below(3)]];
+        return [["set", dice.value()], ["set", dice.value()], ["set", dice.below(3)]];
       case "mvRegister":
         return [["set", dice.value()], field.conflict ? ["resolve", (all) => all.at(-1)] : ["set", dice.below(3)]];
       case "gSet":
@@ -97,8 +107,8 @@ export class Editor {
         return [["set", dice.key(shape)], ["set", dice.key(shape), dice.data(shape.item, 2)], ["delete", dice.key(shape)]];
       case "json":
       case "wholeJson": {
-        const path = [dice.key(), dice.of([0, 1, dice.key()])];
-        return [["setIn", [dice.key()], dice.json(2)], ["setIn", [dice.key()], dice.json(1)], ["setIn", path, dice.json(1)], ["deleteIn", path.slice(0, dice.between(1, 2))]];
+        const path = this.#pathIn(field);
+        return [["setIn", [dice.key()], dice.json(2)], ["setIn", path, dice.jsonValue()], ["setIn", path, dice.json(2)], ["deleteIn", path]];
       }
       case "text":
       case "richText":
@@ -106,7 +116,8 @@ export class Editor {
       case "tree": {
         const nodes = nodesOf(field);
         if (nodes.length === 0) return [["create", "root"]];
-        const [id, parent] = [dice.of(nodes), dice.of(["root", ...nodes])];
+        const id = dice.of(nodes);
+        const parent = dice.of(["root", ...nodes]);
         return [["move", id, parent], ["move", id, "root", 0], ["move", id, parent, 0], ["trash", id], ["restore", nodes.at(-1)], ["remove", id], ["emptyBin"]];
       }
       default: {
@@ -116,6 +127,27 @@ export class Editor {
         return [["move", item, dice.below(length)], ["remove", item]];
       }
     }
+  }
+
+  /** A path in JSON. Where the snapshot may not be read, it is a guess. */
+  #pathIn(field) {
+    const { dice } = this;
+    const known = this.mayRead ? pathsIn(field.snapshot()) : [];
+    if (known.length > 0 && !dice.oneIn(5)) return dice.of(known);
+    return [dice.key(), ...dice.some(0, 1, () => dice.of([0, 1, dice.key()]))];
+  }
+
+  /** A function that writes a new value to the same spot each time: mostly a number, and at times any other value. */
+  overwriterOf(place) {
+    const { field, shape } = place;
+    const { dice } = this;
+    const value = () => (dice.oneIn(3) ? dice.value() : dice.below(1_000));
+    if (shape.kind.endsWith("Register")) return () => (dice.oneIn(15) ? this.call(place, "clear") : this.#callAndScribble(place, "set", value()));
+    if (shape.kind === "lwwMap") return () => this.#callAndScribble(place, "set", "a", value());
+    if (!isJson(shape)) return () => this.edit(place);
+
+    const path = this.#pathIn(field);
+    return () => this.#callAndScribble(place, "setIn", path, dice.oneIn(3) ? dice.json(1) : dice.below(1_000));
   }
 
   #textCalls({ length }, kind) {
@@ -137,54 +169,98 @@ export class Editor {
     return true;
   }
 
-  /** Adds an item to a list or tree: an empty one, or one that data or a function fills. Returns its field. */
+  /** Adds an item to a container: an empty one, or one that data or a function fills. Returns its field, if the call does. */
   add(place, how = this.dice.of(["empty", "data", "data", "fill", "fill"]), most = 2) {
-    const [{ field, shape }, { dice }] = [place, this];
-    const content = how === "fill" ? (item) => this.#fillNew(itemOf(place, item), most) : how === "data" ? dice.data(shape.item, most) : undefined;
-    this.transcript.count(`item ${how}`);
-    if (shape.kind === "tree") return this.call(place, "create", dice.of(["root", dice.of(["root", ...nodesOf(field)])]), content, dice.oneIn(3) ? 0 : undefined);
-    return dice.oneIn(3) ? this.call(place, "insert", dice.below(field.length + 1), content) : this.call(place, "push", content);
+    const { field, shape } = place;
+    const { dice } = this;
+    if (!hasItems(shape)) return this.#addKey(place, dice.key(shape), how, most);
+
+    const content = this.#contentOf(place, how, most);
+    const isAtEnd = !dice.oneIn(3);
+    if (isList(shape)) return isAtEnd ? this.#callAndScribble(place, "push", content) : this.#callAndScribble(place, "insert", dice.below(field.length + 1), content);
+
+    const parent = dice.oneIn(2) ? "root" : dice.of(["root", "bin", ...nodesOf(field)]);
+    return this.#callAndScribble(place, "create", parent, content, isAtEnd ? undefined : 0);
   }
 
+  /** Adds the nth of many small items, and asks the container nothing. */
+  append(place, how, nth) {
+    const { shape } = place;
+    if (isList(shape)) this.call(place, "push", this.#contentOf(place, how, 1));
+    else if (shape.kind === "tree") this.call(place, "create", "root", this.#contentOf(place, how, 1));
+    else this.#addKey(place, nthKey(shape, nth), how, 1);
+  }
+
+  #contentOf(place, how, most) {
+    this.transcript.count(`item ${how}`);
+    if (how === "fill") return (item) => this.#fillNew(itemOf(place, item), most);
+    return how === "data" ? this.dice.data(place.shape.item, most) : undefined;
+  }
+
+  #addKey(place, key, how, most) {
+    const { field, shape } = place;
+    const isWhole = shape.kind === "wholeMap";
+    const hasData = how === "data" && (isWhole || this.mayAssign);
+    this.transcript.count(hasData ? "key data" : "key fill");
+    if (isWhole && hasData) return this.#callAndScribble(place, "set", key, this.dice.data(shape.item, most));
+
+    const item = isWhole ? this.call(place, "set", key) : field.get(key);
+    if (hasData) this.#callAndScribble(itemOf(place, item), "assign", this.dice.data(shape.item, most));
+    else if (item && how !== "empty") this.fill(itemOf(place, item), most);
+    return item;
+  }
+
+  /** The function that fills a new item. Most only write, as any read may end a short path. */
   #fillNew(place, most) {
     const { dice, transcript } = this;
     this.onFill(place);
     this.fill(place, most);
-    if (this.isTame) return;
-    if (dice.oneIn(4)) {
+    if (dice.oneIn(6)) {
       transcript.count("fill reads back");
-      this.read(this.find(place, () => true));
+      this.read(this.find(place, isAny));
     }
-    if (dice.oneIn(3)) {
+    if (dice.oneIn(5)) {
       transcript.count("fill writes again");
       if (dice.oneIn(2)) this.fill(place, 1);
       else this.edit(this.find(place));
     }
-    if (dice.oneIn(12)) {
+    if (dice.oneIn(25)) {
+      transcript.count("fill is refused");
+      this.refused(this.find(place));
+    }
+    if (dice.oneIn(15)) {
       transcript.count("fill throws");
       throw THROWN;
     }
   }
 
-  /** Writes into an empty place, and into each place below it at most once. */
+  /** Writes into a place and most places below it, in any order. */
   fill(place, most) {
-    const [{ field, shape }, { dice }] = [place, this];
+    const { shape } = place;
+    const { dice } = this;
     const fewer = Math.max(1, most - 1);
     if (shape.fields) {
       const names = Object.keys(shape.fields).filter(() => !dice.oneIn(5));
-      for (const name of dice.oneIn(3) ? names.reverse() : names) this.fill(partOf(place, name), most);
+      for (const name of dice.oneIn(2) ? dice.shuffled(names) : names) this.fill(partOf(place, name), most);
     } else if (hasItems(shape)) dice.some(most > 2 ? 1 : 0, most, () => this.add(place, undefined, fewer));
-    else if (shape.item) {
-      for (const key of new Set(dice.some(1, most, () => dice.key(shape)))) {
-        if (shape.kind === "wholeMap") this.call(place, "set", key);
-        this.fill(itemOf(place, field.get(key)), fewer);
-      }
-    } else if (this.mayAssign && !this.isTame && dice.oneIn(8)) this.call(place, "assign", dice.data(shape, 1));
-    else this.call(place, ...this.#callsOf(place)[0]);
+    else if (shape.item) dice.some(1, most, () => this.add(place, dice.of(["fill", "fill", "data"]), fewer));
+    else if (this.mayAssign && dice.oneIn(8)) this.#callAndScribble(place, "assign", dice.data(shape, 1));
+    else this.#callAndScribble(place, ...this.#firstWrite(place));
+  }
+
+  /** A call that writes into a field, chosen without reading it. */
+  #firstWrite(place) {
+    const { shape } = place;
+    const { dice } = this;
+    if (shape.kind === "text") return ["insert", 0, dice.text()];
+    if (shape.kind === "richText") return ["insert", 0, dice.words(3)];
+    if (shape.kind === "mvRegister") return ["set", dice.value()];
+    return isJson(shape) ? ["setIn", [dice.key()], dice.json(2)] : dice.of(this.#callsOf(place));
   }
 
   /** Reads a snapshot if the document is one that is read, and else something that is not remembered. */
   read(place) {
+    this.onRead();
     const { field, shape } = place;
     if (this.mayRead && !this.dice.oneIn(4)) return this.call(place, isList(shape) && this.dice.oneIn(3) ? "ids" : "snapshot");
     if (shape.fields) return this.read(partOf(place, this.dice.of(Object.keys(shape.fields))));
@@ -196,7 +272,8 @@ export class Editor {
 
   /** An edit, and the one that takes it back. */
   reverse(place) {
-    const [{ field, shape }, { dice }] = [place, this];
+    const { field, shape } = place;
+    const { dice } = this;
     const both = (...calls) => calls.forEach((call) => this.call(place, ...call));
     const { kind } = shape;
     const key = dice.key(shape);
@@ -223,7 +300,7 @@ export class Editor {
     const { field, shape } = place;
     const { kind } = shape;
     const call = (...args) => this.call(place, ...args);
-    if (this.mayAssign && this.dice.oneIn(3)) call("assign", this.copy(field.snapshot()));
+    if (this.mayAssign && this.dice.oneIn(3)) call("assign", copy(field.snapshot()));
     else if (isList(shape)) call(...(field.length > 0 ? ["move", 0, 0] : ["clear"]));
     else if (kind === "tree") call(...(field.children().length > 0 ? ["move", field.children()[0], "root", 0] : ["emptyBin"]));
     else if (kind === "text" || kind === "richText") call("splice", 0, 0, "");
@@ -232,33 +309,29 @@ export class Editor {
     else if (kind === "lwwRegister") call(...(field.value === undefined ? ["clear"] : ["set", field.value]));
     else if (kind === "mvRegister") call("resolve", (all) => all[0]);
     else if (isJson(shape)) call("deleteIn", ["absent"]);
-    else if ("delete" in field) call("delete", shape.options.keys ? 99 : "absent");
+    else if ("delete" in field) call("delete", nthKey(shape, 9_999));
   }
 
-  /** A call that is refused, for some data only after a part that is fine. */
+  /** A call that is most likely refused, for some data only after a part that is fine. */
   refused(place) {
-    const [{ field, shape }, { dice }] = [place, this];
-    const { kind } = shape;
-    const call = (...args) => this.call(place, ...args);
-    const bad = Symbol("no value");
-    const badItem = () => (shape.item.fields ? { ...dice.data(shape.item, 1), [Object.keys(shape.item.fields).at(-1)]: bad } : bad);
-    if (isList(shape)) call(...dice.of([["insert", field.length + 1], ["move", 0, field.length + 1], ["push", badItem()], ...(this.mayAssign ? [["assign", [dice.data(shape.item, 1), badItem()]]] : [])]));
-    else if (kind === "tree") call(...dice.of([["create", "root", undefined, 999], ["create", "root", badItem()]]));
-    else if (kind === "text" || kind === "richText") call("insert", field.length + 1, "x");
-    else if (kind.endsWith("ounter")) call("increment", 0.5);
-    else if (kind.endsWith("Register")) call("set", bad);
-    else if (kind.endsWith("Set")) call("add", bad);
-    else if (kind === "lwwMap") call("set", "a", bad);
-    else if (kind === "wholeMap") call("set", dice.key(shape), badItem());
-    else if (isJson(shape)) call("setIn", ["absent", "below"], 1);
-    else if (this.mayAssign) call("assign", bad);
+    const calls = this.#refusedCalls(place);
+    if (this.mayAssign) calls.push(["assign", this.dice.badData(place.shape)]);
+    if (calls.length > 0) this.call(place, ...this.dice.of(calls));
   }
 
-  /** Equal data that shares no object with a snapshot. */
-  copy(data) {
-    if (Object(data) !== data) return data;
-    if (Array.isArray(data)) return data.map((item) => this.copy(item));
-    const copied = (entries) => [...entries].map(([key, value]) => [key, this.copy(value)]);
-    return Symbol.iterator in data ? new Map(copied(data)) : Object.fromEntries(copied(Object.entries(data)));
+  #refusedCalls({ field, shape }) {
+    const { dice } = this;
+    const { kind } = shape;
+    const bad = dice.badValue();
+    const badItem = shape.item && dice.badData(shape.item);
+    if (isList(shape)) return [["insert", 9_999], ["move", 0, 9_999], ["push", badItem], ["push", badItem], ["insert", 0, badItem]];
+    if (kind === "tree") return [["create", "root", undefined, 9_999], ["create", "root", badItem], ["create", "root", badItem, 0]];
+    if (kind === "text" || kind === "richText") return [["insert", field.length + 1, "x"], ["insert", 0, "\ud800"]];
+    if (kind.endsWith("ounter")) return [["increment", 0.5]];
+    if (kind.endsWith("Register")) return [["set", bad], ["set", undefined]];
+    if (kind.endsWith("Set")) return [["add", bad]];
+    if (kind === "lwwMap") return [["set", "a", bad]];
+    if (kind === "wholeMap") return [["set", dice.key(shape), badItem]];
+    return isJson(shape) ? [["setIn", ["absent", "below"], 1], ["setIn", this.#pathIn(field), dice.of([bad, 5n])]] : [];
   }
 }

@@ -11,6 +11,8 @@ export const KINDS = [...new Set([...LEAVES, ...CONTAINERS, ...FIXED, "growMap"]
 const WORDS = ["a", "be", "sea ", "dé", " elk", "fox ", "😀", "go on "];
 
 export const mapValues = (object, map) => Object.fromEntries(Object.entries(object).map(([key, value]) => [key, map(value, key)]));
+export const isAny = () => true;
+export const isText = ({ kind }) => kind === "text" || kind === "richText";
 export const isList = ({ kind }) => kind === "list" || kind === "wholeList";
 export const isJson = ({ kind }) => kind === "json" || kind === "wholeJson";
 export const contains = (shape, fits) => fits(shape) || (shape.item ? [shape.item] : Object.values(shape.fields ?? {})).some((inner) => contains(inner, fits));
@@ -23,7 +25,7 @@ export function typeOf(t, { kind, options, item, fields }) {
 /** A shape in one line. */
 export function spell({ kind, options, item, fields }) {
   const inner = fields ? `{${Object.entries(fields).map(([name, field]) => `${name}: ${spell(field)}`).join(", ")}}` : item && spell(item);
-  const parts = [inner, ...Object.entries(options).map(([name, value]) => `${name}=${value}`)].filter(Boolean);
+  const parts = [inner, ...Object.entries(options).map(([name, value]) => `${name}=${value.name ?? value}`)].filter(Boolean);
   return parts.length > 0 ? `${kind}(${parts.join(", ")})` : kind;
 }
 
@@ -38,21 +40,37 @@ export class Dice {
   between = (least, most) => least + this.below(most - least + 1);
   of = (items) => items[this.below(items.length)];
   some = (least, most, make) => Array.from({ length: this.between(least, most) }, (_, nth) => make(nth));
+  shuffled = (items) => items.reduce((all, item) => all.toSpliced(this.below(all.length + 1), 0, item), []);
   word = () => this.of(WORDS);
   words = (most) => this.some(0, most, this.word).join("");
-  key = (shape) => this.of(shape?.options.keys === "number" ? [0, 1, 2.5, -7] : "abcd");
-  /** There are few, so that they meet. */
-  element = () => this.of(["x", "y", "z", 1, 2, [1]]);
-  value = () => (this.oneIn(8) ? this.of([null, true, 0.5, { p: [1, "q"] }]) : this.oneIn(2) ? this.below(50) : this.word());
   marks = () => this.of([{}, {}, { bold: true }, { link: "u" }]);
 
-  /** The root. With `hasPoints`, it has registers in items, to drag. */
-  root(hasPoints) {
+  key(shape) {
+    return this.of(shape?.options.keys === "number" ? [0, 1, 2.5, -7] : "abcd");
+  }
+
+  /** An element of a set. There are few, so that they meet. */
+  element() {
+    return this.of(["x", "y", "z", 1, 2, [1]]);
+  }
+
+  value() {
+    if (this.oneIn(8)) return this.of([null, true, 0.5, { p: [1, "q"] }]);
+    return this.oneIn(2) ? this.below(50) : this.word();
+  }
+
+  /** A value that JSON can hold. */
+  jsonValue() {
+    return this.value();
+  }
+
+  /** The root. Its first field is a list, and `points` has registers in items, to drag. */
+  root() {
     const plain = (kind, more) => ({ kind, options: {}, ...more });
     const depth = this.between(3, 4);
     const shapes = [this.shape(depth, false, this.of(["list", "wholeList"])), ...this.some(2, 4, () => this.shape(this.below(depth + 1), true))];
     const fields = Object.fromEntries(shapes.map((shape, nth) => [`f${nth}`, this.#renamed(shape, nth)]));
-    if (hasPoints) fields.points = plain(this.of(CONTAINERS.slice(1)), { item: plain("struct", { fields: { x: plain("lwwRegister"), y: plain(this.of(["lwwRegister", "mvRegister"])) } }) });
+    fields.points = plain(this.of(CONTAINERS.slice(1)), { item: plain("struct", { fields: { x: plain("lwwRegister"), y: plain(this.of(["lwwRegister", "mvRegister"])) } }) });
     return plain("struct", { fields });
   }
 
@@ -82,7 +100,7 @@ export class Dice {
 
   json(depth) {
     const dice = this.below(depth > 0 ? 6 : 3);
-    if (dice < 3) return dice === 2 && this.oneIn(2) ? [this.below(3), 0.5] : this.value();
+    if (dice < 3) return dice === 2 && this.oneIn(2) ? [this.below(3), 0.5] : this.jsonValue();
     return dice === 3 ? this.some(0, 3, () => this.json(depth - 1)) : this.#keyed(undefined, 2, () => this.json(depth - 1));
   }
 
@@ -105,12 +123,12 @@ export class Dice {
     if (isList(shape)) return this.some(0, most, inner);
     if (item) return this.#keyed(shape, most, inner);
     if (isJson(shape)) return this.#keyed(undefined, most, () => this.json(2));
-    if (kind === "lwwMap") return this.#keyed(shape, most, this.value);
+    if (kind === "lwwMap") return this.#keyed(shape, most, () => this.value());
     if (kind === "richText") return this.oneIn(3) ? this.words(3) : this.some(1, 2, () => this.#block());
     if (kind === "text") return this.words(4);
-    if (kind.endsWith("Set")) return this.some(0, 3, this.element);
+    if (kind.endsWith("Set")) return this.some(0, 3, () => this.element());
     if (kind.endsWith("Flag")) return this.oneIn(2);
-    if (kind.endsWith("Register")) return kind === "mvRegister" ? this.some(0, 1, this.value) : this.value();
+    if (kind.endsWith("Register")) return kind === "mvRegister" ? this.some(0, 1, () => this.value()) : this.value();
     return this.below(9);
   }
 
@@ -122,12 +140,13 @@ export class Dice {
       const name = this.of(Object.keys(fields));
       return { ...data, [name]: this.vary(fields[name], data[name]) };
     }
-    const [make, change] = [() => this.data(item, 1), (inner) => this.vary(item, inner)];
+    const make = () => this.data(item, 1);
+    const change = (inner) => this.vary(item, inner);
     if (kind === "tree") return this.#varyTree(data, make, change);
     if (isList(shape)) return this.#varyArray(data, make, change);
     if (item) return this.#varyKeys(shape, data, make, change);
     if (isJson(shape)) return this.#varyJson(data);
-    if (kind === "lwwMap") return this.#varyKeys(shape, data, this.value, this.value);
+    if (kind === "lwwMap") return this.#varyKeys(shape, data, () => this.value(), () => this.value());
     if (kind === "text") return this.#varyArray([...data], this.word, this.word).join("");
     if (kind === "richText" && Array.isArray(data)) {
       const inline = () => ({ text: this.word(), marks: this.marks() });
@@ -139,7 +158,8 @@ export class Dice {
   }
 
   #varyArray(items, make, change) {
-    const [dice, at] = [items.length > 0 ? this.below(6) : 0, this.below(items.length || 1)];
+    const dice = items.length > 0 ? this.below(6) : 0;
+    const at = this.below(items.length || 1);
     if (dice === 0) return items.toSpliced(this.below(items.length + 1), 0, ...this.some(1, 2, make));
     if (dice === 1) return items.toSpliced(at, 1);
     return dice === 2 ? items.toSpliced(at, 1).toSpliced(this.below(items.length), 0, items[at]) : items.with(at, change(items[at]));
@@ -156,7 +176,8 @@ export class Dice {
   }
 
   #varyJson(data) {
-    const [make, change] = [() => this.json(1), (inner) => (this.oneIn(5) ? this.json(1) : this.#varyJson(inner))];
+    const make = () => this.json(1);
+    const change = (inner) => (this.oneIn(5) ? this.json(1) : this.#varyJson(inner));
     if (Object(data) !== data) return make();
     return Array.isArray(data) ? this.#varyArray(data, make, change) : this.#varyKeys(undefined, data, make, change);
   }

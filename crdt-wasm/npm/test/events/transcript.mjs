@@ -1,40 +1,63 @@
-// What a history has done and seen. Each step has lines of JSON in three channels, so that one can differ while the others hold.
+// What a history has done and seen. Each step has lines of JSON in several channels, so that one can differ while the others hold.
 import { createHash } from "node:crypto";
 
-export const CHANNELS = ["events", "values", "bytes"];
+/** `messages` has the texts of errors, which name the path of what was refused. Their classes and codes are among the `values`. */
+export const CHANNELS = ["events", "values", "bytes", "messages"];
 
-const ID = /[0-9a-f]{32}:\d+/g;
+/** These methods may return a field. */
+const CREATORS = new Set(["push", "insert", "create", "set"]);
+const SPELLED_LENGTH_MAX = 300;
 
 export const hashOf = (data) => createHash("sha256").update(data).digest("hex").slice(0, 8);
 
-/** The short hash of each channel, or "-" for one without lines. */
-export const hashesOf = ({ steps }) => CHANNELS.map((channel) => (steps.some((step) => step[channel].length > 0) ? hashOf(steps.map((step) => step[channel].join("\t")).join("\n")) : "-"));
+/** The short hash of each channel. */
+export const hashesOf = ({ steps }) => CHANNELS.map((channel) => hashOf(steps.map((step) => step[channel].join("\t")).join("\n")));
 
 /** The keys of an event have no order that anybody relies on. */
 export const sorted = (object) => Object.fromEntries(Object.entries(object).sort(([one], [other]) => (one < other ? -1 : 1)));
 
 function readable(_, value) {
-  if (value instanceof Map) return Object.fromEntries(value);
-  return ["function", "symbol", "undefined"].includes(typeof value) ? `<${typeof value}>` : value;
+  switch (typeof value) {
+    case "string":
+      return value.length > SPELLED_LENGTH_MAX ? `<${value.length} characters ${hashOf(value)}>` : value;
+    case "number":
+      if (Object.is(value, -0)) return "<-0>";
+      return Number.isFinite(value) ? value : `<${value}>`;
+    case "bigint":
+      return `<${value}n>`;
+    case "boolean":
+      return value;
+    case "object":
+      if (value instanceof Uint8Array) return `<${value.length} bytes ${hashOf(value)}>`;
+      return value instanceof Map ? { "<Map>": [...value] } : value;
+    default:
+      return `<${typeof value}>`;
+  }
 }
 
+/** JSON that also tells apart what JSON cannot hold. Long strings and bytes are hashed. */
+export const spellData = (data) => JSON.stringify(data, readable);
+
 /** A call as it would be written. */
-export const spellCall = ({ depth, path, method, args }) => `${"  ".repeat(depth)}${[...path, method].join(".")}(${JSON.stringify(args, readable).slice(1, -1)})`;
+export function spellCall({ depth, field, method, args }) {
+  const name = [...(field.path ?? []), method].join(".");
+  return `${"  ".repeat(depth)}${name}(${spellData(args).slice(1, -1)})`;
+}
 
 export class Transcript {
-  /** Each is `{ kind, doc, calls, events, values, bytes }`. */
+  /** Each has `kind`, `doc`, `calls` and the channels. */
   steps = [];
   /** How often each thing has happened. */
   counts = new Map();
   /** What should never happen: errors without a code, crashes, and documents that disagree. */
   faults = [];
-  #names;
+  /** The fields that the calls of this step have returned. */
+  #created = [];
   #depth = 0;
 
-  /** With `renames`, the lines have `#n` for the nth id that appears. */
-  constructor(shape, renames) {
+  constructor(shape, habits) {
     this.shape = shape;
-    this.#names = renames ? new Map() : undefined;
+    this.habits = habits;
   }
 
   get step() {
@@ -47,11 +70,11 @@ export class Transcript {
 
   begin(kind, doc) {
     this.count(`step ${kind}`);
-    this.steps.push({ kind, doc, calls: [], events: [], values: [], bytes: [] });
+    this.steps.push({ kind, doc, calls: [], events: [], values: [], bytes: [], messages: [] });
   }
 
   note(channel, ...line) {
-    this.step[channel].push(JSON.stringify(line));
+    this.step[channel].push(spellData(line));
   }
 
   fault(what) {
@@ -59,30 +82,31 @@ export class Transcript {
     this.note("values", "fault", what.split("\n")[0]);
   }
 
-  /** Makes a call, and notes its result or the code of its error. Returns the result. */
+  /** Makes a call, and notes its result or its error. Returns the result. */
   call({ field, shape }, method, args, run = () => field[method](...args)) {
-    const nth = this.step.calls.push({ depth: this.#depth++, path: field.path ?? [], method, args }) - 1;
+    const nth = this.step.calls.length;
+    this.step.calls.push({ depth: this.#depth, field, method, args });
     this.count(`call ${shape.kind}.${method}`);
+
+    this.#depth += 1;
     try {
       const result = run();
-      const isField = ["push", "insert", "create", "set"].includes(method) && result;
-      this.note("values", nth, method, isField ? result.path : method === "insertTable" ? result.rows : result);
+      if (CREATORS.has(method) && result) this.#created.push({ nth, method, field: result });
+      else this.note("values", nth, method, method === "insertTable" ? result.rows : result);
       return result;
     } catch (error) {
       if (!error.code || error.code === "POISONED") this.fault(error.stack);
       this.count(`error ${error.code}`);
-      this.note("values", nth, method, { error: error.code });
+      this.note("values", nth, method, { error: error.name, code: error.code });
+      this.step.messages.push(JSON.stringify([nth, method, error.message]));
       return undefined;
     } finally {
-      this.#depth--;
+      this.#depth -= 1;
     }
   }
 
-  /** Ends a step. Values name the ids first, so that they do not depend on the events. */
+  /** Ends a step. The paths of new items are read only now, as asking for an id may end a short path. */
   end() {
-    const [names, { step }] = [this.#names, this];
-    if (!names) return;
-    const nameOf = (id) => names.get(id) ?? names.set(id, `#${names.size}`).get(id);
-    for (const channel of ["values", "events"]) step[channel] = step[channel].map((line) => line.replace(ID, nameOf));
+    for (const { nth, method, field } of this.#created.splice(0)) this.note("values", nth, method, field.path);
   }
 }
