@@ -32,6 +32,7 @@ mod extreme;
 mod ids;
 mod memo;
 mod packed;
+mod short;
 
 pub use column::ColumnTag;
 pub use decode::{DecodeLimits, Decoder};
@@ -40,6 +41,8 @@ pub use error::{DecodeError, DecodeErrorKind};
 pub use ids::Ids;
 #[doc(hidden)]
 pub use memo::Memo;
+#[doc(hidden)]
+pub use short::short_value;
 
 pub use crate::state::bytes::{Canonical, decode};
 pub(crate) use decode::Typing;

@@ -135,7 +135,7 @@ pub use state::causal::EditOptions;
 #[doc(hidden)]
 pub use state::causal::report::{Report, Reporting};
 #[doc(hidden)]
-pub use state::edit::detached::{Built, Detached};
+pub use state::edit::fill::Built;
 #[doc(hidden)]
 pub use state::edit::overwrite::Overwrite;
 

@@ -74,6 +74,8 @@ pub use crate::data::snapshot::{parse_id, spell_id};
 #[doc(hidden)]
 pub use crate::state::patch::{Op, Patch, Sweep, Write, Writing};
 #[doc(hidden)]
+pub use crate::state::rows::{RowReader, RowStart, Rows, Tag};
+#[doc(hidden)]
 pub use crate::types::json::array::packed_id;
 #[doc(hidden)]
 pub use crate::types::json::overwrite::JsonScalar;

@@ -10,8 +10,8 @@ mod overwrite;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum ShortPath {
-    /// A new item is built outside the state.
-    Bulk,
+    /// The planner writes new items and keys as rows.
+    Rows,
     /// A single entry is written without a store.
     Write,
     /// It is read without one.

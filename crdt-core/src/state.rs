@@ -10,4 +10,5 @@ pub(crate) mod indexed;
 pub(crate) mod live;
 pub(crate) mod patch;
 pub(crate) mod query;
+pub(crate) mod rows;
 pub(crate) mod store;

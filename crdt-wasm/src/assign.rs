@@ -12,13 +12,13 @@ use crate::code::Code;
 use crate::convert::{self, Out};
 use crate::edit::{Op, apply};
 use crate::replica::{Doc, spelled_key};
-use crate::seam::{bytes, with_new_items};
+use crate::seam::{bytes, with_draft};
 use crate::tables::{PlanOp, Planned};
 
 /// About so many bytes of a batch are written in one edit of the replica.
-pub(crate) const EDIT_BYTES: usize = 24 << 10;
+const EDIT_BYTES: usize = 24 << 10;
 /// An edit may grow to this if that completes a new item.
-pub(crate) const ITEM_BYTES: usize = 32 << 10;
+const ITEM_BYTES: usize = 32 << 10;
 /// About what an entry takes beside its keys and values.
 const WRITE_BYTES: usize = 12;
 
@@ -52,7 +52,7 @@ impl Plan {
             let known = path.iter().position(is_new);
             let old = &path[..known.unwrap_or(path.len())];
             let head = &old[..old.len().min(scope.unwrap_or(0))];
-            let is_adding = known.is_some() || matches!(op, plain::Op::Create(..));
+            let is_adding = known.is_some() || op.creation().is_some();
             let adds = scope.is_none() || is_adding && adding.as_deref() == Some(old);
             if !adds {
                 adding = is_adding.then(|| old.to_vec());
@@ -91,7 +91,7 @@ fn is_new(step: &Step) -> bool {
 #[wasm_bindgen]
 pub fn write_planned(doc: u32, handle: u32, plan: u32, runs: u32) -> Vec<u8> {
     bytes(|out| {
-        with_new_items(doc, |doc| {
+        with_draft(doc, |doc| {
             // Later plans were given up.
             doc.plans.truncate((plan as usize).saturating_add(1));
             let mut plan = doc.plans.pop().ok_or(Code::Disposed)?;
@@ -108,7 +108,7 @@ pub fn write_planned(doc: u32, handle: u32, plan: u32, runs: u32) -> Vec<u8> {
 }
 
 /// The shape at the end of a path, or that of the JSON that it leads into. And how many steps lead there.
-fn shape_at<'s>(mut shape: &'s Shape, path: &[Step]) -> Result<(&'s Shape, usize), Code> {
+pub(crate) fn shape_at<'s>(mut shape: &'s Shape, path: &[Step]) -> Result<(&'s Shape, usize), Code> {
     for (steps, step) in path.iter().enumerate() {
         if shape.is_json() {
             return Ok((shape, steps));
@@ -129,6 +129,14 @@ fn may_only_remove(op: &plain::Op) -> bool {
         op => {
             matches!(op, plain::Op::Remove(_) | plain::Op::Move(..) | plain::Op::Write(None) | plain::Op::Flag(false))
         }
+    }
+}
+
+fn removes_of(op: &plain::Op, container: &Shape) -> Removes {
+    match (op, container.kind()) {
+        (plain::Op::Remove(_), Some(Kind::Tree)) => Removes::Nodes,
+        (plain::Op::Remove(_), Some(Kind::List | Kind::OrMap)) => Removes::Data,
+        _ => Removes::Nothing,
     }
 }
 
@@ -169,70 +177,62 @@ impl Doc {
         });
     }
 
-    fn write_run(&mut self, handle: u32, run: Vec<Write>, created: &mut Vec<Dot>) -> Result<bool, Code> {
+    pub(crate) fn write_run(&mut self, handle: u32, run: Vec<Write>, created: &mut Vec<Dot>) -> Result<bool, Code> {
         let (root, above) = (self.shape.clone(), self.handles.path(handle)?);
         let (field, _) = shape_at(&root, &above)?;
-        let fills_item = self.new_items.is_some() && self.is_new_item(handle, run.iter().map(bytes_of).sum())?;
-        if !fills_item {
-            self.attach_new_items()?;
-        }
+
         // Edits that take nothing away are made together.
         let (mut together, mut bytes, mut has_removed) = (Vec::new(), 0, false);
         for mut write in run {
             let (shape, steps) = shape_at(field, &write.0)?;
-            let is_in_new = fills_item || write.0[..steps].iter().any(is_new);
+            let is_in_new = write.0[..steps].iter().any(is_new);
+            let has_rows = matches!(write.1, plain::Op::Rows(..) | plain::Op::Fill(_));
             let is_json = shape.is_json() && !is_in_new;
-            let removes = match write.1 {
-                plain::Op::Remove(_) if shape.kind() == Some(Kind::Tree) => Removes::Nodes,
-                plain::Op::Remove(_) if matches!(shape.kind(), Some(Kind::List | Kind::OrMap)) => Removes::Data,
-                _ => Removes::Nothing,
-            };
-            let is_alone = is_json || !is_in_new && may_only_remove(&write.1);
-            let more = if fills_item { 0 } else { bytes_of(&write) };
-            if !fills_item && (is_alone || bytes + more > if is_in_new { ITEM_BYTES } else { EDIT_BYTES }) {
+            let is_alone = has_rows || is_json || !is_in_new && may_only_remove(&write.1);
+            let more = bytes_of(&write);
+            if is_alone || bytes + more > if is_in_new { ITEM_BYTES } else { EDIT_BYTES } {
                 self.write_together(core::mem::take(&mut together), Removes::Nothing, created)?;
                 bytes = 0;
             }
-            let has_time = shape.is_json() || matches!(shape.kind(), Some(Kind::LwwRegister | Kind::LwwMap));
-            let stamp = if has_time { self.replica.stamp(self.now) } else { Timestamp::default() };
-            if !fills_item {
-                bytes += more;
-                let mut below = core::mem::replace(&mut write.0, above.to_vec());
-                write.0.append(&mut below);
-                self.spell_keys(&mut write, above.len() + steps);
+            bytes += more;
+
+            let mut below = core::mem::replace(&mut write.0, above.to_vec());
+            write.0.append(&mut below);
+            self.spell_keys(&mut write, above.len() + steps);
+            if has_rows {
+                self.write_rows(write, created)?;
+                continue;
             }
+
+            let stamp = self.take_stamps(write.1.stamps(shape));
             if is_json {
                 has_removed = self.write_json(write, above.len() + steps, stamp)?;
-            } else if is_alone && !fills_item {
+            } else if is_alone {
+                let removes = removes_of(&write.1, shape);
                 self.write_together(Vec::from([(write, stamp)]), removes, created)?;
             } else {
                 together.push((write, stamp));
             }
         }
-        match self.new_items.as_mut().filter(|_| fills_item) {
-            Some(items) => {
-                let mut writes = together.into_iter();
-                let done =
-                    Patch::apply_some(&mut items.last().edit(), (field, true), &mut writes, created, Sweep::Nested);
-                done.map_err(crdt_sync::EditError::from)?;
-            }
-            None => self.write_together(together, Removes::Nothing, created)?,
-        }
+        self.write_together(together, Removes::Nothing, created)?;
         Ok(has_removed)
     }
 
     fn write_together(
         &mut self,
-        writes: Vec<(Write, Timestamp)>,
+        mut writes: Vec<(Write, Timestamp)>,
         removes: Removes,
         created: &mut Vec<Dot>,
     ) -> Result<(), Code> {
         if writes.is_empty() {
             return Ok(());
         }
-        let (shape, mut writes) = (self.shape.clone(), writes.into_iter());
+        let shape = self.shape.clone();
         self.transact(Some(removes), &mut |root, _| {
-            Ok(Patch::apply_some(root, (&shape, false), &mut writes, created, Sweep::Nested)?)
+            for (write, stamp) in &mut writes {
+                Patch::apply_one(root, &shape, (write, *stamp), created, Sweep::Nested)?;
+            }
+            Ok(())
         })
         .map(drop)
     }
@@ -265,7 +265,7 @@ impl Doc {
         let (writing, step) = (Writing::new(&shape, &write, stamp, Sweep::Nested), Default::default());
         self.transact(None, &mut |root, handles| apply(root, &handles.way(handle)?, &Op::Json(writing, &step)))?;
         if self.outline.is_some() {
-            self.batch.add_written(path.into_iter().chain(write.0).chain(step.take()).collect(), self.seed);
+            self.batch.add_written(path.into_iter().chain(write.0).chain(step.take()).collect());
         }
         Ok(removes)
     }

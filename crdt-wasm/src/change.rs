@@ -50,25 +50,26 @@ pub(crate) fn at(path: Path) -> Change {
 /// Writes changes, each with the deepest open handle on its way.
 pub(crate) fn write(changes: &[Change], handles: &Handles, out: &mut Out) {
     out.u32(changes.len());
-    for change in changes {
-        let class = class_of_change(change);
-        // A place of which nothing more is said may be of any kind.
-        let fits = |kind| class.is_none() || class_of(kind) == class || class == Some(PRESENCE);
-        // A page asks a rich text itself what has changed in its flows.
-        let is_rich = class == Some(REVISION);
-        let path = &change.path[..change.path.len() - usize::from(is_rich)];
-        let (handle, taken) = handles.resolve(path, fits);
-        out.u32(handle as usize);
-        let steps = &path[taken..];
-        out.u8(steps.len() as u8);
-        steps.iter().for_each(|step| write_step(step, out));
-        write_observed(&change.before, out);
-        if change.splices.is_empty() || is_rich {
-            write_observed(&change.after, out);
-        } else {
-            out.u8(Observation::Splices as u8);
-            out.splices(&change.splices);
-        }
+    changes.iter().for_each(|change| write_one(change, handles, out));
+}
+
+pub(crate) fn write_one(change: &Change, handles: &Handles, out: &mut Out) {
+    let class = class_of_change(change);
+    // A place of which nothing more is said may be of any kind.
+    let fits = |kind| class.is_none() || class_of(kind) == class || class == Some(PRESENCE);
+    // A page asks a rich text itself what has changed in its flows.
+    let is_rich = class == Some(REVISION);
+    let path = &change.path[..change.path.len() - usize::from(is_rich)];
+
+    let (handle, taken) = handles.resolve(path, fits);
+    out.u32(handle as usize);
+    out.path(&path[taken..]);
+    write_observed(&change.before, out);
+    if change.splices.is_empty() || is_rich {
+        write_observed(&change.after, out);
+    } else {
+        out.u8(Observation::Splices as u8);
+        out.splices(&change.splices);
     }
 }
 

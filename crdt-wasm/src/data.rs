@@ -1,6 +1,6 @@
 //! Shapes, plain data and planned edits as bytes; see "Plain data" in `SEAM.md`.
 
-use crdt_sync::crdt_core::codec::{DEPTH_MAX, Decoder, Ids};
+use crdt_sync::crdt_core::codec::{DEPTH_MAX, Decoder, Ids, short_value};
 use crdt_sync::crdt_core::plain::{Keys, Op, Shape, Snapshot, Type, packed_id};
 use crdt_sync::crdt_core::{Dot, Kind, Path, Step, Value};
 
@@ -20,7 +20,15 @@ impl In<'_> {
         Ok(str::from_utf8(self.bytes()?).map_err(|_| Code::BadValue)?.into())
     }
 
+    #[inline]
     fn value(&mut self) -> Result<Value, Code> {
+        let Some((value, len)) = short_value(self.left()) else { return self.long_value() };
+        self.raw(len)?;
+        Ok(value)
+    }
+
+    #[inline(never)]
+    fn long_value(&mut self) -> Result<Value, Code> {
         let no_ids = Ids::default();
         let mut from = Decoder::new(self.left(), &no_ids);
         let value = from.value()?;
@@ -28,7 +36,7 @@ impl In<'_> {
         Ok(value)
     }
 
-    fn dot(&mut self) -> Result<Dot, Code> {
+    pub(crate) fn dot(&mut self) -> Result<Dot, Code> {
         convert::dot(self.raw(24)?)
     }
 
@@ -53,10 +61,14 @@ impl In<'_> {
         Ok(shape)
     }
 
+    #[inline]
     pub(crate) fn data(&mut self, levels: usize) -> Result<Snapshot, Code> {
-        if self.left().first().is_none_or(|tag| *tag < Form::Absent as u8) {
-            return Ok(self.value()?.into());
-        }
+        let is_value = self.left().first().is_none_or(|tag| *tag < Form::Absent as u8);
+        if is_value { Ok(self.value()?.into()) } else { self.form(levels) }
+    }
+
+    /// Reads data that is not one value.
+    fn form(&mut self, levels: usize) -> Result<Snapshot, Code> {
         Ok(match Form::of(self.u8()?.into()).ok_or(Code::BadBytes)? {
             _ if levels > LEVELS_MAX => return Err(Code::BadValue),
             Form::Absent => Snapshot::Absent,
@@ -85,12 +97,11 @@ impl In<'_> {
         })
     }
 
-    /// A step in JSON.
     fn step(&mut self) -> Result<Step, Code> {
-        Ok(if self.u8()? == StepType::Item as u8 {
-            Step::Item { id: self.dot()?, index: None }
-        } else {
-            Step::Key(self.value()?)
+        Ok(match StepType::of(self.u8()?.into()) {
+            Some(StepType::Field) => Step::Field(self.text()?),
+            Some(StepType::Item) => Step::Item { id: self.dot()?, index: None },
+            _ => Step::Key(self.value()?),
         })
     }
 

@@ -66,7 +66,7 @@ impl Doc {
     /// Ends the draft, and proposes it if there is a time for that. There is no call if it changed nothing.
     pub(crate) fn propose(&mut self, within_ms: Option<u64>) -> Result<Option<Call>, Code> {
         self.plans.clear();
-        self.batch = Default::default();
+        self.batch.clear();
         let Some(Trial { draft: Some(draft), sound }) = self.trial.take() else { return Err(Code::AsyncEdit) };
         let call = match within_ms.filter(|_| sound.is_ok()) {
             Some(within_ms) => self.replica.propose_draft(*draft, self.by(within_ms), self.now),

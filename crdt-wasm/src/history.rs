@@ -13,16 +13,14 @@ impl Doc {
     }
 
     /// Has a history record the edits that follow, or none.
-    pub(crate) fn history_record(&mut self, history: u32, joins: bool) -> Result<(), Code> {
+    pub(crate) fn history_record(&mut self, history: u32, joins: bool) {
         if history != self.recording || !joins && self.histories.get(history).is_some() {
             self.make_overwrites();
-            self.attach_new_items()?;
         }
         self.recording = history;
         if let Some(history) = self.histories.get_mut(history).filter(|_| !joins) {
             history.end_step();
         }
-        Ok(())
     }
 
     /// Bit 0: there is a step to undo. Bit 1: there is one to redo. The other bits change when a step has grown.

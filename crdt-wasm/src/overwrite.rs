@@ -4,9 +4,10 @@
 //! too small and too shallow to be refused later. It leaves a short description, of which the undo entry and the report are made.
 //!
 //! ```text
-//! summary := ids bytes · values bytes      of the overwrites that have changed something, in order
+//! summary := ids bytes · values bytes · u32 n · n × run      of the overwrites that have changed something, in order
 //! ids     := the id of each item on the way to a scalar of JSON
 //! values  := the old and the new value of each other register
+//! run     := position u32 · turn u32 · count u32      so many of these registers were written before that change of the report
 //! ```
 
 use core::ops::Range;
@@ -18,7 +19,7 @@ use crdt_sync::crdt_core::{
 };
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use crate::batch::Removes;
+use crate::batch::{Removes, Section, Told, Turn};
 use crate::change;
 use crate::code::Code;
 use crate::convert::{self, Out};
@@ -27,12 +28,12 @@ use crate::replica::Doc;
 use crate::seam::{number, with_overwrites};
 use crate::tables::Overwritten;
 
-/// The most steps from the root, and the most bytes of their keys.
-const STEPS_MAX: usize = 12;
-const WAY_BYTES_MAX: usize = 4 << 10;
-/// The most levels and bytes in a value. With a larger one, the way to the register hardly counts.
-const LEVELS_MAX: usize = 14;
-const VALUE_BYTES_MAX: usize = 16 << 10;
+/// An entry may have 64 levels. A step from the root takes at most three of them.
+const LEVELS_MAX: usize = 56;
+const LEVELS_PER_STEP: usize = 3;
+/// An entry may take 512 KiB. These limits leave room for the places of list items on its way.
+const WAY_BYTES_MAX: usize = 16 << 10;
+const VALUE_BYTES_MAX: usize = 448 << 10;
 /// The most overwrites in one edit.
 const WAITING_MAX: usize = 1_024;
 
@@ -46,7 +47,7 @@ pub(crate) struct Overwrites {
     /// The places of those that are made, and then of those that wait.
     targets: Vec<Target>,
     ways: Vec<u8>,
-    /// Whether a summary would be wrong: the report has some of them, or a register was written twice.
+    /// Whether a summary would be wrong: the report has some of them, or the batch has written one of their registers before.
     needs_report: bool,
 }
 
@@ -58,6 +59,7 @@ struct Waiting {
 
 /// Where a register is.
 struct Target {
+    turn: Turn,
     handle: u32,
     /// Which bytes of the ways lead on from there.
     way: Range<usize>,
@@ -68,11 +70,12 @@ struct Target {
 /// A write that can be overwritten.
 struct Found {
     dot: Dot,
+    has_time: bool,
     is_equal: bool,
     in_json: Path,
 }
 
-/// Writes the last-writer register at the end of a way. Without bytes, the value is `float`.
+/// Writes the register at the end of a way. Without bytes, the value is `float`.
 #[wasm_bindgen]
 pub fn write_at(doc: u32, handle: u32, way: &[u8], value: &[u8], float: f64) -> f64 {
     answer(with_overwrites(doc, |doc| {
@@ -93,8 +96,10 @@ fn answer(done: Result<Overwritten, Code>) -> f64 {
     number(done.map(|done| f64::from(done as u8)))
 }
 
-fn is_light(value: &Value) -> bool {
-    value.weigh(LEVELS_MAX).is_some_and(|bytes| bytes <= VALUE_BYTES_MAX)
+/// Returns whether a value fits an entry for certain, so many steps from the root.
+fn fits(value: &Value, steps: usize) -> bool {
+    let levels = LEVELS_MAX.checked_sub(LEVELS_PER_STEP * steps);
+    levels.and_then(|levels| value.weigh(levels)).is_some_and(|bytes| bytes <= VALUE_BYTES_MAX)
 }
 
 fn read_values(bytes: &[u8]) -> Result<Vec<Value>, Code> {
@@ -109,10 +114,11 @@ fn read_values(bytes: &[u8]) -> Result<Vec<Value>, Code> {
 
 impl Doc {
     fn write_at(&mut self, handle: u32, way: &[u8], value: Value) -> Result<Overwritten, Code> {
-        let found = self.find_write(way, &value, &|doc, _| {
-            let register = doc.reach(handle, way).filter(|register| register.depth <= STEPS_MAX)?;
+        let found = self.find_write(way, &|doc, _| {
+            let register = doc.reach(handle, way).filter(|register| fits(&value, register.depth))?;
             let (dot, old) = register.node.overwritable()?;
-            Some(Found { dot, is_equal: *old == value, in_json: Path::new() })
+            let has_time = matches!(register.node, Node::LwwRegister(_));
+            Some(Found { dot, has_time, is_equal: *old == value, in_json: Path::new() })
         });
         if let Some(found) = found {
             let done = if found.is_equal { Overwritten::Unchanged } else { Overwritten::Changed };
@@ -122,21 +128,27 @@ impl Doc {
 
         self.make_overwrites();
         let handle = self.pass_way(handle, way)?;
-        let stamp = self.stamp(handle)?;
-        self.edit(handle, &Op::Write(&value, stamp))?;
+        self.write(handle, &value)?;
         Ok(Overwritten::No)
     }
 
-    fn overwrite_json(&mut self, handle: u32, way: &[u8], is_whole: bool, data: &[u8]) -> Result<Overwritten, Code> {
-        let mut names = if data.len() <= VALUE_BYTES_MAX { read_values(data)? } else { Vec::new() };
-        let is_scalar = |value: &Value| !matches!(value, Value::List(_) | Value::Record(_) | Value::Bytes(_));
-        let Some(value) = names.pop().filter(is_scalar) else { return Ok(Overwritten::No) };
+    /// Writes a register as any other edit.
+    pub(crate) fn write(&mut self, handle: u32, value: &Value) -> Result<bool, Code> {
+        let stamp = self.stamp(handle)?;
+        self.edit(handle, &Op::Write(value, stamp))
+    }
 
-        let found = self.find_write(way, &value, &|doc, next| {
-            let field = doc.reach(handle, way).filter(|field| field.depth + names.len() <= STEPS_MAX)?;
+    fn overwrite_json(&mut self, handle: u32, way: &[u8], is_whole: bool, data: &[u8]) -> Result<Overwritten, Code> {
+        let mut names = read_values(data)?;
+        let is_scalar = |value: &Value| !matches!(value, Value::List(_) | Value::Record(_) | Value::Bytes(_));
+        let is_short = data.len() <= WAY_BYTES_MAX;
+        let Some(value) = names.pop().filter(|value| is_short && is_scalar(value)) else { return Ok(Overwritten::No) };
+
+        let found = self.find_write(way, &|doc, next| {
+            let field = doc.reach(handle, way).filter(|field| fits(&value, field.depth + names.len()))?;
             let Node::OrMap(root) = field.node else { return None };
             let JsonScalar { dot, value: old, path, .. } = root.json_scalar(is_whole, &names, next)?;
-            Some(Found { dot, is_equal: *old == value, in_json: path })
+            Some(Found { dot, has_time: true, is_equal: *old == value, in_json: path })
         });
         Ok(match found {
             None => Overwritten::No,
@@ -150,8 +162,8 @@ impl Doc {
     }
 
     /// Finds the write that a value replaces, if that edit can wait. `find` gets the dot that the edit will take.
-    fn find_write(&mut self, way: &[u8], value: &Value, find: &dyn Fn(&Self, Dot) -> Option<Found>) -> Option<Found> {
-        if way.len() > WAY_BYTES_MAX || !is_light(value) {
+    fn find_write(&mut self, way: &[u8], find: &dyn Fn(&Self, Dot) -> Option<Found>) -> Option<Found> {
+        if way.len() > WAY_BYTES_MAX {
             return None;
         }
         loop {
@@ -171,7 +183,6 @@ impl Doc {
         // While some wait, no other call has changed the document.
         let is_certain = waiting > 0
             || self.trial.is_none()
-                && self.new_items.is_none()
                 && self.replica.ticket().is_ok()
                 && (self.before.is_some() || !self.is_window_full())
                 && (self.own_last()..COUNTER_MAX - WAITING_MAX as u64).contains(&last);
@@ -179,20 +190,18 @@ impl Doc {
     }
 
     fn add_overwrite(&mut self, handle: u32, way: &[u8], found: Found, value: Value) {
-        if self.before.is_none() {
-            self.before = Some(self.own_last());
-        }
-        let stamp = self.replica.stamp(self.now);
+        let before = self.before.unwrap_or_else(|| self.own_last());
+        self.before = Some(before);
+        let stamp = self.take_stamps(found.has_time.into());
 
         let all = &mut self.overwrites;
-        let is_repeated = |first: &Overwrite| first.new.replica() == found.dot.replica() && first.new <= found.dot;
-        all.needs_report |= all.made.first().is_some_and(is_repeated);
+        all.needs_report |= found.dot.counter() > before && found.dot.replica() == self.replica.id();
         all.going.insert(found.dot);
         all.waiting.push(Waiting { old: found.dot, stamp, value });
 
         let start = all.ways.len();
         all.ways.extend_from_slice(way);
-        all.targets.push(Target { handle, way: start..all.ways.len(), in_json: found.in_json });
+        all.targets.push(Target { turn: self.batch.turn(), handle, way: start..all.ways.len(), in_json: found.in_json });
 
         // The watch judges and orders removals edit by edit.
         if self.replica.watches_conflicts() {
@@ -239,7 +248,7 @@ impl Doc {
         self.settle();
     }
 
-    /// Adds the overwrites to the report of the batch, which is about to take other changes or to be read. None may wait.
+    /// Adds the overwrites to the report of the batch, each at its turn. None may wait.
     #[inline]
     pub(crate) fn report_overwrites(&mut self) {
         if !self.overwrites.made.is_empty() {
@@ -256,29 +265,43 @@ impl Doc {
             let mut path = self.path_of_way(target.handle, &ways[target.way]).expect("the way was followed");
             if !target.in_json.is_empty() {
                 path.extend(target.in_json);
-                self.batch.add_written(path, self.seed);
+                self.batch.add_written_at(target.turn, path);
             } else if before != after {
                 let [before, after] = [before, after].map(|value| Observed::Values([value].into()));
                 let mut report = Report::default();
                 report.changes.push(Change { before, after, ..change::at(path) });
-                self.batch.add(report, Removes::Nothing, outline, self.seed);
+                self.batch.add_at(target.turn, report, Removes::Nothing, outline);
             }
         }
     }
 
-    /// Writes 1 and a summary in place of the report, if the batch has done nothing but overwrite different registers. Else writes 0.
-    pub(crate) fn summarise_overwrites(&mut self, noted: usize, out: &mut Out) {
-        // A caller whose stack was full may have failed to note one.
-        let changed = self.overwrites.made.iter().filter(|it| it.before.1 != it.after.1).count();
-        let is_all = changed == noted && !self.overwrites.needs_report && self.batch.is_empty();
-        out.u8(is_all.into());
-        if !is_all {
-            return;
-        }
-        let Overwrites { made, targets, .. } = core::mem::take(&mut self.overwrites);
+    /// Returns whether a summary tells what the report would. `noted` is the number of overwrites that the caller knows of.
+    pub(crate) fn can_summarise_overwrites(&self, noted: usize) -> bool {
+        let Overwrites { made, targets, needs_report, .. } = &self.overwrites;
 
+        // A caller whose stack was full may have failed to note one.
+        let is_known = made.iter().filter(|it| has_changed(it)).count() == noted;
+
+        // The changes of JSON are ordered by field, and not by turn.
+        let has_json = targets.iter().any(|target| !target.in_json.is_empty());
+        is_known && !needs_report && !(has_json && self.batch.has_json(&self.shape))
+    }
+}
+
+fn has_changed(overwrite: &Overwrite) -> bool {
+    overwrite.before.1 != overwrite.after.1
+}
+
+impl Overwrites {
+    /// Returns whether some of these dots may be those of overwrites.
+    pub(crate) fn may_be_among(&self, dots: &DotSet) -> bool {
+        self.made.first().is_some_and(|first| dots.last(first.new.replica()) >= first.new.counter())
+    }
+
+    /// Writes their summary, for a batch whose other edits are told thus.
+    pub(crate) fn summarise(&self, told: &Told, out: &mut Out) {
         let ids = out.later();
-        for step in targets.iter().flat_map(|target| &target.in_json) {
+        for step in self.targets.iter().flat_map(|target| &target.in_json) {
             if let Step::Item { id, .. } = step {
                 out.dot(*id);
             }
@@ -286,12 +309,24 @@ impl Doc {
         out.set_len(ids);
 
         let values = out.later();
-        for (Overwrite { before: (_, before), after: (_, after), .. }, target) in made.iter().zip(&targets) {
-            if target.in_json.is_empty() && before != after {
-                out.value(before);
-                out.value(after);
+        let mut runs = Vec::<(Turn, usize)>::new();
+        for (overwrite, target) in self.made.iter().zip(&self.targets) {
+            if target.in_json.is_empty() && has_changed(overwrite) {
+                out.value(&overwrite.before.1);
+                out.value(&overwrite.after.1);
+                match runs.last_mut() {
+                    Some((turn, count)) if *turn == target.turn => *count += 1,
+                    _ => runs.push((target.turn, 1)),
+                }
             }
         }
         out.set_len(values);
+
+        out.u32(runs.len());
+        for (turn, count) in runs {
+            out.u32(told.position(Section::Places, turn));
+            out.u32(turn.number());
+            out.u32(count);
+        }
     }
 }

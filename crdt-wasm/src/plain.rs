@@ -1,6 +1,6 @@
 //! The functions of the seam for plain data. crdt-core decides all; these only translate.
 
-use crdt_sync::crdt_core::plain::{self, PlainError, PlainErrorKind, Planner, Snapshot, Stored, View};
+use crdt_sync::crdt_core::plain::{self, Patch, PlainError, PlainErrorKind, Planner, Snapshot, Stored, Type, View};
 use crdt_sync::crdt_core::{Kind, Parent, Step, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -9,7 +9,8 @@ use crate::code::Code;
 use crate::convert::{In, Out};
 use crate::edit::Op;
 use crate::replica::Doc;
-use crate::seam::{bytes, changed, done, with_draft, with_new_items};
+use crate::seam::{bytes, changed, done, number, with_draft};
+use crate::tree::parent_of;
 use crate::tables::{Planned, Wish};
 
 /// Tells a document its schema.
@@ -48,18 +49,52 @@ pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
 #[wasm_bindgen]
 pub fn plan(doc: u32, handle: u32, wish: u32, scope: u32, may_write: u32, base: &[u8], next: &[u8]) -> Vec<u8> {
     bytes(|out| {
-        with_new_items(doc, |doc| {
+        with_draft(doc, |doc| {
             let wish = Wish::of(wish).ok_or(Code::BadBytes)?;
-            // The plan of a new item does not depend on what is there.
-            if wish != Wish::NewItem {
-                doc.attach_new_items()?;
-            }
             doc.plan(handle, wish, scope as usize, may_write != 0, [base, next], out)
         })
     })
 }
 
+/// Adds an item, a node or a key of a whole map with its data, as one row. `at` is the parent of a node, or the key.
+///
+/// Answers the counter of the new id, or 1 for a key. If it answers 0, it has written nothing, and the item has to be planned.
+#[wasm_bindgen]
+pub fn insert_row(doc: u32, handle: u32, at: &[u8], index: u32, data: &[u8]) -> f64 {
+    number(with_draft(doc, |doc| {
+        let Some(patch) = doc.plan_row(handle, at, index as usize, &In::new(data).data(0)?)? else { return Ok(0.0) };
+        let mut created = Vec::new();
+        doc.write_run(handle, patch.writes, &mut created)?;
+        Ok(created.first().map_or(1.0, |id| id.counter() as f64))
+    }))
+}
+
 impl Doc {
+    /// Returns `None` if the data has no row, or if its place is not there.
+    fn plan_row(&self, handle: u32, at: &[u8], index: usize, data: &Snapshot) -> Result<Option<Patch>, Code> {
+        let mut planner = Planner::new(self.trial.is_some());
+        let mut now = View::new(&self.shape, Stored::Record(self.data()));
+        for step in self.handles.path(handle)? {
+            let must_exist = matches!(step, Step::Item { .. }) || now.shape.of == Type::WholeMap;
+            let below = now.below(&step).or_else(|| now.empty_below(&step).filter(|_| !must_exist));
+            let Some(below) = below else { return Ok(None) };
+            now = below;
+        }
+
+        let is_planned = match now.shape.kind() {
+            Some(Kind::List) => index <= now.count() && planner.insert_row(now, Parent::Root, index, data),
+            Some(Kind::Tree) => {
+                let parent = parent_of(at)?;
+                let tree = self.tree(handle)?;
+                let is_there = !matches!(parent, Parent::Node(node) if !tree.is_some_and(|tree| tree.contains(node)));
+                let count = tree.map_or(0, |tree| tree.child_count(parent));
+                is_there && index <= count && planner.insert_row(now, parent, index, data)
+            }
+            _ => planner.add_key_row(now, &self.stored_as(handle, at)?, data),
+        };
+        Ok(is_planned.then(|| planner.finish()))
+    }
+
     fn plan(
         &mut self,
         handle: u32,
@@ -78,7 +113,8 @@ impl Doc {
         let now =
             if wish == Wish::NewItem { now.empty_below(&Step::Key(Value::Null)).ok_or(Code::Schema)? } else { now };
         let planned = match (wish, &base) {
-            (Wish::Assign | Wish::NewItem, _) => planner.assign(now, base.as_ref(), &next),
+            (Wish::NewItem, _) => planner.fill(now, &next),
+            (Wish::Assign, _) => planner.assign(now, base.as_ref(), &next),
             (Wish::Save, Some(base)) => planner.save(now, base, &next),
             (Wish::SetIn, Some(Snapshot::List(names, _))) => set_in(&mut planner, now, names, &next),
             (Wish::Again | Wish::MoveAgain, Some(shown)) => {

@@ -6,8 +6,6 @@ use wasm_bindgen::prelude::wasm_bindgen;
 use crate::code::Code;
 use crate::convert::{self, Out};
 use crate::edit::Op;
-use crate::handle::Name;
-use crate::new_items::Attached;
 use crate::read::Place;
 use crate::replica::Doc;
 use crate::seam::{bytes, number, with_draft};
@@ -40,9 +38,7 @@ pub fn tree_edit(doc: u32, handle: u32, action: u32, node: &[u8], parent: &[u8],
             TreeAction::EmptyBin => TreeOp::EmptyBin,
         };
         let changed = doc.edit(handle, &Op::Tree(op))?;
-        let Some(node) = doc.created(handle, op)? else { return Ok(changed.into()) };
-        doc.begin_new_items(handle, Name::Item(node), None)?;
-        Ok(node.counter() as f64)
+        Ok(doc.created(handle, op)?.map_or(changed.into(), |node| node.counter() as f64))
     }))
 }
 
@@ -73,7 +69,7 @@ pub fn tree_read(doc: u32, handle: u32, question: u32, about: &[u8]) -> Vec<u8> 
     })
 }
 
-fn parent_of(bytes: &[u8]) -> Result<Parent, Code> {
+pub(crate) fn parent_of(bytes: &[u8]) -> Result<Parent, Code> {
     match bytes {
         [top] => TOPS.iter().find(|it| it.0 as u8 == *top).map(|it| it.1).ok_or(Code::BadBytes),
         node => convert::dot(node).map(Parent::Node),
@@ -98,11 +94,6 @@ pub(crate) fn edit(tree: &mut Edit<'_, DocumentTree>, op: &Op<'_>) -> Result<(),
         Op::Tree(TreeOp::Remove(node)) => _ = tree.remove(node),
         Op::Tree(TreeOp::EmptyBin) => tree.empty_bin(),
         Op::Clear(_) => tree.clear(),
-        Op::Attach(attached) => {
-            let Some(Attached { first: Name::Item(id), items, .. }) = attached.take() else { return Err(Code::Schema) };
-            let mut node = tree.at(id).ok_or(Code::OutOfRange)?;
-            items.into_iter().for_each(|data| node.attach(data));
-        }
         _ => return Err(Code::Schema),
     }
     Ok(())

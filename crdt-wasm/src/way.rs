@@ -43,10 +43,19 @@ pub(crate) struct Reached<'s> {
     pub(crate) depth: usize,
 }
 
-/// Returns what is under a key, unless it is a container with a register beside it. To an undo, that looks like a tag of JSON.
+/// Returns what is under a key, unless a last-writer register and a container lie there together. That may be a tag of JSON with its
+/// content, which a map and an undo have to watch.
 fn untagged<'s, K: Name>(nodes: &'s Nodes<K>, key: &K, kind: Kind) -> Option<&'s Node> {
-    let is_tagged = matches!(kind, Kind::OrMap | Kind::List) && nodes.stored(key, Kind::LwwRegister).is_some();
-    nodes.stored(key, kind).filter(|_| !is_tagged)
+    let has = |kind| nodes.stored(key, kind).is_some();
+    let node = nodes.stored(key, kind)?;
+    let is_tagged = match node {
+        Node::OrMap(_) | Node::List(_) => has(Kind::LwwRegister),
+        Node::LwwRegister(register) => {
+            matches!(register.get(), Some(Value::List(_) | Value::Record(_))) && (has(Kind::OrMap) || has(Kind::List))
+        }
+        _ => false,
+    };
+    (!is_tagged).then_some(node)
 }
 
 impl Doc {

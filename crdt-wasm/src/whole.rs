@@ -5,13 +5,10 @@ use crdt_sync::crdt_core::{DocumentList, DocumentMap, Edit, Value};
 use crate::code::Code;
 use crate::convert::Out;
 use crate::edit::{self, Op};
-use crate::handle::Name;
-use crate::new_items::Attached;
 
 pub(crate) fn edit_list(list: &mut Edit<'_, DocumentList>, op: &Op<'_>) -> Result<(), Code> {
     match *op {
         Op::Arrange { from: None, to: Some(to) } => _ = list.insert_whole(to),
-        Op::Attach(attached) => return edit::attach_items(list, attached.take(), true),
         _ => return edit::list(list, op),
     }
     Ok(())
@@ -22,11 +19,6 @@ pub(crate) fn edit_map(map: &mut Edit<'_, DocumentMap>, op: &Op<'_>) -> Result<(
         Op::Insert(key) => _ = map.insert_whole(key.clone()),
         Op::Remove(key, _) | Op::RemoveKind(key, _) => _ = map.remove_whole(key.clone()),
         Op::Clear(_) => map.view().map(keys).unwrap_or_default().into_iter().for_each(|key| _ = map.remove_whole(key)),
-        Op::Attach(attached) => {
-            let Some(Attached { first: Name::Key(key), items, .. }) = attached.take() else { return Err(Code::Schema) };
-            let mut value = map.whole(key).ok_or(Code::OutOfRange)?;
-            items.into_iter().for_each(|data| value.attach(data));
-        }
         _ => return Err(Code::Schema),
     }
     Ok(())

@@ -35,7 +35,12 @@ impl Timestamp {
 
     /// The next one; the last of all stays where it is.
     const fn next(self) -> Self {
-        Self(self.0.saturating_add(1))
+        self.after(1)
+    }
+
+    /// The one that a clock reaches with so many ticks, while the wall clock stands still.
+    pub(crate) const fn after(self, ticks: u64) -> Self {
+        Self(self.0.saturating_add(ticks))
     }
 }
 

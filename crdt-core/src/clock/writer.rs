@@ -121,6 +121,11 @@ impl Writer {
         Some(dots)
     }
 
+    /// Issues the dots of a [`next_run`](Self::next_run), up to this one.
+    pub(crate) fn issue_up_to(&mut self, last: Dot) {
+        self.last = last.counter();
+    }
+
     /// What [`issue_run`](Self::issue_run) would answer.
     #[inline]
     pub(crate) fn next_run(&self, seen: &DotSet, len: u64) -> Option<DotRun> {

@@ -98,8 +98,8 @@ impl<S: DotStore> Recorder<'_, S> {
         let gone = added.difference(&DotSet::from_iter(runs_among(held, added)));
         if !gone.is_empty() {
             let missing = record.written.difference(&added.difference(&gone));
-            let in_stores = record.stores.iter().map(|store| (store, store.live.to_dot_set().intersection(&missing)));
-            for (written, missing) in in_stores.chain([(written, missing.clone())]) {
+            let in_rows = record.build_rows(&missing, held.live.seed());
+            for written in [&in_rows, written] {
                 Located::each(written, &missing, &Shape::new(Type::Any), &mut |at| {
                     known.union_with(&copies_of(held, written, at.dots, &at.entry, &known));
                 });

@@ -4,6 +4,7 @@
 
 mod again;
 mod creation;
+mod fill;
 mod json;
 mod leaves;
 mod list;
@@ -20,6 +21,7 @@ use alloc::vec::Vec;
 #[cfg(feature = "serde")]
 pub(super) use self::list::indexes_of;
 pub use self::unseen::Loss;
+use self::fill::OpenRows;
 use super::PlainErrorKind::{BadValue, Missing, OtherType, Schema, TooDeep};
 use super::{Op, Patch, PlainError, Snapshot, Stored, Type, View};
 use crate::codec::DEPTH_MAX;
@@ -44,6 +46,8 @@ pub struct Planner {
     takes_siblings: bool,
     is_save: bool,
     patch: Patch,
+    /// The last edit, if that adds rows and may get more of them. The patch does not have it yet.
+    open_rows: Option<OpenRows>,
     created: u64,
     is_commit: bool,
     /// Only while a value of a serde type is planned.
@@ -60,8 +64,15 @@ impl Planner {
 
     /// Returns all edits.
     #[must_use]
-    pub fn finish(self) -> Patch {
+    pub fn finish(mut self) -> Patch {
+        self.close_rows();
         self.patch
+    }
+
+    /// Returns the number of edits so far. No later row joins them.
+    fn count_edits(&mut self) -> usize {
+        self.close_rows();
+        self.patch.writes.len()
     }
 
     /// Adds an edit of a place.
@@ -72,6 +83,7 @@ impl Planner {
         if now.is_red && !self.is_commit {
             return Err(Schema.because("it is red: only a commit edits it"));
         }
+        self.close_rows();
         self.patch.writes.push((self.path.clone(), op));
         Ok(())
     }
@@ -85,7 +97,7 @@ impl Planner {
     #[must_use]
     pub fn holds(now: View<'_>, data: &Snapshot) -> bool {
         let mut planner = Self::new(true);
-        planner.assign(View { is_complete: true, ..now }, None, data).is_ok() && planner.patch.writes.is_empty()
+        planner.assign(View { is_complete: true, ..now }, None, data).is_ok() && planner.count_edits() == 0
     }
 
     /// Turns what is one step below a place into some data. A key is made if it is new.
@@ -116,6 +128,10 @@ impl Planner {
     /// Adds an item or a node with some data. Returns the id that it has in the patch.
     pub fn insert(&mut self, now: View<'_>, parent: Parent, index: usize, next: &Snapshot) -> Planned<Dot> {
         let id = Dot::known(Patch::NEW, self.created + 1);
+        if self.insert_row(now, parent, index, next) {
+            return Ok(id);
+        }
+
         if now.shape.is_json() {
             self.push(now, Op::Create(parent, index, self.json_value(now, &item(id), next)?))?;
         } else {
@@ -183,8 +199,9 @@ impl Planner {
 
     /// Checks and reports the change of a place that somebody has removed since. The removal wins.
     fn check(&mut self, now: View<'_>, step: Step, base: &Snapshot, next: &Snapshot) -> Planned {
-        let before = (self.patch.writes.len(), self.created, self.losses.len());
+        let before = (self.count_edits(), self.created, self.losses.len());
         self.below(now, step.clone(), None, base, next)?;
+        self.open_rows = None;
         self.patch.writes.truncate(before.0);
         self.created = before.1;
         self.losses.truncate(before.2);
@@ -266,6 +283,7 @@ impl Planner {
                 self.push(now, Op::Put(step, self.value(now, next)?))
             }
             (Some(base), None) if is_whole => self.check(now, step, base, next),
+            (None, None) if self.add_key_row(now, key, next) => Ok(()),
             (None, None) if is_whole => {
                 self.push(now, Op::Insert(key.clone()))?;
                 self.below(now, step, None, &ABSENT, next)

@@ -14,7 +14,8 @@ pub(super) enum Schema {
     Struct(Vec<(&'static str, Schema)>),
 }
 
-const LEAVES: [Type; 11] = [
+const LEAVES: [Type; 12] = [
+    Type::Of(Kind::MvRegister),
     Type::Of(Kind::Counter),
     Type::Of(Kind::EwFlag),
     Type::Of(Kind::LwwRegister),

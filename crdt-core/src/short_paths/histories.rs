@@ -138,17 +138,17 @@ where
 }
 
 #[test]
-fn items_that_are_built_in_bulk_give_the_bytes_values_changes_and_undo_of_single_writes() {
+fn items_from_rows_give_the_bytes_values_changes_and_undo_of_single_writes() {
     let seeds = seeds(18);
-    seeds.clone().for_each(|seed| assert_is_general::<Document>(ShortPath::Bulk, &schema_of(seed), seed));
-    assert!(ShortPath::Bulk.taken() > 10 * seeds.count() as u64, "{} in bulk", ShortPath::Bulk.taken());
+    seeds.clone().for_each(|seed| assert_is_general::<Document>(ShortPath::Rows, &schema_of(seed), seed));
+    assert!(ShortPath::Rows.taken() > 10 * seeds.count() as u64, "{} edits of rows", ShortPath::Rows.taken());
 }
 
 #[test]
 fn so_do_those_of_a_struct() {
     let seeds = seeds(8);
-    seeds.clone().for_each(|seed| assert_is_general::<Board>(ShortPath::Bulk, &board(), seed));
-    assert!(ShortPath::Bulk.taken() > 10 * seeds.count() as u64, "{} in bulk", ShortPath::Bulk.taken());
+    seeds.clone().for_each(|seed| assert_is_general::<Board>(ShortPath::Rows, &board(), seed));
+    assert!(ShortPath::Rows.taken() > 10 * seeds.count() as u64, "{} edits of rows", ShortPath::Rows.taken());
 }
 
 /// Registers of both kinds, alone and in each container. Random schemas overwrite too seldom.

@@ -1,9 +1,9 @@
 //! The cursor that an edit writes through.
 
 pub(crate) mod checkpoint;
-pub(crate) mod detached;
 pub(crate) mod draft;
 mod expired;
+pub(crate) mod fill;
 mod keeping;
 pub(crate) mod overwrite;
 #[cfg(not(crdt_small))]
@@ -15,7 +15,7 @@ pub(crate) mod unfit;
 
 use alloc::boxed::Box;
 
-use self::detached::Built;
+use self::fill::Built;
 pub(crate) use self::scope::{Ledger, Observer, Scope};
 pub(crate) use self::transaction::Transaction;
 use crate::collections::small::SmallVec;
@@ -256,16 +256,12 @@ impl<S: DotStore, K: 'static, F: DotStore> Scope<F> for Inside<'_, S, K, F> {
         self.up.put(entry);
     }
 
-    fn takes_stores(&self) -> bool {
-        // A write has to replace the values that a struct has skipped, and to take the spelling of its stored keys.
+    fn attach(&mut self, way: F::Entry, built: &mut Built<'_>) -> bool {
+        // A write has to take the spelling of the keys that a struct has stored.
         #[cfg(not(crdt_small))]
         if self.up.store().and_then(S::untyped).is_some_and(crate::Document::has_originals) {
             return false;
         }
-        self.up.takes_stores()
-    }
-
-    fn attach(&mut self, way: F::Entry, built: &mut Built<'_>) -> bool {
         self.up.attach((self.lift)(&self.key, way), built)
     }
 

@@ -201,6 +201,24 @@ impl<P: Place> Places<P> {
         }
     }
 
+    /// Adds `len` bits from `at` on, above all that are set, without a look at other places. Gives the place back if it cannot.
+    #[inline]
+    fn push(&mut self, bits: &Bits, at: usize, len: u64, place: P) -> Result<(), P> {
+        match self {
+            Places::Each(places) if len == 1 => places.push(place),
+            Places::Each(places) if len >= STRETCH as u64 => {
+                let mut stretches: Vec<_> = set_bits(*bits).map(|at| at as u8).zip(places.drain(..)).collect();
+                stretches.push((at as u8, place));
+                *self = Places::Stretches(stretches);
+            }
+            Places::Stretches(all) if all.last().is_some_and(|last| usize::from(last.0) < at) => {
+                all.push((at as u8, place));
+            }
+            _ => return Err(place),
+        }
+        Ok(())
+    }
+
     /// The bits from `first` to `last` lie at one place from now on. None of them is set.
     fn stretch(&mut self, bits: &Bits, first: usize, last: usize, place: P) {
         let Places::Stretches(stretches) = self else { return };
@@ -349,6 +367,29 @@ impl<P: Place> Pages<P> {
             page.insert(at, place);
         }
         is_new
+    }
+
+    /// Adds counters that are not here. It is fastest if they are the highest, and their place differs from the one before.
+    #[inline]
+    fn insert_new(&mut self, run: Run, place: P) {
+        let (number, at) = split(run.first);
+        let is_last = |page: &&mut Page<P>| {
+            let is_highest = page.bits[at / 64] >> (at % 64) == 0 && page.bits[at / 64 + 1..].iter().all(|word| *word == 0);
+            page.number == number && run.last / PAGE == number && is_highest
+        };
+
+        let left = match self.0.last_mut().filter(is_last) {
+            Some(page) => page.places.push(&page.bits, at, run.last - run.first + 1, place).map(|()| {
+                (at..=split(run.last).1).for_each(|at| page.bits[at / 64] |= 1 << (at % 64));
+            }),
+            None => Err(place),
+        };
+        let is_new = match left {
+            Ok(()) => true,
+            Err(place) if run.first == run.last => self.insert(run.first, place),
+            Err(place) => self.insert_run(run, &place),
+        };
+        debug_assert!(is_new, "the dots of an edit are new");
     }
 
     /// The same for counters of one place. False if one was there already, and then some may be missing.
@@ -533,6 +574,23 @@ impl<P: Place> Live<P> {
             self.digest = self.digest.wrapping_add(dots.digest());
         }
         new
+    }
+
+    /// Lets `add` insert new dots with their places: those from `first` on, without a gap.
+    pub(crate) fn insert_from<R>(&mut self, first: Dot, add: impl FnOnce(&mut dyn FnMut(DotRun, P)) -> R) -> R {
+        let pages = self.rows.entry(first.replica());
+        let mut len = 0;
+        let answer = add(&mut |dots, place| {
+            pages.insert_new(run_of(dots), place);
+            len += dots.len();
+        });
+
+        if let Some(dots) = DotRun::new(first, len) {
+            self.len += len as usize;
+            self.peak = self.peak.max(self.len);
+            self.digest = self.digest.wrapping_add(dots.digest());
+        }
+        answer
     }
 
     /// Takes out those of these dots that are here, and visits them with their places. Costs the pages that it finds, not the

@@ -1,14 +1,13 @@
 //! The planned edits. All decisions are made, so applying them only calls the cursors.
 
-use core::fmt;
-use core::panic::{AssertUnwindSafe, RefUnwindSafe};
-
 use alloc::vec::Vec;
 
-use spin::mutex::SpinMutex;
-
 use crate::data::shape::Shape;
+use crate::state::rows::{Rows, Times};
 use crate::{Dot, DotStore, Edit, EditError, Kind, Parent, Path, ReplicaId, Splice, Step, Timestamp, Value};
+
+/// The patch was planned for another store.
+pub(crate) const UNFIT: EditError = EditError::NoSuchNode;
 
 /// One edit of one place.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -30,6 +29,10 @@ pub enum Op {
     Remove(Step),
     /// Makes an item or a node at an index, or at the end if that is nearer. Only in JSON does it have this value at once.
     Create(Parent, usize, Value),
+    /// Makes items or nodes with their data, the first one at an index as above. Or it adds keys that a map lacks.
+    Rows(Parent, usize, Rows),
+    /// Gives an empty item its data.
+    Fill(Rows),
     /// Moves an item or a node, to an index as above.
     Move(Dot, Parent, usize),
     /// The caller turns a rich text into another one. Both are [numbered](crate::plain::Snapshot::Foreign), unless they are empty.
@@ -39,6 +42,27 @@ pub enum Op {
     /// Makes those edits in a rich text that turn the first blocks into the second.
     #[cfg(not(crdt_small))]
     Blocks([Vec<crate::types::rich_text::blocks::Block>; 2]),
+}
+
+impl Op {
+    /// Returns where it makes its first item or node, if it makes any.
+    #[must_use]
+    pub fn creation(&self) -> Option<(Parent, usize)> {
+        match self {
+            Self::Create(parent, index, _) => Some((*parent, *index)),
+            Self::Rows(parent, index, rows) if rows.tag().has_ids() => Some((*parent, *index)),
+            _ => None,
+        }
+    }
+
+    /// Returns how many timestamps it takes in a place of this shape.
+    #[must_use]
+    pub fn stamps(&self, shape: &Shape) -> u64 {
+        match self {
+            Self::Rows(.., rows) | Self::Fill(rows) => rows.stamps(),
+            _ => u64::from(shape.is_json() || matches!(shape.kind(), Some(Kind::LwwRegister | Kind::LwwMap))),
+        }
+    }
 }
 
 /// An edit, and its place.
@@ -70,55 +94,17 @@ pub struct Writing<'w> {
     pub(crate) shape: &'w Shape,
     pub(crate) path: &'w [Step],
     pub(crate) op: &'w Op,
-    pub(crate) stamp: Timestamp,
+    pub(crate) times: Times,
     pub(crate) sweep: Sweep,
     /// It is at the map of one key in which an item keeps its data.
     pub(crate) is_at_item: bool,
-    /// The whole path, and the edits that follow. None inside a place that is being [filled](Self::fill).
-    rest: Option<(&'w [Step], &'w dyn Queue)>,
-}
-
-/// The edits of a patch that are still to be made. Only one thread uses it: the bounds keep the released auto traits of [`Writing`].
-trait Queue: Sync + RefUnwindSafe {
-    /// Takes the next one if its path begins like this.
-    fn next_below(&self, path: &[Step]) -> Option<(Write, Timestamp)>;
-    fn note(&self, created: Option<Dot>);
-}
-
-impl fmt::Debug for dyn Queue + '_ {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Queue")
-    }
-}
-
-struct Writes<'w> {
-    next: Option<(Write, Timestamp)>,
-    later: &'w mut (dyn Iterator<Item = (Write, Timestamp)> + Send),
-    created: &'w mut Vec<Dot>,
-}
-
-impl Queue for AssertUnwindSafe<SpinMutex<Writes<'_>>> {
-    fn next_below(&self, path: &[Step]) -> Option<(Write, Timestamp)> {
-        let Writes { next, later, created } = &mut *self.lock();
-        if next.is_none() {
-            *next = later.next();
-        }
-        next.take_if(|(write, _)| {
-            Patch::rename(write, created);
-            write.0.starts_with(path)
-        })
-    }
-
-    fn note(&self, created: Option<Dot>) {
-        self.lock().created.extend(created);
-    }
 }
 
 impl<'w> Writing<'w> {
-    /// Begins at a store of this shape.
+    /// Begins at a store of this shape. If the edit takes several timestamps, this is the first.
     #[must_use]
     pub fn new(shape: &'w Shape, (path, op): &'w Write, stamp: Timestamp, sweep: Sweep) -> Self {
-        Self { shape, path, op, stamp, sweep, is_at_item: false, rest: None }
+        Self { shape, path, op, times: Times { first: stamp, are_rising: true }, sweep, is_at_item: false }
     }
 
     /// The rest of the way, if it leads into this field.
@@ -137,19 +123,53 @@ impl<'w> Writing<'w> {
         Some((step.clone().into_value(), Self { shape: self.shape.below(step)?, path, ..self }))
     }
 
-    /// Makes the edit in an item or under a key. If that is new, it is [built](Edit::build) from all edits in it that follow.
-    pub(crate) fn fill<S: DotStore>(self, edit: &mut Edit<'_, S>) -> Written {
-        let Some((whole, queue)) = self.rest.filter(|_| edit.view().is_none_or(S::is_bottom)) else {
-            return S::write_plain(edit, self);
-        };
-        let (above, first) = (&whole[..whole.len() - self.path.len()], Self { rest: None, ..self });
-        edit.build(|edit| {
-            queue.note(S::write_plain(edit, first)?);
-            while let Some(((path, op), stamp)) = queue.next_below(above) {
-                queue.note(S::write_plain(edit, Writing { path: &path[above.len()..], op: &op, stamp, ..first })?);
+    /// Returns the timestamp of an edit that takes one.
+    pub(crate) fn stamp(self) -> Timestamp {
+        self.times.first
+    }
+
+    /// Returns its rows, if they are keys of the map that it is at.
+    pub(crate) fn new_keys(self) -> Option<&'w Rows> {
+        match self.op {
+            _ if !self.path.is_empty() => None,
+            Op::Rows(.., rows) if !self.is_at_item && !rows.tag().has_ids() => Some(rows),
+            Op::Fill(rows) if self.is_at_item => Some(rows),
+            _ => None,
+        }
+    }
+
+    /// Makes the edit in the store that it begins at, and adds the ids of the items that it makes to `created`.
+    fn apply<S: DotStore>(self, edit: &mut Edit<'_, S>, created: &mut Vec<Dot>) -> Result<(), EditError> {
+        let (mut rows, parent, mut index) = match self.op {
+            Op::Rows(parent, index, rows) if rows.tag().has_ids() && !rows.tag().is_json() => {
+                (rows.clone(), *parent, *index)
             }
-            Ok(None)
-        })
+            Op::Rows(..) | Op::Fill(_) => return S::write_plain(edit, self).map(drop),
+            _ => return S::write_plain(edit, self).map(|id| created.extend(id)),
+        };
+
+        // Where rows find no room, a single item makes some. Its neighbours may have to move for that.
+        let mut times = self.times;
+        while rows.count() > 0 {
+            let all = Op::Rows(parent, index, rows.clone());
+            if let Some(first) = S::write_plain(edit, Writing { op: &all, times, ..self })? {
+                created.extend(rows.ids(first));
+                break;
+            }
+
+            let (content, rest) = rows.split_first().ok_or(UNFIT)?;
+            let id = S::write_plain(edit, Writing { op: &Op::Create(parent, index, Value::Null), ..self })?;
+            let id = id.ok_or(UNFIT)?;
+            created.push(id);
+
+            let stamps = content.stamps();
+            let path = [self.path, &[Step::Item { id, index: None }]].concat();
+            S::write_plain(edit, Writing { path: &path, op: &Op::Fill(content), times, ..self })?;
+            rows = rest;
+            index = index.saturating_add(1);
+            times = times.after(stamps);
+        }
+        Ok(())
     }
 
     pub(crate) fn in_item(self) -> Self {
@@ -172,44 +192,30 @@ impl Patch {
         stamp: Timestamp,
         sweep: Sweep,
     ) -> Result<(), EditError> {
-        self.apply_at(edit, shape, &mut |_| stamp, sweep)
+        let times = Times { first: stamp, are_rising: false };
+        let mut created = Vec::new();
+        for mut write in self.writes.into_iter().filter(|(_, op)| !matches!(op, Op::Dropped(..))) {
+            Self::rename(&mut write, &created);
+            Writing { times, ..Writing::new(shape, &write, stamp, sweep) }.apply(edit, &mut created)?;
+        }
+        Ok(())
     }
 
-    /// The same, with a time for each edit.
-    pub fn apply_at<S: DotStore>(
-        self,
-        edit: &mut Edit<'_, S>,
-        shape: &Shape,
-        stamp: &mut dyn FnMut(&Write) -> Timestamp,
-        sweep: Sweep,
-    ) -> Result<(), EditError> {
-        let writes = self.writes.into_iter().filter(|(_, op)| !matches!(op, Op::Dropped(..)));
-        let writes = Vec::from_iter(writes.map(|write| {
-            let stamp = stamp(&write);
-            (write, stamp)
-        }));
-        Self::apply_some(edit, (shape, false), &mut writes.into_iter(), &mut Vec::new(), sweep)
-    }
-
-    /// Makes some edits of a patch, each with its time. `created` has the ids of the items that the patch has made so far.
+    /// Makes one edit of a patch. `created` has the ids of the items that the patch has made so far.
     ///
-    /// With `is_item`, the store is the map of one key in which an item keeps data of that shape.
+    /// If the edit takes several [timestamps](Op::stamps), they rise from this one.
     ///
     /// # Errors
     /// As [`apply`](Self::apply).
-    pub fn apply_some<S: DotStore>(
+    pub fn apply_one<S: DotStore>(
         edit: &mut Edit<'_, S>,
-        (shape, is_item): (&Shape, bool),
-        writes: &mut (dyn Iterator<Item = (Write, Timestamp)> + Send),
+        shape: &Shape,
+        (write, stamp): (&mut Write, Timestamp),
         created: &mut Vec<Dot>,
         sweep: Sweep,
     ) -> Result<(), EditError> {
-        let queue = AssertUnwindSafe(SpinMutex::new(Writes { next: None, later: writes, created }));
-        while let Some((write, stamp)) = queue.next_below(&[]) {
-            let at = Writing::new(shape, &write, stamp, sweep);
-            queue.note(S::write_plain(edit, Writing { is_at_item: is_item, rest: Some((&write.0, &queue)), ..at })?);
-        }
-        Ok(())
+        Self::rename(write, created);
+        Writing::new(shape, write, stamp, sweep).apply(edit, created)
     }
 
     /// Gives the new items that an edit names their ids.
@@ -224,11 +230,14 @@ impl Patch {
                 rename(id);
             }
         }
-        if let Op::Create(Parent::Node(id), ..) | Op::Move(_, Parent::Node(id), _) = op {
+        if let Op::Create(Parent::Node(id), ..) | Op::Rows(Parent::Node(id), ..) | Op::Move(_, Parent::Node(id), _) = op {
             rename(id);
         }
     }
 }
 
-/// The id of the item or node that was created.
+/// The id of the item or node that was created, or the first dot of rows.
+///
+/// Rows of a list or a tree give `None` if they cannot all follow that dot at their index. Then nothing was written. An array of
+/// JSON makes room by itself, and gives `None` after it has done so.
 pub(crate) type Written = Result<Option<Dot>, EditError>;

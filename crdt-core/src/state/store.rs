@@ -11,6 +11,7 @@ use crate::data::shape::{Shape, Type};
 use crate::state::patch::Writing;
 use crate::state::query::Moves;
 use crate::state::query::Query;
+use crate::state::rows::RowReader;
 use crate::types::counter::Rights;
 use crate::{BoundedCounter, Dot, DotRun, DotSet, Edit, EditError, Timestamp, Undoing};
 
@@ -73,7 +74,21 @@ pub trait DotStore: Default + Clone + 'static {
         here
     }
 
-    /// Passes a whole store on to the part that this entry leads into, so many levels below; see [`Built`](crate::Built).
+    /// Adds the entries of the body at which a reader of [rows](crate::plain::Rows) stands, and calls `visit` with their dots and
+    /// places. `first` is the entry of the first dot, if the caller knows it. A list or a tree puts the rows where that says.
+    ///
+    /// Returns `None` if the rows were meant for another type. What it has visited until then stays.
+    #[doc(hidden)]
+    fn add_row(
+        &mut self,
+        _row: &mut RowReader<'_>,
+        _first: Option<&Self::Entry>,
+        _visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        None
+    }
+
+    /// Passes rows on to the part that this entry leads into, so many levels below; see [`Built`](crate::Built).
     #[doc(hidden)]
     fn graft_store(
         &mut self,
@@ -266,6 +281,15 @@ macro_rules! store_around {
         #[inline]
         fn graft_from(&mut self, dots: $crate::DotRun, from: &Self, place: &Self::Place) -> Self::Place {
             self.$field.graft_from(dots, &from.$field, place)
+        }
+
+        fn add_row(
+            &mut self,
+            row: &mut $crate::state::rows::RowReader<'_>,
+            first: Option<&Self::Entry>,
+            visit: &mut dyn FnMut($crate::DotRun, Self::Place),
+        ) -> Option<()> {
+            self.$field.add_row(row, first, visit)
         }
 
         fn graft_store(

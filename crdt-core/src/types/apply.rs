@@ -4,8 +4,7 @@ use alloc::boxed::Box;
 
 use crate::data::elements::Elements;
 use crate::data::shape::{Shape, Type};
-use crate::state::patch::Written;
-use crate::state::patch::{Op, Writing};
+use crate::state::patch::{Op, UNFIT, Writing, Written};
 use crate::types::list::{ItemEntry, Rule};
 use crate::types::record::{Name, NodeEntry, Nodes};
 use crate::{
@@ -14,9 +13,6 @@ use crate::{
     PnCounter, Red, Removable, RichText, RwSet, Splice, Step, Text, Value, WholeList, WholeMap,
 };
 
-/// The patch was planned for another store.
-const UNFIT: EditError = EditError::NoSuchNode;
-
 pub(crate) trait Plain: DotStore {
     fn shape() -> Shape {
         Shape::new(Type::Of(Self::KIND))
@@ -24,13 +20,6 @@ pub(crate) trait Plain: DotStore {
 
     fn write(_: &mut Edit<'_, Self>, _: Writing<'_>) -> Written {
         Err(UNFIT)
-    }
-}
-
-impl Writing<'_> {
-    /// A value that takes one write gains nothing from being built.
-    fn fill_value<S: DotStore>(self, edit: &mut Edit<'_, S>) -> Written {
-        if S::KIND == Kind::Record { self.fill(edit) } else { S::write_plain(edit, self) }
     }
 }
 
@@ -86,7 +75,7 @@ leaves! {
         Op::Splice(all) => all.iter().for_each(|Splice { at, removed, text, .. }| edit.splice(at.len..at.len + removed.len, text)),
     }
     LwwRegister<T> |edit, at| {
-        Op::Write(Some(value)) => edit.write(at.stamp, element::<T>(value)?),
+        Op::Write(Some(value)) => edit.write(at.stamp(), element::<T>(value)?),
         Op::Write(None) => edit.clear(),
     }
     MvRegister<T> |edit, at| {
@@ -140,8 +129,8 @@ impl<K: Element, T: Element> Plain for LwwMap<K, T> {
 
     fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
         match at.op {
-            Op::Put(Step::Key(key), value) => edit.insert(at.stamp, element::<K>(key)?, element::<T>(value)?),
-            Op::Remove(Step::Key(key)) => edit.remove(at.stamp, element::<K>(key)?),
+            Op::Put(Step::Key(key), value) => edit.insert(at.stamp(), element::<K>(key)?, element::<T>(value)?),
+            Op::Remove(Step::Key(key)) => edit.remove(at.stamp(), element::<K>(key)?),
             _ => return Err(UNFIT),
         }
         Ok(None)
@@ -154,6 +143,9 @@ impl<K: Element, V: DotStore> Plain for GMap<K, V> {
     }
 
     fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        if let Some(rows) = at.new_keys() {
+            return edit.add_keys(rows, at.times);
+        }
         let (key, at) = at.below().ok_or(UNFIT)?;
         V::write_plain(&mut edit.inside(element::<K>(&key)?, |map, key| map.get(key), |key, it| (key.clone(), it)), at)
     }
@@ -169,8 +161,11 @@ impl<K: Element, V: Removable> Plain for OrMap<K, V> {
             edit.remove(&element::<K>(key)?);
             return Ok(None);
         }
+        if let Some(rows) = at.new_keys() {
+            return edit.add_keys(rows, at.times);
+        }
         let (key, at) = at.below().ok_or(UNFIT)?;
-        at.fill_value(&mut edit.inside(element::<K>(&key)?, |map, key| map.get(key), |key, it| (key.clone(), it)))
+        V::write_plain(&mut edit.inside(element::<K>(&key)?, |map, key| map.get(key), |key, it| (key.clone(), it)), at)
     }
 }
 
@@ -183,6 +178,7 @@ impl<K: Element, V: Removable> Plain for WholeMap<K, V> {
         match (at.path, at.op) {
             ([Step::Key(key), ..], _) => return in_value(&mut edit.values(element(key)?), at),
             ([], Op::Insert(key)) => _ = edit.insert(element::<K>(key)?),
+            ([], Op::Rows(.., rows)) => return edit.insert_rows(rows, at.times),
             ([], Op::Remove(Step::Key(key))) => _ = edit.remove(element::<K>(key)?),
             _ => return Err(UNFIT),
         }
@@ -192,7 +188,7 @@ impl<K: Element, V: Removable> Plain for WholeMap<K, V> {
 
 fn in_value<M: Removable>(values: &mut Edit<'_, Items<M>>, at: Writing<'_>) -> Written {
     let name = values.view().and_then(Items::name_of_value).ok_or(UNFIT)?;
-    at.in_item().fill(&mut values.inside(name, |list, name| list.named(name), ItemEntry::inside))
+    M::write_plain(&mut values.inside(name, |list, name| list.named(name), ItemEntry::inside), at.in_item())
 }
 
 /// The shape of a list or tree whose items are kept in such maps.
@@ -210,8 +206,10 @@ impl<M: Removable> Plain for Items<M> {
         match (at.path, at.op) {
             ([Step::Item { id, .. }, ..], _) => {
                 let name = edit.view().and_then(|list| list.name_by_id(*id)).ok_or(UNFIT)?;
-                return at.in_item().fill(&mut edit.in_item(name, |list, name| list.named(name), ItemEntry::inside));
+                let mut item = edit.in_item(name, |list, name| list.named(name), ItemEntry::inside);
+                return M::write_plain(&mut item, at.in_item());
             }
+            ([], Op::Rows(_, index, rows)) => return edit.insert_rows(edit.len().min(*index), rows, at.times),
             ([], Op::Create(_, index, _)) => {
                 let rule = if at.shape.of == Type::WholeList { Rule::Whole } else { Rule::EditWins };
                 return Ok(Some(edit.insert_item(edit.len().min(*index), rule).id()));
@@ -232,7 +230,8 @@ impl<M: Removable> Plain for Forest<M> {
     fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
         let count = |parent| edit.view().map_or(0, |tree| tree.child_count(parent));
         match (at.path, at.op) {
-            ([Step::Item { id, .. }, ..], _) => at.in_item().fill(&mut edit.data(*id).ok_or(UNFIT)?),
+            ([Step::Item { id, .. }, ..], _) => M::write_plain(&mut edit.data(*id).ok_or(UNFIT)?, at.in_item()),
+            ([], Op::Rows(parent, index, rows)) => edit.create_rows(*parent, count(*parent).min(*index), rows, at.times),
             ([], Op::Create(crate::Parent::Strays, ..)) => edit.create_stray().map(Some),
             ([], &Op::Create(parent, index, _)) => edit.create(parent, index.min(count(parent))).map(Some),
             ([], &Op::Move(id, parent, index)) => {
@@ -276,7 +275,9 @@ impl<K: Name> Plain for Nodes<K> {
     }
 
     fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
-        let is_under_key = !at.is_at_item && at.shape.of == Type::Of(Kind::OrMap);
+        if let Some(rows) = at.new_keys() {
+            return edit.add_keys(rows, at.times);
+        }
         let Some((name, at)) = at.below() else {
             let Op::Remove(step) = at.op else { return Err(UNFIT) };
             let kind = at.shape.below(step).and_then(Shape::kind).ok_or(UNFIT)?;
@@ -288,11 +289,6 @@ impl<K: Name> Plain for Nodes<K> {
         macro_rules! write_any {
             ($($kind:ident: $store:ty,)+) => {
                 match at.shape.of {
-                    Type::Of(Kind::Record) if is_under_key => at.fill(&mut edit.inside(
-                        name,
-                        |nodes, name| nodes.record(name.clone()),
-                        |name, entry| (name.clone(), NodeEntry::Record(entry.into())),
-                    )),
                     $(Type::Of(Kind::$kind) => <$store>::write_plain(
                         &mut edit.inside::<K, $store>(
                             name,
@@ -307,7 +303,7 @@ impl<K: Name> Plain for Nodes<K> {
                     Type::WholeList | Type::Of(Kind::List) => Items::write_plain(&mut edit.list(name), at),
                     Type::Of(Kind::Tree) => Forest::write_plain(&mut edit.tree(name), at),
                     Type::WholeMap => whole_map(&mut edit.map(name), at),
-                    Type::Json | Type::WholeJson => at.write_json(&mut edit.map(name)).map(|_| None),
+                    Type::Json | Type::WholeJson => at.write_plain_json(&mut edit.map(name)),
                     _ => Err(UNFIT),
                 }
             };
@@ -325,6 +321,7 @@ fn whole_map(map: &mut Edit<'_, DocumentMap>, at: Writing<'_>) -> Written {
     match (at.path, at.op) {
         ([Step::Key(key), ..], _) => return in_value(&mut map.list(key.clone()), at),
         ([], Op::Insert(key)) => _ = map.insert_whole(key.clone()),
+        ([], Op::Rows(.., rows)) => return map.insert_whole_rows(rows, at.times),
         ([], Op::Remove(Step::Key(key))) => _ = map.remove_whole(key.clone()),
         _ => return Err(UNFIT),
     }

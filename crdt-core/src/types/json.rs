@@ -4,6 +4,7 @@
 //! shown.rs   how it is stored, and what a reader sees
 //! array.rs   the order of an array
 //! write.rs   one edit
+//! rows.rs    the rows of a new value
 //! overwrite.rs   finds the edits that only overwrite a register
 //! visibility.rs   what it hides
 //! sweep.rs   what is left of removed containers
@@ -11,6 +12,7 @@
 
 pub(crate) mod array;
 pub(crate) mod overwrite;
+pub(crate) mod rows;
 pub(crate) mod shown;
 mod sweep;
 pub(crate) mod visibility;
@@ -184,7 +186,7 @@ macro_rules! json_types {
             }
 
             fn write_plain(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
-                at.write_json(&mut edit.inside((), |json, ()| Some(&json.keys), |(), entry| entry)).map(|_| None)
+                at.write_plain_json(&mut edit.inside((), |json, ()| Some(&json.keys), |(), entry| entry))
             }
 
             fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {

@@ -3,6 +3,8 @@
 //! ```text
 //! entry.rs   what is written of an item
 //! items.rs   the items, each where it belongs
+//! ids.rs     finds them by their ids
+//! rows.rs    adds new ones from rows
 //! moves.rs   where items were moved to
 //! rule.rs    whether an edit brings a removed item back
 //! whole.rs   lists whose items it does not bring back
@@ -19,8 +21,10 @@ mod aside;
 mod bytes;
 mod edit;
 mod entry;
+mod ids;
 mod items;
 mod moves;
+mod rows;
 mod rule;
 mod store;
 #[cfg(test)]

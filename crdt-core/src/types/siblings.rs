@@ -42,6 +42,11 @@ impl<T> Siblings<T> {
     }
 
     /// In any order: only where order cannot be seen.
+    /// Puts another entry into a slot, and returns the one that was there.
+    pub(crate) fn swap(&mut self, slot: u32, dot: Dot, entry: T) -> T {
+        core::mem::replace(self.entries.get_mut(slot), (dot, entry)).1
+    }
+
     pub(crate) fn iter(&self) -> impl Iterator<Item = &(Dot, T)> + Clone {
         self.entries.iter().map(|(_, entry)| entry)
     }

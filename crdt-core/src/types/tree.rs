@@ -20,6 +20,7 @@ mod entry;
 mod forest;
 mod graph;
 mod position;
+mod rows;
 mod shape;
 mod store;
 mod visibility;

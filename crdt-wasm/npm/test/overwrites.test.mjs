@@ -5,6 +5,8 @@ import { test } from "node:test";
 
 import { Reader } from "../dist/base/bytes.js";
 import { encodeValue } from "../dist/base/values.js";
+import { readChanges } from "../dist/fields/changes.js";
+import { readFills } from "../dist/fields/parts.js";
 import { seam } from "../dist/ffi/wasm.js";
 import { SEED } from "./chance.mjs";
 import { load, loadOwn } from "./events/builds.mjs";
@@ -41,6 +43,14 @@ const GENERAL = {
   },
 };
 
+function hasSummary(answerOfCommit) {
+  // The code, the ticket, the writer and two counters come before the report.
+  const from = new Reader(answerOfCommit, 41);
+  readChanges(from);
+  readFills(from);
+  return from.byte() === 1;
+}
+
 /** Functions for the seam that count how often each short path is taken. */
 function counting(counts) {
   const count = (name, isTaken) => (...given) => {
@@ -52,7 +62,7 @@ function counting(counts) {
     write_at: count("write_at", (answer) => answer === CHANGED),
     overwrite_json: count("overwrite_json", (answer) => answer === CHANGED),
     is_item_at: count("is_item_at", (answer) => answer === 1),
-    commit: count("commit", (answer, [, flags]) => flags >= 2 && answer[1] === 1),
+    commit: count("commit", (answer, [, flags]) => flags >= 2 && hasSummary(answer)),
   };
 }
 

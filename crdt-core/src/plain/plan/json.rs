@@ -54,13 +54,21 @@ impl Planner {
     }
 
     fn put(&mut self, now: View<'_>, step: Step, next: &Snapshot) -> Planned {
+        if let Step::Key(key) = &step
+            && self.add_json_key_row(now, key, next)
+        {
+            return Ok(());
+        }
+
         match self.json_value(now, &step, next)? {
-            // One by one, so that a page can send and free their deltas on the way.
+            // Each item of a long array is an insertion, with a timestamp of its own.
             Value::List(items) if items.len() > PACKED_MAX => {
                 self.push(now, Op::Put(step.clone(), Value::List(Vec::new())))?;
                 self.path.push(step);
                 for (index, item) in items.into_iter().enumerate() {
-                    self.push(now, Op::Create(Parent::Root, index, item))?;
+                    if !self.add_json_item_row(now, index, &(&item).into()) {
+                        self.push(now, Op::Create(Parent::Root, index, item))?;
+                    }
                 }
                 self.path.pop();
                 Ok(())
@@ -71,14 +79,20 @@ impl Planner {
 
     /// A new value for a place in an object or array.
     pub(super) fn json_value(&self, now: View<'_>, step: &Step, data: &Snapshot) -> Planned<Value> {
-        let for_id = usize::from(now.shape.of == Type::WholeJson && container_of(data).is_some());
-        check(
-            data,
-            now.levels + now.container().map_or(0, |around| around.levels) + for_id,
-            self.weight() + weight_of(step),
-        )?;
+        self.check_json(now, step, data)?;
         Ok(data.to_value())
     }
+
+    /// Validates such a value.
+    pub(super) fn check_json(&self, now: View<'_>, step: &Step, data: &Snapshot) -> Planned {
+        check_in(now, self.weight() + weight_of(step), data)
+    }
+}
+
+/// Validates a new value in an object or array. `weight` is that of the keys that lead to the value.
+pub(super) fn check_in(now: View<'_>, weight: usize, data: &Snapshot) -> Planned {
+    let for_id = usize::from(now.shape.of == Type::WholeJson && container_of(data).is_some());
+    check(data, now.levels + now.container().map_or(0, |around| around.levels) + for_id, weight)
 }
 
 fn check(data: &Snapshot, levels: usize, weight: usize) -> Planned {

@@ -136,16 +136,21 @@ impl Planner {
     }
 
     pub(super) fn check_size(&self, now: View<'_>, value: &Value) -> Planned {
-        match value.weigh(DEPTH_MAX.saturating_sub(now.levels + 1)) {
-            Some(weight) if weight + self.weight() <= VALUE_BYTES_MAX => Ok(()),
-            None if value.weigh(usize::MAX).is_some() => Err(TooDeep.because("nested too deep")),
-            _ => Err(TooLarge.because(TOO_LARGE)),
-        }
+        check_size(now.levels, self.weight(), value)
     }
 
     /// Each value is written with the keys above it.
     pub(super) fn weight(&self) -> usize {
         self.path.iter().map(weight_of).sum()
+    }
+}
+
+/// Validates a key or a value that lies in so many containers, below keys of this weight.
+pub(super) fn check_size(levels: usize, keys_weight: usize, value: &Value) -> Planned {
+    match value.weigh(DEPTH_MAX.saturating_sub(levels + 1)) {
+        Some(weight) if weight + keys_weight <= VALUE_BYTES_MAX => Ok(()),
+        None if value.weigh(usize::MAX).is_some() => Err(TooDeep.because("nested too deep")),
+        _ => Err(TooLarge.because(TOO_LARGE)),
     }
 }
 
@@ -155,7 +160,7 @@ pub(super) fn weight_of(step: &Step) -> usize {
     if let Step::Key(Value::Text(key)) = step { key.len() } else { 0 }
 }
 
-fn integer_of(data: &Snapshot) -> Option<i128> {
+pub(super) fn integer_of(data: &Snapshot) -> Option<i128> {
     if let Snapshot::Scalar(value) = data { integer(value) } else { None }
 }
 

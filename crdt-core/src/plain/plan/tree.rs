@@ -15,12 +15,12 @@ use crate::types::view::item;
 use crate::{ConflictKind, DocumentTree, Dot, DotSet, Parent, Value};
 
 /// A node of an outline, or one of the three tops.
-struct Listed<'d> {
+pub(super) struct Listed<'d> {
     /// A new node gets its id when it is planned.
     id: Option<Parent>,
     parent: usize,
-    children: Vec<usize>,
-    data: Option<&'d Snapshot>,
+    pub(super) children: Vec<usize>,
+    pub(super) data: Option<&'d Snapshot>,
     /// Where it stands in the data.
     top: usize,
     row: usize,
@@ -33,7 +33,7 @@ impl Listed<'_> {
 }
 
 /// The tops, and then each node behind its parent.
-fn listed(data: &Snapshot) -> Planned<Vec<Listed<'_>>> {
+pub(super) fn listed(data: &Snapshot) -> Planned<Vec<Listed<'_>>> {
     if entries_of(data)?.len() > TOPS.iter().filter(|(name, _)| data.get(name).is_some()).count() {
         return Err(BadValue.because("a tree has only root, bin and strays"));
     }

@@ -138,12 +138,12 @@ impl Planner {
 
     /// Turns a place that the base does not have into the data. That is a loss unless the data holds all that was there.
     pub(super) fn overwrite(&mut self, now: View<'_>, step: Step, there: View<'_>, next: &Snapshot) -> Planned {
-        let (mut search, before) = (self.search(), self.patch.writes.len());
+        let (mut search, before) = (self.search(), self.count_edits());
         let is_save = core::mem::take(&mut self.is_save);
         self.below(now, step.clone(), Some(there), &there.read(), next)?;
         self.is_save = is_save;
         if is_save
-            && self.patch.writes.len() > before
+            && self.count_edits() > before
             && (search.below(now, &step, next) || !search.rich_texts.is_empty())
         {
             self.lose(ConflictKind::Overruled, Some(&step), search.dot);

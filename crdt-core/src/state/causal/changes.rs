@@ -39,7 +39,7 @@ impl<S: DotStore> Causal<S> {
         let mut reporter = Reporter::new(self, Reporting { outline, is_in_order: false, has_paths: false }, false);
         let retired = self.retired_by(&delta);
         let sizes = [retired.iter().map(|dots| dots.len() as usize).sum(), delta.entry_count()];
-        self.for_each_turn(&delta, &retired, &mut |turn, entry| _ = reporter.touch(self, turn, entry, sizes));
+        self.for_each_turn(&delta, &retired, &mut |turn, entry| reporter.touch(self, turn, entry, sizes));
         reporter.begin_step(self, delta.retired());
         match delta {
             Cow::Owned(delta) => self.merge(delta),

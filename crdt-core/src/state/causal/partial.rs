@@ -48,6 +48,11 @@ impl<S: DotStore> Causal<S> {
         }
         let removed = if options.has_removed { transaction.encode_removed() } else { Vec::new() };
         transaction.commit();
-        Ok((delta, Report { removed, ..reporter.map(|reporter| reporter.finish(self)).unwrap_or_default() }))
+
+        let report = match reporter {
+            Some(reporter) => Report { removed, retired: delta.retired().clone(), ..reporter.finish(self) },
+            None => Report { removed, ..Report::default() },
+        };
+        Ok((delta, report))
     }
 }

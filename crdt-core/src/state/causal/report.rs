@@ -15,6 +15,7 @@ use crate::data::change;
 use crate::data::change::{Change, Observed, Outline, Path, Piece, Splice, Step};
 use crate::data::compose;
 use crate::state::edit::Observer;
+use crate::state::indexed::Indexed;
 use crate::state::query::{Overruled, Reveal, Sharers};
 use crate::{Dot, DotRun, DotSet, DotStore, Kind};
 
@@ -34,6 +35,8 @@ pub struct Report {
     pub paths: Vec<Path>,
     /// An encoded state of the entries that an edit has removed, if it asks for them.
     pub removed: Vec<u8>,
+    /// The dots that an edit has retired.
+    pub retired: DotSet,
 }
 
 /// What a [`Report`] says.
@@ -56,8 +59,6 @@ pub(super) enum Turn {
     Goes(DotRun),
     /// They lie in a whole item that may come or go.
     Stays(DotRun),
-    /// They have come already, in a store that was empty before.
-    Came(DotRun),
 }
 
 /// A place that may change, as it was before.
@@ -116,8 +117,6 @@ pub(crate) struct Reporter<S: DotStore> {
     dependents: DotSet,
     /// The places of the nodes whose entries are among those. Undos can give one any number of births.
     revealed: crate::collections::small::BTreeSet<usize>,
-    /// Whether the store that is being attached lies in something that is only outlined.
-    skips_store: bool,
 }
 
 impl<S: DotStore> Reporter<S> {
@@ -136,7 +135,6 @@ impl<S: DotStore> Reporter<S> {
             trees: Vec::new(),
             dependents: DotSet::new(),
             revealed: Default::default(),
-            skips_store: false,
         }
     }
 
@@ -170,14 +168,8 @@ impl<S: DotStore> Reporter<S> {
     }
 
     /// Notes an entry that the open step touches. The step removes at most `going` dots, and has `count` entries.
-    pub(super) fn touch(
-        &mut self,
-        state: &Causal<S>,
-        turn: Turn,
-        entry: &S::Entry,
-        [going, count]: [usize; 2],
-    ) -> bool {
-        let Some((place, kind)) = self.note(state, turn, entry, going + count) else { return false };
+    pub(super) fn touch(&mut self, state: &Causal<S>, turn: Turn, entry: &S::Entry, [going, count]: [usize; 2]) {
+        let Some((place, kind)) = self.note(state, turn, entry, going + count) else { return };
         let (goes, is_known) = match turn {
             Turn::Goes(dots) => (true, self.dependents.contains(dots.first())),
             _ => (false, false),
@@ -205,7 +197,6 @@ impl<S: DotStore> Reporter<S> {
                 self.revealed.insert(place);
             }
         }
-        true
     }
 
     fn is_new(&self, state: &Causal<S>, place: usize) -> bool {
@@ -215,8 +206,7 @@ impl<S: DotStore> Reporter<S> {
     /// Notes the place of an entry and the items around it. Returns that place and its kind, unless it is left out of an outline.
     fn note(&mut self, state: &Causal<S>, turn: Turn, entry: &S::Entry, going: usize) -> Option<(usize, Kind)> {
         let (mut path, mut kinds) = (Path::with_capacity(4), Vec::with_capacity(8));
-        let is_read = self.is_edit && !matches!(turn, Turn::Came(_));
-        let observed = if is_read { &state.held.store } else { &self.nothing }.observe(entry, &mut path);
+        let observed = if self.is_edit { &state.held.store } else { &self.nothing }.observe(entry, &mut path);
         S::kinds_of(entry, &mut kinds);
         let (number, known, outline) = (self.entries.len(), self.places.len(), self.wanted.outline);
         let kind = kinds.last().copied().unwrap_or(S::KIND);
@@ -255,7 +245,7 @@ impl<S: DotStore> Reporter<S> {
                             item
                         });
                         let stays = index.is_some() && is_around(list) && matches!(turn, Turn::Comes(_));
-                        if is_read && !stays && !matches!(turn, Turn::Stays(_)) {
+                        if self.is_edit && !stays && !matches!(turn, Turn::Stays(_)) {
                             self.items.push((index, item));
                         }
                         innermost = Some(item);
@@ -307,10 +297,9 @@ impl<S: DotStore> Reporter<S> {
             Turn::Comes(dots) => (&mut text.coming, dots),
             Turn::Goes(dots) => (&mut text.going, dots),
             Turn::Stays(dots) => (&mut text.staying, dots),
-            Turn::Came(dots) => (&mut text.coming, dots),
         };
         all.insert_dots(dots);
-        if matches!(turn, Turn::Stays(_) | Turn::Came(_)) {
+        if matches!(turn, Turn::Stays(_)) {
             return;
         }
         let query = Sharers { dots, going, found: text.sharers.take() };
@@ -471,7 +460,7 @@ impl<S: DotStore> Reporter<S> {
 impl<S: DotStore> Observer<S> for Reporter<S> {
     fn putting(&mut self, state: &Causal<S>, dots: DotRun, entry: &S::Entry) {
         self.end_step(state);
-        self.skips_store = !self.touch(state, Turn::Comes(dots), entry, [0, dots.len() as usize]);
+        self.touch(state, Turn::Comes(dots), entry, [0, dots.len() as usize]);
         self.begin_step(state, &DotSet::new());
     }
 
@@ -486,12 +475,14 @@ impl<S: DotStore> Observer<S> for Reporter<S> {
         self.begin_step(state, dots);
     }
 
-    fn attached(&mut self, state: &Causal<S>, dots: DotRun) {
-        if !self.skips_store {
-            state.held.live.among(&DotSet::from_iter([dots]), |dots, place| {
-                self.note(state, Turn::Came(dots), &state.held.store.entry(dots.first(), place), 0);
-            });
-        }
+    fn merging(&mut self, state: &Causal<S>, dots: DotRun, entries: &Indexed<S>) {
+        self.end_step(state);
+        entries.live.among(&DotSet::from_iter([dots]), |run, place| {
+            self.touch(state, Turn::Comes(run), &entries.store.entry(run.first(), place), [0, run.len() as usize]);
+        });
+        self.items.order();
+        self.items.dedup();
+        self.begin_step(state, &DotSet::new());
     }
 }
 

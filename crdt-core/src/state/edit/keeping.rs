@@ -54,10 +54,6 @@ impl<S: DotStore, K: 'static, F: DotStore> Scope<F> for Keeping<'_, S, K, F> {
         self.inside.put(entry);
     }
 
-    fn takes_stores(&self) -> bool {
-        self.inside.takes_stores()
-    }
-
     fn attach(&mut self, way: F::Entry, built: &mut Built<'_>) -> bool {
         self.inside.attach(way, built)
     }

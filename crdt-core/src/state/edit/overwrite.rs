@@ -4,7 +4,7 @@ use crate::state::entries::Entries;
 use crate::state::indexed::Indexed;
 use crate::{Dot, DotStore, Timestamp, Value};
 
-/// The time and the value of a write of a last-writer register.
+/// The time and the value of a write of a register. Only a last-writer register keeps the time.
 pub(crate) type Write = (Timestamp, Value);
 
 /// Puts a write and its dot at the place of a register's write, and returns the write that was there.

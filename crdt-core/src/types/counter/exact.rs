@@ -6,6 +6,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::copies::{Copies, LABEL_LEN};
+use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
@@ -256,6 +257,17 @@ impl DotStore for Counter {
         for run in runs.iter_from(runs.find(|run| run.last < first)).take_while(|run| run.first <= last) {
             self.put(replica, run.within(first, last));
         }
+    }
+
+    fn add_row(
+        &mut self,
+        row: &mut RowReader<'_>,
+        _: Option<&Self::Entry>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        let amount = row.element()?;
+        row.graft(self, amount, visit);
+        Some(())
     }
 
     fn prune(&mut self, dot: Dot, (): &()) {

@@ -4,6 +4,7 @@ use core::fmt;
 
 use alloc::vec::Vec;
 
+use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Observed, Path};
 use crate::types::siblings::Siblings;
@@ -87,6 +88,16 @@ impl DotStore for EwFlag {
 
     fn graft(&mut self, dot: Dot, (): ()) -> u32 {
         self.enables.insert(dot, ())
+    }
+
+    fn add_row(
+        &mut self,
+        row: &mut RowReader<'_>,
+        _: Option<&Self::Entry>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        row.graft(self, (), visit);
+        Some(())
     }
 
     fn prune(&mut self, _: Dot, slot: &u32) {

@@ -18,7 +18,7 @@ fn is_due(map: &DocumentMap, turn: u64, keys_mean: usize) -> bool {
 }
 
 /// The dot of a tag, and its time in case that dot is issued again.
-pub(super) fn new_id(dot: Dot, stamp: Timestamp) -> Value {
+pub(crate) fn new_id(dot: Dot, stamp: Timestamp) -> Value {
     Value::Bytes([&dot.replica().to_bytes()[..], &(stamp.ms() << 48 | dot.counter()).to_be_bytes()].concat())
 }
 

@@ -3,16 +3,18 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::array::{PACKED_MAX, packed_index, packed_name};
-use super::shown::{Container, PIECE_BYTES, STRING_BYTES_MAX, Shown, could_be_json, marker};
-use super::sweep::{add_dots, new_id, remains_in};
+use super::array::{packed_index, packed_name};
+use super::rows::JsonRows;
+use super::shown::{Container, STRING_BYTES_MAX, Shown, could_be_json, marker};
+use super::sweep::{add_dots, remains_in};
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Type;
-use crate::state::patch::{Op, Writing};
+use crate::state::patch::{Op, UNFIT, Writing, Written};
+use crate::state::rows::{RowWriter, Rows, Tag, Times};
 use crate::types::list::{ItemEntry, Rule};
 use crate::types::record::{NodeEntry, Slot};
 use crate::types::sequence::Name;
-use crate::{DocumentList, DocumentMap, Dot, Edit, EditError, Fields, Kind, Step, Value};
+use crate::{DocumentList, DocumentMap, Dot, Edit, EditError, Kind, Step, Value};
 
 /// A step in the stored data. The first one is a key.
 #[derive(Clone)]
@@ -48,25 +50,33 @@ fn hop(around: Container<'_>, step: &Step) -> Option<Hop> {
     packed_index(*id).map(|index| Hop::Key(index.into())).or_else(|| around.list?.name_by_id(*id).map(Hop::Item))
 }
 
-/// How many more values fit a tag beside this one, if it consists of numbers.
-fn room_beside(value: &Value, room: usize) -> Option<usize> {
-    match value {
-        Value::Int(_) | Value::Float(_) => room.checked_sub(1),
-        Value::List(items) => items.iter().try_fold(room.checked_sub(1)?, |room, item| room_beside(item, room)),
-        _ => None,
-    }
-}
-
 impl Writing<'_> {
     /// Makes the edit in the map that stores the JSON. Returns the step to the value that it wrote, moved or removed.
     ///
     /// # Errors
     /// If its place is not there.
     pub fn write_json(self, edit: &mut Edit<'_, DocumentMap>) -> Result<Step, EditError> {
-        let is_whole = self.shape.of == Type::WholeJson;
-        let route = if is_whole { Vec::from([Hop::Key(marker())]) } else { Vec::new() };
-        Cursor { edit, at: self, route, is_whole }.write().ok_or(EditError::NoSuchNode)
+        match Cursor::new(edit, self).write() {
+            Some(Wrote::At(step)) => Ok(step),
+            _ => Err(UNFIT),
+        }
     }
+
+    /// The same for any edit of a patch.
+    pub(crate) fn write_plain_json(self, edit: &mut Edit<'_, DocumentMap>) -> Written {
+        Ok(match Cursor::new(edit, self).write().ok_or(UNFIT)? {
+            Wrote::At(_) => None,
+            Wrote::Rows(first) => first,
+        })
+    }
+}
+
+/// What an edit did in its object or array.
+enum Wrote {
+    /// It wrote, moved or removed the value at this step.
+    At(Step),
+    /// It added rows. They begin with this dot, unless others lie between theirs.
+    Rows(Option<Dot>),
 }
 
 struct Cursor<'c, 'e> {
@@ -76,8 +86,14 @@ struct Cursor<'c, 'e> {
     is_whole: bool,
 }
 
-impl Cursor<'_, '_> {
-    fn write(mut self) -> Option<Step> {
+impl<'c, 'e> Cursor<'c, 'e> {
+    fn new(edit: &'c mut Edit<'e, DocumentMap>, at: Writing<'c>) -> Self {
+        let is_whole = at.shape.of == Type::WholeJson;
+        let route = if is_whole { Vec::from([Hop::Key(marker())]) } else { Vec::new() };
+        Self { edit, at, route, is_whole }
+    }
+
+    fn write(mut self) -> Option<Wrote> {
         let (turn, mut remains) = (self.edit.next_dot(1).map_or(0, Dot::counter), Vec::new());
         let (mut shown, mut steps) = (Shown::root(self.edit.view(), self.is_whole), self.at.path.iter());
         let around = loop {
@@ -90,29 +106,37 @@ impl Cursor<'_, '_> {
         };
         let is_array = matches!(shown, Shown::Array(_));
         let neighbours = |index: usize| [index.checked_sub(1).and_then(|index| around.id(index)), around.id(index)];
-        let step = match self.at.op {
+        let wrote = match self.at.op {
             Op::Put(step, _) | Op::Remove(step) if is_array != matches!(step, Step::Item { .. }) => return None,
             Op::Put(step, value) => {
                 self.route.push(hop(around, step)?);
                 self.replace(&mut |cursor| cursor.put(value, cursor.is_whole));
-                step.clone()
+                Wrote::At(step.clone())
             }
             Op::Remove(step) => {
                 let hop = hop(around, step)?;
                 self.remove(step, hop);
-                step.clone()
+                Wrote::At(step.clone())
             }
             Op::Create(_, index, value) if is_array => {
                 let between = neighbours(around.len().min(*index));
                 let index = self.gap(between)?;
-                Step::Item { id: self.insert(index, value), index: None }
+                Wrote::At(Step::Item { id: self.insert(index, value), index: None })
+            }
+            Op::Rows(_, index, rows) if is_array && rows.tag() == Tag::ARRAY => {
+                let between = neighbours(around.len().min(*index));
+                let index = self.gap(between)?;
+                Wrote::Rows(self.insert_rows(index, rows).ok()?)
+            }
+            Op::Rows(.., rows) if !is_array && rows.tag() == Tag::OBJECT => {
+                Wrote::Rows(self.add_keys(rows, self.at.times).ok()?)
             }
             &Op::Move(id, _, to) if is_array => {
                 let between = neighbours(to + usize::from(around.position(id)? < to));
                 self.keep(id);
                 let (gap, from) = (self.gap(between)?, self.position(id)?);
                 self.list().move_to(from, gap - usize::from(from < gap));
-                Step::Item { id, index: None }
+                Wrote::At(Step::Item { id, index: None })
             }
             _ => return None,
         };
@@ -122,7 +146,7 @@ impl Cursor<'_, '_> {
                 self.edit.retire_hidden(dots);
             }
         }
-        Some(step)
+        Some(wrote)
     }
 
     fn list(&mut self) -> Edit<'_, DocumentList> {
@@ -153,8 +177,48 @@ impl Cursor<'_, '_> {
     fn insert(&mut self, index: usize, value: &Value) -> Dot {
         let name = self.list().insert_item(index, Rule::Whole);
         let id = name.id();
-        self.put_below(Hop::Item(name), value);
+        self.route.push(Hop::Item(name));
+        self.put(value, false);
+        self.route.pop();
         id
+    }
+
+    /// Inserts rows into the list of the array. Where they find no room, a single item makes some.
+    fn insert_rows(&mut self, mut index: usize, rows: &Rows) -> Written {
+        let mut times = self.at.times;
+        let mut left = rows.clone();
+        while left.count() > 0 {
+            if let Some(first) = self.list().insert_rows(index, &left, times)? {
+                return Ok(Some(first).filter(|_| left.count() == rows.count()));
+            }
+
+            let (content, rest) = left.split_first().ok_or(UNFIT)?;
+            let name = self.list().insert_item(index, Rule::Whole);
+            self.fill_item(name, &content, times)?;
+
+            left = rest;
+            index += 1;
+            times = times.after(content.stamps());
+        }
+        Ok(None)
+    }
+
+    /// Adds rows to the map at the end of the route.
+    fn add_keys(&mut self, rows: &Rows, times: Times) -> Written {
+        if self.route.is_empty() {
+            return self.edit.add_keys(rows, times);
+        }
+        let mut map = self.edit.inside(
+            self.route.clone(),
+            |root, route| slot_at(Some(root), route).map(),
+            |route, entry| entry_at(route, NodeEntry::OrMap(Box::new(entry))),
+        );
+        map.add_keys(rows, times)
+    }
+
+    /// Gives its value to an item of the list at the end of the route.
+    fn fill_item(&mut self, item: Name, content: &Rows, times: Times) -> Written {
+        self.list().inside(item, |list, name| list.named(name), ItemEntry::inside).add_keys(content, times)
     }
 
     fn remove(&mut self, step: &Step, hop: Hop) {
@@ -185,58 +249,30 @@ impl Cursor<'_, '_> {
         self.edit.retire_runs(&old[1]);
     }
 
-    /// Writes the keys of a new object.
-    fn fill(&mut self, fields: &Fields) {
-        let put_all = |cursor: &mut Cursor<'_, '_>| {
-            fields.iter().for_each(|(key, value)| cursor.put_below(Hop::Key(key.as_str().into()), value));
-        };
-        if !self.edit.takes_stores() {
-            return put_all(self);
-        }
-        let mut object = self.edit.inside(
-            self.route.clone(),
-            |root, route| slot_at(Some(root), route).map(),
-            |route, entry| entry_at(route, NodeEntry::OrMap(Box::new(entry))),
-        );
-        object.build(|edit| put_all(&mut Cursor { edit, at: self.at, route: Vec::new(), is_whole: self.is_whole }));
-    }
-
-    fn put_below(&mut self, hop: Hop, value: &Value) {
-        self.route.push(hop);
-        self.put(value, false);
-        self.route.pop();
-    }
-
+    /// Writes a value at the end of the route. With `with_id`, the content of a container lies under an id of its own.
     fn put(&mut self, value: &Value, with_id: bool) {
-        let is_packed = self.is_whole && room_beside(value, PACKED_MAX).is_some();
-        let (mut tag, with_id) = match value {
-            Value::Text(text) if text.len() > STRING_BYTES_MAX => (text.len().div_ceil(PIECE_BYTES).into(), true),
-            Value::Record(_) => (Fields::default().into(), with_id),
-            Value::List(_) if !is_packed => (Value::List(Vec::new()), with_id),
-            other => (other.clone(), with_id && matches!(other, Value::List(_))),
-        };
-        let (id, depth) =
-            (self.edit.next_dot(1).filter(|_| with_id).map(|dot| new_id(dot, self.at.stamp)), self.route.len());
-        if let Some(id) = &id {
-            tag = Value::List([id.clone(), tag].into());
+        let is_long = matches!(value, Value::Text(text) if text.len() > STRING_BYTES_MAX);
+        if !is_long && !matches!(value, Value::List(_) | Value::Record(_)) {
+            return self.edit.put(entry_at(&self.route, NodeEntry::LwwRegister((self.at.stamp(), value.clone()))));
         }
-        self.edit.put(entry_at(&self.route, NodeEntry::LwwRegister((self.at.stamp, tag))));
-        self.route.extend(id.map(Hop::Key));
-        match value {
-            Value::Record(fields) => self.fill(fields),
-            Value::List(items) if !is_packed => {
-                items.iter().enumerate().for_each(|(index, item)| _ = self.insert(index, item))
-            }
-            Value::Text(text) if with_id => {
-                let start = |piece: usize| {
-                    (piece * PIECE_BYTES..text.len()).find(|at| text.is_char_boundary(*at)).unwrap_or(text.len())
-                };
-                for piece in 0..text.len().div_ceil(PIECE_BYTES) {
-                    self.put_below(Hop::Key(piece.into()), &text[start(piece)..start(piece + 1)].into());
-                }
-            }
-            _ => {}
+
+        // The value is one row of the map or the item that it lies in.
+        let hop = self.route.pop();
+        let mut to = RowWriter::default();
+        match &hop {
+            Some(Hop::Key(key)) => to.value(key),
+            _ => to.null(),
         }
-        self.route.truncate(depth);
+        let mut json = JsonRows { to: &mut to, is_whole: self.is_whole };
+        let written = if with_id { json.put(&value.into()) } else { json.new_item(&value.into()) };
+
+        let added = written.and_then(|()| to.finish(Tag::OBJECT)).and_then(|rows| match &hop {
+            Some(Hop::Item(item)) => self.fill_item(item.clone(), &rows, self.at.times).ok(),
+            _ => self.add_keys(&rows, self.at.times).ok(),
+        });
+        if added.is_none() {
+            self.edit.refuse(EditError::TooLarge);
+        }
+        self.route.extend(hop);
     }
 }

@@ -1,6 +1,6 @@
 //! The cursor of a list: everything but what is inside the items.
 
-use core::ops::RangeBounds;
+use core::ops::{Range, RangeBounds};
 
 use alloc::vec::Vec;
 
@@ -105,15 +105,9 @@ impl<M: Removable> Edit<'_, Items<M>> {
     fn put_before(&mut self, index: usize, known: Option<Name>, rule: Rule) -> Name {
         self.retire_lone_moves();
         let Some(next) = self.next_dot(1) else { return self.exhausted() };
+        let (branch, misplaced) = self.branch_for(index, next, rule);
         let empty = Items::default();
         let list = self.view().unwrap_or(&empty);
-        let (branch, misplaced) = match &list.sequence {
-            Some(sequence) => sequence.branch_at(index, next, 1),
-            None => Sequence::with_seed(0).branch_at(0, next, 1),
-        };
-        // The first item brings the rule in. Those that hang on it inherit that.
-        let is_first = rule.is_whole() && list.is_empty() && Rule::of(&branch) != rule;
-        let branch = if is_first { rule.branch(next) } else { branch };
         // Where no room is left, the items around move along to a new branch. Nothing is lost of what others write in them.
         let before = index - misplaced.start;
         let along: Vec<Name> =
@@ -130,6 +124,19 @@ impl<M: Removable> Edit<'_, Items<M>> {
         };
         after.iter().filter(others).for_each(|name| self.move_into(&branch, name));
         name
+    }
+
+    /// Chooses the branch for an item at `index` whose entry takes the dot `next`. Also returns the indexes of the items that have
+    /// to move along.
+    pub(super) fn branch_for(&self, index: usize, next: Dot, rule: Rule) -> (Branch, Range<usize>) {
+        let (branch, misplaced) = match self.view().and_then(|list| list.sequence.as_deref()) {
+            Some(sequence) => sequence.branch_at(index, next, 1),
+            None => Sequence::with_seed(0).branch_at(0, next, 1),
+        };
+
+        // The first item brings the rule in. Those that hang on it inherit that.
+        let is_first = rule.is_whole() && self.is_empty() && Rule::of(&branch) != rule;
+        (if is_first { rule.branch(next) } else { branch }, misplaced)
     }
 
     fn insert_into(&mut self, branch: &Branch, rule: Rule) -> Name {
@@ -151,7 +158,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
     }
 
     /// Removes moves and remains of items that are gone. Whoever removed the items had not seen them.
-    fn retire_lone_moves(&mut self) {
+    pub(super) fn retire_lone_moves(&mut self) {
         self.sweep(Items::add_remains);
         for (id, dot) in self.view().map(Items::lone_moves).unwrap_or_default() {
             // If the insertion has not arrived, the item is still to come.

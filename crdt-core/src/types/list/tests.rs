@@ -53,7 +53,8 @@ fn check(state: &Causal<Counts>) {
     state.validate().unwrap();
     assert_eq!(state.ids().collect::<Vec<_>>(), by_entries(state));
     assert!(state.ids().enumerate().all(|(index, id)| state.position(id) == Some(index)));
-    assert_eq!([state.by_id.len(), state.len() + state.lone.len()], [state.items.len(); 2]);
+    assert_eq!(state.len() + state.lone.len(), state.items.len());
+    assert!(state.slots_by_id.is_index_of(state.items.len()));
 }
 
 fn edit(state: &mut Causal<Counts>, writer: &mut Writer, chance: &mut Chance) -> Delta<Counts> {

@@ -17,6 +17,8 @@ use crate::data::change::{Extent, Observed, Path, Step};
 use crate::data::shape::Shape;
 use crate::state::edit::dots_of;
 use crate::state::indexed::Indexed;
+use crate::state::edit::fill::add_row_like;
+use crate::state::rows::RowReader;
 use crate::state::patch::Written;
 use crate::state::patch::{Op, Writing};
 use crate::types::apply::element;
@@ -329,7 +331,19 @@ impl<K: Element, V: Removable> DotStore for ExpiringMap<K, V> {
         OrMap::<K, OrMap<u64, V>>::plain_shape()
     }
 
+    fn add_row(
+        &mut self,
+        row: &mut RowReader<'_>,
+        _: Option<&Self::Entry>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        add_row_like::<OrMap<K, OrMap<u64, V>>, Self>(self, row, visit)
+    }
+
     fn write_plain(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        if let Some(rows) = at.new_keys() {
+            return edit.add_keys(rows, at.times);
+        }
         if let (None, Op::Remove(Step::Key(key))) = (at.below(), at.op) {
             edit.remove(&element::<K>(key)?);
             return Ok(None);

@@ -6,6 +6,7 @@ use core::hash::Hash;
 
 use alloc::vec::Vec;
 
+use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::data::change::{Extent, Observed, Path, Step};
@@ -109,6 +110,15 @@ impl<K: Element, V: DotStore> GMap<K, V> {
         slot
     }
 
+    /// Adds entries to the value under a key. `add` gets its slot.
+    pub(super) fn add_under<R>(&mut self, key: K, add: impl FnOnce(u32, &mut V) -> R) -> R {
+        let seed = self.values.seed();
+        let slot = self.slot_or(key, || V::with_seed(seed));
+        let added = add(slot, self.values.at_mut(slot));
+        self.drop_if_empty(slot);
+        added
+    }
+
     fn drop_if_empty(&mut self, slot: u32) {
         let value = self.values.at_mut(slot);
         if value.is_bottom() {
@@ -194,12 +204,9 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
         built: &mut crate::Built<'_>,
         visit: &mut dyn FnMut(DotRun, Self::Place),
     ) -> bool {
-        let seed = self.values.seed();
-        let slot = self.slot_or(key.clone(), || V::with_seed(seed));
-        let is_grafted =
-            built.graft_inside(self.values.at_mut(slot), way, depth, &mut |dots, place| visit(dots, (slot, place)));
-        self.drop_if_empty(slot);
-        is_grafted
+        self.add_under(key.clone(), |slot, value| {
+            built.graft_inside(value, way, depth, &mut |dots, place| visit(dots, (slot, place)))
+        })
     }
 
     fn kinds_of((_, entry): &Self::Entry, kinds: &mut Vec<Kind>) {
@@ -215,6 +222,21 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
 
     fn span((_, entry): &Self::Entry) -> u64 {
         V::span(entry)
+    }
+
+    fn add_row(
+        &mut self,
+        row: &mut RowReader<'_>,
+        _: Option<&Self::Entry>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        (!row.tag().is_whole()).then_some(())?;
+        while row.has_more() {
+            let key = row.element()?;
+            row.read_tag().filter(|kind| *kind == V::KIND && !row.tag().is_json_value())?;
+            self.add_under(key, |slot, value| value.add_row(row, None, &mut |dots, place| visit(dots, (slot, place))))?;
+        }
+        Some(())
     }
 
     fn prune(&mut self, dot: Dot, place: &Self::Place) {

@@ -7,6 +7,7 @@ use core::hash::Hash;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::collections::nested::Nested as _;
@@ -200,6 +201,19 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
         let below = levels.checked_sub(1)?;
         let value = value.as_ref().map_or(Some(0), |value| value.weigh(below));
         Some(Self::STORE_WEIGHT + key.weigh(below)? + value?)
+    }
+
+    fn add_row(
+        &mut self,
+        row: &mut RowReader<'_>,
+        _: Option<&Self::Entry>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        while row.has_more() {
+            let write = (row.element()?, row.take_stamp(), Some(row.element()?));
+            row.graft(self, write, visit);
+        }
+        Some(())
     }
 
     fn prune(&mut self, dot: Dot, slot: &u32) {

@@ -8,6 +8,8 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::GMap;
+use crate::state::patch::Written;
+use crate::state::rows::{RowReader, Rows, Times};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Extent, Observed, Path};
 use crate::types::list::{ItemEntry, Remains};
@@ -163,6 +165,12 @@ impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
         }
     }
 
+    /// Inserts values under keys that hold nothing.
+    pub(crate) fn insert_rows(&mut self, rows: &Rows, times: Times) -> Written {
+        self.sweep(WholeMap::add_remains);
+        self.add_keys(rows, times)
+    }
+
     pub(crate) fn values(&mut self, key: K) -> Edit<'_, List<V>> {
         self.inside(key, |map, key| map.keys.get(key), |key, entry| (key.clone(), entry))
     }
@@ -238,6 +246,23 @@ impl<K: Element, V: Removable> DotStore for WholeMap<K, V> {
 
     fn span(entry: &Self::Entry) -> u64 {
         Keys::<K, V>::span(entry)
+    }
+
+    fn add_row(
+        &mut self,
+        row: &mut RowReader<'_>,
+        _: Option<&Self::Entry>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        row.tag().is_whole().then_some(())?;
+        while row.has_more() {
+            let (slot, done) = self.keys.add_under(row.element()?, |slot, values| {
+                (slot, values.add_value_row(row, &mut |dots, place| visit(dots, (slot, place))))
+            });
+            self.index(slot, true);
+            done?;
+        }
+        Some(())
     }
 
     fn prune(&mut self, dot: Dot, place: &Self::Place) {

@@ -287,6 +287,24 @@ macro_rules! fields {
                     }
                 }
 
+                fn add_row(
+                    &mut self,
+                    row: &mut $crate::plain::RowReader<'_>,
+                    _: ::core::option::Option<&Entry>,
+                    visit: &mut dyn ::core::ops::FnMut($crate::DotRun, Place),
+                ) -> ::core::option::Option<()> {
+                    while row.has_more() {
+                        let field = row.field()?;
+                        $(if field.0 == $stored && field.1 == <$store as $crate::DotStore>::KIND {
+                            let visit = &mut |dots, place| visit(dots, Place::$field(place));
+                            $crate::DotStore::add_row(&mut self.$field, row, ::core::option::Option::None, visit)?;
+                            continue;
+                        })*
+                        self.$unknown.add_field(field, row, &mut |dots, place| visit(dots, Place::__unknown(place)))?;
+                    }
+                    ::core::option::Option::Some(())
+                }
+
                 fn graft_store(
                     &mut self,
                     way: &Entry,

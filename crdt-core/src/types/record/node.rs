@@ -10,6 +10,7 @@ use super::grow_map::DocumentGrowMap;
 use super::list::DocumentList;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Extent, Observed, Path};
+use crate::state::rows::RowReader;
 use crate::types::counter::{BoundedCounter, Counter, GCounter, PnCounter, Rights};
 use crate::types::flag::{DwFlag, EwFlag};
 use crate::types::map::LwwMap;
@@ -146,6 +147,16 @@ macro_rules! nodes {
                         NodePlace::$kind(store.graft_from(dots, from, place))
                     })+
                     _ => unreachable!("nodes are found by their kind"),
+                }
+            }
+
+            pub(super) fn add_row(
+                &mut self,
+                row: &mut RowReader<'_>,
+                visit: &mut dyn FnMut(DotRun, NodePlace),
+            ) -> Option<()> {
+                match self {
+                    $(Node::$kind(store) => store.add_row(row, None, &mut |dots, place| visit(dots, NodePlace::$kind(place))),)+
                 }
             }
 
@@ -301,7 +312,7 @@ common_kinds! {
 }
 
 impl Node {
-    /// Only what holds others is built as a whole.
+    /// Passes rows on. Returns false unless this node is a container.
     pub(super) fn graft_store(
         &mut self,
         way: &NodeEntry,
@@ -361,6 +372,15 @@ impl<S: DotStore> DotStore for Box<S> {
 
     fn graft_from(&mut self, dots: DotRun, from: &Self, place: &Self::Place) -> Self::Place {
         Box::new((**self).graft_from(dots, from, place))
+    }
+
+    fn add_row(
+        &mut self,
+        row: &mut RowReader<'_>,
+        first: Option<&Self::Entry>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        (**self).add_row(row, first.map(|first| &**first), &mut |dots, place| visit(dots, Box::new(place)))
     }
 
     fn graft_store(

@@ -1,8 +1,7 @@
-//! Overwrites a last-writer register of a [`Document`] where it lies.
+//! Overwrites a register of a [`Document`] where it lies.
 
 use super::document::{Name, Nodes};
 use super::{Document, Node, NodePlace};
-use crate::data::change::is_bare_tag;
 use crate::state::edit::overwrite::{Overwrite, Write};
 use crate::types::list::ItemPlace;
 use crate::types::tree::TreePlace;
@@ -12,6 +11,7 @@ use crate::{Dot, Edit, Timestamp, Value};
 pub(crate) fn swap<K: Name>(nodes: &mut Nodes<K>, (slot, place): &(u32, NodePlace), dot: Dot, write: Write) -> Write {
     match (nodes.node_in_slot(*slot), place) {
         (Node::LwwRegister(register), NodePlace::LwwRegister(slot)) => register.swap(*slot, dot, write),
+        (Node::MvRegister(register), NodePlace::MvRegister(slot)) => (write.0, register.swap(*slot, dot, write.1)),
         (Node::Record(fields), NodePlace::Record(place)) => swap(fields, place, dot, write),
         (Node::OrMap(map), NodePlace::OrMap(place)) => swap(map, place, dot, write),
         (Node::GMap(map), NodePlace::GMap(place)) => swap(&mut map.nodes, place, dot, write),
@@ -30,11 +30,15 @@ pub(crate) fn swap<K: Name>(nodes: &mut Nodes<K>, (slot, place): &(u32, NodePlac
 impl Node {
     /// Returns the dot and the value of a register's write, if [`Edit::overwrite`] can replace it.
     ///
-    /// Concurrent writes have no single place. `{}` and `[]` may be tags of JSON, whose removal a map has to remember.
+    /// Concurrent writes have no single place. The caller has to know that the value is no tag of JSON with a container beside it.
     #[doc(hidden)]
     #[must_use]
     pub fn overwritable(&self) -> Option<(Dot, &Value)> {
-        self.lww_register()?.only_write().filter(|(_, value)| !is_bare_tag(value))
+        match self {
+            Self::LwwRegister(register) => register.only_write(),
+            Self::MvRegister(register) => register.only_write(),
+            _ => None,
+        }
     }
 }
 

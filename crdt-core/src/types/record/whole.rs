@@ -3,6 +3,8 @@
 use alloc::boxed::Box;
 
 use super::{DocumentItem, DocumentMap, Node, NodeEntry};
+use crate::state::patch::Written;
+use crate::state::rows::{Rows, Times};
 use crate::types::list::ItemEntry;
 use crate::types::sequence::Name;
 use crate::{Edit, Value};
@@ -34,6 +36,12 @@ impl Edit<'_, DocumentMap> {
         self.sweep(DocumentMap::add_remains);
         let name = self.list(key.clone()).replace_value();
         self.value(key, name)
+    }
+
+    /// Inserts values under keys that hold nothing.
+    pub(crate) fn insert_whole_rows(&mut self, rows: &Rows, times: Times) -> Written {
+        self.sweep(DocumentMap::add_remains);
+        self.add_keys(rows, times)
     }
 
     /// Returns a cursor to edit the value under a key, or `None` if the key is missing.

@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::MvRegister;
+use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::custom::read::Read;
 use crate::data::custom::spell::Spell;
@@ -207,6 +208,18 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> DotStore for Merged<T> {
 
     fn weigh(value: &Value, levels: usize) -> Option<usize> {
         MvRegister::weigh(value, levels)
+    }
+
+    fn add_row(
+        &mut self,
+        row: &mut RowReader<'_>,
+        _: Option<&Self::Entry>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        // As in `merge`, fields that `T` writes and does not read are dropped.
+        let given = encode(&decode::<T>(&row.element()?)?);
+        row.graft(self, encode(&decode::<T>(&given)?), visit);
+        Some(())
     }
 
     fn prune(&mut self, dot: Dot, slot: &u32) {

@@ -4,6 +4,7 @@ use core::fmt;
 
 use alloc::vec::Vec;
 
+use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path};
@@ -68,6 +69,16 @@ impl<T: Element> MvRegister<T> {
     #[must_use]
     pub fn values(&self) -> Vec<&T> {
         self.siblings.sorted().into_iter().map(|(_, value)| value).collect()
+    }
+
+    /// Returns the dot and the value of its write, unless it has none or several.
+    pub(crate) fn only_write(&self) -> Option<(Dot, &T)> {
+        self.siblings.iter().next().filter(|_| self.siblings.len() == 1).map(|(dot, value)| (*dot, value))
+    }
+
+    /// Puts another write into a slot, and returns the value that was there.
+    pub(crate) fn swap(&mut self, slot: u32, dot: Dot, value: T) -> T {
+        self.siblings.swap(slot, dot, value)
     }
 
     /// Returns whether the register has no value.
@@ -147,6 +158,17 @@ impl<T: Element> DotStore for MvRegister<T> {
     #[inline]
     fn weigh(value: &Self::Entry, levels: usize) -> Option<usize> {
         Some(Self::STORE_WEIGHT + value.weigh(levels.checked_sub(1)?)?)
+    }
+
+    fn add_row(
+        &mut self,
+        row: &mut RowReader<'_>,
+        _: Option<&Self::Entry>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        let value = row.element()?;
+        row.graft(self, value, visit);
+        Some(())
     }
 
     fn prune(&mut self, _: Dot, slot: &u32) {

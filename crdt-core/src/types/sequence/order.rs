@@ -109,6 +109,14 @@ impl Order {
         Self { nodes: Vec::from([root]), free, table, recent: ROOT, landmarks: None, seed }
     }
 
+    /// Makes the order of one branch at the root, which so many elements need.
+    pub(super) fn of_one(branch: Branch, uses: u32, seed: u64) -> Self {
+        let root = Node { branch: None, above: ROOT, jump: ROOT, depth: 0, uses: 1 };
+        let only = Node { branch: Some(branch), above: ROOT, jump: ROOT, depth: 1, uses };
+        let nodes = Vec::from([root, only]);
+        Self { nodes, free: Vec::new(), table: HashTable::new(), recent: ROOT + 1, landmarks: None, seed }
+    }
+
     #[cfg_attr(crdt_small, inline(always))]
     fn node(&self, slot: u32) -> &Node {
         #[cfg(test)]

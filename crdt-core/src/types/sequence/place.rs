@@ -112,6 +112,11 @@ impl Sequence {
     pub(crate) fn keeps_apart(branch: &Branch, elements: u32) -> bool {
         is_single(branch) && branches_for(elements, branch.depth()) > 1
     }
+
+    /// Whether the elements that a writer inserts right behind a new one of this branch go on there, up to the dot `last`.
+    pub(crate) fn has_room(branch: &Branch, last: Dot) -> bool {
+        may_go_on(branch, last)
+    }
 }
 
 /// How many reserved branches so many elements get that are inserted at once. Too many would take too much memory.

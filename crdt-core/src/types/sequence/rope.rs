@@ -363,6 +363,14 @@ impl Rope {
         rope
     }
 
+    /// Makes a rope of one leaf. The spans and their text must fit that.
+    pub(super) fn of_leaf(spans: Vec<Span>, text: &str) -> Self {
+        let len = extent(spans.iter().map(Span::shown).sum(), text);
+        let has_break = has_break(text);
+        let leaves = Vec::from([Leaf { spans, text: Letters::Own(text.into()), len, has_break }]);
+        Self { blocks: Vec::from([Block { leaves, len, has_break }]), len, ..Self::default() }
+    }
+
     /// The branch that the last insert went into, if that ended after so many elements and nothing of the branch follows.
     #[inline]
     pub(crate) fn open_branch(&self, elements: usize) -> Option<u32> {

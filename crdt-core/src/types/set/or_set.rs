@@ -8,6 +8,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::column::{self, Entries, Found};
+use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::collections::ordered::{At, Ordered};
@@ -241,6 +242,19 @@ impl<T: Element> DotStore for OrSet<T> {
     #[inline]
     fn weigh(element: &Self::Entry, levels: usize) -> Option<usize> {
         Some(Self::STORE_WEIGHT + element.weigh(levels.checked_sub(1)?)?)
+    }
+
+    fn add_row(
+        &mut self,
+        row: &mut RowReader<'_>,
+        _: Option<&Self::Entry>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        while row.has_more() {
+            let element = row.element()?;
+            row.graft(self, element, visit);
+        }
+        Some(())
     }
 
     fn prune(&mut self, dot: Dot, slot: &u32) {

@@ -135,7 +135,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         self.view().and_then(|tree| Some((tree, tree.graph.find(node)?))).ok_or(EditError::NoSuchNode)
     }
 
-    fn check_place(&self, parent: Parent, at: usize, leaving: usize) -> Result<(), EditError> {
+    pub(super) fn check_place(&self, parent: Parent, at: usize, leaving: usize) -> Result<(), EditError> {
         match parent {
             Parent::Strays => return Err(EditError::NoSuchNode),
             Parent::Node(parent) => _ = self.find(parent)?,
@@ -156,7 +156,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
     }
 
     /// A position for the next dot, behind the children before `start` and before those from `end` on.
-    fn position(&mut self, parent: Parent, [start, end]: [usize; 2], digits_max: usize) -> Option<Position> {
+    pub(super) fn position(&mut self, parent: Parent, [start, end]: [usize; 2], digits_max: usize) -> Option<Position> {
         let (dot, tree) = (self.next_dot(1)?, self.view());
         let at = |index| Some(&tree?.edge_of(tree?.child_slot(parent, index)?)?.position);
         Position::between(start.checked_sub(1).and_then(at), at(end), dot, digits_max)
@@ -210,7 +210,7 @@ impl<M: Removable> Forest<M> {
 
     /// What is left of removed nodes, and the moves that are passed over. Those would come into force when the shape changes,
     /// and make a node jump that the writer has not touched.
-    fn add_remains(&self, remains: &mut Remains) {
+    pub(super) fn add_remains(&self, remains: &mut Remains) {
         let (graph, shape) = (&self.graph, self.shape());
         for node in self.lone.iter() {
             self.visit_node(*node, &mut |dots, _| remains.push((graph.id(*node), dots)));

@@ -73,6 +73,15 @@ impl Position {
         None
     }
 
+    /// The position that a writer mostly gets right behind its own new one. It differs only by its dot.
+    pub(super) fn followed_by(&self, dot: Dot) -> Self {
+        let mut digits = self.0.clone();
+        if let Some(last) = digits.last_mut() {
+            *last = Digit::new(last.number, dot, false);
+        }
+        Self(digits)
+    }
+
     /// One of many positions right behind this one, with room between them.
     pub(super) fn extended(&self, nth: usize, dot: Dot) -> Self {
         Self([&self.0[..], &[Digit::new(nth as i64 * WHOLE, dot, false)]].concat().into())

@@ -6,6 +6,7 @@ use super::entry::{Edge, TreeEntry, TreePlace, What};
 use super::forest::Forest;
 use super::graph::Graph;
 use super::shape::{LazyShape, slot_of};
+use crate::state::rows::RowReader;
 use crate::DotSet;
 use crate::Parent;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
@@ -160,6 +161,15 @@ impl<M: Removable> DotStore for Forest<M> {
         let data = self.data[node as usize].graft_from(dots, &from.data[*there as usize], data);
         self.settle(node);
         (node, TreePlace::Data(data))
+    }
+
+    fn add_row(
+        &mut self,
+        row: &mut RowReader<'_>,
+        first: Option<&Self::Entry>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        self.add_rows(row, first, visit)
     }
 
     fn graft_store(

@@ -1,6 +1,6 @@
 //! Starter content that counts once. It is cut into parts, and their writers are named, as `createSeed` does it in a page.
 
-use crdt_core::plain::{Op, PlainError, Planner, Shape, Snapshot, Stored, Sweep, Type, View, Write};
+use crdt_core::plain::{Op, Patch, PlainError, Planner, Shape, Snapshot, Stored, Sweep, Type, View};
 use crdt_core::{Causal, Document, Kind, Merge as _, ReplicaId, Step, Timestamp, Writer};
 use serde::Serialize;
 
@@ -82,17 +82,17 @@ impl Seed<'_> {
         planner.path = path.to_vec();
         let patch = plan(&mut planner).map(|()| planner.finish())?;
         let by = |writer| {
-            let (mut state, mut ticks) = (around.clone(), 0);
-            // At time zero, so any other write wins. The clock ticks for each write that needs it.
-            let mut stamp = |(path, _): &Write| {
-                let shape = path.iter().try_fold(self.root, |shape, step| shape.below(step));
-                ticks += u64::from(
-                    shape.is_some_and(|it| it.is_json() || matches!(it.kind(), Some(Kind::LwwRegister | Kind::LwwMap))),
-                );
-                Timestamp::new(ticks >> 16, ticks as u16)
-            };
+            let mut state = around.clone();
             let written = state.try_edit(&mut Writer::new(ReplicaId::from_bytes(writer)), |root| {
-                patch.clone().apply_at(root, self.root, &mut stamp, Sweep::Never)
+                // At time zero, so any other write wins. The clock ticks for each write that needs it.
+                let mut ticks = 1;
+                let mut created = Vec::new();
+                patch.writes.iter().cloned().try_for_each(|mut write| {
+                    let stamp = Timestamp::new(ticks >> 16, ticks as u16);
+                    let shape = write.0.iter().try_fold(self.root, |shape, step| shape.below(step));
+                    ticks += shape.map_or(0, |shape| write.1.stamps(shape));
+                    Patch::apply_one(root, self.root, (&mut write, stamp), &mut created, Sweep::Never)
+                })
             });
             written.map(|_| state)
         };

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 
 use crdt_core::{BoundedCounter, Causal, Change, Delta, DotSet, DotStore};
 
+use super::edit::EditSize;
 use crate::model::with_editor;
 use crate::replica::Replica;
 use crate::terms::{Call, EditError, FrameError, Now, OverQuota, Steady, Ticket};
@@ -81,8 +82,24 @@ impl<S: DotStore> Replica<S> {
         wanted: Option<crdt_core::Reporting>,
         f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
     ) -> Result<Result<(R, crdt_core::Report), E>, EditError> {
-        let edited = with_editor::<S, S, _, _, _, _>(f, |editor| self.edit_and_report(editor, wanted, now))?;
+        let size = EditSize::Unknown;
+        let edited = with_editor::<S, S, _, _, _, _>(f, |editor| self.edit_and_report(editor, wanted, size, now))?;
         Ok(edited.map(|(answer, (report, _))| (answer, report)))
+    }
+
+    /// Like [`try_edit`](Self::try_edit), for an edit that will not fit a record. It builds no delta, and peers get it by a repair.
+    ///
+    /// # Errors
+    /// As [`try_edit`](Self::try_edit).
+    #[doc(hidden)]
+    pub fn try_edit_large<R, E>(
+        &mut self,
+        now: Now,
+        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
+    ) -> Result<Result<R, E>, EditError> {
+        let size = EditSize::TooLargeForRecord;
+        let edited = with_editor::<S, S, _, _, _, _>(f, |editor| self.edit_and_report(editor, None, size, now))?;
+        Ok(edited.map(|(answer, _)| answer))
     }
 
     /// Asks other replicas for rights to spend from a [`BoundedCounter`], until this replica has `amount` of them.

@@ -1,4 +1,4 @@
-import { type Bytes, isBytes, narrow, Reader, Writer } from "./bytes.js";
+import { type Bytes, isBytes, narrow, Reader, utf8, Writer } from "./bytes.js";
 import { CrdtError } from "./errors.js";
 import { placed } from "./path.js";
 
@@ -83,8 +83,39 @@ export function checkText(text: string): string {
 }
 
 export function writeText(text: string, to: Writer): void {
-  to.text(checkText(text));
+  if (!to.shortAscii(text)) to.bytes(utf8(checkText(text)));
 }
+
+/** Writes null, a boolean, a finite number or a short string in ASCII. Returns false, and writes nothing, for all other data. */
+export function writeScalar(data: unknown, to: Writer): boolean {
+  if (typeof data === "string") {
+    to.byte(Tag.Text);
+    if (to.shortAscii(data)) return true;
+    to.truncate(to.length - 1);
+    return false;
+  }
+
+  if (Number.isSafeInteger(data)) writeInt((data as number) + 0, to);
+  else if (typeof data === "boolean") to.byte(data ? Tag.True : Tag.False);
+  else if (data === null) to.byte(Tag.Null);
+  else if (Number.isFinite(data)) writeFloat(data as number, to);
+  else return false;
+  return true;
+}
+
+function writeFloat(float: number, to: Writer): void {
+  to.byte(Tag.Float);
+  to.float(float);
+}
+
+/** Returns how many lists and records lie in each other in a value. */
+export function depthOf(value: Value): number {
+  if (typeof value !== "object" || value === null || isBytes(value)) return 0;
+  return 1 + Object.values(value).reduce((most: number, inner) => Math.max(most, depthOf(inner)), 0);
+}
+
+/** Returns whether these bytes are those of a list or a record. */
+export const isNested = (bytes: Uint8Array): boolean => (bytes[0] as Tag) >= Tag.List;
 
 function writeInt(int: number | bigint, to: Writer): void {
   if (int >= 0) {
@@ -104,8 +135,7 @@ export function writeValue(value: Value, to: Writer, way: Way): void {
     case "number":
       if (Number.isSafeInteger(value)) return writeInt(value + 0, to);
       if (!Number.isFinite(value)) throw bad(`${value} is no value`);
-      to.byte(Tag.Float);
-      return to.float(value);
+      return writeFloat(value, to);
     case "bigint":
       if (value >= INT_MAX || value < -INT_MAX) throw new CrdtError("OUT_OF_RANGE", "an integer of more than 128 bits");
       return writeInt(narrow(value), to);

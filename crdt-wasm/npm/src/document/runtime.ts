@@ -280,6 +280,7 @@ export class DocRuntime implements Outputs {
     if (!core.closed) this.conflicts.close();
     if (core.closed) return;
     core.closed = true;
+    core.rows = undefined;
     // The last edits reach `onDelta`. With a store, they do so once they are stored.
     if (!keeper && this.deltas.hasListeners && !core.isEditing) machine.quietly(() => writes.flush());
     this.calls.asks.end(new CrdtError("DISPOSED", "the document was disposed"));

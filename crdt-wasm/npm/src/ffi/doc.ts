@@ -72,6 +72,8 @@ const dropped = typeof FinalizationRegistry === "undefined" ? undefined : new Fi
  * One document of the compiled part: calls go in, what comes out is handed on, and one timer wakes it when it asked for that.
  */
 export class WasmDoc {
+  /** Makes the edits that were put off, before anything else looks at the document. It has to remove itself. */
+  beforeCall: ((doc: number) => void) | undefined;
   #outputs: Outputs | undefined;
   readonly #alarm: Alarm;
   /** When the last poll asked to be woken; -1 for never. */
@@ -110,7 +112,7 @@ export class WasmDoc {
   reopen(loaded: Loaded): void {
     this.#alarm.set(-1);
     this.#replica = undefined;
-    this.#untold = undefined;
+    this.#untold = this.beforeCall = undefined;
     this.#rest.doc = this.#open(loaded);
     this.#rest.instance = currentInstance();
   }
@@ -125,6 +127,7 @@ export class WasmDoc {
   /** The same, for a call during which no listener may run. */
   get docQuietly(): number {
     this.check();
+    this.beforeCall?.(this.#rest.doc);
     return this.#rest.doc;
   }
 
@@ -134,6 +137,7 @@ export class WasmDoc {
    */
   receive(link: number, frame: Uint8Array, tell: () => void): void {
     this.check();
+    this.beforeCall?.(this.#rest.doc);
     if (this.#untold && this.#untold !== tell) this.#tell();
     seam.link_receive(this.#rest.doc, link, frame, steady(), Date.now());
     if (this.#untold) return;
@@ -158,6 +162,7 @@ export class WasmDoc {
   /** Tells what has arrived. Call it before you answer from what was read earlier. @throws as {@link check}. */
   catchUp(): void {
     this.check();
+    this.beforeCall?.(this.#rest.doc);
     if (this.#untold) this.#tell();
   }
 

@@ -32,6 +32,7 @@ abstract class Counting extends Base<number | bigint> {
   /** @internal */
   by(by: number): boolean {
     this.#checkInteger(by);
+    if (by !== 0 && this.core.rows?.addScalar(this, by)) return true;
     return this.edit((doc, handle) => seam.add(doc, handle, by), () => "the count would overflow");
   }
 

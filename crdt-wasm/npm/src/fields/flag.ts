@@ -20,7 +20,7 @@ export class Flag extends Base<boolean> {
 
   /** Switches it on or off. Writes nothing if it already has this value. */
   set(on: boolean): void {
-    this.edit((doc, handle) => seam.set_flag(doc, handle, on ? 1 : 0));
+    if (!this.core.rows?.addFlag(this, on)) this.edit((doc, handle) => seam.set_flag(doc, handle, on ? 1 : 0));
   }
 
   /** @internal */

@@ -37,6 +37,7 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
   /** Writes a value under a key. @throws `BAD_VALUE` or `TOO_LARGE` for what a document cannot hold. */
   set(key: string, value: T): void {
     const [name, bytes] = [this.encode(key, "key"), this.encode(value)];
+    if (typeof key === "string" && this.core.rows?.addElement(this, name, bytes)) return;
     this.edit((doc, handle) => seam.write_entry(doc, handle, name, bytes));
   }
 

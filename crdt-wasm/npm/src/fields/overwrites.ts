@@ -1,15 +1,18 @@
-// The changes of a batch that has only overwritten registers. They are made when somebody reads them.
+// The changes of the registers that a batch has overwritten. They are made when somebody reads them.
 // `crdt-wasm/src/overwrite.rs` has the summary that they are made of.
-import { type Bytes, Reader } from "../base/bytes.js";
+import { Reader } from "../base/bytes.js";
 import type { Path } from "../base/field.js";
+import { once } from "../base/once.js";
 import { readValue, type Value } from "../base/values.js";
 import { Observation, StepType } from "../ffi/tables.js";
 import type { Change } from "./change.js";
-import type { RawChange, Telling } from "./changes.js";
+import type { RawChange } from "./changes.js";
 import { readId } from "./ids.js";
 import type { Json } from "./json/field.js";
 import { type JsonMirror, WRITTEN_MAX } from "./json/mirror.js";
+import { type Placed, Section } from "./parts.js";
 import type { RawStep } from "./plain/read.js";
+import type { Telling } from "./telling.js";
 import type { Address } from "./way.js";
 
 /** Fields drop what they have read of an overwritten place, so they need no values. */
@@ -29,14 +32,6 @@ interface JsonChange {
   readonly names: readonly string[];
   readonly before: Json | undefined;
   readonly after: Json;
-}
-
-/** A batch that has ended. */
-export interface Summary {
-  /** The places that the fields have to follow now. */
-  readonly places: readonly RawChange[];
-  /** Makes the changes for listeners. It is missing if there are none. */
-  readonly changes: (() => readonly Change[]) | undefined;
 }
 
 /** The overwrites of the open batch that have changed something. */
@@ -73,9 +68,11 @@ export class Overwrites {
     return !telling.isBehind && this.#jsonSteps <= WRITTEN_MAX;
   }
 
-  /** Takes the summary of the batch, and brings the mirrors up to date. */
-  end(ids: Reader, values: Bytes): Summary {
-    // A report has the places in JSON behind all others, and subscribers are called in that order.
+  /** Reads the summary of the batch, and brings the mirrors up to date. Returns their parts of the report. */
+  end(summary: Reader): Placed[] {
+    const ids = new Reader(summary.block());
+    const values = summary.ownBlock();
+
     const places: RawChange[] = [];
     const placesInJson: RawChange[] = [];
     const registers: Address[] = [];
@@ -89,8 +86,24 @@ export class Overwrites {
       }
     }
 
-    const changes = () => [...changesOfRegisters(registers, new Reader(values)), ...changesOfJson(inJson)];
-    return { places: places.concat(placesInJson), changes: registers.length + inJson.length > 0 ? changes : undefined };
+    const all = once(() => changesOfRegisters(registers, new Reader(values)));
+    const placed: Placed[] = [];
+    for (let left = summary.u32(), next = 0; left > 0; left--) {
+      const position = summary.u32();
+      const turn = summary.u32();
+      const start = next;
+      const end = (next += summary.u32());
+      const part = { places: places.slice(start, end), changes: () => all().slice(start, end), section: Section.Places };
+      placed.push({ parts: [part], position, section: Section.Places, turn });
+    }
+
+    // A report has the places in JSON behind all others, and subscribers are called in that order.
+    if (placesInJson.length > 0) {
+      const changes = inJson.length > 0 ? () => changesOfJson(inJson) : undefined;
+      const part = { places: placesInJson, changes, section: Section.Written };
+      placed.push({ parts: [part], position: Infinity, section: Section.Written, turn: 0 });
+    }
+    return placed;
   }
 
   #endInJson({ field, names: given, after }: JsonWrite, ids: Reader, changes: JsonChange[]): RawChange {

@@ -20,7 +20,7 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
   /** Adds an element. @throws `BAD_VALUE` or `TOO_LARGE` for what a document cannot hold. */
   add(element: T): void {
     const bytes = this.encode(element);
-    this.edit((doc, handle) => seam.insert(doc, handle, bytes));
+    if (!this.core.rows?.addElement(this, bytes)) this.edit((doc, handle) => seam.insert(doc, handle, bytes));
   }
 
   /** Whether the set has this element. */

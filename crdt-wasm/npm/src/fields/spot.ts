@@ -1,9 +1,8 @@
-import { isBytes } from "../base/bytes.js";
 import { CrdtError, type CrdtErrorCode } from "../base/errors.js";
 import { isMap } from "../base/foreign.js";
 import type { Path } from "../base/field.js";
 import { placed, spell } from "../base/path.js";
-import { decodeValue, encodeValue, type Value } from "../base/values.js";
+import { decodeValue, depthOf, encodeValue, type Value } from "../base/values.js";
 import type { Base } from "./base.js";
 import type { Core } from "./core.js";
 import type { AnyType } from "./schema.js";
@@ -16,45 +15,73 @@ const [VALUE_LEVELS_MAX, LEVELS_MAX] = [31, 64];
 /** A write takes at most 512 KiB with its path. This leaves room for the places of list items on that. */
 const ENTRY_BYTES_MAX = 480 << 10;
 
-/** Which container a value of JSON is, if any. */
-function containerOf(value: unknown): "map" | "list" | undefined {
-  return typeof value !== "object" || value === null ? undefined : Array.isArray(value) ? "list" : "map";
-}
+/** Below keys with fewer characters than this, a short scalar stays far from that limit. */
+const KEY_CHARS_MAX = 100_000;
+/** No number takes more characters. */
+const NUMBER_CHARS = 24;
 
-/** A place that plain data is meant for, which checks that data. It need not exist yet. */
+/** A place that plain data is meant for, which checks that data. It need not exist yet. Its path is made only when it is needed. */
 export class Spot {
-  constructor(
-    readonly core: Core,
-    readonly type: AnyType,
-    readonly path: readonly Value[],
-    /** How many containers are around it in the bytes. */
-    readonly levels: number,
-    /** Its path in the data, if that is not the one in the document. */
-    readonly pathInData?: () => Path,
-  ) {}
+  // Declared, not defined: the engine would fill each with nothing before it is set.
+  declare readonly core: Core;
+  declare readonly type: AnyType;
+  declare readonly up: Spot | undefined;
+  declare readonly name: Key;
+  /** The length of its path. */
+  declare readonly steps: number;
+  /** How many containers are around it in the bytes, and around the places in it. */
+  declare readonly levels: number;
+  declare readonly innerLevels: number;
+  /** At most so many characters make up its path. */
+  declare readonly chars: number;
+  /** Its path in the data, if that is not the one in the document. */
+  declare readonly pathInData: (() => Path) | undefined;
+
+  constructor(core: Core, type: AnyType, up: Spot | undefined, name: Key, pathInData?: () => Path) {
+    this.core = core;
+    this.type = type;
+    this.up = up;
+    this.name = name;
+    this.pathInData = pathInData;
+    if (up) {
+      this.steps = up.steps + 1;
+      this.levels = up.innerLevels;
+      this.chars = up.chars + ((name as string).length ?? NUMBER_CHARS);
+    } else {
+      this.steps = this.levels = this.chars = 0;
+    }
+    this.innerLevels = this.levels + levelsOf(type);
+  }
 
   static of(field: Base<unknown>): Spot {
-    let levels = 0;
-    for (let { up } = field; up; up = up.up) levels += levelsOf(up.type);
-    return new Spot(field.core, field.type, field.path, levels);
+    field.followMoves();
+    return new Spot(field.core, field.type, field.up && Spot.of(field.up), field.name);
   }
 
   below(name: Key, type = this.type.item ?? this.type): Spot {
-    const pathInData = this.pathInData && (() => [...this.shownPath, name]);
-    return new Spot(this.core, type, [...this.path, name], this.levels + levelsOf(this.type), pathInData);
+    return new Spot(this.core, type, this, name);
   }
 
   /** The same place, under another path in errors. */
   shownAs(pathInData: () => Path): Spot {
-    return new Spot(this.core, this.type, this.path, this.levels, pathInData);
+    return new Spot(this.core, this.type, this.up, this.name, pathInData);
+  }
+
+  get path(): readonly Key[] {
+    return this.up ? [...this.up.path, this.name] : [];
   }
 
   get shownPath(): Path {
-    return this.pathInData?.() ?? this.path;
+    return this.pathInData?.() ?? (this.up ? [...this.up.shownPath, this.name] : []);
   }
 
   get isTooDeep(): boolean {
-    return this.path.length > PLACES_MAX || this.levels + levelsOf(this.type) > LEVELS_MAX;
+    return this.steps > PLACES_MAX || this.innerLevels > LEVELS_MAX;
+  }
+
+  /** Whether a short scalar one step below it is within all limits. */
+  get hasRoom(): boolean {
+    return this.steps < PLACES_MAX && this.innerLevels < LEVELS_MAX - 1 && this.chars < KEY_CHARS_MAX;
   }
 
   refusal(why: string, code: CrdtErrorCode = "BAD_VALUE", options: { cause?: unknown } = {}): CrdtError {
@@ -76,8 +103,8 @@ export class Spot {
   /** The bytes of a value or key that can be written here. */
   checked(data: unknown, what: "value" | "key"): Uint8Array {
     const bytes = this.encoded(data, what);
-    const weight = this.path.reduce((sum: number, step) => sum + 3 * String(step).length, what === "key" ? 0 : bytes.length);
-    if (weight > ENTRY_BYTES_MAX) throw this.refusal(`with its path, the ${what} takes more than ${ENTRY_BYTES_MAX} bytes`, "TOO_LARGE");
+    const weight = what === "key" ? 0 : bytes.length;
+    if (weight + 3 * this.chars > ENTRY_BYTES_MAX && weight + 3 * this.path.join("").length > ENTRY_BYTES_MAX) throw this.refusal(`with its path, the ${what} takes more than ${ENTRY_BYTES_MAX} bytes`, "TOO_LARGE");
     const value = typeof data === "object" ? decodeValue(bytes) : (data as Value);
     if (depthOf(value) > Math.min(VALUE_LEVELS_MAX, LEVELS_MAX - 1 - this.levels)) throw this.refusal("nested too deep");
     if (what === "value" && this.#failsCheck(value)) throw this.refusal("the value fails the check of the schema");
@@ -109,8 +136,8 @@ export class Spot {
       return new Map(data as Map<Key, unknown>);
     }
     if (!isPlainObject(data)) throw this.expected("a plain object", data);
-    const isNumber = (key: string) => this.type.keys === "number" && String(Number(key)) === key;
-    return new Map(Object.entries(data).map(([key, value]) => [isNumber(key) ? Number(key) : key, value]));
+    if (this.type.keys !== "number") return new Map(Object.entries(data));
+    return new Map(Object.entries(data).map(([key, value]) => [String(Number(key)) === key ? Number(key) : key, value]));
   }
 }
 
@@ -122,10 +149,5 @@ export function foundOf(data: unknown): string {
 
 const levelsOf = ({ kind, whole }: AnyType) => (kind === "list" || kind === "tree" ? 2 : whole ? 3 : 1);
 
-function depthOf(value: Value): number {
-  if (!containerOf(value) || isBytes(value)) return 0;
-  return 1 + Object.values(value as object).reduce((most: number, inner) => Math.max(most, depthOf(inner)), 0);
-}
-
 /** A plain object of another window has another prototype, of which nothing is above. */
-export const isPlainObject = (data: unknown): data is object => containerOf(data) === "map" && Object.getPrototypeOf(Object.getPrototypeOf(data) ?? data) === null;
+export const isPlainObject = (data: unknown): data is object => typeof data === "object" && data !== null && !Array.isArray(data) && Object.getPrototypeOf(Object.getPrototypeOf(data) ?? data) === null;

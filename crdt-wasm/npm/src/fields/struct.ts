@@ -1,8 +1,8 @@
 import { Base } from "./base.js";
-import { utf8 } from "../base/bytes.js";
 import type { Core } from "./core.js";
 import { type Path, START_SNAPSHOT } from "../base/field.js";
 import { keepUnwrapped } from "../base/foreign.js";
+import { type Layout, layoutOf, type Part } from "./layout.js";
 import type { AnyType, Schema } from "./schema.js";
 import type { Value } from "../base/values.js";
 import { answerOf, ok, seam } from "../ffi/wasm.js";
@@ -17,6 +17,7 @@ export class StructField extends Base<Plain> {
   /** By their names in the bytes. */
   readonly #parts = new Map<string, Base<unknown>>();
   readonly #face: object;
+  readonly #layout: Layout;
   /** How many fields were here when it was looked through last. */
   #size = 0;
   #largest = 0;
@@ -27,6 +28,7 @@ export class StructField extends Base<Plain> {
   /** @internal */
   constructor(core: Core, up: Base<unknown> | undefined, name: string | number, key: Uint8Array, type: AnyType, handle?: number) {
     super(core, up, name, key, type, handle);
+    this.#layout = layoutOf(type);
     this.#face = new (faceOf(type.fields as Schema, up === undefined))(this);
   }
 
@@ -40,7 +42,7 @@ export class StructField extends Base<Plain> {
     const key = type.key ?? name;
     let part = this.#parts.get(key);
     if (!part) {
-      part = this.core.make(this as Base<unknown>, name, partsOf(this.type).get(key)?.bytes as Uint8Array, type);
+      part = this.core.make(this as Base<unknown>, name, (this.#layout.byKey.get(key) as Part).key, type);
       this.#parts.set(key, part);
     }
     return part;
@@ -56,7 +58,7 @@ export class StructField extends Base<Plain> {
 
   /** The part with that name in the bytes, if the schema has one. */
   byKey(key: string): Base<unknown> | undefined {
-    const name = partsOf(this.type).get(key)?.name;
+    const name = this.#layout.byKey.get(key)?.name;
     return name === undefined ? undefined : this.part(name);
   }
 
@@ -96,17 +98,6 @@ export class StructField extends Base<Plain> {
     if (last && values.every(([name, value]) => last[name] === value)) return last;
     return Object.freeze(Object.fromEntries(values));
   }
-}
-
-type Parts = ReadonlyMap<string, { readonly name: string; readonly bytes: Uint8Array }>;
-
-const parts = new WeakMap<AnyType, Parts>();
-
-/** The parts by their stored names, once for all structs of a type. */
-function partsOf(struct: AnyType): Parts {
-  let known = parts.get(struct);
-  if (!known) parts.set(struct, (known = new Map(Object.entries(struct.fields as Schema).map(([name, { key = name }]) => [key, { name, bytes: utf8(key) }]))));
-  return known;
 }
 
 type Face = new (struct: StructField) => object;

@@ -12,6 +12,8 @@ const BYTES_MAX = 128 << 20;
 /** All edits share it. No code of the application runs while it is in use. */
 const writer = new Writer(BYTES_MAX);
 
+const SURROGATE_PAIR = /[\u{10000}-\u{10ffff}]/gu;
+
 /** After more changes than this, it is cheaper to read the text again. */
 const BEHIND_MAX = 8;
 
@@ -199,7 +201,15 @@ export class TextField extends Base<string> {
     }
     const bytes = to.done();
     to.clear();
+    if (this.core.rows && this.#addToRows(pieces)) return;
     this.core.step(() => this.edit((doc, handle) => seam.splice(doc, handle, bytes), () => misplaced(pieces, this.length)), origin);
+  }
+
+  /** Returns whether the open rows have taken these pieces as the first text of a new item. */
+  #addToRows(pieces: readonly Piece[]): boolean {
+    const [at, count, text] = pieces[0] ?? [0, 0, ""];
+    if (pieces.length !== 1 || at + count > 0 || text === "") return false;
+    return this.core.rows?.addScalar(this, text, text.replace(SURROGATE_PAIR, " ").length) ?? false;
   }
 
   /** What Quill inserts may be an image, too. */

@@ -1,6 +1,6 @@
 import { readValue } from "../base/values.js";
 import { answerOf, seam } from "../ffi/wasm.js";
-import { planItem } from "./plain/assign.js";
+import { ItemData } from "./plain/assign.js";
 import { MapField } from "./map.js";
 import type { Plain } from "./schema.js";
 
@@ -17,9 +17,13 @@ export class WholeMap<F, S, K extends string | number = string, L extends boolea
   set(key: K, data?: Plain<F>): F {
     const bytes = this.bytesOf(key);
     return this.core.step(() => {
-      const write = planItem(this, key, data);
+      const item = data === undefined ? undefined : new ItemData(this, key, data);
+      if (item?.addAsRow(bytes, 0)) return this.get(key);
+
+      const write = item?.plan();
       this.edit((doc, handle) => seam.insert(doc, handle, bytes));
-      write?.(this.child(key));
+      if (write) write(this.child(key));
+      else this.core.openRows(this, key, bytes);
       return this.get(key);
     });
   }

@@ -11,6 +11,8 @@ use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::data::shape::Shape;
+use crate::state::edit::fill::add_row_like;
+use crate::state::rows::RowReader;
 use crate::state::patch::Written;
 use crate::state::patch::{Op, Writing};
 use crate::types::apply::element;
@@ -152,7 +154,19 @@ impl<V: Removable> DotStore for Dated<V> {
         OrMap::<u64, V>::plain_shape()
     }
 
+    fn add_row(
+        &mut self,
+        row: &mut RowReader<'_>,
+        _: Option<&Self::Entry>,
+        visit: &mut dyn FnMut(DotRun, Self::Place),
+    ) -> Option<()> {
+        add_row_like::<OrMap<u64, V>, Self>(self, row, visit)
+    }
+
     fn write_plain(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        if let Some(rows) = at.new_keys() {
+            return edit.add_keys(rows, at.times);
+        }
         if let (None, Op::Remove(Step::Key(key))) = (at.below(), at.op) {
             let deadline_ms = element(key)?;
             let dots = edit.view().and_then(|dated| Some(dated.parts[dated.position(deadline_ms).ok()?].dots.clone()));

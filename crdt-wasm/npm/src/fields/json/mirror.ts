@@ -2,14 +2,18 @@
 // there is told as changes. So snapshots and changes cannot disagree, however JSON is stored.
 import { Writer } from "../../base/bytes.js";
 import type { Path } from "../../base/field.js";
+import { once } from "../../base/once.js";
 import { byCodePoint, writeValue } from "../../base/values.js";
 import { answerOf, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
 import type { Change } from "../change.js";
 import { bytesOfId } from "../ids.js";
 import { idsOfSnapshots } from "../order.js";
+import type { LazyChanges } from "../parts.js";
 import { rising } from "../plain/compare.js";
 import { define, packedId, type RawStep, readData, readIndex } from "../plain/read.js";
+import type { Fill } from "../rows/fill.js";
+import { readArray, readKeyedValues } from "../rows/json.js";
 import type { Json, JsonObject } from "./field.js";
 import { Order } from "./order.js";
 import { StepType } from "../../ffi/tables.js";
@@ -21,7 +25,13 @@ type Written = true | Map<string, Written>;
 type Update = readonly [name: string, index: number, value: Json | undefined];
 
 /** Where changes go, and the path of the place. */
-type Told = readonly [changes: Change[], path: Path] | undefined;
+type Told = readonly [changes: (Change | LazyChanges)[], path: Path] | undefined;
+
+/** Rows that were added to the object or the array at some steps. */
+interface Addition {
+  readonly steps: readonly RawStep[];
+  readonly fills: Fill[];
+}
 
 const NO_KEYS: Json = Object.freeze({});
 const NO_ITEMS: Json = Object.freeze([]);
@@ -154,19 +164,48 @@ export class JsonMirror {
   readonly #root: Cell;
   #written: Written;
   #count = 0;
+  /** Whether the field was empty, and nothing but rows was noted since. */
+  #isNew: boolean;
+  /** All that was written since it was last followed, if that is no more than this. Then it needs to read nothing. */
+  #added: Addition | undefined;
+  /** Gives the cells the rows that they lack. */
+  #deferred: (() => void)[] = [];
 
   /** Begins with a snapshot that is up to date, or else reads all when it is first followed. */
   constructor(snapshot?: JsonObject) {
     this.#root = new Cell(snapshot ?? Object.freeze({}));
     this.#written = snapshot ? new Map() : true;
+    this.#isNew = !snapshot;
   }
 
   get isEmpty(): boolean {
-    return this.#root.parts.size === 0;
+    return this.#deferred.length === 0 && this.#root.parts.size === 0;
+  }
+
+  /** Rows were added to the object or the array at some steps. */
+  noteRows(steps: readonly RawStep[], fill: Fill): void {
+    const added = this.#added;
+    const isSame = ({ value }: RawStep, at: number) => value === added?.steps[at]?.value;
+    if (added && !fill.isList && steps.length === added.steps.length && steps.every(isSame)) {
+      added.fills.push(fill);
+    } else if (!added && (this.#isNew || (this.#written !== true && this.#count === 0))) {
+      this.#added = { steps, fills: [fill] };
+    } else {
+      this.#noteEachRow({ steps, fills: [fill] });
+    }
+  }
+
+  #noteEachRow({ steps, fills }: Addition): void {
+    for (const fill of fills) for (let row = 0; row < fill.count; row++) this.note([...steps, fill.stepTo(row)]);
   }
 
   /** Something was written at a stored path, or below it. The empty path stands for all. */
   note(stored: readonly RawStep[]): void {
+    const added = this.#added;
+    this.#added = undefined;
+    this.#isNew = false;
+    if (added) this.#noteEachRow(added);
+
     // Bytes name containers, and numbers the items of packed arrays.
     const names = stored.flatMap(({ tag, value }) => (typeof value === "number" ? `i${packedId(value)}` : typeof value !== "string" ? [] : (tag === StepType.Item ? "i" : "k") + value));
     if (names.length === 0) this.#written = true;
@@ -182,28 +221,81 @@ export class JsonMirror {
 
   /** Takes a scalar that has replaced another one under some keys and ids, and returns the old one. Nothing may wait to be read. */
   overwrite(names: readonly string[], value: Json): Json | undefined {
-    let cell: Cell | undefined = this.#root;
-    for (const name of names) {
-      if (cell) cell.isStale = true;
-      cell = cell?.written(name);
-    }
+    this.#catchUp();
+    const cell = this.#writtenAt(names);
     const before = cell?.tag;
     cell?.replace(value, undefined);
     return before;
   }
 
+  #writtenAt(names: readonly string[]): Cell | undefined {
+    let cell: Cell | undefined = this.#root;
+    for (const name of names) {
+      if (cell) cell.isStale = true;
+      cell = cell?.written(name);
+    }
+    return cell;
+  }
+
+  #catchUp(): void {
+    if (this.#deferred.length === 0) return;
+    for (const add of this.#deferred.splice(0)) add();
+  }
+
   /** Reads the written places again. All writes to the field must have been noted. */
-  follow(field: Base<unknown>, changes?: Change[]): this {
+  follow(field: Base<unknown>, changes?: (Change | LazyChanges)[]): this {
     const [written, told]: [Written, Told] = [this.#written, changes && [changes, field.path]];
-    [this.#written, this.#count] = [new Map(), 0];
+    const [added, isNew] = [this.#added, this.#isNew];
+    [this.#written, this.#count, this.#added, this.#isNew] = [new Map(), 0, undefined, false];
+    if (added) {
+      this.#followRows(added, isNew, told);
+      return this;
+    }
+
+    this.#catchUp();
     if (written === true) this.#root.replace(read(field, [])[2], told);
     else follow(field, this.#root, written, [], told);
     return this;
   }
 
+  #followRows({ steps, fills }: Addition, isNew: boolean, told: Told): void {
+    const names = steps.map(({ value }) => value as string);
+    const isArray = fills.some((fill) => fill.isList);
+
+    // Where all would be read again, keys are told in the order of a snapshot.
+    const isSorted = !isArray && (isNew || fills.reduce((sum, { count }) => sum + count, names.length) > WRITTEN_MAX);
+    const updates = once(() => (isSorted ? sorted(fills.flatMap(updatesOf)) : fills.flatMap(updatesOf)));
+
+    this.#deferred.push(() => this.#writtenAt(names)?.update(updates(), undefined));
+    told?.[0].push(() => {
+      const changes: Change[] = [];
+      new Cell(isArray ? NO_ITEMS : NO_KEYS).update(updates(), [changes, [...told[1], ...names]]);
+      return changes;
+    });
+  }
+
   snapshot(): JsonObject {
     return this.#root.snapshot() as JsonObject;
   }
+}
+
+/** Returns the changes that turn an empty field into this object. */
+export function changesOfNew(path: Path, value: JsonObject): Change[] {
+  const changes: Change[] = [];
+  new Cell(NO_KEYS).replace(value, [changes, path]);
+  return changes;
+}
+
+function updatesOf(fill: Fill): Update[] {
+  const { names, isList, index } = fill;
+  const values = isList ? readArray(fill.read()) : readKeyedValues(fill.read());
+  return values.map((value, row) => [names[row] as string, isList ? index + row : 0, value]);
+}
+
+function sorted(updates: Update[]): Update[] {
+  const record = {};
+  for (const [key, , value] of updates.sort(([one], [other]) => byCodePoint(one, other))) define(record, key, value);
+  return partsOf(record);
 }
 
 function follow(field: Base<unknown>, cell: Cell, written: Map<string, Written>, way: readonly string[], told: Told): boolean {

@@ -4,7 +4,7 @@ import { brief } from "../../base/path.js";
 import type { Value } from "../../base/values.js";
 import { type Move, movedId } from "../../ffi/moves.js";
 import { answerOf, seam } from "../../ffi/wasm.js";
-import { planItem } from "../plain/assign.js";
+import { ItemData } from "../plain/assign.js";
 import type { Base } from "../base.js";
 import { Entries } from "../entries.js";
 import { bytesOfId, counterOf, readId } from "../ids.js";
@@ -87,8 +87,13 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
     if (typeof index !== "number") throw this.refusal("BAD_VALUE", "create takes a parent, then the data, then an index");
     if (parent === "strays") throw this.refusal("OUT_OF_RANGE", '"strays" is no parent that takes nodes');
     return this.core.step(() => {
-      const write = typeof fill === "function" || fill === undefined || fill === null ? undefined : planItem(this, index, fill);
+      const data = typeof fill === "function" || fill === undefined || fill === null ? undefined : new ItemData(this, index, fill);
+      const counter = data?.addAsRow(this.#bytes(parent), index);
+      if (counter) return this.get(`${this.core.writer}:${counter}`);
+
+      const write = data?.plan();
       const id = this.#change(TreeAction.Create, "root", parent, index) as string;
+      if (!write) this.core.openRows(this, id, bytesOfId(id));
       const node = this.get(id);
       try {
         if (typeof fill === "function") fill(node);

@@ -94,11 +94,44 @@ export function assignAgain(root: Base<unknown>, { kind, path, written, shown }:
   plan(root, top, kind === "moved" ? Wish.MoveAgain : Wish.Again, base, next, report)(root.settled());
 }
 
-/** Plans the content of a new item of a list or map. The plan lasts until the edit ends. */
-export function planItem(container: Base<unknown>, name: Key, data: unknown): Plan | undefined {
-  if (data === undefined) return undefined;
-  const at = Spot.of(container).below(name);
-  return plan(container, at, Wish.NewItem, new DataWriter().write(at, undefined), new DataWriter().write(at, data));
+/** The data of an item, a node or a key that is about to be added to a container. */
+export class ItemData {
+  readonly #container: Base<unknown>;
+  readonly #at: Spot;
+  readonly #data: DataWriter;
+
+  /** @throws if the data does not fit the schema. */
+  constructor(container: Base<unknown>, name: Key, data: unknown) {
+    this.#container = container;
+    this.#at = Spot.of(container).below(name);
+    this.#data = new DataWriter().write(this.#at, data);
+  }
+
+  /** The encoded value, if the item is a register. */
+  get value(): Uint8Array | undefined {
+    return this.#at.type.kind === "lwwRegister" ? this.#data.to.done() : undefined;
+  }
+
+  /**
+   * Adds the item with its data in one edit. `where` is the parent of a node, or a key. Returns the counter of its id, or 1 for a key.
+   * If it returns 0, nothing was written: then make an empty item, and fill that by the {@link plan}.
+   */
+  addAsRow(where: Uint8Array, index: number): number {
+    const container = this.#container;
+    const { core } = container;
+    if (index !== index >>> 0 || this.#data.rich.length > 0 || !core.admitsFreely(container) || !core.recordsAlike(container)) return 0;
+
+    // The histories must know of an edit before it is made, and so before it is certain.
+    const checkpoints = core.histories.map((history) => history.checkpoint());
+    const counter = container.change((doc, handle) => seam.insert_row(doc, handle, where, index, this.#data.to.done()));
+    if (counter === 0) for (const restore of checkpoints) restore();
+    return counter;
+  }
+
+  /** The plan lasts until the edit ends. @throws if the data is refused. */
+  plan(): Plan {
+    return plan(this.#container, this.#at, Wish.NewItem, new DataWriter().write(this.#at, undefined), this.#data);
+  }
 }
 
 /** @throws if the data is refused. Nothing is written then. */

@@ -39,7 +39,7 @@ function hasIdentity(item: unknown): boolean {
 function ofLists(base: readonly unknown[], next: readonly unknown[]): Pair {
   const ids = idsOfSnapshots.get(base);
   // Without ids, the items of the base are found by their content.
-  if (ids?.length !== base.length) return [base, next];
+  if (base.length === 0 || ids?.length !== base.length) return [base, next];
   const [were, indexes] = [[...base], new Map<unknown, number>()];
   base.forEach((item, index) => hasIdentity(item) && indexes.set(item, indexes.has(item) ? -1 : index));
   const are = Array.from(next, (item) => {

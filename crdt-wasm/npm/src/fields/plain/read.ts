@@ -33,7 +33,7 @@ export const packedId = (index: number): string => `${"f".repeat(32)}:${index + 
 export const packedIds: (readonly string[] | undefined)[] = [];
 const allPackedIds: string[] = [];
 
-function idsOfPacked(length: number): readonly string[] {
+export function idsOfPacked(length: number): readonly string[] {
   while (allPackedIds.length < length) allPackedIds.push(packedId(allPackedIds.length));
   return (packedIds[length] ??= allPackedIds.slice(0, length));
 }

@@ -3,13 +3,14 @@ import { type Bytes, isBytes, utf8, Writer } from "../../base/bytes.js";
 import { CrdtError } from "../../base/errors.js";
 import { isMap } from "../../base/foreign.js";
 import { placed } from "../../base/path.js";
-import { checkText, encodeValue, type Value, writeValue } from "../../base/values.js";
+import { checkText, encodeValue, type Value, writeScalar, writeValue } from "../../base/values.js";
 import { type Move, movedId } from "../../ffi/moves.js";
 import { bytesOfId } from "../ids.js";
+import { layoutOf } from "../layout.js";
 import { Outlines, outlinesOf } from "../movable/data.js";
 import { idsOfSnapshots } from "../order.js";
 import { checkedBlocks, checkedText } from "../rich/assign.js";
-import { type AnyType, KINDS, type Schema } from "../schema.js";
+import { type AnyType, type Kind, KINDS } from "../schema.js";
 import { foundOf, isPlainObject, PLACES_MAX, type Spot } from "../spot.js";
 import type { Key } from "../tree.js";
 import { packedIds } from "./read.js";
@@ -18,6 +19,11 @@ import { Form } from "../../ffi/tables.js";
 const BYTES_MAX = 256 << 20;
 /** A longer string may not fit a value. */
 const SHORT = 100_000;
+
+/** The scalars that a field takes without a check, by its kind. */
+const SCALARS_OF: Partial<Record<Kind, string>> = { ewFlag: "boolean", dwFlag: "boolean", text: "string" };
+
+const NODE_KEYS = { data: encodeValue("data"), depth: encodeValue("depth"), id: encodeValue("id") };
 
 /** Stands for an item that the base and the data share, by its index in the base. */
 export class Same {
@@ -60,6 +66,8 @@ export class DataWriter {
 
   #typed(at: Spot, data: unknown): void {
     switch (at.type.kind) {
+      case "struct":
+        return this.#struct(at, isPlainObject(data) ? data : Object.fromEntries(at.entries(data)));
       case "ewFlag":
       case "dwFlag":
         if (typeof data !== "boolean") throw at.expected("a boolean", data);
@@ -79,16 +87,13 @@ export class DataWriter {
         this.to.u32(this.rich.push([at, data]) - 1);
         return this.any(this.moves ? data : checkedBlocks(at, data, 0));
       case "list":
-        at.array(data);
-        return this.#list(data as unknown[], (item, index) => this.write(at.below(index), item));
+        return this.#items(at, data);
       case "tree":
         return this.#tree(data instanceof Outlines ? data : outlinesOf(at, data));
-      case "struct":
-        return this.#struct(at, at.type.fields as Schema, at.entries(data));
       case "map":
       case "growMap":
       case "lwwMap":
-        return this.#map([...at.entries(data)].filter(isThere), (key, value) => this.#entry(at, key, value));
+        return this.#entries(at, at.entries(data));
       default:
         if (typeof data !== "bigint" && !Number.isSafeInteger(data)) throw at.expected("an integer", data);
         return this.#value(at, data);
@@ -99,43 +104,82 @@ export class DataWriter {
     this.to.raw(this.moves ? at.encoded(data, what) : at.checked(data, what));
   }
 
-  #entry(map: Spot, key: Key, data: unknown): void {
-    const [at, keys] = [map.below(key), map.type.keys === "number" ? "number" : "string"];
-    if (typeof key !== keys) throw at.expected(`a ${keys} as the key`, key);
-    this.#value(at, key, "key");
-    if (map.type.kind === "lwwMap") this.#value(at, data);
-    else this.write(at, data);
+  /** Writes a short scalar that a field of this type takes for certain. Returns false for all other data, which needs a place. */
+  #scalar({ kind, check }: AnyType, data: unknown): boolean {
+    const fits = kind === "lwwRegister" ? !check : SCALARS_OF[kind] === typeof data;
+    return fits && writeScalar(data, this.to);
   }
 
-  #struct(at: Spot, fields: Schema, data: Map<Key, unknown>): void {
-    const meant = [...data].filter(([name, value]) => {
-      if (Object.hasOwn(fields, name)) return value !== undefined || fields[name]?.kind === "lwwRegister";
-      if (value !== undefined && !this.moves) throw at.below(name).refusal("the schema has no such field");
-      return false;
+  #items(list: Spot, data: unknown): void {
+    if (!Array.isArray(data)) throw list.expected("an array", data);
+    const type = list.type.item as AnyType;
+    const mayBeScalar = !type.fields && list.hasRoom;
+    this.#list(data, (item, index) => {
+      if (!(mayBeScalar && this.#scalar(type, item))) this.write(list.below(index, type), item);
     });
-    this.#map(meant, (name, value) => {
-      this.any(fields[name]?.key ?? name);
-      this.write(at.below(name, fields[name]), value);
-    });
+  }
+
+  #entries(map: Spot, data: Map<Key, unknown>): void {
+    const count = this.#beginMap();
+    const keys = map.type.keys === "number" ? "number" : "string";
+    let written = 0;
+    for (const [key, value] of data) {
+      if (value === undefined) continue;
+      const at = map.below(key);
+      if (typeof key !== keys) throw at.expected(`a ${keys} as the key`, key);
+      if (!map.hasRoom || !writeScalar(key, this.to)) this.#value(at, key, "key");
+      if (map.type.kind === "lwwMap") this.#value(at, value);
+      else this.write(at, value);
+      written++;
+    }
+    this.to.setU32(count, written);
+  }
+
+  #struct(at: Spot, data: object): void {
+    const count = this.#beginMap();
+    const { byName, sorted } = layoutOf(at.type);
+    const { hasRoom } = at;
+    const given = data as Record<string, unknown>;
+    for (const name of Object.keys(given)) {
+      if (!byName.has(name) && given[name] !== undefined && !this.moves) throw at.below(name).refusal("the schema has no such field");
+    }
+
+    // In this order, the wasm does not have to sort them.
+    let written = 0;
+    for (const { name, type, encodedKey } of sorted) {
+      if (!Object.prototype.propertyIsEnumerable.call(given, name)) continue;
+      const value = given[name];
+      if (value === undefined && type.kind !== "lwwRegister") continue;
+      this.to.raw(encodedKey);
+      if (!(hasRoom && this.#scalar(type, value))) this.write(at.below(name, type), value);
+      written++;
+    }
+    this.to.setU32(count, written);
   }
 
   #tree({ tops }: Outlines): void {
-    this.#map(tops, (top, rows) => {
+    const { to } = this;
+    to.setU32(this.#beginMap(), tops.length);
+    for (const [top, rows] of tops) {
       this.any(top);
-      this.#list(rows, ({ at, ...row }) =>
-        this.#map(Object.entries(row), (name, part) => {
-          this.any(name);
-          if (name === "data") this.write(at, part);
-          else this.any(part);
-        }),
-      );
-    });
+      this.#list(rows, (row) => {
+        to.setU32(this.#beginMap(), "data" in row ? 3 : 2);
+        if ("data" in row) {
+          to.raw(NODE_KEYS.data);
+          this.write(row.at, row.data);
+        }
+        to.raw(NODE_KEYS.depth);
+        this.any(row.depth);
+        to.raw(NODE_KEYS.id);
+        this.any(row.id ?? null);
+      });
+    }
   }
 
-  #map<K, V>(entries: readonly (readonly [K, V])[], write: (key: K, value: V) => void): void {
+  /** Returns where the number of its entries goes. */
+  #beginMap(): number {
     this.to.byte(Form.Map);
-    this.to.u32(entries.length);
-    for (const [key, value] of entries) write(key, value);
+    return this.to.later();
   }
 
   #list<T>(items: readonly T[], write: (item: T, index: number) => void): void {
@@ -160,7 +204,7 @@ export class DataWriter {
   json(at: Spot, data: unknown, steps: readonly Key[] = []): void {
     const way = [...steps];
     try {
-      this.any(data, way, this.moves ? undefined : PLACES_MAX - at.path.length);
+      this.any(data, way, this.moves ? undefined : PLACES_MAX - at.steps);
     } catch (error) {
       throw placed(error, [...at.shownPath, ...way]);
     }
@@ -169,24 +213,35 @@ export class DataWriter {
   /** After an error, `way` leads to the refused part. With `stepsMax`, the data must be JSON. */
   any(data: unknown, way: Key[] = [], stepsMax?: number): void {
     if (way.length > (stepsMax ?? 3 * PLACES_MAX)) throw new CrdtError("BAD_VALUE", TOO_DEEP);
+    if (writeScalar(data, this.to)) return;
     if (typeof data === "string" && data.length > SHORT) {
       this.to.byte(Form.Text);
       this.to.block(utf8(checkText(data)));
-    } else if (typeof data === "number" || typeof data === "string" || typeof data === "boolean" || data === null) writeValue(data, this.to, way);
+    } else if (typeof data === "number" || typeof data === "string") writeValue(data, this.to, way);
     else if (Array.isArray(data)) this.#list(data, (item, index) => this.#below(index, item, way, stepsMax));
-    else if (isPlainObject(data)) this.#map(Object.entries(data).filter(isThere), (key, value) => this.#below(key, value, way, stepsMax));
+    else if (isPlainObject(data)) this.#object(data, way, stepsMax);
     else if (stepsMax === undefined && (data === undefined || typeof data === "bigint" || isBytes(data))) writeValue((data ?? null) as Value, this.to, way);
     else throw new CrdtError("BAD_VALUE", `expected JSON, not ${foundOf(data)}`);
   }
 
+  #object(data: object, way: Key[], stepsMax: number | undefined): void {
+    const count = this.#beginMap();
+    let written = 0;
+    for (const key of Object.keys(data)) {
+      const value = (data as Record<string, unknown>)[key];
+      if (value === undefined) continue;
+      this.#below(key, value, way, stepsMax);
+      written++;
+    }
+    this.to.setU32(count, written);
+  }
+
   #below(step: Key, data: unknown, way: Key[], stepsMax: number | undefined): void {
     way.push(step);
-    if (typeof step === "string") this.to.raw(encodeValue(step, "key"));
+    if (typeof step === "string" && !writeScalar(step, this.to)) this.to.raw(encodeValue(step, "key"));
     this.any(data, way, stepsMax);
     way.pop();
   }
 }
 
 const TOO_DEEP = "nested too deep, or contains itself";
-
-const isThere = ([, value]: readonly [unknown, unknown]) => value !== undefined;

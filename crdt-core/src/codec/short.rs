@@ -1,0 +1,73 @@
+//! Reads the most common values straight from their bytes, without the checks that long and nested ones need.
+
+use super::Decoder;
+use crate::{Float, Value};
+
+/// The first bytes of encoded values.
+const NULL: u8 = 0;
+const FALSE: u8 = 1;
+const TRUE: u8 = 2;
+const INT: u8 = 3;
+const FLOAT: u8 = 5;
+const TEXT: u8 = 6;
+
+/// Reads null, a boolean, a float, a small integer from 0 up, or a short string. Also returns its length in bytes.
+///
+/// Returns `None` for all other bytes. [`Decoder::value`] reads those, or says what is wrong.
+#[must_use]
+pub fn short_value(bytes: &[u8]) -> Option<(Value, usize)> {
+    Some(match *bytes {
+        [TEXT, ..] => {
+            let text = short_text(bytes)?;
+            (Value::Text(str::from_utf8(text).ok()?.into()), 2 + text.len())
+        }
+        [NULL, ..] => (Value::Null, 1),
+        [bool @ (FALSE | TRUE), ..] => (Value::Bool(bool == TRUE), 1),
+        [INT, ref rest @ ..] => {
+            let (int, len) = small_int(rest)?;
+            (Value::Int(int.into()), 1 + len)
+        }
+        [FLOAT, ref rest @ ..] => (Value::Float(Float::new(f64::from_le_bytes(*rest.first_chunk()?))?), 9),
+        _ => return None,
+    })
+}
+
+/// Returns the bytes of an encoded string whose length takes one byte.
+#[inline]
+fn short_text(bytes: &[u8]) -> Option<&[u8]> {
+    let [TEXT, len @ 0..0x80, rest @ ..] = bytes else { return None };
+    rest.get(..usize::from(*len))
+}
+
+/// Reads a varint of up to three bytes in its shortest spelling.
+#[inline]
+fn small_int(bytes: &[u8]) -> Option<(u32, usize)> {
+    let bits = |byte: u8| u32::from(byte & 0x7f);
+    match *bytes {
+        [low @ 0..0x80, ..] => Some((bits(low), 1)),
+        [low, high @ 1..0x80, ..] => Some((bits(low) | bits(high) << 7, 2)),
+        [low, middle @ 0x80..=0xff, high @ 1..0x80, ..] => Some((bits(low) | bits(middle) << 7 | bits(high) << 14, 3)),
+        _ => None,
+    }
+}
+
+impl<'b> Decoder<'b> {
+    /// Reads a value that is likely to be short. Returns `None` if the bytes are damaged.
+    #[inline]
+    pub(crate) fn likely_short_value(&mut self) -> Option<Value> {
+        let Some((value, len)) = short_value(self.left()) else { return self.value().ok() };
+        self.skip(len);
+        Some(value)
+    }
+
+    /// Reads the bytes of a value that is a string, without a copy. It may be longer than other values.
+    #[inline]
+    pub(crate) fn text_bytes(&mut self) -> Option<&'b [u8]> {
+        if let Some(text) = short_text(self.left()) {
+            self.skip(2 + text.len());
+            return Some(text);
+        }
+        self.byte().ok().filter(|first| *first == TEXT)?;
+        self.bytes().ok()
+    }
+}

@@ -1,0 +1,162 @@
+//! Plans new items, nodes and keys as [rows](crate::state::rows). Neighbours that follow each other share one edit.
+//!
+//! This decides nothing and reports no errors. It declines data that has no rows, or that is refused. The planner then makes the
+//! item by itself, and goes on with the places in it, where it tries rows again.
+
+mod body;
+
+use self::body::{Body, Place};
+use super::json::check_in;
+use super::leaves::check_size;
+use super::{Planned, Planner};
+use crate::data::snapshot::ABSENT;
+use crate::plain::{Op, Snapshot, Stored, Type, View};
+use crate::state::rows::{RowWriter, Tag};
+use crate::types::json::rows::JsonRows;
+use crate::types::record::Slot;
+use crate::{Kind, Parent, Path, Step, Value};
+
+/// The rows of one container, while they are planned.
+#[derive(Debug)]
+pub(super) struct OpenRows {
+    path: Path,
+    tag: Tag,
+    /// Where the first row goes, in a list or a tree.
+    parent: Parent,
+    index: usize,
+    count: usize,
+    writer: RowWriter,
+}
+
+/// Where a row goes.
+#[derive(Clone, Copy)]
+struct Target {
+    tag: Tag,
+    parent: Parent,
+    index: usize,
+}
+
+impl Target {
+    fn in_map(tag: Tag) -> Self {
+        Self { tag, parent: Parent::Root, index: 0 }
+    }
+}
+
+impl OpenRows {
+    fn goes_on_at(&self, path: &[Step], target: Target) -> bool {
+        let is_next = self.parent == target.parent && self.index.saturating_add(self.count) == target.index;
+        self.tag == target.tag && (is_next || !self.tag.has_ids()) && self.path == path
+    }
+}
+
+impl Planner {
+    /// Plans an item or a node as a row. Returns false, and plans nothing, if it declines.
+    pub fn insert_row(&mut self, now: View<'_>, parent: Parent, index: usize, next: &Snapshot) -> bool {
+        if now.shape.is_json() {
+            return check_in(now, self.weight(), next).is_ok() && self.add_json_item_row(now, index, next);
+        }
+
+        let Some(tag) = Tag::of(now.shape.of).filter(|tag| tag.has_ids() && parent != Parent::Strays) else {
+            return false;
+        };
+        let place = Place::of(now, self.weight()).inside(now.shape.item(), 0);
+        let is_added = self.add_row(now, Target { tag, parent, index }, &mut |body| {
+            body.to.null();
+            body.item(place, next)
+        });
+        self.created += u64::from(is_added);
+        is_added
+    }
+
+    /// Plans a key that does not show in a map as a row. Returns false, and plans nothing, if it declines.
+    pub fn add_key_row(&mut self, now: View<'_>, key: &Value, next: &Snapshot) -> bool {
+        let is_map = matches!(now.shape.of, Type::WholeMap | Type::Of(Kind::OrMap | Kind::GMap));
+        let Some(tag) = Tag::of(now.shape.of).filter(|_| is_map) else { return false };
+
+        // A removed key of a whole map may have left something, which a single insertion sweeps.
+        let is_stored = matches!(now.stored, Stored::Map(map) if tag.is_whole() && map.stored(key, Kind::List).is_some());
+        let map = Place::of(now, self.weight());
+        !is_stored && self.add_row(now, Target::in_map(tag), &mut |body| body.entry(map, key, next))
+    }
+
+    /// Plans the data of an item that has none, and that the caller makes by itself.
+    ///
+    /// # Errors
+    /// If the data does not fit.
+    pub fn fill(&mut self, now: View<'_>, next: &Snapshot) -> Planned {
+        let place = Place::of(now, self.weight());
+        let mut to = RowWriter::default();
+        let is_written = !now.is_red && Body { planner: self, to: &mut to }.content(place, next).is_some();
+        match to.finish(Tag::MAP).filter(|_| is_written) {
+            Some(rows) if rows.count() == 0 => Ok(()),
+            Some(rows) => self.push(now, Op::Fill(rows)),
+            None => self.plan(now, &ABSENT, next),
+        }
+    }
+
+    /// Plans a key of an object as a row, if nothing is stored under it.
+    pub(super) fn add_json_key_row(&mut self, now: View<'_>, key: &Value, next: &Snapshot) -> bool {
+        let stored = Slot::under(now.container().and_then(|object| object.map), key);
+        let is_new = stored.register().is_none() && stored.map().is_none() && stored.list().is_none();
+        let is_whole = now.shape.of == Type::WholeJson;
+        is_new
+            && now.kind() == Some(Kind::OrMap)
+            && check_size(now.levels, self.weight(), key).is_ok()
+            && self.check_json(now, &Step::Key(key.clone()), next).is_ok()
+            && self.add_row(now, Target::in_map(Tag::OBJECT), &mut |body| {
+                body.to.value(key);
+                JsonRows { to: body.to, is_whole }.new_key(next)
+            })
+    }
+
+    /// Plans a valid item of an array as a row.
+    pub(super) fn add_json_item_row(&mut self, now: View<'_>, index: usize, next: &Snapshot) -> bool {
+        let is_whole = now.shape.of == Type::WholeJson;
+        self.add_row(now, Target { tag: Tag::ARRAY, parent: Parent::Root, index }, &mut |body| {
+            // The label of the item, and the only key of its content.
+            body.to.null();
+            body.to.null();
+            JsonRows { to: body.to, is_whole }.new_item(next)?;
+            body.to.end();
+            Some(())
+        })
+    }
+
+    /// Lets `write` add one row for the container at the planner's path. Returns false if that declines.
+    fn add_row(&mut self, now: View<'_>, target: Target, write: &mut dyn FnMut(&mut Body<'_>) -> Option<()>) -> bool {
+        #[cfg(test)]
+        if !crate::short_paths::ShortPath::Rows.is_open() {
+            return false;
+        }
+        if now.is_red {
+            return false;
+        }
+        if !self.open_rows.as_ref().is_some_and(|open| open.goes_on_at(&self.path, target)) {
+            self.close_rows();
+        }
+
+        let Target { tag, parent, index } = target;
+        let mut open = self.open_rows.take().unwrap_or_else(|| {
+            OpenRows { path: self.path.clone(), tag, parent, index, count: 0, writer: RowWriter::default() }
+        });
+        let start = open.writer.len();
+        let is_written = write(&mut Body { planner: self, to: &mut open.writer }).is_some();
+        if !is_written {
+            open.writer.truncate(start);
+        }
+
+        open.count += usize::from(open.writer.len() > start);
+        self.open_rows = Some(open);
+        is_written
+    }
+
+    /// Adds the open rows to the patch.
+    pub(super) fn close_rows(&mut self) {
+        let Some(OpenRows { path, tag, parent, index, count: 1.., writer }) = self.open_rows.take() else { return };
+        #[cfg(test)]
+        crate::short_paths::ShortPath::Rows.count();
+
+        let rows = writer.finish(tag).expect("each key and value of a row was validated");
+        self.patch.writes.push((path, Op::Rows(parent, index, rows)));
+    }
+}

@@ -1,0 +1,164 @@
+//! Adds [rows](crate::state::rows) to the container at a cursor.
+//!
+//! The entry of their first dot is their *way*. The cursors above lift it to the root like any entry, and each store on the way down
+//! passes the rows on to the part that it leads into. Where a store cannot do that, the entries are put one by one.
+
+use alloc::vec::Vec;
+
+use super::Edit;
+use crate::codec::{DEPTH_MAX, Ids};
+use crate::state::indexed::Indexed;
+use crate::state::patch::UNFIT;
+use crate::state::rows::{Fill, RowReader, Rows, Times};
+use crate::{Dot, DotRun, DotStore, EditError};
+
+/// Rows on their way down to their container.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Built<'b> {
+    pub(crate) fill: &'b Fill,
+    /// How many stores of the way lie in the container, with itself.
+    levels: usize,
+    /// How many dots the container has taken. It takes fewer than all if the rows were meant for another type.
+    pub(crate) taken: u64,
+}
+
+impl<S: DotStore> Edit<'_, S> {
+    /// Gives rows the next dots of this edit. Returns `None` if there are not so many, and refuses the edit then.
+    pub(crate) fn reserve_for(&mut self, rows: &Rows, times: Times) -> Option<Fill> {
+        let Some(first) = self.next_dot(rows.dots()) else {
+            self.refuse(EditError::Exhausted);
+            return None;
+        };
+        Some(Fill { rows: rows.clone(), dots: DotRun::known(first, rows.dots()), times })
+    }
+
+    /// Adds rows to a map that lacks their keys. Returns their first dot, unless they take none.
+    pub(crate) fn add_keys(&mut self, rows: &Rows, times: Times) -> Result<Option<Dot>, EditError> {
+        let Some(fill) = (rows.dots() > 0).then(|| self.reserve_for(rows, times)).flatten() else { return Ok(None) };
+
+        let no_ids = Ids::default();
+        let mut reader = RowReader::new(&fill, &no_ids);
+        reader.stop_after_one_entry();
+        let way = entries_of::<S>(&mut reader, None).0.entry(fill.dots.first()).ok_or(UNFIT)?;
+
+        self.add_fill(&fill, way)?;
+        Ok(Some(fill.dots.first()))
+    }
+
+    /// Adds rows whose first dot has this entry.
+    pub(crate) fn add_fill(&mut self, fill: &Fill, way: S::Entry) -> Result<(), EditError> {
+        let mut built = Built { fill, levels: levels_of::<S>(&way), taken: 0 };
+
+        // Each entry that may be red has to be checked.
+        if S::HAS_RED || !self.scope_mut().attach(way.clone(), &mut built) {
+            return self.put_one_by_one(fill, &way);
+        }
+        if built.taken == fill.dots.len() { Ok(()) } else { Err(UNFIT) }
+    }
+
+    #[cold]
+    fn put_one_by_one(&mut self, fill: &Fill, way: &S::Entry) -> Result<(), EditError> {
+        let no_ids = Ids::default();
+        let (held, done) = entries_of::<S>(&mut RowReader::new(fill, &no_ids), Some(way));
+        done.ok_or(UNFIT)?;
+
+        for (dot, entry) in held.entries() {
+            // The entries name each other by their dots.
+            if self.next_dot(1) != Some(dot) {
+                self.refuse(EditError::Exhausted);
+                break;
+            }
+            self.put(entry);
+        }
+        Ok(())
+    }
+}
+
+/// Builds a store of its own from rows. Also returns whether they fit it.
+fn entries_of<S: DotStore>(reader: &mut RowReader<'_>, first: Option<&S::Entry>) -> (Indexed<S>, Option<()>) {
+    let mut held = Indexed::<S>::with_seed(0);
+    let Indexed { store, live } = &mut held;
+    let done = store.add_row(reader, first, &mut |dots, place| _ = live.insert_run(dots, place));
+    (held, done)
+}
+
+/// Implements [`DotStore::add_row`] for a store that has the entries of another type, `Like`.
+pub(crate) fn add_row_like<Like: DotStore, S: DotStore<Entry = Like::Entry>>(
+    store: &mut S,
+    row: &mut RowReader<'_>,
+    visit: &mut dyn FnMut(DotRun, S::Place),
+) -> Option<()> {
+    let (held, done) = entries_of::<Like>(row, None);
+    for (dot, entry) in held.entries() {
+        visit(dot.into(), store.graft(dot, entry));
+    }
+    done
+}
+
+/// Returns how many stores contain an entry.
+fn levels_of<S: DotStore>(entry: &S::Entry) -> usize {
+    let mut kinds = Vec::with_capacity(16);
+    S::kinds_of(entry, &mut kinds);
+    kinds.len()
+}
+
+impl<'b> Built<'b> {
+    /// For rows whose depth is known already.
+    pub(crate) fn again(fill: &'b Fill) -> Self {
+        Self { fill, levels: 0, taken: 0 }
+    }
+}
+
+impl Built<'_> {
+    /// Adds the rows to `store`, or so many levels below that along the way. Calls `visit` with their dots and places.
+    ///
+    /// Returns false if a container on the way cannot pass them on. Then nothing has changed.
+    pub fn graft<S: DotStore>(
+        &mut self,
+        store: &mut S,
+        way: &S::Entry,
+        depth: usize,
+        visit: &mut dyn FnMut(DotRun, S::Place),
+    ) -> bool {
+        if depth > 0 {
+            return store.graft_store(way, depth, self, visit);
+        }
+
+        let no_ids = Ids::default();
+        let mut reader = RowReader::new(self.fill, &no_ids);
+        store.add_row(&mut reader, Some(way), visit);
+        self.taken = reader.next_counter() - self.fill.dots.first().counter();
+        true
+    }
+
+    /// The same for the store that lies one level inside the caller.
+    pub fn graft_inside<S: DotStore>(
+        &mut self,
+        store: &mut S,
+        way: &S::Entry,
+        depth: usize,
+        visit: &mut dyn FnMut(DotRun, S::Place),
+    ) -> bool {
+        depth > 0 && self.graft(store, way, depth - 1, visit)
+    }
+
+    /// Returns how many stores lie around their container, or `None` if an entry might be too deep there.
+    pub(crate) fn depth_on<S: DotStore>(&self, way: &S::Entry) -> Option<usize> {
+        let depth = levels_of::<S>(way) - self.levels;
+
+        // No store takes more than two levels.
+        (self.fill.rows.levels().saturating_add(2 * depth) <= DEPTH_MAX).then_some(depth)
+    }
+
+    /// Adds the rows to a whole store.
+    pub(crate) fn graft_into<S: DotStore>(&mut self, held: &mut Indexed<S>, way: &S::Entry, depth: usize) -> bool {
+        let Indexed { store, live } = held;
+        live.insert_from(self.fill.dots.first(), |visit| self.graft(store, way, depth, visit))
+    }
+
+    /// Returns the dots that the container has taken.
+    pub(crate) fn dots(&self) -> Option<DotRun> {
+        DotRun::new(self.fill.dots.first(), self.taken)
+    }
+}

@@ -1,0 +1,213 @@
+//! Validates rows, and counts what they will take.
+
+use alloc::vec::Vec;
+
+use super::{END, Tag};
+use crate::codec::{DEPTH_MAX, Decoder, Ids, NAME_BYTES_MAX, VALUE_BYTES_MAX};
+use crate::{Element as _, Kind, Value};
+
+/// No store adds more than this to the weight of a new entry, beside its key. Neither does a value, beside its bytes.
+const STORE_WEIGHT_MAX: usize = 80;
+
+/// So many dots fit one run of a text, and one branch of a list.
+const DOTS_MAX: u64 = 1 << 30;
+
+/// The first byte of a string among encoded values.
+const TEXT: u8 = 6;
+
+/// Rows that were found to be valid.
+#[derive(PartialEq, Eq, Debug)]
+pub(super) struct Layout {
+    pub(super) tag: Tag,
+    pub(super) bytes: Vec<u8>,
+    /// The start of each row, and the end of the last one.
+    pub(super) starts: Vec<RowStart>,
+    pub(super) items: Vec<u64>,
+    pub(super) heaviest: usize,
+    /// `usize::MAX` if an entry may be refused for another reason than its depth.
+    pub(super) levels: usize,
+}
+
+/// Where a row starts, and what the rows before it take.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct RowStart {
+    /// The number of bytes before it.
+    pub offset: usize,
+    /// The number of dots before it.
+    pub dots: u64,
+    /// How many of those lie in JSON.
+    pub json_dots: u64,
+    /// The number of [items](super::Rows::items) before it.
+    pub items: usize,
+    pub(super) stamps: u64,
+    pub(super) text_bytes: usize,
+}
+
+/// The stores around an entry, from the container of the rows on.
+#[derive(Clone, Copy)]
+struct Around {
+    levels: usize,
+    weight: usize,
+}
+
+impl Around {
+    /// Goes into one more store, under a key of this weight.
+    fn inside(self, key_weight: usize) -> Self {
+        Self { levels: self.levels + 1, weight: self.weight + STORE_WEIGHT_MAX + key_weight }
+    }
+}
+
+struct Measure<'b> {
+    from: Decoder<'b>,
+    /// The counts so far.
+    taken: RowStart,
+    items: Vec<u64>,
+    heaviest: usize,
+    levels: usize,
+}
+
+impl Layout {
+    pub(super) fn measure(tag: Tag, bytes: Vec<u8>) -> Option<Self> {
+        let kind = tag.kind().filter(|kind| matches!(kind, Kind::OrMap | Kind::GMap | Kind::List | Kind::Tree))?;
+        let no_ids = Ids::default();
+        let from = Decoder::new(&bytes, &no_ids);
+        let mut measure = Measure { from, taken: RowStart::default(), items: Vec::new(), heaviest: 0, levels: 0 };
+
+        let mut starts = Vec::new();
+        loop {
+            starts.push(RowStart { offset: measure.from.position(), items: measure.items.len(), ..measure.taken });
+            if !measure.has_more() {
+                break;
+            }
+            measure.child(tag, kind, Around { levels: 0, weight: 0 })?;
+        }
+
+        let Measure { from, taken, items, heaviest, levels } = measure;
+        let levels = if taken.dots > DOTS_MAX { usize::MAX } else { levels };
+        (from.remaining() == 0).then_some(Self { tag, bytes, starts, items, heaviest, levels })
+    }
+}
+
+impl Measure<'_> {
+    fn has_more(&mut self) -> bool {
+        self.from.peek() != Some(END) || self.from.byte().is_err()
+    }
+
+    fn children(&mut self, tag: Tag, kind: Kind, around: Around) -> Option<()> {
+        while self.has_more() {
+            self.child(tag, kind, around)?;
+        }
+        Some(())
+    }
+
+    /// Measures one element, entry, field, key, item or node.
+    fn child(&mut self, tag: Tag, kind: Kind, around: Around) -> Option<()> {
+        let label = self.label(around)?;
+        let inside = around.inside(label);
+        match kind {
+            Kind::OrSet => self.entry(inside, 1),
+            Kind::LwwMap => {
+                self.taken.stamps += 1;
+                self.leaf(around.inside(label))?;
+            }
+            Kind::List | Kind::Tree => self.item(inside)?,
+            Kind::OrMap if tag.is_whole() => self.item(inside.inside(0))?,
+            _ => {
+                if kind == Kind::Record && label > NAME_BYTES_MAX {
+                    self.levels = usize::MAX;
+                }
+                self.node(inside)?;
+            }
+        }
+        Some(())
+    }
+
+    fn item(&mut self, around: Around) -> Option<()> {
+        self.items.push(self.taken.dots);
+        self.entry(around, 1);
+        self.children(Tag::MAP, Kind::OrMap, around)
+    }
+
+    /// Measures a tag and its body.
+    fn node(&mut self, around: Around) -> Option<()> {
+        // No document is this deep. The limit only protects the stack.
+        let tag = Tag(self.from.byte().ok().filter(|_| around.levels <= 2 * DEPTH_MAX)?);
+        match tag.kind()? {
+            _ if tag.is_json_value() => self.json_value(tag, around),
+            Kind::EwFlag => {
+                self.entry(around.inside(0), 1);
+                Some(())
+            }
+            Kind::Counter | Kind::MvRegister => self.leaf(around),
+            Kind::LwwRegister => {
+                self.taken.stamps += 1;
+                self.leaf(around)
+            }
+            Kind::Text => {
+                let text = str::from_utf8(self.from.text_bytes()?).ok()?;
+                self.taken.text_bytes += text.len();
+                self.entry(around.inside(text.len()), text.chars().count() as u64);
+                Some(())
+            }
+            kind => {
+                if kind == Kind::Record {
+                    self.from.byte().ok()?;
+                }
+                self.children(tag, kind, around)
+            }
+        }
+    }
+
+    fn json_value(&mut self, tag: Tag, around: Around) -> Option<()> {
+        let before = self.taken;
+        self.taken.stamps += u64::from(tag.is_timed());
+
+        // An id puts the value into a list, and the content into a map.
+        let around = if tag.has_content_id() { around.inside(0) } else { around };
+        self.leaf(around)?;
+        if self.has_more() {
+            self.node(around)?;
+        }
+
+        self.taken.json_dots = before.json_dots + self.taken.dots - before.dots;
+        Some(())
+    }
+
+    /// Measures the entry of one value.
+    fn leaf(&mut self, around: Around) -> Option<()> {
+        let is_text = self.from.peek() == Some(TEXT);
+        let weight = self.label(around)?;
+        self.taken.text_bytes += if is_text { weight } else { 0 };
+        self.entry(around.inside(weight), 1);
+        Some(())
+    }
+
+    /// Skips a value in a store. Returns its weight, which for a string is its length.
+    fn label(&mut self, around: Around) -> Option<usize> {
+        match self.from.peek()? {
+            // Null and the booleans take one byte.
+            0..=2 => self.from.byte().ok().map(|_| 1),
+            TEXT => Some(self.from.text_bytes()?.len()).filter(|len| *len <= VALUE_BYTES_MAX),
+            _ => {
+                let value = self.from.likely_short_value()?;
+                self.levels = self.levels.max(around.levels + 1 + depth_of(&value));
+                value.weigh(DEPTH_MAX)
+            }
+        }
+    }
+
+    fn entry(&mut self, around: Around, dots: u64) {
+        self.taken.dots += dots;
+        self.heaviest = self.heaviest.max(around.weight);
+        self.levels = self.levels.max(around.levels);
+    }
+}
+
+fn depth_of(value: &Value) -> usize {
+    match value {
+        Value::List(items) => 1 + items.iter().map(depth_of).max().unwrap_or(0),
+        Value::Record(fields) => 1 + fields.iter().map(|(_, value)| depth_of(value)).max().unwrap_or(0),
+        _ => 0,
+    }
+}

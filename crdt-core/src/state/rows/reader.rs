@@ -1,0 +1,130 @@
+//! Reads rows for the stores that are built from them, and hands out their dots and times.
+
+use core::fmt;
+
+use alloc::string::String;
+
+use super::{END, Fill, Tag, Times};
+use crate::codec::{Decoder, Ids};
+use crate::{Dot, DotRun, DotStore, Element, Kind, ReplicaId, Timestamp};
+
+/// Stands at the body that [`DotStore::add_row`] is to read. Its methods return `None` if the rows were meant for another type.
+pub struct RowReader<'b> {
+    from: Decoder<'b>,
+    /// The tag that was read last.
+    tag: Tag,
+    /// How many fields follow, if that is the tag of a struct.
+    field_count: u8,
+    replica: ReplicaId,
+    /// The counter of the next dot.
+    next: u64,
+    /// The reader stops once it has handed out the dot with this counter.
+    last: u64,
+    /// The timestamp that was handed out last, and those that are left.
+    stamp: Timestamp,
+    times: Times,
+}
+
+impl<'b> RowReader<'b> {
+    pub(crate) fn new(fill: &'b Fill, no_ids: &'b Ids) -> Self {
+        let Fill { rows, dots, times } = fill;
+        Self {
+            from: Decoder::new(&rows.bytes()[rows.start().offset..], no_ids),
+            tag: rows.tag(),
+            field_count: 0,
+            replica: dots.first().replica(),
+            next: dots.first().counter(),
+            last: dots.last().counter(),
+            stamp: times.first,
+            times: *times,
+        }
+    }
+
+    /// Ends all bodies after the next entry.
+    pub(crate) fn stop_after_one_entry(&mut self) {
+        self.last = self.next;
+    }
+
+    /// Returns whether the body goes on. If not, the reader stands behind it.
+    pub fn has_more(&mut self) -> bool {
+        self.next <= self.last && (self.from.peek() != Some(END) || self.from.byte().is_err())
+    }
+
+    /// Reads the name and the tag of a field. Returns the kind of its store.
+    pub fn field(&mut self) -> Option<(String, Kind)> {
+        Some((self.element()?, self.read_tag()?))
+    }
+
+    /// Reads the tag of the next body. Returns the kind of its store.
+    pub(crate) fn read_tag(&mut self) -> Option<Kind> {
+        self.tag = Tag(self.from.byte().ok()?);
+        let kind = self.tag.kind()?;
+        self.field_count = if kind == Kind::Record { self.from.byte().ok()? } else { 0 };
+        Some(kind)
+    }
+
+    /// Returns the tag of the body at whose start it stands.
+    pub(crate) fn tag(&self) -> Tag {
+        self.tag
+    }
+
+    pub(crate) fn field_count(&self) -> usize {
+        self.field_count.into()
+    }
+
+    /// Goes on with the content of an item, which has no tag of its own.
+    pub(crate) fn enter_item(&mut self) {
+        self.tag = Tag::MAP;
+        self.field_count = 1;
+    }
+
+    /// Reads a name, a key, a label or a value.
+    pub(crate) fn element<T: Element>(&mut self) -> Option<T> {
+        let value = self.from.likely_short_value()?;
+        if cfg!(crdt_small) { T::from_value(value) } else { T::from_any_spelling(&value) }
+    }
+
+    /// Reads the body of a text, which may be longer than a value.
+    pub(crate) fn text(&mut self) -> Option<&'b str> {
+        str::from_utf8(self.from.text_bytes()?).ok()
+    }
+
+    /// Returns the dot that the next entry will take.
+    pub(crate) fn next_dot(&self) -> Dot {
+        Dot::known(self.replica, self.next)
+    }
+
+    /// Returns the counter after the last dot that was handed out.
+    pub(crate) fn next_counter(&self) -> u64 {
+        self.next
+    }
+
+    pub(crate) fn take_dots(&mut self, len: u64) -> DotRun {
+        let dots = DotRun::known(self.next_dot(), len);
+        self.next += len;
+        dots
+    }
+
+    pub(crate) fn take_stamp(&mut self) -> Timestamp {
+        self.stamp = self.times.first;
+        self.times = self.times.after(1);
+        self.stamp
+    }
+
+    /// Returns the timestamp that was taken last.
+    pub(crate) fn stamp(&self) -> Timestamp {
+        self.stamp
+    }
+
+    /// Grafts an entry under the next dot.
+    pub(crate) fn graft<S: DotStore>(&mut self, store: &mut S, entry: S::Entry, visit: &mut dyn FnMut(DotRun, S::Place)) {
+        let dots = self.take_dots(1);
+        visit(dots, store.graft(dots.first(), entry));
+    }
+}
+
+impl fmt::Debug for RowReader<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("RowReader").field("tag", &self.tag).field("next", &self.next).finish_non_exhaustive()
+    }
+}

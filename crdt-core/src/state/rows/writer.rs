@@ -1,0 +1,80 @@
+//! Writes rows.
+
+use core::mem;
+
+use alloc::vec::Vec;
+
+use super::{END, Rows, Tag};
+use crate::Value;
+use crate::codec::{Encoder, Ids};
+
+/// The first bytes of encoded values.
+const NULL: u8 = 0;
+const TEXT: u8 = 6;
+
+/// The body of a container, while it is written.
+#[derive(Default, Debug)]
+pub(crate) struct RowWriter {
+    bytes: Vec<u8>,
+}
+
+impl RowWriter {
+    pub(crate) fn len(&self) -> usize {
+        self.bytes.len()
+    }
+
+    /// Takes back all that was written since it had this length.
+    pub(crate) fn truncate(&mut self, len: usize) {
+        self.bytes.truncate(len);
+    }
+
+    pub(crate) fn tag(&mut self, tag: Tag) {
+        self.bytes.push(tag.0);
+    }
+
+    /// Begins the body of a struct. The count only tells the reader how much room to make.
+    pub(crate) fn field_count(&mut self, count: usize) {
+        self.bytes.push(count.try_into().unwrap_or(u8::MAX));
+    }
+
+    pub(crate) fn null(&mut self) {
+        self.bytes.push(NULL);
+    }
+
+    pub(crate) fn end(&mut self) {
+        self.bytes.push(END);
+    }
+
+    /// Writes a string as a value, without a copy.
+    pub(crate) fn text(&mut self, text: &str) {
+        if text.len() >= 0x80 {
+            return self.encode(|to| {
+                to.byte(TEXT);
+                to.bytes(text.as_bytes());
+            });
+        }
+        self.bytes.push(TEXT);
+        self.bytes.push(text.len() as u8);
+        self.bytes.extend_from_slice(text.as_bytes());
+    }
+
+    pub(crate) fn value(&mut self, value: &Value) {
+        match value {
+            Value::Text(text) => self.text(text),
+            _ => self.encode(|to| to.value(value)),
+        }
+    }
+
+    fn encode(&mut self, write: impl FnOnce(&mut Encoder<'_>)) {
+        let no_ids = Ids::default();
+        let mut to = Encoder::append_to(mem::take(&mut self.bytes), &no_ids);
+        write(&mut to);
+        self.bytes = to.into_bytes();
+    }
+
+    /// Ends the body. Returns `None` if a value in it is too large or too deep to be read again.
+    pub(crate) fn finish(mut self, tag: Tag) -> Option<Rows> {
+        self.end();
+        Rows::new(tag, self.bytes)
+    }
+}

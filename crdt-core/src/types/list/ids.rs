@@ -1,0 +1,93 @@
+//! Finds the items of a list by their ids.
+
+use core::cell::Cell;
+
+use super::items::Items;
+use crate::clock::by_id;
+use crate::collections::hash;
+use crate::collections::keyed::Found;
+use crate::collections::small::HashTable;
+use crate::types::sequence::Point;
+use crate::{Dot, Removable};
+
+/// Up to so many items are compared one by one. Each value of a whole map is such a list.
+const SCANNED_MAX: usize = 4;
+
+/// The slot of each item, by the hash of its id. It is empty as long as the items are scanned.
+#[derive(Clone, Default)]
+pub(super) struct SlotsById(HashTable<Found>);
+
+fn found(id: Dot, slot: u32, seed: u64) -> Found {
+    Found { half: hash::of(by_id::hash(id.replica(), seed), &id.counter()) as u32, slot }
+}
+
+impl SlotsById {
+    fn insert(&mut self, id: Dot, slot: u32, seed: u64) {
+        let found = found(id, slot, seed);
+        self.0.insert_unique(found.hash(), found, Found::hash);
+    }
+
+    pub(super) fn remove(&mut self, id: Dot, slot: u32, seed: u64) {
+        if let Ok(entry) = self.0.find_entry(found(id, slot, seed).hash(), |other| other.slot == slot) {
+            entry.remove();
+        }
+        if self.0.is_empty() {
+            *self = Self::default();
+        }
+    }
+
+    #[cfg(test)]
+    pub(super) fn is_index_of(&self, items: usize) -> bool {
+        self.0.len() == items || self.0.is_empty() && items <= SCANNED_MAX
+    }
+
+    pub(super) fn heap_bytes(&self) -> usize {
+        self.0.allocation_size()
+    }
+}
+
+impl<M: Removable> Items<M> {
+    /// Returns the slot of the item with this id, if that is there.
+    pub(super) fn slot_by_id(&self, id: Dot) -> Option<u32> {
+        // Two items have one id only if two replicas write under one id. Then the first in the list counts.
+        let first = Cell::new(None::<(u32, Point)>);
+        let consider = |slot: u32| {
+            if let Some(place) = self.items.at(slot).1.place.filter(|_| self.id_of(slot) == id)
+                && first.get().is_none_or(|(_, other)| self.order().compare(place, other).is_lt())
+            {
+                first.set(Some((slot, place)));
+            }
+        };
+
+        let table = &self.slots_by_id.0;
+        if table.is_empty() {
+            self.items.slots().for_each(|(slot, _)| consider(slot));
+        } else {
+            // A search that finds nothing passes all items with this hash.
+            let wanted = found(id, 0, self.items.seed());
+            table.find(wanted.hash(), |other| {
+                (other.half == wanted.half).then(|| consider(other.slot));
+                false
+            });
+        }
+        first.get().map(|(slot, _)| slot)
+    }
+
+    /// Indexes the item that was put into a slot just now.
+    pub(super) fn note_id(&mut self, slot: u32) {
+        if self.slots_by_id.0.is_empty() {
+            self.index_all();
+        } else {
+            self.slots_by_id.insert(self.id_of(slot), slot, self.items.seed());
+        }
+    }
+
+    /// Indexes all items of a list that has no index, if they are too many to be scanned.
+    pub(super) fn index_all(&mut self) {
+        if self.items.len() > SCANNED_MAX {
+            let mut all = SlotsById(HashTable::with_capacity(self.items.len()));
+            self.items.slots().for_each(|(slot, _)| all.insert(self.id_of(slot), slot, self.items.seed()));
+            self.slots_by_id = all;
+        }
+    }
+}

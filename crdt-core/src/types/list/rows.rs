@@ -1,0 +1,122 @@
+//! Adds new items from [rows](crate::state::rows). They follow each other in one branch, as single inserts would put them.
+
+use alloc::boxed::Box;
+
+use super::entry::{ItemEntry, ItemPlace, What};
+use super::items::{Item, Items};
+use super::rule::Rule;
+use crate::state::patch::Written;
+use crate::state::rows::{RowReader, Rows, Tag, Times};
+use crate::types::sequence::{Branch, Name, NewElements, Sequence};
+use crate::{DotRun, DotStore, Edit, Removable};
+
+type Visit<'v, M> = &'v mut dyn FnMut(DotRun, <Items<M> as DotStore>::Place);
+
+/// Goes to the content of the next item. Returns false if there is none.
+type NextItem<'n> = &'n mut dyn FnMut(&mut RowReader<'_>) -> bool;
+
+fn rule_of(tag: Tag) -> Rule {
+    if tag.is_whole() { Rule::Whole } else { Rule::EditWins }
+}
+
+impl<M: Removable> Edit<'_, Items<M>> {
+    /// Inserts rows before the item at `index`, which may be the length. Returns the id of the first one.
+    ///
+    /// Returns `None`, and writes nothing, if they do not fit one branch there, or if other items would have to move.
+    pub(crate) fn insert_rows(&mut self, index: usize, rows: &Rows, times: Times) -> Written {
+        let Some(fill) = self.reserve_for(rows, times) else { return Ok(None) };
+        let first = fill.dots.first();
+        let rule = rule_of(rows.tag());
+
+        let (branch, misplaced) = self.branch_for(index, first, rule);
+        let has_rule = !rule.is_whole() || Rule::of(&branch) == rule;
+        if !misplaced.is_empty() || !has_rule || rows.count() > 1 && !Sequence::has_room(&branch, fill.dots.last()) {
+            return Ok(None);
+        }
+
+        self.retire_lone_moves();
+        self.add_fill(&fill, ItemEntry { item: Name::new(&branch, first), what: What::Inserted })?;
+        Ok(Some(first))
+    }
+}
+
+impl<M: Removable> Items<M> {
+    /// Adds the items of a list's body. They go into the branch of the `first` one, or into a new one at the root.
+    pub(super) fn add_rows(
+        &mut self,
+        row: &mut RowReader<'_>,
+        first: Option<&ItemEntry<M::Entry>>,
+        visit: Visit<'_, M>,
+    ) -> Option<()> {
+        let branch = first.map_or_else(|| rule_of(row.tag()).branch(row.next_dot()), |first| first.item.branch.clone());
+        self.add_items(branch, row, &mut |row| row.has_more() && row.element::<()>().is_some(), visit)
+    }
+
+    /// Adds one item as the value under a key of a whole map.
+    pub(crate) fn add_value_row(&mut self, row: &mut RowReader<'_>, visit: Visit<'_, M>) -> Option<()> {
+        let mut is_first = true;
+        self.add_items(Rule::Value.branch(row.next_dot()), row, &mut |_| core::mem::take(&mut is_first), visit)
+    }
+
+    fn add_items(
+        &mut self,
+        branch: Branch,
+        row: &mut RowReader<'_>,
+        next_item: NextItem<'_>,
+        visit: Visit<'_, M>,
+    ) -> Option<()> {
+        if self.sequence.is_none() && branch.depth() == 1 {
+            return self.add_first_items(branch, row, next_item, visit);
+        }
+
+        let mut name = Name { branch, index: 0 };
+        while next_item(row) {
+            name.index = name.branch.index_of(row.next_dot())?;
+            let slot = self.enter(&name);
+            let done = self.fill_item(slot, row, visit);
+            self.settle(slot, true);
+            done?;
+        }
+        Some(())
+    }
+
+    /// Adds the items of a list that has never had any. Their order and their index are made at the end, in one go.
+    fn add_first_items(
+        &mut self,
+        branch: Branch,
+        row: &mut RowReader<'_>,
+        next_item: NextItem<'_>,
+        visit: Visit<'_, M>,
+    ) -> Option<()> {
+        let seed = self.items.seed();
+        let mut elements = NewElements::default();
+        let mut done = Some(());
+        while done.is_some() && next_item(row) {
+            done = branch.index_of(row.next_dot()).and_then(|index| {
+                let place = elements.push(index);
+                let slot = self.items.slot_or_insert_with(place, || Item { place: Some(place), ..Item::with_seed(seed) });
+                self.fill_item(slot, row, visit)
+            });
+        }
+
+        if !self.items.is_empty() {
+            self.sequence = Some(Box::new(Sequence::of_items(branch, elements, seed)));
+            self.index_all();
+        }
+        done
+    }
+
+    /// Gives the item in a slot its insertion and its data.
+    fn fill_item(&mut self, slot: u32, row: &mut RowReader<'_>, visit: Visit<'_, M>) -> Option<()> {
+        let item = self.items.at_mut(slot);
+        item.is_inserted = true;
+        visit(row.take_dots(1), (slot, ItemPlace::Inserted));
+
+        // New data has no moves, so all of it is content.
+        let before = row.next_counter();
+        row.enter_item();
+        let done = item.data.add_row(row, None, &mut |dots, place| visit(dots, (slot, ItemPlace::Data(place))));
+        item.content += row.next_counter() - before;
+        done
+    }
+}

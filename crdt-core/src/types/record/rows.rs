@@ -1,0 +1,78 @@
+//! Builds the fields of a struct and the keys of a map from [rows](crate::state::rows).
+
+use alloc::boxed::Box;
+use alloc::string::String;
+
+use super::document::{Name, Nodes};
+use super::{Document, Node, NodeEntry, NodePlace};
+use crate::state::rows::RowReader;
+use crate::types::json::rows::content_id;
+use crate::{DotRun, Kind, Value};
+
+type Visit<'v> = &'v mut dyn FnMut(DotRun, (u32, NodePlace));
+
+impl Document {
+    /// Adds a field whose name and tag were read.
+    #[doc(hidden)]
+    pub fn add_field(&mut self, field: (String, Kind), row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
+        self.add_node(field.0, field.1, row, visit)
+    }
+}
+
+impl<K: Name> Nodes<K> {
+    pub(super) fn add_children(&mut self, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
+        let is_whole_map = row.tag().is_whole();
+        self.reserve_fields(row.field_count());
+
+        while row.has_more() {
+            let name = row.element()?;
+            if is_whole_map {
+                self.add_whole_value(name, row, visit)?;
+                continue;
+            }
+
+            let kind = row.read_tag()?;
+            if row.tag().is_json_value() {
+                self.add_json_value(name, row, visit)?;
+            } else {
+                self.add_node(name, kind, row, visit)?;
+            }
+        }
+        Some(())
+    }
+
+    fn add_node(&mut self, name: K, kind: Kind, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
+        self.add_under(name, kind, |slot, node| node.add_row(row, &mut |dots, place| visit(dots, (slot, place))))
+    }
+
+    fn add_whole_value(&mut self, key: K, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
+        self.add_under(key, Kind::List, |slot, node| {
+            let Node::List(values) = node else { return None };
+            values.add_value_row(row, &mut |dots, place| visit(dots, (slot, NodePlace::List(Box::new(place)))))
+        })
+    }
+
+    /// Adds the register of a value of JSON, and beside that its content; see `json/shown.rs`.
+    fn add_json_value(&mut self, key: K, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
+        let tag = row.tag();
+        let stamp = if tag.is_timed() { row.take_stamp() } else { row.stamp() };
+        let value: Value = row.element()?;
+        let id = tag.has_content_id().then(|| content_id(row.next_dot(), stamp));
+        let value = match &id {
+            Some(id) => Value::List([id.clone(), value].into()),
+            None => value,
+        };
+
+        row.graft(self, (key.clone(), NodeEntry::LwwRegister((stamp, value))), visit);
+        if !row.has_more() {
+            return Some(());
+        }
+
+        let kind = row.read_tag()?;
+        let Some(id) = id else { return self.add_node(key, kind, row, visit) };
+        self.add_under(key, Kind::OrMap, |slot, node| {
+            let Node::OrMap(by_id) = node else { return None };
+            by_id.add_node(id, kind, row, &mut |dots, place| visit(dots, (slot, NodePlace::OrMap(Box::new(place)))))
+        })
+    }
+}

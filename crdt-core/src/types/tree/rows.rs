@@ -1,0 +1,90 @@
+//! Adds new nodes from [rows](crate::state::rows). Siblings follow each other as single creations would put them.
+
+use alloc::vec::Vec;
+
+use super::entry::{Edge, TreeEntry, TreePlace, What};
+use super::forest::Forest;
+use super::position::{DIGITS_MAX, Position};
+use crate::state::patch::Written;
+use crate::state::rows::{RowReader, Rows, Times, label};
+use crate::{Dot, DotRun, DotStore, Edit, Parent, Removable, Value};
+
+impl<M: Removable> Edit<'_, Forest<M>> {
+    /// Creates nodes from rows before the child at `index`, which may be their number. Returns the id of the first one.
+    ///
+    /// Returns `None`, and writes nothing, if their positions would differ in more than their dots, or if others would have to move.
+    pub(crate) fn create_rows(&mut self, parent: Parent, index: usize, rows: &Rows, times: Times) -> Written {
+        self.check_place(parent, index, 0)?;
+        let Some(fill) = self.reserve_for(rows, times) else { return Ok(None) };
+        let node = fill.dots.first();
+        let position = self.position(parent, [index, index], DIGITS_MAX).filter(|position| position.origin() == node);
+        let Some(position) = position else { return Ok(None) };
+
+        let next_sibling = self.view().and_then(|tree| tree.edge_of(tree.child_slot(parent, index)?));
+        let last = fill.dots.last();
+        let behind = Position::between(Some(&position), next_sibling.map(|edge| &edge.position), last, DIGITS_MAX);
+        if rows.count() > 1 && behind != Some(position.followed_by(last)) {
+            return Ok(None);
+        }
+
+        self.sweep(Forest::add_remains);
+        self.add_fill(&fill, TreeEntry { node, what: What::Edge(Edge { parent, position, rank: 0 }) })?;
+        Ok(Some(node))
+    }
+}
+
+impl<M: Removable> Forest<M> {
+    /// Adds the nodes of a tree's body. If the `first` one is given, they are siblings and begin with that birth.
+    pub(super) fn add_rows(
+        &mut self,
+        row: &mut RowReader<'_>,
+        first: Option<&TreeEntry<M::Entry>>,
+        visit: &mut dyn FnMut(DotRun, <Self as DotStore>::Place),
+    ) -> Option<()> {
+        let mut given = match first {
+            Some(TreeEntry { what: What::Edge(birth), .. }) => Some(birth.clone()),
+            _ => None,
+        };
+        let mut ids = Vec::new();
+        let mut last_birth = None;
+
+        while row.has_more() {
+            let id = row.next_dot();
+            let birth = match (row.element()?, given.take()) {
+                (_, Some(birth)) => birth,
+                (Value::Null, _) => self.birth_behind(last_birth?, id),
+                (label, _) => first_birth(&label, &ids, id)?,
+            };
+            ids.push(id);
+
+            let node = self.enter(id);
+            let edge = self.add_edge(node, id, birth);
+            last_birth = Some(edge);
+            visit(row.take_dots(1), (node, TreePlace::Birth(edge)));
+
+            row.enter_item();
+            let visit_data = &mut |dots, place| visit(dots, (node, TreePlace::Data(place)));
+            let done = self.data[node as usize].add_row(row, None, visit_data);
+            self.settle(node);
+            done?;
+        }
+        Some(())
+    }
+
+    /// Returns the birth of a node right behind the one that has this edge.
+    fn birth_behind(&self, edge: u32, id: Dot) -> Edge {
+        let Edge { parent, position, .. } = self.graph.edge(edge);
+        Edge { parent: *parent, position: position.followed_by(id), rank: 0 }
+    }
+}
+
+/// Returns the birth of the first child of the parent that a label names. `ids` are the nodes before it.
+fn first_birth(label: &Value, ids: &[Dot], id: Dot) -> Option<Edge> {
+    let Value::Int(number) = label else { return None };
+    let parent = match usize::try_from(*number).ok()? {
+        label::ROOT => Parent::Root,
+        label::BIN => Parent::Bin,
+        number => Parent::Node(*ids.get(number - label::FIRST_NODE)?),
+    };
+    Some(Edge { parent, position: Position::between(None, None, id, DIGITS_MAX)?, rank: 0 })
+}

@@ -1,0 +1,46 @@
+// What is known of the fields of a struct, once for all structs of a type.
+import { utf8 } from "../base/bytes.js";
+import { byCodePoint, encodeValue } from "../base/values.js";
+import type { AnyType, Schema } from "./schema.js";
+
+/** One field of a struct. */
+export interface Part {
+  /** Its name in the schema. */
+  readonly name: string;
+  readonly type: AnyType;
+  /** Its stored name in UTF-8, and as an encoded value. */
+  readonly key: Uint8Array;
+  readonly encodedKey: Uint8Array;
+}
+
+export interface Layout {
+  readonly byName: ReadonlyMap<string, Part>;
+  /** By their stored names, and in the order of those. */
+  readonly byKey: ReadonlyMap<string, Part>;
+  readonly sorted: readonly Part[];
+}
+
+const layouts = new WeakMap<AnyType, Layout>();
+
+export function layoutOf(struct: AnyType): Layout {
+  return layouts.get(struct) ?? makeLayout(struct);
+}
+
+function makeLayout(struct: AnyType): Layout {
+  const byName = new Map<string, Part>();
+  const byKey = new Map<string, Part>();
+  for (const [name, type] of Object.entries(struct.fields as Schema)) {
+    const stored = type.key ?? name;
+    const key = utf8(stored);
+
+    // Half a surrogate pair is stored as the character that replaces it.
+    const part = { name, type, key, encodedKey: encodeValue(stored.replace(/\p{Surrogate}/gu, "\ufffd")) };
+    byName.set(name, part);
+    byKey.set(stored, part);
+  }
+
+  const sorted = [...byKey].sort(([one], [other]) => byCodePoint(one, other)).map(([, part]) => part);
+  const layout = { byName, byKey, sorted };
+  layouts.set(struct, layout);
+  return layout;
+}

@@ -1,0 +1,169 @@
+// The report of own edits. Beside single changes, it has parts whose changes are made only when a listener reads them.
+// `crdt-wasm/src/batch/told.rs` has its bytes.
+import type { Reader } from "../base/bytes.js";
+import { answerOf, seam } from "../ffi/wasm.js";
+import type { Base } from "./base.js";
+import type { Batch, Change } from "./change.js";
+import { ABSENT, follow, PRESENT, type RawChange, readChanges, type Visit } from "./changes.js";
+import type { Core } from "./core.js";
+import { Entries } from "./entries.js";
+import { JsonRoot } from "./json/field.js";
+import type { RawStep } from "./plain/read.js";
+import { Fill } from "./rows/fill.js";
+
+/** Makes some changes. It does not look at the document, so it says the same whenever it is called. */
+export type LazyChanges = () => readonly Change[];
+
+/** A report has what a reader sees at each place, then the places in JSON, and then the indexes of items. */
+export const enum Section {
+  Places,
+  Written,
+  Steps,
+}
+
+/** What a fill has in one section. */
+export interface FillPart {
+  readonly fill: Fill;
+  readonly section: Section;
+}
+
+/** Overwrites that follow each other. */
+export interface OverwrittenPart {
+  /** What the fields have to follow. */
+  readonly places: readonly RawChange[];
+  readonly changes: LazyChanges | undefined;
+  readonly section: Section;
+}
+
+export type ReportPart = RawChange | FillPart | OverwrittenPart;
+
+/** Some parts, and where they belong: before the single change at `position`, and among those there by section and by turn. */
+export interface Placed {
+  readonly parts: readonly ReportPart[];
+  readonly position: number;
+  readonly section: Section;
+  readonly turn: number;
+}
+
+/** A fill of a report, with its position in each section. */
+export interface ReportedFill {
+  readonly turn: number;
+  readonly positions: readonly number[];
+  readonly fill: Fill;
+}
+
+/** Who wants changes: nobody, somebody who can take them from rows, or somebody who needs them one by one. */
+export type Listener = "none" | "lazy" | "eager";
+
+/** With more rows, a container that keeps no entries reads all again, and needs not hear of each. */
+const NOTED_MAX = 256;
+
+export function readFills(from: Reader): ReportedFill[] {
+  const fills: ReportedFill[] = [];
+  for (let left = from.u32(); left > 0; left--) {
+    fills.push({ turn: from.u32(), positions: [from.u32(), from.u32(), from.u32()], fill: new Fill(from) });
+  }
+  return fills;
+}
+
+/** Returns the parts of some fills. The wasm makes single changes of those that somebody needs. */
+export function placeFills(core: Core, fills: readonly ReportedFill[], listener: Listener): Placed[] {
+  return fills.flatMap(({ turn, positions, fill }) => {
+    const sections = needsChanges(core, fill, listener) ? expanded(core, fill) : lazyParts(fill);
+    return sections.map((parts, section) => ({ parts, position: positions[section] as number, section, turn }));
+  });
+}
+
+function lazyParts(fill: Fill): ReportPart[][] {
+  const isThere = [fill.hasPlaces, fill.hasJson, fill.isList && !fill.isInJson];
+  return isThere.map((has, section) => (has ? [{ fill, section }] : []));
+}
+
+function expanded(core: Core, fill: Fill): ReportPart[][] {
+  const from = answerOf(seam.expand_fill(core.machine.docQuietly, fill.description));
+  return [readChanges(from), readChanges(from), readChanges(from)];
+}
+
+/** A field that stands for a new place follows single changes. */
+function needsChanges(core: Core, fill: Fill, listener: Listener): boolean {
+  if (listener === "eager") return true;
+  if (fill.isInJson) return false;
+
+  const at = containerOf(core, fill)?.at;
+  if (fill.isContent) return at !== undefined;
+  if (at instanceof Entries) return at.knowsEntries && fill.names.some((name) => at.below(name));
+
+  // The keys of a map are told together only where one object stands for it.
+  return listener === "lazy" && !fill.hasIds && fill.count > 1;
+}
+
+/** Returns the field of a fill's container, if there is one. In JSON, it also returns the steps that lead on from that. */
+function containerOf(core: Core, { handle, steps }: Fill): { at: Base<unknown>; inJson: readonly RawStep[] } | undefined {
+  let at = core.nodes.get(handle);
+  let depth = 0;
+  while (at && depth < steps.length && !(at instanceof JsonRoot)) at = at.below((steps[depth++] as RawStep).value);
+  return at && { at, inJson: steps.slice(depth) };
+}
+
+/** Puts other parts between the single changes of a report. */
+export function inOrder(changes: readonly RawChange[], others: Placed[]): ReportPart[] {
+  others.sort((one, other) => one.position - other.position || one.section - other.section || one.turn - other.turn);
+
+  const all: ReportPart[] = [];
+  let next = 0;
+  for (const { parts, position } of others) {
+    while (next < Math.min(position, changes.length)) all.push(changes[next++] as RawChange);
+    for (const part of parts) all.push(part);
+  }
+  return all.concat(changes.slice(next));
+}
+
+/** Tells the fields of some parts, as {@link follow} does. */
+export function followParts(core: Core, parts: readonly ReportPart[], visit: Visit, isKnown: boolean): void {
+  for (const part of parts) {
+    // A draft has fields of its own.
+    if ("handle" in part) follow(core.shadow ? core.nodes.get(part.handle)?.known() : core.nodes.get(part.handle), part, visit, isKnown);
+    else if ("places" in part) for (const raw of part.places) follow(core.nodes.get(raw.handle), raw, visit, isKnown);
+    else if (part.section === (part.fill.hasPlaces ? Section.Places : Section.Written)) followFill(core, part.fill, visit, isKnown);
+  }
+}
+
+function followFill(core: Core, fill: Fill, visit: Visit, isKnown: boolean): void {
+  const { handle, steps } = fill;
+  const first = { handle, steps: fill.isContent ? steps : [...steps, fill.stepTo(0)], before: ABSENT, after: PRESENT };
+  follow(core.nodes.get(handle), first, visit, isKnown);
+
+  const container = isKnown || fill.count === 1 ? undefined : containerOf(core, fill);
+  if (!container) return;
+  const { at, inJson } = container;
+  if (at instanceof JsonRoot) {
+    for (let row = 1; row < fill.count; row++) at.noteAt([...inJson, fill.stepTo(row)]);
+  } else if (at instanceof Entries && !at.knowsEntries && fill.count > NOTED_MAX) {
+    at.drop();
+  } else {
+    for (const name of fill.names) at.note(name);
+  }
+}
+
+/** Returns a batch whose changes are made when they are first read, unless all are there already. */
+export function batchOf(told: readonly (Change | LazyChanges)[], origin: unknown, local: boolean): Batch {
+  if (!told.some((each) => typeof each === "function")) return Object.freeze({ changes: told as Change[], origin, local });
+
+  let changes: readonly Change[] | undefined;
+  return Object.freeze({
+    get changes() {
+      return (changes ??= madeOf(told));
+    },
+    origin,
+    local,
+  });
+}
+
+function madeOf(told: readonly (Change | LazyChanges)[]): Change[] {
+  const changes: Change[] = [];
+  for (const each of told) {
+    if (typeof each !== "function") changes.push(each);
+    else for (const change of each()) changes.push(change);
+  }
+  return changes;
+}

@@ -1,0 +1,67 @@
+// Reads the values of JSON in rows, as a snapshot shows them.
+import type { Reader } from "../../base/bytes.js";
+import { readValue, type Value } from "../../base/values.js";
+import type { Json, JsonObject } from "../json/field.js";
+import { idsOfSnapshots } from "../order.js";
+import { define, idsOfPacked } from "../plain/read.js";
+import { END, isList } from "./tags.js";
+
+/** Stands in some rows, and gives the ids of their items in order. */
+export interface RowCursor {
+  readonly from: Reader;
+  readonly nextId: () => string;
+}
+
+/** Reads the body of an object. */
+export function readObject(cursor: RowCursor): JsonObject {
+  const record = {};
+  while (!cursor.from.takesByte(END)) define(record, readValue(cursor.from) as string, readJson(cursor));
+  return Object.freeze(record);
+}
+
+/** Reads the body of an object, in the order of its rows. */
+export function readKeyedValues(cursor: RowCursor): Json[] {
+  const values: Json[] = [];
+  while (!cursor.from.takesByte(END)) {
+    readValue(cursor.from);
+    values.push(readJson(cursor));
+  }
+  return values;
+}
+
+/** Reads the body of an array. */
+export function readArray(cursor: RowCursor): readonly Json[] {
+  const { from } = cursor;
+  const items: Json[] = [];
+  const ids: string[] = [];
+  while (!from.takesByte(END)) {
+    // An item has a label, and keeps its value under one key.
+    from.skip(2);
+    ids.push(cursor.nextId());
+    items.push(readJson(cursor));
+    from.skip(1);
+  }
+  idsOfSnapshots.set(items, ids);
+  return Object.freeze(items);
+}
+
+function readJson(cursor: RowCursor): Json {
+  const { from } = cursor;
+  from.byte();
+  const register = readValue(from);
+
+  const content = from.byte();
+  if (content === END) return shown(register);
+  if (isList(content)) return readArray(cursor);
+
+  // A long string lies in pieces, and its register counts them.
+  return typeof register === "number" ? readKeyedValues(cursor).join("") : readObject(cursor);
+}
+
+/** Returns what a register shows by itself. A packed array lies in one. */
+function shown(value: Value): Json {
+  if (!Array.isArray(value)) return (typeof value === "bigint" ? Number(value) : value) as Json;
+  const items = value.map(shown);
+  idsOfSnapshots.set(items, idsOfPacked(items.length));
+  return Object.freeze(items);
+}

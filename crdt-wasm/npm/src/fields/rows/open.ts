@@ -1,0 +1,239 @@
+// Gathers the edits that fill new items field by field, so that all of them cross into the wasm in one call.
+// `crdt-wasm/src/open_rows.rs` takes them.
+//
+// Rows list the writes in their order, and name each place once. So an edit is gathered only if it adds something small to an empty
+// place in the newest item. For all others, the methods return false. The caller then makes the edit as usual, which ends the rows.
+import { type Bytes, hex, Writer } from "../../base/bytes.js";
+import { decodeValue, depthOf, isNested, writeScalar, writeValue } from "../../base/values.js";
+import type { Base } from "../base.js";
+import { type Layout, layoutOf, type Part } from "../layout.js";
+import type { AnyType } from "../schema.js";
+import { END, NULL, tagOf } from "./tags.js";
+
+/** Within these limits and those of the wasm, nothing can refuse an edit later. */
+const LEVELS_MAX = 8;
+const VALUE_BYTES_MAX = 16 << 10;
+const TEXT_LENGTH_MAX = 16 << 10;
+const KEY_BYTES_MAX = 1 << 10;
+const BYTES_MAX = 4 << 20;
+
+type Field = Base<unknown>;
+
+/** A container whose body has not ended yet. */
+interface Level {
+  readonly field: Field;
+  readonly up: Level | undefined;
+  /** How many bodies have not ended in it and around it. A list counts twice, for its newest item. */
+  readonly bodies: number;
+  readonly layout: Layout | undefined;
+  /** The names, keys or elements that it has. A list has none. */
+  readonly names: Set<string | number> | undefined;
+  /** The name of its newest item, while that is empty. */
+  emptyItem: string | number | undefined;
+  /** The length of a list, and the index at which the next row would stand. */
+  length: number;
+  nextIndex: number | undefined;
+}
+
+/** What the wasm says of the container of a new item. */
+export interface Opening {
+  readonly nextCounter: number;
+  readonly length: number;
+  /** Where another item of a list can follow that one. */
+  readonly nextIndex: number | undefined;
+}
+
+const depths = new WeakMap<AnyType, number>();
+
+function depthOfType(type: AnyType): number {
+  let depth = depths.get(type);
+  if (depth === undefined) {
+    const inner = type.item ? [type.item] : Object.values(type.fields ?? {});
+    depth = 1 + Math.max(0, ...inner.map(depthOfType));
+    depths.set(type, depth);
+  }
+  return depth;
+}
+
+/** Whether the items of this container are shallow enough. */
+export const takesOpenRows = (container: Field): boolean => depthOfType(container.type) <= LEVELS_MAX;
+
+function isLight(value: Uint8Array): boolean {
+  return value.length <= VALUE_BYTES_MAX && (!isNested(value) || depthOf(decodeValue(value)) <= LEVELS_MAX);
+}
+
+/** Several objects may stand for one place. */
+function isSame(one: Field | undefined, other: Field | undefined): boolean {
+  return one === other || (one?.type === other?.type && one?.name === other?.name && isSame(one?.up, other?.up));
+}
+
+/** Whether a write below it makes it. That holds for structs and for keys, but not for items. */
+const isMadeByWrites = ({ kind, whole }: AnyType): boolean => kind === "struct" || (kind === "map" && !whole);
+
+export class OpenRows {
+  readonly #to = new Writer(Infinity);
+  readonly #idPrefix: string;
+  /** The outermost container that is open, and the innermost one. */
+  readonly #root: Level;
+  #level: Level;
+  #nextCounter: number;
+  /** Where the second item begins. */
+  #split: number | undefined;
+
+  /** An edit that was declined halfway, or that a full stack has interrupted, ends the rows as they were after the edit before. */
+  #hasEnded = false;
+  #soundLength = 0;
+  #soundBodies = 0;
+
+  /** Begins with an empty item that the document has already. */
+  constructor(container: Field, item: string | number, { nextCounter, length, nextIndex }: Opening) {
+    this.#idPrefix = `${container.core.writer}:`;
+    this.#level = this.#root = { field: container, up: undefined, bodies: 2, layout: undefined, names: undefined, emptyItem: item, length, nextIndex };
+    this.#nextCounter = nextCounter;
+  }
+
+  /** Adds the value of a register, or the amount of a counter. A text takes one dot for each of its characters. */
+  addScalar(field: Field, value: unknown, dots = 1): boolean {
+    return this.#begin() && this.#writeHead(field) && (writeScalar(value, this.#to) || this.#writeString(value)) && this.#finish(dots);
+  }
+
+  #writeString(value: unknown): boolean {
+    if (typeof value !== "string" || value.length > TEXT_LENGTH_MAX || /\p{Surrogate}/u.test(value)) return false;
+    writeValue(value, this.#to, []);
+    return true;
+  }
+
+  /** Adds any value of a register. */
+  addEncoded(register: Field, value: Uint8Array): boolean {
+    if (!isLight(value) || !this.#begin() || !this.#writeHead(register)) return false;
+    this.#to.raw(value);
+    return this.#finish(1);
+  }
+
+  addFlag(flag: Field, isOn: boolean): boolean {
+    return isOn ? this.#begin() && this.#writeHead(flag) && this.#finish(1) : this.#isEmpty(flag);
+  }
+
+  /** Adds an element to a set, or with a value an entry to a map of values. */
+  addElement(container: Field, element: Uint8Array, value?: Uint8Array): boolean {
+    if (!isLight(element) || (value && !isLight(value)) || !this.#begin()) return false;
+    const names = this.#enter(container)?.names;
+    if (!names || names.size === names.add(hex(element)).size) return false;
+
+    this.#to.raw(element);
+    if (value) this.#to.raw(value);
+    return this.#finish(1);
+  }
+
+  /** Adds an item to a list, and returns its id. With a value, the item is a register that holds that. */
+  addItem(list: Field, index: number, value?: Uint8Array): string | undefined {
+    if ((value && !isLight(value)) || !this.#begin()) return undefined;
+    const level = this.#enter(list);
+    if (level?.nextIndex !== index) return undefined;
+
+    const to = this.#to;
+    if (level.length > 0) to.byte(END);
+    if (this.#split === undefined && level === this.#root) this.#split = to.length;
+    to.byte(NULL);
+
+    const id = this.#idPrefix + this.#nextCounter++;
+    level.emptyItem = id;
+    level.length++;
+    level.nextIndex++;
+    if (value) {
+      this.#beginContent(level, list.type.item as AnyType);
+      to.raw(value);
+    }
+    this.#finish(Number(value !== undefined));
+    return id;
+  }
+
+  /** Returns the length of a list, if the rows know it. */
+  lengthOf(list: Field): number | undefined {
+    if (this.#hasEnded) return undefined;
+    return this.#levelOf(list)?.length ?? (this.#isEmpty(list) ? 0 : undefined);
+  }
+
+  /** Returns the content of the first item, and from `split` on the items behind it. Returns nothing if no edit was gathered. */
+  done(): { bytes: Bytes; split: number } | undefined {
+    if (this.#soundLength === 0) return undefined;
+    const bytes = new Uint8Array(this.#soundLength + this.#soundBodies).fill(END);
+    bytes.set(this.#to.done().subarray(0, this.#soundLength));
+
+    const split = this.#split !== undefined && this.#split < this.#soundLength ? this.#split : bytes.length - 1;
+    return { bytes, split };
+  }
+
+  #begin(): boolean {
+    if (this.#hasEnded) return false;
+    return (this.#hasEnded = true);
+  }
+
+  #finish(dots: number): true {
+    this.#nextCounter += dots;
+    this.#soundLength = this.#to.length;
+    this.#soundBodies = this.#level.bodies;
+    this.#hasEnded = this.#soundLength > BYTES_MAX;
+    return true;
+  }
+
+  #levelOf(container: Field): Level | undefined {
+    if (container === this.#root.field) return this.#root;
+
+    // No type lies in itself, so at most one level has this one.
+    let level: Level | undefined = this.#level;
+    while (level && level.field.type !== container.type) level = level.up;
+    return level && (level.field === container || isSame(level.field, container)) ? level : undefined;
+  }
+
+  /** Whether a place lies in the newest item, and nothing was written in it. */
+  #isEmpty({ up, name }: Field): boolean {
+    if (!up || this.#hasEnded) return false;
+    const level = this.#levelOf(up);
+    if (level) return level.names ? !level.names.has(name) : level.emptyItem === name;
+    return isMadeByWrites(up.type) && this.#isEmpty(up);
+  }
+
+  /** Writes all that comes before the body of a place. Returns false unless that is empty, and lies in the newest item. */
+  #writeHead({ up, name, key, type }: Field): boolean {
+    const level = up === this.#level.field ? this.#level : up && this.#enter(up, isMadeByWrites(up.type));
+    if (!level) return false;
+
+    const { names, layout } = level;
+    if (!names) return level.emptyItem === name && this.#beginContent(level, type);
+    if (names.size === names.add(name).size || key.length > KEY_BYTES_MAX) return false;
+    this.#to.raw(layout ? (layout.byName.get(name as string) as Part).encodedKey : key);
+    this.#to.byte(tagOf(type));
+    return true;
+  }
+
+  /** Begins the content of the newest item of a container. */
+  #beginContent(container: Level, type: AnyType): true {
+    container.emptyItem = undefined;
+    this.#to.byte(NULL);
+    this.#to.byte(tagOf(type));
+    return true;
+  }
+
+  /** Makes a container the innermost level. It must be open, or else empty. */
+  #enter(container: Field, mayBeEmpty = true): Level | undefined {
+    const level = this.#levelOf(container);
+    if (!level) return mayBeEmpty && this.#writeHead(container) ? this.#open(container) : undefined;
+
+    for (let left = this.#level.bodies - level.bodies; left > 0; left--) this.#to.byte(END);
+    return (this.#level = level);
+  }
+
+  #open(field: Field): Level {
+    const { type } = field;
+    const layout = type.fields && layoutOf(type);
+
+    // The number of fields only tells the wasm how much room to make.
+    if (layout) this.#to.byte(Math.min(layout.sorted.length, 0xff));
+
+    const up = this.#level;
+    const names = type.kind === "list" ? undefined : new Set<string | number>();
+    const bodies = up.bodies + (names ? 1 : 2);
+    return (this.#level = { field, up, bodies, layout, names, emptyItem: undefined, length: 0, nextIndex: 0 });
+  }
+}
