@@ -1,6 +1,7 @@
 //! Keys that expire: named situations here, and random histories in `model`.
 
 mod model;
+mod touch;
 
 use std::time::Duration;
 

@@ -43,7 +43,7 @@ pub(super) fn calls(size: u64) -> Call {
         assert!(map.len(now) == map.stored_len() && !map.is_empty(now));
         let _ = map.edit(&mut writer, |map| {
             map.entry(n, now, LONG).add(1);
-            assert!(map.refresh(&n, now, 2 * LONG) && map.remove(&n) > 0);
+            assert!(map.refresh(&n, now, 2 * LONG) && map.touch(&n, now, 3 * LONG) && map.remove(&n) > 0);
             map.insert(n, now, LONG).add(1);
         });
     })

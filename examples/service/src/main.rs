@@ -59,8 +59,13 @@ async fn sign_in(State(node): App, Path(id): Path<String>, user: String) -> Repl
 async fn user(State(node): App, Path(id): Path<String>, headers: HeaderMap) -> Reply {
     let (token, now) = (headers.get("token").and_then(|token| token.to_str().ok()?.parse().ok()), node.now());
     let mut session = token.map_or_else(|| node.session(), |token| node.resume(token)).map_err(unavailable)?;
-    let read = session.read(Level::eventual(), TIMEOUT, move |shared| shared.sessions().get(&id, now)?.get().cloned());
-    read.await.map_err(unavailable)?.value.ok_or((StatusCode::UNAUTHORIZED, "no such session".into()))
+    let key = id.clone();
+    let read = session.read(Level::eventual(), TIMEOUT, move |shared| shared.sessions().get(&key, now)?.get().cloned());
+    let user = read.await.map_err(unavailable)?.value.ok_or((StatusCode::UNAUTHORIZED, "no such session".into()))?;
+
+    // The answer does not wait for this edit.
+    drop(node.edit(|shared| shared.sessions().touch(&id, now, SESSION)));
+    Ok(user)
 }
 
 fn flag_of(shared: &Shared, name: &str) -> String {

@@ -1,6 +1,7 @@
 //! The map whose keys expire.
 
 mod dated;
+mod touch;
 
 use core::borrow::Borrow;
 use core::fmt;
@@ -24,8 +25,8 @@ use crate::state::patch::{Op, Writing};
 use crate::types::apply::element;
 use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Removable, Timestamp, Undoing, Value};
 
-/// A map in which each key has a deadline, for sessions, caches and the windows of a rate limiter. Refreshing a key wins
-/// over removing it concurrently, and keeps its value.
+/// A map in which each key has a deadline, for sessions, caches and the windows of a rate limiter. Touching a key extends its
+/// deadline, and undoes no concurrent edit or removal.
 ///
 /// The values are data types, as in an [`OrMap`]. Reads take the time, and hide the keys whose deadline has come.
 /// [`remove_expired`](Edit::remove_expired) removes those. In `crdt-sync`, `Node::now` gives the time, and
@@ -35,7 +36,8 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Remo
 /// |---|---|---|
 /// | `entry(key, now, ttl)` | starts an empty value that expires after `ttl` | edits the value, and keeps the deadline |
 /// | `insert(key, now, ttl)` | the same | replaces the value and the deadline |
-/// | `refresh(&key, now, ttl)` | returns false | keeps the value for at least `ttl` |
+/// | `touch(&key, now, ttl)` | returns false | keeps the key for at least `ttl` |
+/// | `refresh(&key, now, ttl)` | returns false | the same, and writes the whole value again |
 ///
 /// ```
 /// use core::time::Duration;
@@ -57,21 +59,24 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Remo
 /// assert_eq!(a.hits().get("ada", second(60)).map(Counter::value), Some(2));
 /// assert_eq!(a.hits().get("ada", second(61)), None);
 ///
-/// // One replica refreshes a session just in time. The other has not heard of that, and removes it.
+/// // One replica extends a session, while the user logs out at the other.
 /// let (login, ()) = a.edit(&mut alice, |gate| gate.sessions().insert("s1", second(0), MINUTE).write(second(0), "ada"));
 /// b.merge(login);
-/// let (refresh, _) = a.edit(&mut alice, |gate| gate.sessions().refresh("s1", second(59), MINUTE));
-/// let (removal, removed) = b.edit(&mut bob, |gate| gate.sessions().remove_expired(second(60)));
-/// assert_eq!(removed, 1);
-/// a.merge(removal);
-/// b.merge(refresh);
-/// assert_eq!(b.sessions().get("s1", second(100)).and_then(LwwRegister::get).unwrap(), "ada");
+/// let (touch, _) = a.edit(&mut alice, |gate| gate.sessions().touch("s1", second(30), MINUTE));
+/// assert_eq!(a.sessions().get("s1", second(80)).and_then(LwwRegister::get).unwrap(), "ada");
+/// let (logout, _) = b.edit(&mut bob, |gate| gate.sessions().remove("s1"));
+/// a.merge(logout);
+/// b.merge(touch);
+/// assert!(!a.sessions().contains_key("s1", second(31)));
 /// assert_eq!(a, b);
 /// ```
 ///
 /// | concurrent | result |
 /// |---|---|
 /// | start k until 5 ∥ start k until 7 | k until 7; the values merge by their own rules |
+/// | touch k ∥ remove k, expired or not | k is gone |
+/// | touch k ∥ edit or replace the value under k | that value, until the later deadline |
+/// | touch k until 5 ∥ touch k until 7 | k until 7 |
 /// | refresh k ∥ remove k, expired or not | k stays, with the whole value that the refresh saw |
 /// | refresh k until 5 ∥ refresh k until 7 | k until 7; each increment counts once |
 /// | refresh k ∥ edit the value under k | as if the refresh had written the value again; a register keeps its timestamp |
@@ -79,23 +84,23 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Remo
 ///
 /// Each write carries the deadline that its key had for the writer. Expiry never removes a write before that deadline, in
 /// whatever order deltas arrive. A refresh that extends the deadline also wins over `remove`; any other writes nothing.
-/// To end a session for certain, record that under a key of its own, which outlives the session.
 ///
 /// **Wrong clocks** never make replicas diverge, but they move deadlines:
 ///
-/// | a replica's clock is | its reads | the keys that it starts or refreshes | its removals |
+/// | a replica's clock is | its reads | the keys that it starts or extends | its removals |
 /// |---|---|---|---|
 /// | ahead | hide keys early | live longer | remove keys early, for all replicas; so does its `entry` |
 /// | behind | show expired keys until another replica removes them | expire early; at once if the error exceeds `ttl` | come late |
 ///
 /// **Cost.** Looking up a key takes O(1), and a write O(log n) in the number of keys. Removing expired keys takes that
-/// for each of them, and does not look at the others. A refresh writes the whole value again, and an increment of a
-/// [`Counter`](crate::Counter) then takes four entries. So refresh registers and small structs, and count with `entry`.
+/// for each of them, and does not look at the others. A touch looks at the value's entries, writes one, and replaces the touches before it.
+/// A refresh writes the whole value again, and an increment of a [`Counter`](crate::Counter) then takes four entries.
 /// Outside of `crdt-sync`, which delivers edits in causal order, an increment can count twice while a refresh is missing.
 ///
 /// **Encoded** it is an `OrMap<K, OrMap<u64, V>>`, whose inner keys are deadlines in milliseconds. A
 /// [`Document`](crate::Document), JavaScript, [plain data](crate::plain) and the path of a [`Change`](crate::Change) show it
-/// in that form, with the expired keys that nobody has removed yet.
+/// in that form, with the expired keys that nobody has removed yet. A touch lies under its negated deadline, with a copy of one
+/// entry of the value, which no read of this type shows.
 ///
 /// A refresh writes values as this program's types read them, so it drops the fields of a serde value that those do not know.
 /// Values that [do not fit](crate::Causal::mismatches) at all expire only at replicas whose types they fit.
@@ -192,12 +197,15 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
         Self { values, by_deadline }
     }
 
-    /// Updates the index after a graft. If that has moved the key's deadline, the former one is now the last but one.
+    /// Updates the index after a graft. If that has moved the key's deadline, the former one goes.
     fn index_graft(&mut self, slot: u32) {
-        let (latest, former) = (self.at(slot).deadline_ms(), self.at(slot).deadlines_ms().nth_back(1));
-        if self.by_deadline.insert((latest, slot))
-            && let Some(former) = former
-        {
+        let dated = self.values.values.at(slot).1;
+        let latest = dated.deadline_ms();
+        if !self.by_deadline.insert((latest, slot)) {
+            return;
+        }
+
+        for former in dated.former_deadlines_ms().filter(|former| *former != latest) {
             self.by_deadline.remove(&(former, slot));
         }
     }
@@ -238,8 +246,36 @@ impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
         self.value_until(key, deadline_after(now, ttl)).into()
     }
 
-    /// Keeps a key and its value for at least `ttl` from now. It never shortens a deadline. Returns false, and changes
-    /// nothing, if the key is missing or has expired.
+    /// Keeps a key for at least `ttl` from now, without writing its value. It loses to every concurrent removal: of the key, of a
+    /// part of the value, or by expiry. So touch a key well before its deadline.
+    ///
+    /// It never shortens a deadline. Returns false, and changes nothing, if the key is missing or has expired.
+    ///
+    /// Upgrade all replicas before you call it. A release without this method ignores a touch in a struct of
+    /// [`fields!`](crate::fields), and removes the key at its former deadline. It refuses a touch in a map that lies in no struct.
+    pub fn touch<Q>(&mut self, key: &Q, now: Timestamp, ttl: Duration) -> bool
+    where
+        K: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
+        let Some((key, dated)) = self.view().and_then(|map| map.unexpired(key, now)) else { return false };
+        let deadline_ms = deadline_after(now, ttl);
+        if deadline_ms <= dated.deadline_ms() {
+            return true;
+        }
+
+        let filler = touch::filler(&dated.value).expect("a key without a value has expired");
+        let entry = (key.clone(), (touch::key_for(deadline_ms), filler));
+        let earlier = dated.touches().map(dots_of).unwrap_or_default();
+        self.retire_runs(&earlier);
+        self.put(entry);
+        true
+    }
+
+    /// Keeps a key for at least `ttl` from now, by writing its whole value again. **That undoes concurrent removals:** a role that
+    /// another replica has just taken from a login comes back, and so does a login that was ended. Prefer [`touch`](Self::touch).
+    ///
+    /// It never shortens a deadline. Returns false, and changes nothing, if the key is missing or has expired.
     pub fn refresh<Q>(&mut self, key: &Q, now: Timestamp, ttl: Duration) -> bool
     where
         K: Borrow<Q>,
@@ -268,8 +304,11 @@ impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
     {
         let is_meant = |stored: &Value| K::from_any_spelling(stored).is_some_and(|stored| stored.borrow() == key);
         self.retire_unfit_under(&|step| matches!(step, Step::Key(stored) if is_meant(stored)));
-        let dots = self.view().and_then(|map| map.values.get(key)).map(|dated| dots_of(&dated.value));
-        self.retire_runs(&dots.unwrap_or_default())
+        let Some(dated) = self.view().and_then(|map| map.values.get(key)) else { return 0 };
+        let touches = dated.touches().map(dots_of).unwrap_or_default();
+        let writes = dots_of(&dated.value);
+        self.retire_runs(&touches);
+        self.retire_runs(&writes)
     }
 
     /// Removes the keys that have expired, and returns how many there were.

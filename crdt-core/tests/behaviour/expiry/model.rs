@@ -58,6 +58,7 @@ struct Write {
     deadline: u64,
     number: u64,
     is_copy: bool,
+    is_touch: bool,
 }
 
 /// What a replica knows, or an edit says.
@@ -77,8 +78,14 @@ impl Known {
         self.written.difference(&self.removed).filter(|write| write.key == key).copied().collect()
     }
 
+    /// The writes under a key that make up its value.
+    fn value(&self, key: u64) -> Vec<Write> {
+        self.under(key).into_iter().filter(|write| !write.is_touch).collect()
+    }
+
     fn deadline(&self, key: u64, now: u64) -> Option<u64> {
-        self.under(key).iter().map(|write| write.deadline).max().filter(|deadline| now < *deadline)
+        let latest = self.under(key).iter().map(|write| write.deadline).max();
+        latest.filter(|deadline| now < *deadline && !self.value(key).is_empty())
     }
 }
 
@@ -87,6 +94,7 @@ enum Op {
     Entry,
     Insert,
     Refresh,
+    Touch,
     Remove,
     RemoveExpired,
 }
@@ -108,6 +116,7 @@ impl Call {
             Op::Entry => V::write(&mut map.entry(key, now, ttl), self.step),
             Op::Insert => V::write(&mut map.insert(key, now, ttl), self.step),
             Op::Refresh => return map.refresh(&key, now, ttl).into(),
+            Op::Touch => return map.touch(&key, now, ttl).into(),
             Op::Remove => return map.remove(&key).min(1),
             Op::RemoveExpired => return map.remove_expired(now),
         }
@@ -116,17 +125,21 @@ impl Call {
 
     fn specified<V: Subject>(self, known: &Known) -> (Known, usize) {
         let Self { op, step, key, now, ttl } = self;
-        let (there, deadline) = (known.under(key), known.deadline(key, now));
-        let new = |deadline| vec![Write { step, key, deadline, number: step, is_copy: false }];
+        let (there, deadline) = (known.value(key), known.deadline(key, now));
+        let new = |deadline| vec![Write { step, key, deadline, number: step, is_copy: false, is_touch: false }];
         let (written, removed, answer) = match (op, deadline) {
             (Op::Entry, Some(deadline)) => (new(deadline), if V::WRITES_REPLACE { there } else { vec![] }, 0),
-            (Op::Entry | Op::Insert, _) => (new(now + ttl), there, 0),
+            (Op::Entry | Op::Insert, _) => (new(now + ttl), known.under(key), 0),
             (Op::Refresh, Some(deadline)) if there.iter().any(|write| write.deadline < now + ttl) => {
                 let copy = |write: &Write| Write { step, deadline: deadline.max(now + ttl), is_copy: true, ..*write };
                 (there.iter().map(copy).collect(), there, 1)
             }
-            (Op::Refresh, _) => (vec![], vec![], deadline.is_some().into()),
-            (Op::Remove, _) => (vec![], there.clone(), there.len().min(1)),
+            (Op::Touch, Some(deadline)) if deadline < now + ttl => {
+                let earlier = known.under(key).into_iter().filter(|write| write.is_touch);
+                (vec![Write { is_touch: true, ..new(now + ttl)[0] }], earlier.collect(), 1)
+            }
+            (Op::Refresh | Op::Touch, _) => (vec![], vec![], deadline.is_some().into()),
+            (Op::Remove, _) => (vec![], known.under(key), there.len().min(1)),
             (Op::RemoveExpired, _) => {
                 let expired = (0..KEYS).filter(|key| known.deadline(*key, now).is_none()).map(|key| known.under(key));
                 let expired = Vec::from_iter(expired.filter(|writes| !writes.is_empty()));
@@ -142,7 +155,7 @@ fn check_reads<V: Subject>(map: &ExpiringMap<u64, V>, known: &Known, seed: u64) 
     let deadlines = (0..KEYS).flat_map(|key| known.under(key)).map(|write| write.deadline);
     for now in BTreeSet::from_iter(deadlines.flat_map(|deadline| [0, deadline - 1, deadline])) {
         let keys = (0..KEYS).filter(|key| known.deadline(*key, now).is_some());
-        let expected = BTreeMap::from_iter(keys.map(|key| (key, V::expected(&known.under(key)))));
+        let expected = BTreeMap::from_iter(keys.map(|key| (key, V::expected(&known.value(key)))));
         let read = BTreeMap::from_iter(map.iter(at(now)).map(|(key, value)| (*key, value.read())));
         assert_eq!(read, expected, "seed {seed} at {now}");
         assert_eq!((map.len(at(now)), map.is_empty(at(now))), (expected.len(), expected.is_empty()), "seed {seed}");
@@ -165,9 +178,19 @@ fn run<V: Subject>(seed: u64) -> usize {
     let (mut sent, mut mixed) = (Vec::<(Vec<u8>, Known)>::new(), 0);
     for step in 1..=60 {
         let (me, other) = (below(3) as usize, below(3) as usize);
-        let ops =
-            [Op::Entry, Op::Entry, Op::Entry, Op::Insert, Op::Refresh, Op::Refresh, Op::Remove, Op::RemoveExpired];
-        let call = Call { op: ops[below(8) as usize], step, key: below(KEYS), now: step + skews[me], ttl: below(25) };
+        let ops = [
+            Op::Entry,
+            Op::Entry,
+            Op::Entry,
+            Op::Insert,
+            Op::Refresh,
+            Op::Refresh,
+            Op::Touch,
+            Op::Touch,
+            Op::Remove,
+            Op::RemoveExpired,
+        ];
+        let call = Call { op: ops[below(10) as usize], step, key: below(KEYS), now: step + skews[me], ttl: below(25) };
         match below(12) {
             0..=5 => {
                 let (said, answer) = call.specified::<V>(&known[me]);

@@ -1,11 +1,13 @@
 //! The value under one key of an expiring map, with the deadline of each of its entries.
 //!
 //! Its entries and bytes are those of an `OrMap<u64, V>` from deadlines to parts of the value. In memory the parts are one `V`,
-//! so that reads and edits need not merge them.
+//! so that reads and edits need not merge them. Touches lie apart from the value; see `touch.rs`.
 
 use alloc::borrow::Cow;
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use super::touch;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::small::SmallVec;
 use crate::collections::sort::Sort as _;
@@ -24,6 +26,8 @@ pub(super) struct Dated<V> {
     pub(super) value: V,
     /// Ascending by deadline, and none is empty. There are several only after concurrent edits.
     parts: SmallVec<[Part; 1]>,
+    /// The entries that only extend the deadline. No read shows their value. Never empty.
+    touches: Option<Box<Self>>,
 }
 
 /// The dots that were written with one deadline.
@@ -33,10 +37,10 @@ struct Part {
     dots: DotSet,
 }
 
-/// The place of an entry in the value, and its deadline.
+/// The place of an entry in the value, and its inner key: a deadline, or that of a touch.
 #[derive(Clone, PartialEq, Debug)]
 pub struct DatedPlace<P> {
-    deadline_ms: u64,
+    key: u64,
     inner: P,
 }
 
@@ -44,7 +48,7 @@ impl<P: Place> Place for DatedPlace<P> {
     const AXES: u8 = P::AXES;
 
     fn along(&self, axis: u8, steps: u32) -> Self {
-        Self { deadline_ms: self.deadline_ms, inner: self.inner.along(axis, steps) }
+        Self { key: self.key, inner: self.inner.along(axis, steps) }
     }
 
     fn is_move(&self) -> bool {
@@ -53,18 +57,48 @@ impl<P: Place> Place for DatedPlace<P> {
 }
 
 impl<V: Removable> Dated<V> {
-    /// The deadline of the key: the latest of its entries.
+    /// The deadline of the key: the latest of its entries. A key that has only touches has expired.
     pub(super) fn deadline_ms(&self) -> u64 {
-        self.parts.last().map_or(0, |part| part.deadline_ms)
+        let touched_ms = self.touches().map_or(0, Self::deadline_ms);
+        self.parts.last().map_or(0, |part| part.deadline_ms.max(touched_ms))
     }
 
-    /// Ascending.
+    pub(super) fn touches(&self) -> Option<&Self> {
+        self.touches.as_deref()
+    }
+
+    /// The deadlines that the key may have had before its newest entry was grafted.
+    pub(super) fn former_deadlines_ms(&self) -> impl Iterator<Item = u64> {
+        let stores = core::iter::once(self).chain(self.touches());
+        stores.flat_map(|store| store.deadlines_ms().rev().take(2)).chain([0])
+    }
+
+    /// The deadlines of the value's entries, ascending.
     pub(super) fn deadlines_ms(&self) -> impl DoubleEndedIterator<Item = u64> {
         self.parts.iter().map(|part| part.deadline_ms)
     }
 
     pub(super) fn add_dots_to(&self, dots: &mut DotSet) {
         self.parts.iter().for_each(|part| _ = dots.union_with(&part.dots));
+        self.touches().inspect(|touches| touches.add_dots_to(dots));
+    }
+
+    /// The store that holds the entries with this inner key, and their deadline.
+    fn store_of(&self, key: u64) -> (Option<&Self>, u64) {
+        touch::deadline_of(key).map_or((Some(self), key), |deadline_ms| (self.touches(), deadline_ms))
+    }
+
+    /// The value in which the entries with this inner key lie.
+    fn value_of(&self, key: u64) -> Option<&V> {
+        self.store_of(key).0.map(|store| &store.value)
+    }
+
+    /// Runs `change` on the store for this inner key, with the deadline that the key stands for.
+    fn change<R>(&mut self, key: u64, change: impl FnOnce(&mut Self, u64) -> R) -> R {
+        let Some(deadline_ms) = touch::deadline_of(key) else { return change(self, key) };
+        let result = change(self.touches.get_or_insert_default(), deadline_ms);
+        self.touches.take_if(|touches| touches.parts.is_empty());
+        result
     }
 
     fn position(&self, deadline_ms: u64) -> Result<usize, usize> {
@@ -120,26 +154,39 @@ impl<V: Removable> Dated<V> {
         self.visit_parts(&mut |dots, at, place| _ = values[start + at].to_mut().graft_from(dots, &self.value, &place));
     }
 
-    /// The reverse of [`split_into`](Self::split_into). `None` if a dot is there twice.
-    fn joined(mut parts: GMap<u64, V>) -> Option<Self> {
-        let mut deadlines = Vec::from_iter(parts.values.slots().map(|(slot, (deadline_ms, _))| (*deadline_ms, slot)));
-        deadlines.order();
-        let (mut whole, mut seen, mut are_distinct) = (Self::default(), DotSet::new(), true);
-        for (nth, (deadline_ms, slot)) in deadlines.into_iter().enumerate() {
+    /// The reverse of [`split_into`](Self::split_into).
+    fn joined(mut parts: GMap<i128, V>) -> Result<Self, DecodeErrorKind> {
+        let keys = parts.values.slots().map(|(slot, (stored, _))| Some((touch::from_stored(*stored)?, slot)));
+        let mut keys: Vec<_> = keys.collect::<Option<_>>().ok_or(DecodeErrorKind::OtherType)?;
+        keys.order();
+
+        let mut whole = Self::default();
+        let mut seen = DotSet::new();
+        for (key, slot) in keys {
             let part = core::mem::take(parts.values.at_mut(slot));
-            part.visit(&mut |dots, place| {
-                are_distinct &= seen.is_disjoint(&DotSet::from_iter([dots]));
-                seen.insert_dots(dots);
-                whole.note(dots, deadline_ms);
-                if nth > 0 && are_distinct {
-                    whole.value.graft_from(dots, &part, &place);
-                }
-            });
-            if nth == 0 {
-                whole.value = part;
+            if !whole.change(key, |store, deadline_ms| store.join(part, deadline_ms, &mut seen)) {
+                return Err(DecodeErrorKind::DotTwice);
             }
         }
-        are_distinct.then_some(whole)
+        Ok(whole)
+    }
+
+    /// Adds the part of one deadline. Returns false if it has a dot that was `seen`.
+    fn join(&mut self, part: V, deadline_ms: u64, seen: &mut DotSet) -> bool {
+        let is_first = self.parts.is_empty();
+        let mut are_distinct = true;
+        part.visit(&mut |dots, place| {
+            are_distinct &= seen.is_disjoint(&DotSet::from_iter([dots]));
+            seen.insert_dots(dots);
+            self.note(dots, deadline_ms);
+            if !is_first && are_distinct {
+                self.value.graft_from(dots, &part, &place);
+            }
+        });
+        if is_first {
+            self.value = part;
+        }
+        are_distinct
     }
 }
 
@@ -168,38 +215,44 @@ impl<V: Removable> DotStore for Dated<V> {
             return edit.add_keys(rows, at.times);
         }
         if let (None, Op::Remove(Step::Key(key))) = (at.below(), at.op) {
-            let deadline_ms = element(key)?;
-            let dots = edit.view().and_then(|dated| Some(dated.parts[dated.position(deadline_ms).ok()?].dots.clone()));
+            let key = touch::from_stored(element(key)?).ok_or(EditError::NoSuchNode)?;
+            let dots = edit.view().and_then(|dated| {
+                let (store, deadline_ms) = dated.store_of(key);
+                Some(store?.parts[store?.position(deadline_ms).ok()?].dots.clone())
+            });
             edit.retire_dots(&dots.unwrap_or_default());
             return Ok(None);
         }
         let (key, at) = at.below().ok_or(EditError::NoSuchNode)?;
-        V::write_plain(
-            &mut edit.inside(element::<u64>(&key)?, |dated, _| Some(&dated.value), |ms, entry| (*ms, entry)),
-            at,
-        )
+        let key = touch::from_stored(element(&key)?).ok_or(EditError::NoSuchNode)?;
+        V::write_plain(&mut edit.inside(key, |dated, key| dated.value_of(*key), |key, entry| (*key, entry)), at)
     }
 
     fn map_key(key: &dyn core::any::Any) -> Option<Value> {
-        OrMap::<u64, V>::map_key(key)
+        key.downcast_ref().map(|key| touch::to_stored(*key).to_value())
     }
 
     fn with_seed(seed: u64) -> Self {
-        Self { value: V::with_seed(seed), parts: SmallVec::new() }
+        Self { value: V::with_seed(seed), parts: SmallVec::new(), touches: None }
     }
 
     fn is_bottom(&self) -> bool {
-        self.parts.is_empty()
+        self.parts.is_empty() && self.touches.is_none()
     }
 
-    fn graft(&mut self, dot: Dot, (deadline_ms, entry): Self::Entry) -> Self::Place {
-        self.note(DotRun::known(dot, V::span(&entry)), deadline_ms);
-        DatedPlace { deadline_ms, inner: self.value.graft(dot, entry) }
+    fn graft(&mut self, dot: Dot, (key, entry): Self::Entry) -> Self::Place {
+        self.change(key, |store, deadline_ms| {
+            store.note(DotRun::known(dot, V::span(&entry)), deadline_ms);
+            DatedPlace { key, inner: store.value.graft(dot, entry) }
+        })
     }
 
     fn graft_from(&mut self, dots: DotRun, from: &Self, place: &Self::Place) -> Self::Place {
-        self.note(dots, place.deadline_ms);
-        DatedPlace { deadline_ms: place.deadline_ms, inner: self.value.graft_from(dots, &from.value, &place.inner) }
+        let from = from.value_of(place.key).expect("a place names a live entry");
+        self.change(place.key, |store, deadline_ms| {
+            store.note(dots, deadline_ms);
+            DatedPlace { key: place.key, inner: store.value.graft_from(dots, from, &place.inner) }
+        })
     }
 
     fn kinds_of(entry: &Self::Entry, kinds: &mut Vec<Kind>) {
@@ -219,64 +272,84 @@ impl<V: Removable> DotStore for Dated<V> {
     }
 
     fn prune_run(&mut self, dots: DotRun, place: &Self::Place) {
-        self.value.prune_run(dots, &place.inner);
-        self.forget(dots, place.deadline_ms);
+        self.change(place.key, |store, deadline_ms| {
+            store.value.prune_run(dots, &place.inner);
+            store.forget(dots, deadline_ms);
+        });
     }
 
     fn take_back(&mut self, dots: DotRun, place: &Self::Place) {
-        self.value.take_back(dots, &place.inner);
-        self.forget(dots, place.deadline_ms);
+        self.change(place.key, |store, deadline_ms| {
+            store.value.take_back(dots, &place.inner);
+            store.forget(dots, deadline_ms);
+        });
     }
 
     fn forget_removed(&mut self) {
         self.value.forget_removed();
+        self.touches.iter_mut().for_each(|touches| touches.forget_removed());
     }
 
     fn entry(&self, dot: Dot, place: &Self::Place) -> Self::Entry {
-        (place.deadline_ms, self.value.entry(dot, &place.inner))
+        let value = self.value_of(place.key).expect("a place names a live entry");
+        (place.key, value.entry(dot, &place.inner))
     }
 
     fn visit(&self, visit: &mut dyn FnMut(DotRun, Self::Place)) {
-        self.visit_parts(&mut |dots, at, inner| {
-            visit(dots, DatedPlace { deadline_ms: self.parts[at].deadline_ms, inner })
-        });
+        self.visit_parts(&mut |dots, at, inner| visit(dots, DatedPlace { key: self.parts[at].deadline_ms, inner }));
+        if let Some(touches) = self.touches() {
+            touches.visit(&mut |dots, place| visit(dots, DatedPlace { key: touch::key_for(place.key), ..place }));
+        }
     }
 
     fn locate(&self, dots: DotRun, place: &Self::Place, visit: &mut dyn FnMut(Extent, Extent, &str)) {
-        self.value.locate(dots, &place.inner, visit);
+        if let Some(value) = self.value_of(place.key) {
+            value.locate(dots, &place.inner, visit);
+        }
     }
 
     /// Each deadline that has entries shows the whole value.
-    fn observe(&self, (deadline_ms, entry): &Self::Entry, path: &mut Path) -> Observed {
-        path.push(Step::Key(deadline_ms.to_value()));
-        match self.position(*deadline_ms) {
-            Ok(_) => self.value.observe(entry, path),
-            Err(_) => V::default().observe(entry, path),
+    fn observe(&self, (key, entry): &Self::Entry, path: &mut Path) -> Observed {
+        path.push(Step::Key(touch::to_stored(*key).to_value()));
+        match self.store_of(*key) {
+            (Some(store), deadline_ms) if store.position(deadline_ms).is_ok() => store.value.observe(entry, path),
+            _ => V::default().observe(entry, path),
         }
     }
 
-    fn undo((_, entry): &mut Self::Entry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
-        V::undo(entry, now.map(|dated| &dated.value), removed.map(|dated| &dated.value), undoing);
+    fn undo((key, entry): &mut Self::Entry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
+        let [now, removed] = [now, removed].map(|dated| dated?.value_of(*key));
+        V::undo(entry, now, removed, undoing);
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        let (mut deadlines, mut values) = (Vec::new(), Vec::new());
+        let mut keys = Vec::new();
+        let mut values = Vec::new();
         for store in stores {
-            to.varint(store.parts.len() as u64);
-            deadlines.extend(store.parts.iter().map(|part| &part.deadline_ms));
+            let start = keys.len();
+            // Keys ascend, so the latest touch comes first.
+            if let Some(touches) = store.touches() {
+                keys.extend(touches.deadlines_ms().rev().map(|ms| touch::to_stored(touch::key_for(ms))));
+                touches.split_into(&mut values);
+                values[start..].reverse();
+            }
+
+            keys.extend(store.deadlines_ms().map(i128::from));
             store.split_into(&mut values);
+            to.varint((keys.len() - start) as u64);
         }
-        encode_pairs::<u64, V>(&deadlines, &Vec::from_iter(values.iter().map(|value| &**value)), to);
+        encode_pairs::<i128, V>(&Vec::from_iter(&keys), &Vec::from_iter(values.iter().map(|value| &**value)), to);
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        let stores: Option<_> = GMap::decode_many(count, from)?.into_iter().map(Self::joined).collect();
-        stores.ok_or_else(|| from.error(DecodeErrorKind::DotTwice))
+        let stores: Result<_, _> = GMap::decode_many(count, from)?.into_iter().map(Self::joined).collect();
+        stores.map_err(|kind| from.error(kind))
     }
 
     fn heap_bytes(&self) -> usize {
         let parts = if self.parts.spilled() { self.parts.capacity() * size_of::<Part>() } else { 0 };
-        self.value.heap_bytes() + parts + self.parts.iter().map(|part| part.dots.heap_bytes()).sum::<usize>()
+        let touches = self.touches().map_or(0, |touches| size_of::<Self>() + touches.heap_bytes());
+        self.value.heap_bytes() + parts + touches + self.parts.iter().map(|part| part.dots.heap_bytes()).sum::<usize>()
     }
 }
 
