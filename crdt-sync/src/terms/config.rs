@@ -314,8 +314,13 @@ pub struct Limits {
     /// Bytes of the log of recent records. Above it, records are dropped, even if a peer lacks them: first those that
     /// all active replicas have, then the oldest of other replicas, then the oldest that were made here. A repair uses
     /// the state for what the log no longer has, so a silent peer costs no disk space. Default: 64 MiB.
+    ///
+    /// From 1 MiB on, it also bounds the log's index in memory, which counts as 384 bytes for each record.
     pub log_bytes_max: usize,
     /// Bytes of the log that are also kept in memory. Default: 4 MiB.
+    ///
+    /// This, or 1 MiB if that is more, also bounds their estimated size once decoded, and the tail that the log keeps of the
+    /// records which all active replicas have.
     pub log_memory_bytes_max: usize,
     /// The age at which a record is dropped from the log. Default: 7 days.
     pub log_age_max: Duration,

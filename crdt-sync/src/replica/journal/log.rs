@@ -13,6 +13,17 @@ use crate::storage::LogEntry;
 use crate::terms::{Limits, Own, Wall};
 use crate::wire::Record;
 
+/// About what a record takes in the index, and in a store in memory, beside its bytes.
+const INDEXED_BYTES: usize = 384;
+/// About what a decoded record takes, beside [`DECODED_FACTOR`] times its bytes.
+const DECODED_BYTES: usize = 1_024;
+const DECODED_FACTOR: usize = 4;
+/// These estimates are held against a limit of at least this. Below it, only encoded bytes count.
+const ESTIMATED_LIMIT_MIN: usize = 1 << 20;
+
+/// A page has a short log anyway.
+const ESTIMATES_MEMORY: bool = cfg!(not(crdt_small));
+
 /// Durable records by their dots, under a budget that no peer can stretch: what the log can't serve, a repair rebuilds
 /// from the state. The newest are in memory, the rest on disk.
 pub(crate) struct Log<S: Model> {
@@ -90,7 +101,7 @@ impl<S: Model> Log<S> {
         self.add(entry, Some(record));
         self.in_memory.push_back(own);
         self.memory_bytes += entry.len;
-        while self.memory_bytes > limits.log_memory_bytes_max {
+        while self.memory_bytes > limits.log_memory_bytes_max || self.has_too_many_decoded(limits) {
             let Some(oldest) = self.in_memory.pop_front() else { break };
             if let Some(item) = self.items.get_mut(&oldest) {
                 item.record = None;
@@ -98,6 +109,27 @@ impl<S: Model> Log<S> {
             }
         }
         true
+    }
+
+    fn has_too_many_decoded(&self, limits: &Limits) -> bool {
+        let decoded_bytes = DECODED_FACTOR * self.memory_bytes + DECODED_BYTES * self.in_memory.len();
+        ESTIMATES_MEMORY && decoded_bytes > limits.log_memory_bytes_max.max(ESTIMATED_LIMIT_MIN)
+    }
+
+    /// The size that counts against [`Limits::log_bytes_max`]: the bytes of the records, or their index if that is larger.
+    fn charged_bytes(&self, limits: &Limits) -> usize {
+        let is_estimated = ESTIMATES_MEMORY && limits.log_bytes_max >= ESTIMATED_LIMIT_MIN;
+        if is_estimated { self.bytes.max(INDEXED_BYTES * self.items.len()) } else { self.bytes }
+    }
+
+    /// Drops the oldest stable records beyond a short tail. Only a replica that is not active can ask for them.
+    fn drop_stable(&mut self, stable: &DotSet, limits: &Limits, dropped: &mut Vec<Own>) {
+        let tail_bytes = limits.log_memory_bytes_max.max(ESTIMATED_LIMIT_MIN);
+        while self.bytes + INDEXED_BYTES * self.items.len() > tail_bytes {
+            let Some(oldest) = self.order.front().copied().filter(|oldest| oldest.is_within(stable)) else { break };
+            self.order.pop_front();
+            self.drop_item(oldest, dropped);
+        }
     }
 
     /// Whether a record that is here says something else of the same dots. As records are never cut, one that has only
@@ -191,17 +223,22 @@ impl<S: Model> Log<S> {
             self.order.pop_front();
             self.drop_item(oldest, &mut dropped);
         }
+
+        if ESTIMATES_MEMORY {
+            self.drop_stable(stable, limits, &mut dropped);
+        }
+
         // A little more than has to go: a log that is full is gone through once for many records.
-        let full = self.bytes > limits.log_bytes_max;
+        let full = self.charged_bytes(limits) > limits.log_bytes_max;
         let kept_max = limits.log_bytes_max - limits.log_bytes_max / 64;
         for first in [&|own: &Own| own.is_within(stable), &|own: &Own| own.replica != me] as [&dyn Fn(&Own) -> bool; 2]
         {
-            if !full || self.bytes <= kept_max {
+            if !full || self.charged_bytes(limits) <= kept_max {
                 break;
             }
             let mut kept = VecDeque::new();
             for own in core::mem::take(&mut self.order) {
-                if self.bytes > kept_max && first(&own) {
+                if self.charged_bytes(limits) > kept_max && first(&own) {
                     self.drop_item(own, &mut dropped);
                 } else {
                     kept.push_back(own);
@@ -209,7 +246,7 @@ impl<S: Model> Log<S> {
             }
             self.order = kept;
         }
-        while full && self.bytes > kept_max {
+        while full && self.charged_bytes(limits) > kept_max {
             let Some(oldest) = self.order.pop_front() else { break };
             self.drop_item(oldest, &mut dropped);
         }
@@ -218,7 +255,7 @@ impl<S: Model> Log<S> {
                 gone.insert_run(own.replica, own.first, own.last);
                 gone
             });
-            self.dots = self.dots.difference(&gone);
+            self.dots.subtract(&gone);
         }
         dropped
     }
@@ -344,6 +381,35 @@ mod tests {
             assert!(log.contradicts(&record(5, 8)) && log.contradicts(&record(8, 12)), "other parts of the same dots");
             assert!(!log.contradicts(&record(40, 41)), "of what is not here it knows nothing");
         }
+    }
+
+    /// Logs records of ten bytes, one after the other. Returns how many the log has then, and how many of them are decoded.
+    fn after_tiny_records(count: u64, stable: &DotSet, limits: &Limits) -> (usize, usize) {
+        let mut log = Log::new(&[]);
+        for counter in 1..=count {
+            let record = record(counter, counter);
+            log.insert(record.clone(), entry(&record, 0), limits);
+            log.truncate(Wall(0), A, stable, limits);
+        }
+        assert!(log.holds(&dots(count - 100..=count)), "the newest stay");
+        (log.items.len(), log.in_memory.len())
+    }
+
+    #[test]
+    fn of_the_records_that_all_have_only_a_tail_stays() {
+        let limits = Limits { log_memory_bytes_max: 1 << 20, ..Limits::default() };
+        let (logged, decoded) = after_tiny_records(6_000, &dots(1..=6_000), &limits);
+        assert!(logged < 3_000 && decoded < 1_000, "{logged} records, {decoded} of them decoded");
+
+        let (logged, _) = after_tiny_records(6_000, &dots(1..=10), &limits);
+        assert_eq!(logged, 5_990, "an active replica lacks these");
+    }
+
+    #[test]
+    fn tiny_records_that_a_replica_lacks_count_with_their_index() {
+        let limits = Limits { log_bytes_max: 1 << 20, ..Limits::default() };
+        let (logged, _) = after_tiny_records(6_000, &DotSet::new(), &limits);
+        assert!(logged < 3_000, "{logged}");
     }
 
     #[test]
