@@ -126,6 +126,12 @@ impl Calls {
         Self { next, due: config.keep_fresh.map(|_| now), ..Self::default() }
     }
 
+    /// Notes whether the store had edits when it was opened.
+    #[cfg(feature = "drive")]
+    pub(super) fn note_opened(&mut self, has_data: bool) {
+        self.lag = lag::Lag::new(has_data);
+    }
+
     /// A name that no other call and no proposal has.
     pub(super) fn next_call(&mut self) -> Call {
         self.next += 1;

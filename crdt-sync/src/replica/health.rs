@@ -45,6 +45,8 @@ pub struct Health {
     /// How long edits of the slowest linked peer take to arrive here, measured by a round trip. Once all links have ended, it
     /// is the time since then. It is `None` until the replica has caught up, and until it has joined a group or called
     /// [`synced`](crate::drive::Node::synced). A peer that hangs raises it, too, so use it for alerts and not for readiness.
+    ///
+    /// In a group it also grows in a partition, on each side that has at most half of the members.
     #[cfg(feature = "drive")]
     pub behind: Option<Duration>,
 }

@@ -37,6 +37,7 @@ mod expiry;
 #[cfg(all(feature = "feed", feature = "redb"))]
 mod feed;
 mod follow;
+mod health;
 mod hidden;
 mod kill;
 mod leases;

@@ -4,6 +4,8 @@
 //! probe is complete once the answer and those edits are here, so its duration bounds the delay of the link. No clocks are
 //! compared. Only links that bring edits are probed, so an idle group sends no probes.
 //!
+//! In a group, gossip arrives all the time. So there, silence counts as delay, and so does the loss of most members.
+//!
 //! A link that stays silent after a probe is closed, as TCP may take a quarter of an hour to notice that its peer is gone.
 
 use core::time::Duration;
@@ -12,6 +14,7 @@ use crdt_core::{DotSet, ReplicaId};
 
 use super::{Action, Aim, Calls, Context};
 use crate::replica::links::peer::Peer;
+use crate::replica::roster::Standing;
 use crate::replica::view::View;
 use crate::terms::few::Few;
 use crate::terms::{Call, LinkKind, Now, PeerId, Steady};
@@ -35,8 +38,17 @@ pub(super) struct Lag {
     has_caught_up: bool,
     /// Peers whose links ended before their data had come, each with the time until which an empty replica waits for it.
     interrupted: Few<ReplicaId, Steady>,
-    /// When the last link to a peer ended.
+    /// When the last link to a peer ended. In a group, when its last frame came.
     unlinked_since: Option<Steady>,
+    /// The store had edits when it was opened.
+    had_data: bool,
+    /// When the last frame came from any peer.
+    heard: Steady,
+    /// The interval of gossip, while the group has other members.
+    gossip_every: Option<Duration>,
+    has_had_members: bool,
+    /// Members that have stopped answering without a farewell.
+    lost: Few<ReplicaId, ()>,
 }
 
 #[derive(Default)]
@@ -61,6 +73,27 @@ struct Probe {
 }
 
 impl Lag {
+    pub(super) fn new(had_data: bool) -> Self {
+        Self { had_data, ..Self::default() }
+    }
+
+    /// The time since the last frame, if gossip should have come meanwhile.
+    fn silence(&self, now: Now) -> Option<Duration> {
+        let silence = now.steady - self.heard;
+        (silence > self.gossip_every?.saturating_mul(2)).then_some(silence)
+    }
+
+    /// The time since any lost member was heard, if this side has no majority. A majority can't tell a partition from a crash.
+    fn time_in_minority(&self, view: &View<'_>, now: Now) -> Option<Duration> {
+        let is_away = |id: &ReplicaId| {
+            view.roster.standing(*id) == Some(Standing::Active) && !sources(view).any(|(_, peer)| peer.is(*id))
+        };
+        let away = self.lost.iter().map(|(id, ())| *id).filter(is_away);
+        let heard: Vec<Steady> = away.filter_map(|id| view.roster.heard_at(id)).collect();
+        let last = heard.iter().max().filter(|_| heard.len() > sources(view).count())?;
+        Some(now.steady - *last)
+    }
+
     pub(super) fn due(&self) -> Option<Steady> {
         self.due
     }
@@ -110,6 +143,26 @@ impl Calls {
         self.lag.has_caught_up |= sources(view).next().is_none();
     }
 
+    /// Sets how often gossip arrives, or that there is no member to send any.
+    #[cfg(feature = "foca")]
+    pub(crate) fn expect_gossip(&mut self, every: Option<Duration>) {
+        self.lag.gossip_every = every;
+        self.lag.has_had_members |= every.is_some();
+    }
+
+    #[cfg(feature = "foca")]
+    pub(crate) fn set_lost(&mut self, view: &View<'_>, member: ReplicaId, is_lost: bool) {
+        self.lag.lost.retain(|id, ()| *id != member && view.roster.standing(*id) == Some(Standing::Active));
+        if is_lost {
+            self.lag.lost.insert(member, ());
+        }
+    }
+
+    #[cfg(feature = "foca")]
+    pub(crate) fn had_data(&self) -> bool {
+        self.lag.had_data
+    }
+
     pub(crate) fn has_caught_up(&self) -> bool {
         self.lag.has_caught_up
     }
@@ -119,7 +172,8 @@ impl Calls {
         let links = self.lag.links.as_ref().filter(|_| self.lag.has_caught_up)?;
         let delay = |lag: &LinkLag| lag.probe.as_ref().map_or(lag.took, |probe| lag.took.max(now.steady - probe.asked));
         let slowest = sources(view).map(|(link, _)| links.get(&link).map_or(Duration::ZERO, delay)).max();
-        slowest.or(if is_alone(view) {
+        let cut_off = self.lag.silence(now).max(self.lag.time_in_minority(view, now));
+        slowest.map(|slowest| slowest.max(cut_off.unwrap_or_default())).or(if is_alone(view) {
             Some(Duration::ZERO)
         } else {
             self.lag.unlinked_since.map(|since| now.steady - since)
@@ -143,6 +197,7 @@ impl Calls {
     pub(crate) fn note_heard(&mut self, link: PeerId, now: Now) {
         if let Some(lag) = self.lag.links.as_mut().and_then(|links| links.get_mut(&link)) {
             lag.heard = now.steady;
+            self.lag.heard = now.steady;
         }
     }
 
@@ -163,7 +218,7 @@ impl Calls {
         }
         let is_back = |replica| sources(view).any(|(_, peer)| peer.is(replica) && peer.is_repaired);
         self.lag.interrupted.retain(|replica, until| now.steady < *until && !is_back(*replica));
-        let waits = self.lag.is_searching || self.lag.interrupted.len() > 0 && view.received.is_empty();
+        let waits = self.lag.is_searching || self.lag.interrupted.len() > 0 && !self.lag.had_data;
         if !waits && sources(view).next().is_some() && sources(view).all(|(_, peer)| peer.is_repaired) {
             self.lag.has_caught_up = true;
             self.lag.interrupted.clear();
@@ -234,7 +289,7 @@ impl Calls {
             }
         }
         if before > 0 && linked == 0 {
-            self.lag.unlinked_since = Some(now.steady);
+            self.lag.unlinked_since = Some(if self.lag.has_had_members { self.lag.heard } else { now.steady });
         }
         self.lag.links = Some(links);
         if has_news || linked == 0 {

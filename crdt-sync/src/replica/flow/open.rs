@@ -142,6 +142,8 @@ impl<S: Model> Replica<S> {
             voting,
             draw,
         };
+        #[cfg(feature = "drive")]
+        replica.calls.note_opened(!loaded.received.is_empty());
         #[cfg(feature = "feed")]
         if let Some(bytes_max) = replica.config.feed_bytes_max {
             replica.journal.open_feed(loaded, bytes_max, instance)?;

@@ -71,6 +71,24 @@ impl<S: Model> Replica<S> {
         self.look_at_calls(now);
     }
 
+    /// Whether the store had edits when it was opened. Later ones may be all that new replicas have told each other.
+    #[cfg(feature = "foca")]
+    pub(crate) fn had_data(&self) -> bool {
+        self.calls.had_data()
+    }
+
+    /// Reports how often members send gossip, or that there are none.
+    #[cfg(feature = "foca")]
+    pub(crate) fn expect_gossip(&mut self, every: Option<Duration>) {
+        self.calls.expect_gossip(every);
+    }
+
+    /// Reports whether a member has stopped answering without a farewell.
+    #[cfg(feature = "foca")]
+    pub(crate) fn set_lost(&mut self, member: ReplicaId, is_lost: bool) {
+        self.calls.set_lost(&view!(self), member, is_lost);
+    }
+
     /// Asks the peer at an idle link for an answer. The link is closed if none comes.
     #[cfg(feature = "foca")]
     pub(crate) fn probe(&mut self, link: crate::terms::PeerId, now: Now) {

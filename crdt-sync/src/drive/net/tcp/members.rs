@@ -25,7 +25,8 @@ const EVENTS_MAX: usize = 1_024;
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Membership {
-    /// The address at which other members can reach this node's listener.
+    /// The address at which other members can reach this node's listener. A listener may be bound to `0.0.0.0`, `::` or port 0,
+    /// but [`join`] refuses these here.
     pub advertise: SocketAddr,
     /// Members to contact first, as `host:port`. One is enough. A name may have many addresses, as that of a headless service
     /// in Kubernetes, and each must be one that a member advertises. The node resolves the names every five
@@ -38,8 +39,8 @@ pub struct Membership {
     /// to each member, so [`links_max`](crate::Limits::links_max) applies as well.
     pub members_max: usize,
     /// A node that has found no member after this time counts as the first one, and so as
-    /// [caught up](crate::Health::has_caught_up). It does so at once if it has no seeds. A node without any data also waits
-    /// this long for each seed that does not answer.
+    /// [caught up](crate::Health::has_caught_up). It does so at once if it has no seeds. A node whose store was opened
+    /// empty also waits this long for each seed that does not answer.
     pub first_after: Duration,
     /// [Retires](Node::retire) each replica that is no member, has no link here, and has been silent for this long. Set it if
     /// stores go with their processes, so that a killed node does not hold the others up. Voters are never retired. Do not set it
@@ -166,8 +167,14 @@ impl Members {
 /// The node must be listening at the advertised address, with the same security.
 ///
 /// # Panics
-/// If it is called outside a tokio runtime.
+/// If it is called outside a tokio runtime, or if the [advertised address](Membership::advertise) is unspecified.
+#[track_caller]
 pub fn join<S: Data>(node: &Node<S>, membership: Membership, security: Security) -> Members {
+    let address = membership.advertise;
+    assert!(
+        !address.ip().to_canonical().is_unspecified() && address.port() != 0,
+        "cannot advertise {address}: give `Membership::new` the address at which other members reach this node"
+    );
     Group::start(node.core.driver(), membership, security)
 }
 

@@ -91,6 +91,7 @@ pub(super) struct Group {
     tasks: JoinSet<()>,
     published: Arc<Watch<Published>>,
     events: Sender<MemberEvent>,
+    probe_every: Duration,
     retire_after: Option<Duration>,
 }
 
@@ -107,6 +108,9 @@ impl Group {
         let now = core.now().steady;
         let mut table = Table::new(&membership, since, random(), now);
         core.ends().into_iter().for_each(|(link, replica)| table.handle(Input::Opened(link, replica), now));
+        if core.read(|replica| replica.had_data()) {
+            table.handle(Input::HasData, now);
+        }
         let mut tasks = JoinSet::new();
         for (index, seed) in membership.seeds.into_iter().enumerate() {
             tasks.spawn(resolve(index, seed, membership.probe_every.saturating_mul(SEEDS_EVERY), notes.clone()));
@@ -121,6 +125,7 @@ impl Group {
             tasks,
             published: Arc::clone(&published),
             events: events.clone(),
+            probe_every: membership.probe_every,
             retire_after: membership.retire_after,
         };
         let due = group.act();
@@ -143,9 +148,6 @@ impl Group {
     /// Carries out what the table wants. Returns when it has to be asked again, or `None` if the node has left.
     fn act(&mut self) -> Option<Steady> {
         let now = self.core.now().steady;
-        if self.table.is_searching() && self.core.read(|replica| !replica.received().is_empty()) {
-            self.table.handle(Input::HasData, now);
-        }
         let due = self.table.review(now);
         let (up, members) = (self.table.up(), self.table.members());
         // A subscriber that gets an event finds it in the list.
@@ -163,6 +165,7 @@ impl Group {
                 Action::Report(event) => {
                     #[cfg(feature = "tracing")]
                     tracing::info!(?event, "membership changed");
+                    self.tell_replica(event);
                     let _ = self.events.send(event);
                 }
                 Action::EndSearch { is_first: true } => self.core.with_replica(|replica, now| replica.note_first(now)),
@@ -171,6 +174,15 @@ impl Group {
             }
         }
         due
+    }
+
+    fn tell_replica(&self, event: MemberEvent) {
+        let (MemberEvent::Joined(member) | MemberEvent::Left(member) | MemberEvent::Lost(member)) = event;
+        let has_members = self.published.read(|published| !published.members.is_empty());
+        self.core.with_replica(|replica, _| {
+            replica.set_lost(member.replica, matches!(event, MemberEvent::Lost(_)));
+            replica.expect_gossip(has_members.then_some(self.probe_every));
+        });
     }
 
     fn retire_silent(&self, delay: Duration) {
@@ -191,7 +203,12 @@ impl Drop for Group {
         for link in self.table.links() {
             self.core.post(move |core| core.link_down(link));
         }
-        self.core.post(|core| core.with_replica(|replica, now| replica.set_searching(false, now)));
+        self.core.post(|core| {
+            core.with_replica(|replica, now| {
+                replica.expect_gossip(None);
+                replica.set_searching(false, now);
+            });
+        });
         self.published.update(|published| *published = Published { has_ended: true, ..Published::default() });
     }
 }

@@ -48,7 +48,7 @@ pub(super) enum Input {
     Opened(PeerId, ReplicaId),
     Heard(PeerId, Vec<u8>),
     Closed(PeerId),
-    /// The replica has some edit.
+    /// The store had edits when it was opened.
     HasData,
     Leave,
 }
@@ -144,10 +144,6 @@ impl Table {
     /// The links that belong to the group.
     pub(super) fn links(&self) -> Vec<PeerId> {
         self.links.select(|link| link.addr.is_some())
-    }
-
-    pub(super) fn is_searching(&self) -> bool {
-        self.search_ends.is_some()
     }
 
     pub(super) fn poll_action(&mut self) -> Option<Action> {
