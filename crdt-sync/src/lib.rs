@@ -208,6 +208,9 @@ pub use wire::{DeltaCodec, ParcelError, Stats, Tier, Traffic, Violations};
 // The messages of the protocol.
 #[doc(hidden)]
 pub use terms::{Ballot, Open, Plan};
+#[cfg(feature = "drive")]
+#[doc(hidden)]
+pub use wire::GroupMessage;
 #[doc(hidden)]
 #[doc(hidden)]
 pub use wire::has_check;

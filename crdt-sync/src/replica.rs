@@ -3,7 +3,7 @@
 //! Its state lies in parts with private fields. A part may read those before it, and changes only itself:
 //!
 //! ```text
-//!   roster · identity · journal · links · voting ──► View ──► delivery · rescue · order · calls · rights · quota · conflicts
+//!   roster · identity · journal · links · voting ──► View ──► delivery · rescue · order · calls · rights · quota · conflicts · group
 //! ```
 //! `flow/` takes each input through the parts, and applies their actions. `docs/internals/architecture.md` has the whole picture.
 
@@ -11,6 +11,8 @@ mod calls;
 mod conflicts;
 mod delivery;
 mod flow;
+#[cfg(feature = "drive")]
+mod group;
 mod health;
 mod identity;
 mod journal;
@@ -97,6 +99,8 @@ pub struct Replica<S: Model> {
     calls: Calls,
     rights: Rights<S>,
     quota: Quota,
+    #[cfg(feature = "drive")]
+    group: Box<group::Group>,
     conflicts: Option<Box<conflicts::Conflicts>>,
     outline: crdt_core::Outline,
     /// The paths that were written to, if somebody follows one.

@@ -5,6 +5,8 @@ mod announcement;
 mod entry;
 pub(crate) mod frame;
 mod frontier;
+#[cfg(feature = "drive")]
+pub(crate) mod group;
 mod message;
 pub(crate) mod parcel;
 pub(crate) mod prefix;
@@ -22,6 +24,8 @@ pub use frame::has_check;
 pub use frame::{DeltaCodec, FrameReader, FrameWriter, with_check};
 pub use frontier::join_frontiers;
 pub(crate) use frontier::{join_into, last_dots};
+#[cfg(feature = "drive")]
+pub use group::GroupMessage;
 pub use message::{Answer, Ask, CancelReason, Cell, Finish, Hello, Message, Refuse, RepairId, SummaryOf, Verdict};
 pub use parcel::ParcelError;
 pub use record::{Extension, Payload, Record};

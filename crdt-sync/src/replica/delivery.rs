@@ -1,7 +1,7 @@
 //! Delivery: records on their way in and out, the edits that are missing, and the repairs that bring them.
 
 mod fetches;
-mod gaps;
+pub(super) mod gaps;
 pub(super) mod inbox;
 mod rest;
 mod rounds;

@@ -29,6 +29,8 @@ macro_rules! view {
             is_closed: $journal.is_closed(),
             has_rows: $journal.has_rows(),
             has_failed: $journal.has_failed(),
+            #[cfg(feature = "drive")]
+            has_far_links: $links.near().is_some(),
         }
     };
 }
@@ -41,11 +43,15 @@ mod commit;
 mod conflicts;
 mod connect;
 mod edit;
+#[cfg(feature = "drive")]
+mod group;
 #[cfg(feature = "relay")]
 mod guest;
 #[cfg(feature = "drive")]
 mod hint;
 mod ids;
+#[cfg(feature = "drive")]
+mod load;
 mod mend;
 mod open;
 #[cfg(feature = "drive")]
@@ -89,6 +95,10 @@ impl<S: Model> Replica<S> {
 
     /// Sends a message once all it may show is durable.
     fn send(&mut self, to: PeerId, message: Message<S>) {
+        #[cfg(feature = "drive")]
+        if matches!(message, Message::Have(_) | Message::Push(_)) {
+            self.introduce_members(to);
+        }
         self.links.enqueue(&self.config, &self.journal, self.identity.id(), to, message);
     }
 
@@ -158,7 +168,11 @@ impl<S: Model> Replica<S> {
     fn act_for_calls(&mut self, actions: Vec<calls::Action>) {
         for action in actions {
             match action {
-                calls::Action::Ask(to, ask) => self.send(to, Message::Ask(ask)),
+                calls::Action::Ask(to, ask) => {
+                    #[cfg(feature = "drive")]
+                    self.push_ahead_of(to, &ask);
+                    self.send(to, Message::Ask(ask));
+                }
                 calls::Action::Answer(to, answer) => self.send(to, Message::Answer(answer)),
                 #[cfg(feature = "drive")]
                 calls::Action::Close(link) => self.links.end_link(&mut self.events, link),

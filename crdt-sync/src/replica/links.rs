@@ -1,6 +1,8 @@
 //! The links, and what is known of the peer at each. Others may read a [`Peer`], but only this part changes one.
 
 mod frames;
+#[cfg(feature = "drive")]
+mod lanes;
 pub(super) mod peer;
 mod progress;
 mod queue;
@@ -18,6 +20,11 @@ use crate::wire::Message;
 
 pub(super) struct Links<S: Model> {
     peers: Few<PeerId, Peer>,
+    /// The near links, if there are others.
+    #[cfg(feature = "drive")]
+    near: Option<Vec<PeerId>>,
+    #[cfg(feature = "drive")]
+    has_direct: bool,
     /// A link was up at some time.
     linked: bool,
     /// One of them was no hint link.
@@ -60,6 +67,10 @@ impl<S: Model> Links<S> {
     pub(super) fn new(seed: u64) -> Self {
         Self {
             peers: Few::new(),
+            #[cfg(feature = "drive")]
+            near: None,
+            #[cfg(feature = "drive")]
+            has_direct: false,
             linked: false,
             had_peer: false,
             had_home: false,
@@ -127,6 +138,10 @@ impl<S: Model> Links<S> {
             peer.reader.memo = core::mem::take(&mut self.memo);
         }
         self.peers.insert(link, peer);
+        #[cfg(feature = "drive")]
+        if self.near.is_some() {
+            self.list_near();
+        }
         self.linked = true;
         self.had_peer |= kind != LinkKind::Hint;
         #[cfg(not(crdt_small))]
@@ -143,6 +158,10 @@ impl<S: Model> Links<S> {
 
     pub(super) fn remove(&mut self, link: PeerId) {
         let Some(gone) = self.peers.remove(&link) else { return };
+        #[cfg(feature = "drive")]
+        if self.near.is_some() {
+            self.list_near();
+        }
         self.held_bytes -= gone.held;
         self.held.retain(|held| held.peer != link);
         if gone.is_repaired_at_once {

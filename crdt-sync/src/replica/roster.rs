@@ -1,5 +1,7 @@
 //! Who keeps the scope's data, what each is known to have, and who will write no more.
 
+#[cfg(feature = "drive")]
+mod group;
 mod known;
 
 use std::borrow::Cow;
@@ -51,6 +53,9 @@ struct Member {
     known: Known,
     /// Runs that it was said to have since those of `known` were counted.
     runs_added: usize,
+    /// The version of the roster at which it began to count.
+    #[cfg(feature = "drive")]
+    counted_at: u64,
 }
 
 /// The replicas of a scope as far as heard.
@@ -90,6 +95,14 @@ pub(crate) struct Roster {
     /// No member that counts was last heard before this.
     #[cfg(not(crdt_small))]
     heard_min: Steady,
+    #[cfg(feature = "drive")]
+    version: u64,
+    /// Some member may count without being active.
+    #[cfg(feature = "drive")]
+    has_joiners: bool,
+    /// A group has told of many members at once.
+    #[cfg(feature = "drive")]
+    is_shared: bool,
 }
 
 /// Members, and runs that they are known to have, that may be looked at in a millisecond, so that this takes about a
@@ -115,6 +128,8 @@ impl Roster {
                 is_hearsay: true,
                 known: Known::of(known.clone()),
                 runs_added: 0,
+                #[cfg(feature = "drive")]
+                counted_at: 0,
             })
         };
         let mut roster = Self {
@@ -160,6 +175,8 @@ impl Roster {
             is_hearsay: false,
             known: Known::default(),
             runs_added: 0,
+            #[cfg(feature = "drive")]
+            counted_at: 0,
         };
         self.members.insert(replica, Box::new(joining));
         self.learn(replica, has, limits);
@@ -242,17 +259,31 @@ impl Roster {
     /// level.
     pub(crate) fn caught_up(&mut self, replica: ReplicaId, now: Steady) {
         let Some(member) = self.members.get_mut(&replica) else { return };
+        #[cfg(feature = "drive")]
+        let is_new = !member.repaired;
         member.repaired = true;
         member.heard = now;
+        #[cfg(feature = "drive")]
+        if is_new {
+            self.note_counted(replica);
+        }
     }
 
     /// Those that count from now on, as they have all that is stable.
     pub(crate) fn admit(&mut self) -> bool {
+        #[cfg(feature = "drive")]
+        if !core::mem::take(&mut self.has_joiners) {
+            return false;
+        }
         let mut admitted = false;
         for member in self.members.values_mut() {
             if member.repaired && member.standing != Standing::Active && member.known.has(&self.stable) {
                 member.standing = Standing::Active;
                 admitted = true;
+            }
+            #[cfg(feature = "drive")]
+            {
+                self.has_joiners |= member.repaired && member.standing != Standing::Active;
             }
         }
         admitted
@@ -262,6 +293,10 @@ impl Roster {
     pub(crate) fn fall_dormant(&mut self, now: Steady, after: Duration) -> Vec<ReplicaId> {
         self.now = self.now.max(now);
         let mut silent = Vec::new();
+        #[cfg(not(crdt_small))]
+        if self.members.len() >= CROWD && now - self.heard_min <= after {
+            return silent;
+        }
         for (replica, member) in self.members.iter_mut() {
             if member.repaired && now - member.heard > after {
                 member.standing = Standing::Dormant;
@@ -277,6 +312,7 @@ impl Roster {
             self.heard_min = counted.map(|member| member.heard).min().unwrap_or(now);
         }
         if !silent.is_empty() {
+            self.note_uncounted();
             self.count_runs();
         }
         silent
@@ -300,6 +336,10 @@ impl Roster {
     /// Only ever an under-estimate, and it never shrinks: a replica counts once it has caught up with all this covers.
     pub(crate) fn advance(&mut self, mine: &DotSet, limits: &Limits) -> bool {
         let crowded = self.known_runs > limits.roster_runs_max / 2;
+        #[cfg(feature = "drive")]
+        if !crowded && self.is_held_back(mine) {
+            return false;
+        }
         let cut =
             if crowded { self.bases.iter_mut().filter_map(|base| Base::cut(base, mine)).collect() } else { Vec::new() };
         for member in self.members.values_mut() {
@@ -402,13 +442,23 @@ impl Roster {
     pub(crate) fn rename(&mut self, temporary: ReplicaId, former: ReplicaId) {
         if let Some(member) = self.members.remove(&temporary) {
             self.members.insert(former, member);
+            #[cfg(feature = "drive")]
+            self.note_counted(former);
         }
     }
 
     /// Forgets a replica of our own that is no more: its old id.
     pub(crate) fn forget(&mut self, replica: ReplicaId) {
         self.members.remove(&replica);
+        self.note_uncounted();
         self.count_runs();
+    }
+
+    fn note_uncounted(&mut self) {
+        #[cfg(feature = "drive")]
+        {
+            self.version += 1;
+        }
     }
 
     /// Somebody said that a replica makes no dots above `last`, so nothing waits for it any more. True if that is new.
@@ -425,6 +475,7 @@ impl Roster {
         }
         self.retired.insert(replica, last);
         self.members.remove(&replica);
+        self.note_uncounted();
         self.newest += 1;
         self.changes.insert(self.newest, (replica, self.retired_hash));
         if self.changes.len() > 2 * self.retired.len() {

@@ -34,6 +34,9 @@ pub(super) struct View<'a> {
     /// False for a store that keeps the state in its own form.
     pub(super) has_rows: bool,
     pub(super) has_failed: bool,
+    /// Some links are not near.
+    #[cfg(feature = "drive")]
+    pub(super) has_far_links: bool,
 }
 
 impl View<'_> {
@@ -45,6 +48,15 @@ impl View<'_> {
     #[inline]
     pub(super) fn has_disk(&self) -> bool {
         self.config.durability != Durability::Memory
+    }
+
+    /// Whether this replica is in a group so large that some of its links are not near.
+    #[inline]
+    pub(super) fn has_far_links(&self) -> bool {
+        #[cfg(feature = "drive")]
+        return self.has_far_links;
+        #[cfg(not(feature = "drive"))]
+        false
     }
 
     /// The dots of the edits that were made with this store.
@@ -112,6 +124,10 @@ impl View<'_> {
     /// as far as anybody knows.
     pub(super) fn all_have(&self, dots: &DotSet) -> bool {
         let lacks = |replica| matches!(self.roster.standing(replica), Some(Standing::Joining | Standing::Dormant));
+        #[cfg(feature = "drive")]
+        if self.has_rows && !self.roster.joiners_have(dots) {
+            return false;
+        }
         // A lone relay knows that nobody else has a store.
         let is_lone = || self.voting.alone().is_some_and(super::voting::Alone::is_lone) && !self.voting.is_sequenced();
         let has_others = self.roster.active().next().is_some();

@@ -7,6 +7,7 @@
 
 pub(super) mod commits;
 mod history;
+mod members;
 mod reissue;
 pub(super) mod sessions;
 
@@ -41,6 +42,8 @@ struct Edit<S: Enrolled> {
     acknowledged: bool,
     /// Whatever disks held it were replaced by older ones: it may be gone.
     excused: bool,
+    /// The active members of the group when it was made.
+    members: Vec<ReplicaId>,
 }
 
 /// What one replica knows, by the notes.
@@ -131,6 +134,8 @@ pub(super) struct Oracle<S: Enrolled> {
     /// A stranger played a connection again under somebody's name. What is believed of that one may be wrong: who is
     /// behind a link is for drivers to prove.
     pub(super) deceived: bool,
+    /// All links are streams between servers, and so far no replica has fallen dormant, was retired or had its disk replaced.
+    pub(super) is_one_group: bool,
     /// What clients were shown.
     sessions: sessions::Truth,
     pub(super) commits: commits::Commits<S>,
@@ -179,6 +184,7 @@ impl<S: Enrolled> Oracle<S> {
             is_told: false,
             owed: None,
             deceived: false,
+            is_one_group: false,
             sessions: sessions::Truth::default(),
             commits: commits::Commits::default(),
             now: 0,
@@ -254,7 +260,8 @@ impl<S: Enrolled> Oracle<S> {
         knowledge.model.merge(&delta);
         knowledge.waiting.push(id);
         knowledge.grew = true;
-        self.edits.push(Edit { dots, delta, node, ticket, acknowledged: false, excused: false });
+        let members = self.members_around(node);
+        self.edits.push(Edit { dots, delta, node, ticket, acknowledged: false, excused: false, members });
         Ok(())
     }
 
@@ -376,6 +383,7 @@ impl<S: Enrolled> Oracle<S> {
     pub(super) fn disks_replaced(&mut self, disks: &[&DotSet]) {
         // Their dots no longer say which of two such edits is left on a disk.
         self.twins.clear();
+        self.is_one_group = false;
         let disks: Vec<DotSet> =
             disks.iter().enumerate().map(|(node, disk)| self.without_clashes(node, disk)).collect();
         for edit in &mut self.edits {
@@ -547,6 +555,8 @@ impl<S: Enrolled> Oracle<S> {
     fn check_stable<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>) -> Result<(), Violation> {
         let active: Vec<ReplicaId> = replica.active().map(|(other, _)| other).collect();
         let before = std::mem::replace(&mut self.nodes[node].active, active);
+        // The replica no longer waits for some member, nor for those behind it.
+        self.is_one_group &= replica.retired().next().is_none();
         if self.nodes[node].stable == *replica.stable() {
             return Ok(());
         }
@@ -555,6 +565,7 @@ impl<S: Enrolled> Oracle<S> {
         for (other, _) in replica.active().filter(|(other, _)| before.contains(other)) {
             self.check_belief(node, other, &new, "counts as stable")?;
         }
+        self.check_members(node, &new)?;
         let shrunk = self.nodes[node].stable.difference(replica.stable());
         self.blind.holds(Check::Belief, shrunk.is_empty(), || {
             format!("replica {node} no longer counts as stable {shrunk:?}")

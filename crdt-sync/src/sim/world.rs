@@ -130,6 +130,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let strict = profile.config.durability == Durability::Strict;
         let mut oracle = Oracle::new(profile.replicas, profile.config.mode, strict, profile.blind.clone());
         oracle.meet_clients(profile.clients, profile.config.voters.clone());
+        let has_only_streams = profile.links.iter().all(|kind| *kind == crate::terms::LinkKind::Stream);
+        oracle.is_one_group = cfg!(feature = "drive") && has_only_streams && profile.tabs == 0;
         let clients = (0..profile.clients).map(clients::Client::new).collect();
         let nodes = (0..profile.replicas).map(|number| Node::new(number, oracle.fresh_identity())).collect();
         let pairs = profile.topology.pairs(profile.replicas);
@@ -457,7 +459,10 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             }
             Event::RepairFailed { .. } => self.oracle.repair_failed(node),
             Event::Skewed { .. } => self.tally.skews += 1,
-            Event::Dormant(_) => self.tally.dormant += 1,
+            Event::Dormant(_) => {
+                self.tally.dormant += 1;
+                self.oracle.is_one_group = false;
+            }
             _ => {}
         }
         Ok(())

@@ -195,8 +195,10 @@ pub struct Timing {
     /// replica without a disk does not wait. Default: 0. `crdt-relay` uses 50 ms while it is busy.
     pub batch_every: Duration,
     /// The delay before received records are acknowledged, so that one acknowledgement covers many. Default: 20 ms.
+    /// A replica that has [chosen neighbours](crate::Replica::bound_links) among many servers waits five times as long.
     pub announce_after: Duration,
     /// The delay before missing records are requested. Most of them arrive by another path meanwhile. Default: 80 ms.
+    /// A replica that has chosen neighbours waits two and a half times as long.
     pub want_after: Duration,
     /// If missing records do not arrive, another peer is asked. The wait starts at about this time and doubles with
     /// each attempt. Default: 40 ms.
@@ -212,6 +214,7 @@ pub struct Timing {
     /// The timeout of a repair on a link that may lose frames. Default: 1 s.
     pub datagram_idle_max: Duration,
     /// How often this replica tells one random peer which edits each replica is known to have. Default: 30 s.
+    /// Servers that are not all each other's neighbours aggregate that four times a second, and send a heartbeat at this interval.
     pub known_every: Duration,
     /// How often a repair also compares a hash of the whole content, to find corrupted data. Replicas also pass on
     /// the evidence of restored stores at this pace. Default: 10 min.

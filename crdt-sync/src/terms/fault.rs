@@ -152,6 +152,10 @@ pub enum Fault {
     ReissuedWithoutProof,
     /// A store keeps no checkpoints, so a restart costs the edits that could be issued again. (The tally `tainted`.)
     CheckpointsForgotten,
+    /// A member of a group does not tell its neighbours whom it counts. (`Belief`, in `tests/simulated/group.rs`.)
+    MembersUntold,
+    /// A member of a group reports for its whole subtree what it has itself. (`Belief`, in the same file.)
+    SubtreeUnasked,
 }
 
 /// The faults that are switched on; none by default.

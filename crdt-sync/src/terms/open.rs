@@ -60,6 +60,9 @@ impl Open {
     /// end need not.
     pub const REPAIRS_FIRST: u64 = 64;
 
+    /// The feature bit of a server that chooses neighbours among its peers, and aggregates what is stable with them.
+    pub const GROUPS: u64 = 128;
+
     /// Its id, and its former one.
     pub(crate) fn names(&self) -> impl Iterator<Item = ReplicaId> {
         core::iter::once(self.replica).chain(self.former)

@@ -68,6 +68,10 @@ const ROOM_BYTES: usize = if cfg!(crdt_small) { 256 } else { 64 };
 
 /// Whether this build knows frames of a kind.
 fn is_known(kind: u8) -> bool {
+    #[cfg(feature = "drive")]
+    if kind == crate::wire::group::GROUP {
+        return true;
+    }
     kind <= ASK_RIGHTS && (DECIDES || !VOTES.contains(&kind))
         || kind == HEARD
         || matches!(kind, OFFER..=OVER_QUOTA | ASK_VOTERS | VOTERS)

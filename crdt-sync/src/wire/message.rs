@@ -140,6 +140,10 @@ pub enum Message<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
     Transfer(RepairId, TransferMessage),
     /// (43) Says why the receiver's edits are not taken.
     OverQuota(OverQuota),
+    /// (50) Chooses the links of a group that carry edits, and says which edits all members have.
+    #[cfg(feature = "drive")]
+    #[doc(hidden)]
+    Group(super::GroupMessage),
 }
 
 impl<S: Model> Message<S> {

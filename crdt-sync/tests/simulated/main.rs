@@ -7,6 +7,8 @@ mod eager_clients;
 mod faults;
 mod flapping;
 mod flood;
+#[cfg(feature = "drive")]
+mod group;
 mod impostors;
 mod late_joiner;
 mod log_truncated;

@@ -170,7 +170,7 @@ fn a_damaged_frame_ends_a_stream_without_a_word_and_counts_as_lost_elsewhere() {
 fn every_reserved_kind_is_refused_as_unsupported_however_often_and_the_link_stays() {
     let mut visit = Visit::opened(&config());
     visit.refusals();
-    for kind in [20, 21].into_iter().chain(35..=39).chain(44..=47).chain(50..=127) {
+    for kind in [20, 21].into_iter().chain(35..=39).chain(44..=47).chain(51..=127) {
         let frame = with_byte(visit.writer.write(&Message::<Shop>::Write(vec![7])), 1, kind);
         let _ = visit.replica.handle_message(LINK, &frame, NOW);
         let refusals = visit.refusals();

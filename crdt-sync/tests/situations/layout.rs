@@ -32,7 +32,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "links",
             "view",
             "delivery",
-            "rescue order calls rights quota conflicts",
+            "rescue order calls rights quota conflicts group",
             "flow",
             "health session",
         ],

@@ -20,6 +20,8 @@ mod edges;
 mod feed;
 mod fits;
 mod graves;
+#[cfg(feature = "drive")]
+mod group;
 mod identity;
 #[path = "../../../crdt-core/tests/growth/instructions.rs"]
 mod instructions;

@@ -336,6 +336,8 @@ pub(super) fn opener(
             config.timing.announce_after = Duration::ZERO;
             let node =
                 AnyNode::start(data_type::<Document, _>(), &workers, Box::new(store), config)?.typed::<Document>();
+            // A cluster has few relays, and the heartbeats of a group would wake their documents.
+            node.core.with_replica(|replica, _| replica.stay_out_of_groups());
             if let Some(tenure) = &tenure {
                 let report = reporter(Arc::downgrade(&node.core.driver()));
                 tenure.on_loss(Box::new(move |fault| report(Done::Failed(fault.into()))));

@@ -21,7 +21,9 @@ impl Calls {
     /// Puts a call's question to everybody whom it is for, and who was not asked yet.
     pub(crate) fn ask_others(&mut self, cx: &mut Context<'_>, call: Call, now: Now) {
         let Some(waiting) = self.waiting.get(&call) else { return };
-        let Some(to_voters) = asks_voters(waiting) else { return };
+        // Far peers acknowledge nothing unless they are asked, and the tree of the group takes up to a second.
+        let asks_all = cx.view.has_far_links() && matches!(waiting.aim, Aim::Acked { ack: Ack::Active, .. });
+        let Some(to_voters) = asks_voters(waiting).or(asks_all.then_some(false)) else { return };
         let is_acked = matches!(waiting.aim, Aim::Acked { .. });
         let to_voters = to_voters && !faulty!(cx.view.config, NonVoterCounted);
         let passed = if let Aim::PassedOn(passed) = &waiting.aim { Some(passed) } else { None };
@@ -106,6 +108,8 @@ impl Calls {
 
     /// Somebody has introduced itself: what waits is asked of it, too.
     pub(crate) fn ask_newcomer(&mut self, cx: &mut Context<'_>, link: PeerId, now: Now) {
+        #[cfg(feature = "drive")]
+        self.lag.note_change();
         // It may have been asked under an id without a vote, and a home does not say no for itself.
         for waiting in self.waiting.values_mut() {
             waiting.told.retain(|told, helped| *helped || *told != link);
@@ -226,8 +230,8 @@ impl Calls {
             if let Some(asked) = asked.filter(|_| is_told) {
                 age.learn(asked, answer.frontier.clone());
             }
-            // These two need not have named the revision that is here.
-            if !matches!(waiting.aim, Aim::Acked { ack: Ack::Peers(_), .. } | Aim::PassedOn(_)) {
+            // These need not have named the revision that is here.
+            if !matches!(waiting.aim, Aim::Acked { ack: Ack::Peers(_) | Ack::Active, .. } | Aim::PassedOn(_)) {
                 age.vouched = if is_told { &answer.frontier } else { &waiting.need }.clone();
             }
         }

@@ -33,6 +33,8 @@ pub(super) struct Lag {
     round: u64,
     /// The earliest time at which a probe or its answer is due.
     due: Option<Steady>,
+    /// Nothing has happened since the last look that could complete or begin a probe before `due`.
+    is_settled: bool,
     /// The driver is still looking for peers, so those that are linked may not be all.
     is_searching: bool,
     has_caught_up: bool,
@@ -75,6 +77,10 @@ struct Probe {
 impl Lag {
     pub(super) fn new(had_data: bool) -> Self {
         Self { had_data, ..Self::default() }
+    }
+
+    pub(super) fn note_change(&mut self) {
+        self.is_settled = false;
     }
 
     /// The time since the last frame, if gossip should have come meanwhile.
@@ -126,6 +132,7 @@ fn is_alone(view: &View<'_>) -> bool {
 impl Calls {
     pub(crate) fn measure_lag(&mut self) {
         self.lag.links.get_or_insert_default();
+        self.lag.note_change();
     }
 
     #[cfg(feature = "foca")]
@@ -167,11 +174,14 @@ impl Calls {
         self.lag.has_caught_up
     }
 
-    /// The delay of the slowest link. Without links, it is the time since the last one ended.
+    /// The delay of the slowest near link. Without links, it is the time since the last one ended.
     pub(crate) fn lag(&self, view: &View<'_>, now: Now) -> Option<Duration> {
         let links = self.lag.links.as_ref().filter(|_| self.lag.has_caught_up)?;
         let delay = |lag: &LinkLag| lag.probe.as_ref().map_or(lag.took, |probe| lag.took.max(now.steady - probe.asked));
-        let slowest = sources(view).map(|(link, _)| links.get(&link).map_or(Duration::ZERO, delay)).max();
+        // A far link is probed only for a call, so its reading may be old.
+        let reading =
+            |(link, peer): (PeerId, &Peer)| links.get(&link).filter(|_| peer.is_near()).map_or(Duration::ZERO, delay);
+        let slowest = sources(view).map(reading).max();
         let cut_off = self.lag.silence(now).max(self.lag.time_in_minority(view, now));
         slowest.map(|slowest| slowest.max(cut_off.unwrap_or_default())).or(if is_alone(view) {
             Some(Duration::ZERO)
@@ -190,6 +200,7 @@ impl Calls {
     /// Notes that a peer has edits which were not here.
     pub(crate) fn note_busy(&mut self, link: PeerId) {
         if let Some(lag) = self.lag.links.as_mut().and_then(|links| links.get_mut(&link)) {
+            self.lag.is_settled &= lag.is_busy;
             lag.is_busy = true;
         }
     }
@@ -208,11 +219,13 @@ impl Calls {
             return false;
         };
         probe.missing = Some(peer.acked.difference(view.received));
+        self.lag.note_change();
         true
     }
 
     /// Notes that the replica has caught up, once each link has been repaired.
     pub(crate) fn review_catch_up(&mut self, view: &View<'_>, now: Now) {
+        self.lag.note_change();
         if self.lag.has_caught_up {
             return;
         }
@@ -250,24 +263,30 @@ impl Calls {
 
     /// Completes probes, and sends those that are due.
     pub(crate) fn look_at_lag(&mut self, cx: &mut Context<'_>, now: Now) {
+        if self.lag.is_settled && self.lag.due.is_none_or(|due| now.steady < due) {
+            return;
+        }
         let Some(mut links) = self.lag.links.take() else { return };
         let (view, before, mut linked) = (cx.view, links.len(), 0);
         links.retain(|link, _| view.peers.get(link).is_some_and(Peer::is_open));
         let mut has_news = links.len() < before;
         self.lag.due = None;
+        self.lag.is_settled = true;
         for (link, peer) in sources(view) {
             linked += 1;
             let lag = links.get_or_insert_with(link, LinkLag::default);
             if !answers(peer) {
                 has_news = true;
+                self.lag.is_settled = false;
                 continue;
             }
             let is_here = |probe: &mut Probe| probe.missing.as_ref().is_some_and(|dots| dots.is_subset(view.received));
             if let Some(probe) = lag.probe.take_if(|probe| peer.is_repaired && is_here(probe)) {
                 (lag.took, lag.round) = (now.steady - probe.asked, Some(probe.round));
-                lag.is_busy |= lag.took > SLOW;
+                lag.is_busy |= lag.took > SLOW && peer.is_near();
                 has_news = true;
             }
+            self.lag.is_settled &= lag.probe.as_ref().is_none_or(|probe| probe.missing.is_none());
             let is_awaited = lag.round < Some(self.lag.round);
             if lag.probe.is_none() && (is_awaited || lag.is_busy && lag.not_before <= now.steady) {
                 let call = self.next_call().0;
@@ -292,6 +311,7 @@ impl Calls {
             self.lag.unlinked_since = Some(if self.lag.has_had_members { self.lag.heard } else { now.steady });
         }
         self.lag.links = Some(links);
+        self.lag.is_settled &= linked > 0;
         if has_news || linked == 0 {
             self.wake_synced();
         }

@@ -12,10 +12,10 @@ use crate::terms::{Ack, Call, EditError, Now, Outcome};
 /// A question that most voters have not answered in this time makes way for a new one.
 const ASKED_FOR: Duration = Duration::from_secs(60);
 
-/// What is known from voters behind a home. They say nothing unless they are asked.
+/// What is known from replicas that say nothing unless they are asked.
 #[derive(Default)]
 pub(super) struct Window {
-    /// The own edits that most voters have confirmed.
+    /// The own edits that enough of them have confirmed.
     confirmed: DotSet,
     /// The question that they have not answered yet.
     asked: Option<Call>,
@@ -42,17 +42,21 @@ impl Calls {
         if unacked < window { Ok(()) } else { Err(EditError::WindowFull { unacked }) }
     }
 
-    /// Begins a call for the voters to confirm new edits if some of them are behind a home, one question at a time.
+    /// Begins a call to confirm new edits, one at a time, if some replicas say nothing unless they are asked: voters behind a home,
+    /// or far peers once half of the window is used.
     pub(crate) fn move_window(&mut self, cx: &mut Context<'_>, now: Now) -> Option<Call> {
         if cx.view.config.window.is_none() || self.window.asked.is_some() {
             return None;
         }
-        let voters = cx.view.config.voters.as_ref()?;
-        if !cx.view.peers.values().any(|peer| peer.is_home) || cx.view.far_voters(voters).is_empty() {
+        let voters = cx.view.config.voters.as_ref();
+        let is_behind_home =
+            |voters| cx.view.peers.values().any(|peer| peer.is_home) && !cx.view.far_voters(voters).is_empty();
+        if !cx.view.has_far_links() && !voters.is_some_and(is_behind_home) {
             return None;
         }
         let new = cx.view.written().intersection(cx.view.on_disk).difference(&self.window.confirmed);
-        if new.is_empty() {
+        let has_room = |window: u64| new.difference(cx.view.roster.stable()).len() < window.div_ceil(2).max(1);
+        if new.is_empty() || cx.view.has_far_links() && cx.view.config.window.is_some_and(has_room) {
             return None;
         }
         let need = new
@@ -62,7 +66,8 @@ impl Calls {
             .collect();
         // The call may end at once.
         self.window.asked = Some(self.upcoming());
-        Some(self.begin_ack(cx, need, Ack::Majority, now.steady + ASKED_FOR, now))
+        let ack = if voters.is_some() { Ack::Majority } else { Ack::Active };
+        Some(self.begin_ack(cx, need, ack, now.steady + ASKED_FOR, now))
     }
 
     /// How many own edits a majority of the voters is not known to have on disk; without voters, how many the active

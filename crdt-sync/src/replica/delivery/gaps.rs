@@ -1,9 +1,11 @@
 //! Missing edits. Most are on their way along another path, so they are asked for only after a while.
 
+use core::time::Duration;
+
 use crdt_core::DotSet;
 
 use crate::replica::view::View;
-use crate::terms::{Config, Now, PeerId, Steady};
+use crate::terms::{Now, PeerId, Steady};
 
 /// Looks for one gap in a row after which a repair is opened instead of asking on.
 const LOOKS_MAX: usize = 4;
@@ -51,7 +53,7 @@ impl Gaps {
         let is_complete = core::mem::take(&mut self.claimed_runs) <= CLAIMED_RUNS_MAX;
         let missing = core::mem::take(&mut self.claimed).difference(view.received);
         let mut wanted = DotSet::new();
-        for (link, peer) in view.peers.iter().filter(|(_, peer)| peer.is_open()) {
+        for (link, peer) in view.peers.iter().filter(|(_, peer)| peer.is_near() && peer.is_open()) {
             let said =
                 if is_complete { peer.acked.intersection(&missing) } else { peer.acked.difference(view.received) };
             self.claimed.union_with(&said);
@@ -73,12 +75,20 @@ impl Gaps {
         self.ripe = missing;
     }
 
+    /// These dots are not to be asked for at the next look.
+    #[cfg(feature = "drive")]
+    pub(crate) fn excuse(&mut self, dots: &DotSet) {
+        self.ripe.subtract(dots);
+    }
+
     /// Returns what has been missing since the last look, and whether it is time for a repair.
-    pub(crate) fn look(&mut self, config: &Config, missing: &DotSet, now: Now) -> (DotSet, bool) {
+    pub(crate) fn look(&mut self, view: &View<'_>, missing: &DotSet, now: Now) -> (DotSet, bool) {
         let wanted = self.ripe.intersection(missing);
         let gives_up = !wanted.is_empty() && self.looks >= LOOKS_MAX;
         self.looks = if wanted.is_empty() || gives_up { 0 } else { self.looks + 1 };
-        self.wait_for(missing.clone(), now.steady + config.timing.want_next_after * (1 << self.looks));
+        let wait = view.config.timing.want_next_after * (1 << self.looks);
+        let wait = if view.has_far_links() { wait.max(want_after(view)) } else { wait };
+        self.wait_for(missing.clone(), now.steady + wait);
         (wanted, gives_up)
     }
 
@@ -90,7 +100,7 @@ impl Gaps {
         parked: &DotSet,
         needs: &DotSet,
     ) -> Vec<(PeerId, DotSet)> {
-        let holders = view.partners(|_, _| true);
+        let holders = view.partners(|_, peer| peer.is_near());
         let turn = self.looks % holders.len().max(1);
         let in_turn = (turn..turn + holders.len()).map(|at| holders[at % holders.len()]);
         let holders = in_turn.filter_map(|link| Some((link, view.peers.get(&link)?)));
@@ -113,6 +123,12 @@ impl Gaps {
         }
         parts
     }
+}
+
+/// How long a dot has to be missing before it is asked for. In a large group, it takes several hops.
+pub(crate) fn want_after(view: &View<'_>) -> Duration {
+    let wait = view.config.timing.want_after;
+    if view.has_far_links() { wait.saturating_mul(5) / 2 } else { wait }
 }
 
 /// At most so many runs of a set.

@@ -96,6 +96,8 @@ impl<S: Model> Replica<S> {
             | Message::Gossip(_) => Some(message),
             Message::AskVoters => Some(message),
             Message::Voters(_) => None,
+            #[cfg(feature = "drive")]
+            Message::Group(_) => None,
             Message::Have(dots) => Some(Message::Have(self.view().credible(from, &dots).into_owned())),
             Message::Refuse(ref refuse) => {
                 (!matches!(refuse.reason, RefuseReason::IdInUse | RefuseReason::RetiredId)).then_some(message)

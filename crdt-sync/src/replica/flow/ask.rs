@@ -59,6 +59,8 @@ impl<S: Model> Replica<S> {
     /// Looks at all calls for which something has come. At the end of each input, so that an answer is about the state
     /// that its reader finds.
     pub(super) fn look_at_calls(&mut self, now: Now) {
+        #[cfg(feature = "drive")]
+        self.look_at_group(now);
         self.look_at_voters(now);
         self.look_at_order(now);
         if DECIDES {
@@ -148,7 +150,7 @@ impl<S: Model> Replica<S> {
         #[cfg(feature = "drive")]
         if self.calls.take_probe(&view!(self), from, answer.call) {
             // Only a repair shows what a peer had before the link. The first one may have failed.
-            if self.links.get(from).is_some_and(|peer| !peer.is_repaired) {
+            if self.links.get(from).is_some_and(|peer| !peer.is_repaired) && !self.awaits_first_repair(from) {
                 self.repair_with(from, now);
             }
             return Ok(());
@@ -211,6 +213,8 @@ impl<S: Model> Replica<S> {
         if self.view().is_for_others(asked.voters) {
             return self.send(to, Message::Answer(Answer { call, of: None, verdict: Verdict::OtherVoters, frontier }));
         }
+        #[cfg(feature = "drive")]
+        self.announce_ahead_of(to, asked, now);
         if asked.tell {
             // What is in the open record is acknowledged to nobody.
             self.journal.move_frontier();

@@ -27,6 +27,8 @@ impl<S: Model> Replica<S> {
         }
         self.links.add(&self.config, peer, kind, now);
         self.rescue.add_link(peer, kind);
+        #[cfg(feature = "drive")]
+        self.offer_group(peer);
         // What is said of this replica is durable before it is said.
         self.commit(now);
         if kind != LinkKind::Hint {
@@ -44,6 +46,11 @@ impl<S: Model> Replica<S> {
         self.calls.note_interrupted(&view!(self), peer, now);
         self.links.remove(peer);
         self.rescue.remove_link(peer);
+        #[cfg(feature = "drive")]
+        {
+            self.group.forget_link(peer, now);
+            self.review_loading();
+        }
         self.quota.forget(peer);
         self.delivery.fetches.forget(peer);
         self.calls.forget_asked(&view!(self), peer, replica);
@@ -55,6 +62,8 @@ impl<S: Model> Replica<S> {
         }
         #[cfg(feature = "drive")]
         self.with_calls(|calls, cx| calls.unlink_lag(cx, now));
+        #[cfg(feature = "drive")]
+        self.look_at_group(now);
     }
 
     /// Returns whether records were left out on a [hint link](LinkKind::Hint) since the last call, because they were too
@@ -182,6 +191,8 @@ impl<S: Model> Replica<S> {
         self.identity.hear_lent(replica, now);
         self.events.push_back(Event::PeerOpened { peer: from, replica });
         self.with_rescue(|rescue, cx| rescue.tell_opening(cx, from));
+        #[cfg(feature = "drive")]
+        self.with_group(now, |group, cx| group.note_opened(cx, from));
         self.ask_for_voters(from);
         self.with_calls(|calls, cx| calls.ask_newcomer(cx, from, now));
         if self.roster.retired().contains_key(&replica) {

@@ -68,6 +68,13 @@ impl<S: Model> Replica<S> {
         if self.journal.has_failed() {
             return;
         }
+        #[cfg(feature = "drive")]
+        {
+            if self.defer_repair(peer, now) {
+                return;
+            }
+            self.introduce_members(peer);
+        }
         // A repair speaks of closed records alone.
         self.commit(now);
         let mut actions = Vec::new();
@@ -77,6 +84,8 @@ impl<S: Model> Replica<S> {
     }
 
     pub(super) fn take_repair(&mut self, from: PeerId, message: Message<S>, frame_bytes: usize, now: Now) {
+        #[cfg(feature = "drive")]
+        self.introduce_members(from);
         self.links.count_repair_bytes(from, frame_bytes);
         self.learn_from_repair(from, &message, now);
         self.commit(now);
@@ -355,6 +364,8 @@ impl<S: Model> Replica<S> {
     }
 
     fn repair_ended(&mut self, peer: PeerId, tier: Option<RepairTier>, now: Now) {
+        #[cfg(feature = "drive")]
+        let is_first = self.links.get(peer).is_some_and(|peer| !peer.is_repaired);
         let bytes = self.links.end_repair(&mut self.events, peer, tier.is_some());
         self.with_rescue(|rescue, cx| rescue.tell_opening_again(cx, peer));
         let Some(tier) = tier else {
@@ -365,6 +376,8 @@ impl<S: Model> Replica<S> {
         self.stats.repaired(tier);
         #[cfg(feature = "drive")]
         self.calls.review_catch_up(&view!(self), now);
+        #[cfg(feature = "drive")]
+        self.note_repaired_in_group(is_first, now);
         self.end_hold(peer, now);
         self.rescue.watch_mut().repaired(peer);
         self.events.push_back(Event::Repaired { peer, by: tier, bytes });

@@ -128,6 +128,8 @@ impl<S: Model> Replica<S> {
             rights: Rights::default(),
             outline: crdt_core::Outline::Nothing,
             quota: Quota::default(),
+            #[cfg(feature = "drive")]
+            group: Box::default(),
             conflicts: None,
             #[cfg(feature = "drive")]
             touched: None,

@@ -68,6 +68,7 @@ impl<S: Model> Replica<S> {
     pub(crate) fn set_searching(&mut self, is_searching: bool, now: Now) {
         self.calls.set_searching(is_searching);
         self.calls.review_catch_up(&view!(self), now);
+        self.review_loading();
         self.look_at_calls(now);
     }
 

@@ -300,6 +300,8 @@ impl<S: Model> Replica<S> {
             self.with_order(now, Order::reseat);
         }
         self.refuse_impostors();
+        #[cfg(feature = "drive")]
+        self.group.plan_review(now.steady);
         self.ask_present_voters(now);
     }
 

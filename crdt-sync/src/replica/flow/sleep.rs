@@ -68,6 +68,8 @@ pub(crate) struct Sleeping<S: Model> {
     calls: Calls,
     rights: Rights<S>,
     quota: Quota,
+    #[cfg(feature = "drive")]
+    group: Box<crate::replica::group::Group>,
     outline: crdt_core::Outline,
     draw: Draw,
     events: VecDeque<Event>,
@@ -103,6 +105,10 @@ impl<S: Model> Replica<S> {
     }
 
     fn is_at_rest(&self) -> bool {
+        #[cfg(feature = "drive")]
+        if self.group.due().is_some() {
+            return false;
+        }
         let timers = [self.links.due(), self.order.due(), self.rights.due(), self.quota.due()];
         let has_other_voters =
             self.config.voters.as_ref().is_some_and(|voters| voters.ids().iter().any(|id| *id != self.id()));
@@ -144,6 +150,8 @@ impl<S: Model> Replica<S> {
             calls,
             rights,
             quota,
+            #[cfg(feature = "drive")]
+            group,
             conflicts: _,
             outline,
             #[cfg(feature = "drive")]
@@ -175,6 +183,8 @@ impl<S: Model> Replica<S> {
             calls,
             rights,
             quota,
+            #[cfg(feature = "drive")]
+            group,
             outline,
             draw,
             events,
@@ -245,6 +255,8 @@ impl<S: Model> Sleeping<S> {
             calls: self.calls,
             rights: self.rights,
             quota: self.quota,
+            #[cfg(feature = "drive")]
+            group: self.group,
             conflicts: None,
             outline: self.outline,
             #[cfg(feature = "drive")]

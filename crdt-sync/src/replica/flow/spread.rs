@@ -9,7 +9,7 @@ use crate::replica::Replica;
 use crate::replica::delivery::Outgoing;
 use crate::replica::journal::Journal;
 use crate::storage::LogRecord;
-use crate::terms::{Now, PeerId};
+use crate::terms::{LinkKind, Now, PeerId};
 use crate::wire::{Message, Record};
 
 impl<S: Model> Replica<S> {
@@ -20,10 +20,10 @@ impl<S: Model> Replica<S> {
         if news.is_empty() {
             return;
         }
-        let open: Vec<PeerId> =
-            self.links.peers().iter().filter(|(_, peer)| peer.is_open()).map(|(id, _)| *id).collect();
+        #[cfg(feature = "drive")]
+        self.push_directly(&records);
         let is_leaf = self.view().is_leaf();
-        for to in open {
+        for to in self.open_near_links() {
             let pushed = self.push_new(to, &records);
             self.links.plan_announcement(&self.config, to, news.difference(&pushed), is_leaf, now);
         }
@@ -33,7 +33,20 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    fn push_new(&mut self, to: PeerId, records: &[Outgoing<S>]) -> DotSet {
+    #[inline]
+    pub(super) fn open_near_links(&self) -> Vec<PeerId> {
+        #[cfg(feature = "drive")]
+        if let Some(near) = self.links.near() {
+            return near
+                .iter()
+                .copied()
+                .filter(|link| self.links.get(*link).is_some_and(|peer| peer.is_open()))
+                .collect();
+        }
+        self.links.peers().iter().filter(|(_, peer)| peer.is_open()).map(|(id, _)| *id).collect()
+    }
+
+    pub(super) fn push_new(&mut self, to: PeerId, records: &[Outgoing<S>]) -> DotSet {
         let none = DotSet::new();
         let Some(peer) = self.links.get(to) else { return none };
         if peer.takes_nothing {
@@ -42,7 +55,10 @@ impl<S: Model> Replica<S> {
         let lacking: Vec<Arc<Record<S>>> = records
             .iter()
             .filter(|(record, origin)| {
-                if *origin == Some(to) {
+                // A record that had to wait is credited to the link that brought its last cause, which may lack it.
+                let has_it =
+                    || peer.kind == LinkKind::Hint || peer.is(record.own.replica) || record.own.is_within(&peer.acked);
+                if *origin == Some(to) && has_it() {
                     return faulty!(self.config, PushedBack);
                 }
                 if peer.spared.contains_key(&record.own.replica) {
@@ -81,9 +97,7 @@ impl<S: Model> Replica<S> {
             self.roster.believe(member, &pushed);
         }
         #[cfg(any(test, feature = "sim"))]
-        if faulty!(self.config, HintIsAcked)
-            && self.links.get(to).is_some_and(|peer| peer.kind == crate::terms::LinkKind::Hint)
-        {
+        if faulty!(self.config, HintIsAcked) && self.links.get(to).is_some_and(|peer| peer.kind == LinkKind::Hint) {
             let members: Vec<_> = self.roster.active().map(|(member, _)| member).collect();
             members.into_iter().for_each(|member| self.roster.believe(member, &pushed));
         }
@@ -196,7 +210,7 @@ impl<S: Model> Replica<S> {
         if lost.is_empty() {
             return;
         }
-        for other in self.view().partners(|_, _| true) {
+        for other in self.view().partners(|_, peer| peer.is_near()) {
             for part in lost.chunks(self.view().ids_per_frame(other)) {
                 self.send(other, Message::Graft(part.to_vec()));
             }

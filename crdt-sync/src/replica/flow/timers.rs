@@ -4,9 +4,10 @@ use crdt_core::{DotSet, ReplicaId};
 
 use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
+use crate::replica::delivery::gaps::want_after;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::Rescue;
-use crate::replica::roster::{Known, MANY_WRITERS};
+use crate::replica::roster::{Known, MANY_WRITERS, Standing};
 use crate::terms::{Event, FrameError, Now, PeerId, Steady};
 use crate::wire::Message;
 use crate::wire::prefix::from_the_first;
@@ -29,6 +30,8 @@ impl<S: Model> Replica<S> {
             self.calls.due(),
             self.rights.due(),
             self.quota.due(),
+            #[cfg(feature = "drive")]
+            self.group.due(),
             self.conflicts.as_ref().and_then(|conflicts| conflicts.due()),
         ]
         .into_iter()
@@ -92,6 +95,10 @@ impl<S: Model> Replica<S> {
     /// With a random peer now and then: what the pushes lost is found by nothing else.
     fn repair_somebody(&mut self, now: Now) {
         self.delivery.rounds.plan_repair(&self.config, &mut self.draw, now);
+        #[cfg(feature = "drive")]
+        if self.loads_from(now).is_some() {
+            return;
+        }
         let mut rest = self.delivery.rounds.rest;
         let repairs = rest.begin(&self.view(), &self.stats, now);
         self.delivery.rounds.rest = rest;
@@ -99,8 +106,12 @@ impl<S: Model> Replica<S> {
         let is_due = |peer: &Peer| repairs && !rest.spares(&self.view(), peer) && self.view().is_worth_a_repair(peer);
         let mut free = self.view().partners(|id, peer| {
             let is_busy = self.delivery.repairs.is_open(id) || peer.owes_first_repair() && !peer.is_repaired_at_once;
-            (checks_all || !peer.is_in_step()) && !is_busy && is_due(peer)
+            // Only a repair makes a dormant replica count again.
+            let is_dormant = || peer.member().and_then(|id| self.roster.standing(id)) == Some(Standing::Dormant);
+            (checks_all && (peer.is_near() || is_dormant()) || !peer.is_in_step()) && !is_busy && is_due(peer)
         });
+        #[cfg(feature = "drive")]
+        free.retain(|link| !self.awaits_first_repair(*link));
         // Peers for which pushes were dropped come first.
         let behind: Vec<PeerId> =
             free.iter().copied().filter(|id| self.links.get(*id).is_some_and(|peer| peer.behind)).collect();
@@ -142,14 +153,21 @@ impl<S: Model> Replica<S> {
     pub(super) fn notice_gaps(&mut self, now: Now) {
         if self.delivery.gaps.take_reason(self.journal.received(), self.delivery.inbox.len() > 0) {
             let missing = self.missing();
-            self.delivery.gaps.wait_for(missing, now.steady + self.config.timing.want_after);
+            self.delivery.gaps.wait_for(missing, now.steady + want_after(&self.view()));
         }
     }
 
     /// Asks for what has been missing for a while: each dot one holder, another one each time.
     fn look_at_gaps(&mut self, now: Now) {
         let missing = self.missing();
-        let (wanted, gives_up) = self.delivery.gaps.look(&self.config, &missing, now);
+        #[cfg(feature = "drive")]
+        if self.loads_from(now).is_some() {
+            self.delivery.gaps.excuse(&missing);
+        } else if self.group.has_links() {
+            let late = self.group.patience.late(&view!(self), &self.delivery.ways, &missing, now.steady);
+            self.delivery.gaps.excuse(&late);
+        }
+        let (wanted, gives_up) = self.delivery.gaps.look(&view!(self), &missing, now);
         if wanted.is_empty() {
             return;
         }
@@ -173,7 +191,7 @@ impl<S: Model> Replica<S> {
 
     /// Tells one peer what every active replica is known to have, as far as that changed since it was told.
     fn tell_what_is_known(&mut self) {
-        let partners = self.view().partners(|_, peer| peer.member().is_some());
+        let partners = self.view().partners(|_, peer| peer.is_near() && peer.member().is_some());
         if partners.is_empty() {
             return;
         }
@@ -184,6 +202,9 @@ impl<S: Model> Replica<S> {
             .cloned()
             .map(Known::of);
         let rows: Vec<_> = self.roster.active().chain(own.iter().map(|own| (self.id(), own))).collect();
+        #[cfg(feature = "drive")]
+        let rows: Vec<_> =
+            rows.into_iter().filter(|(id, _)| !(self.group.has_link(chosen) && self.group.aggregates(*id))).collect();
         let start = self.draw.below(rows.len());
         let full = self.view().frame_bytes_max(chosen) / 2;
         // As much as fits a frame; from another place on each time, so that each row has its turn.

@@ -25,6 +25,18 @@ pub(crate) enum Rank {
     Server,
 }
 
+/// Which new edits a link carries.
+#[cfg(feature = "drive")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Lane {
+    /// All of them, pushed or announced.
+    Near,
+    /// Those that its two ends make.
+    Direct,
+    /// None.
+    Far,
+}
+
 /// Knows which user is at one link, and to whom each replica id belongs.
 pub(crate) trait Owners: Send + Sync {
     /// The user comes under this id. Returns false if it is another user's.
@@ -60,6 +72,11 @@ pub(crate) struct Peer {
     pub(crate) announce: DotSet,
     /// Writers whose records are announced to it and not pushed, as they reach it sooner by another link.
     pub(crate) spared: Few<ReplicaId, ()>,
+    #[cfg(feature = "drive")]
+    pub(crate) lane: Lane,
+    /// This side has offered to form a group.
+    #[cfg(feature = "drive")]
+    pub(crate) offers_group: bool,
     pub(crate) strikes: u32,
     pub(crate) closed: bool,
     /// Bytes that the driver still has to send, as it last said.
@@ -141,6 +158,10 @@ impl Peer {
             sent: DotSet::new(),
             announce: DotSet::new(),
             spared: Few::new(),
+            #[cfg(feature = "drive")]
+            lane: Lane::Near,
+            #[cfg(feature = "drive")]
+            offers_group: false,
             strikes: 0,
             closed: false,
             backlog: 0,
@@ -174,6 +195,34 @@ impl Peer {
     /// nobody at its end who could.
     pub(crate) fn is_open(&self) -> bool {
         (self.open.is_some() || self.kind == LinkKind::Hint) && !self.closed
+    }
+
+    /// Whether all new edits are pushed or announced on this link.
+    #[inline]
+    pub(crate) fn is_near(&self) -> bool {
+        #[cfg(feature = "drive")]
+        return self.lane == Lane::Near;
+        #[cfg(not(feature = "drive"))]
+        true
+    }
+
+    #[cfg(feature = "drive")]
+    pub(crate) fn carries_edits_of(&self, writer: ReplicaId) -> bool {
+        self.lane == Lane::Near || self.lane == Lane::Direct && self.is(writer)
+    }
+
+    /// Whether this side may form a group with whoever is there: a trusted server, on a link that loses nothing.
+    #[cfg(feature = "drive")]
+    pub(crate) fn may_form_group(&self) -> bool {
+        let is_client = self.is_home || self.is_repaired_at_once;
+        self.offers_group && self.kind == LinkKind::Stream && self.rank == Rank::Server && !is_client
+    }
+
+    /// Who is there, if both ends have offered to form a group.
+    #[cfg(feature = "drive")]
+    pub(crate) fn group_member(&self) -> Option<ReplicaId> {
+        let has_offered = self.open.as_ref().is_some_and(|open| open.features & Open::GROUPS != 0);
+        self.member().filter(|_| has_offered && self.may_form_group() && !self.closed)
     }
 
     /// Another replica is at the other end, of which nothing is known.

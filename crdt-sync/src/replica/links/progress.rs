@@ -61,7 +61,11 @@ impl<S: Model> Links<S> {
         peer.announce.union_with(&told);
         if !peer.announce.is_empty() {
             let can_wait = is_leaf && told.is_subset(&peer.acked);
-            let due = now.steady + if can_wait { LEAF_DELAY } else { config.timing.announce_after };
+            let announce_after = config.timing.announce_after;
+            // Stability does not wait for the announcements in a large group, so one can cover more.
+            #[cfg(feature = "drive")]
+            let announce_after = if self.near.is_some() { announce_after.saturating_mul(5) } else { announce_after };
+            let due = now.steady + if can_wait { LEAF_DELAY } else { announce_after };
             self.announce_due = Some(self.announce_due.map_or(due, |earlier| earlier.min(due)));
         }
     }

@@ -43,6 +43,12 @@ impl<S: Model> Links<S> {
         let ticket =
             if faulty!(config, ShownBeforeDurable) { journal.durable_ticket() } else { journal.shown_by(me, &message) };
         let Some(peer) = self.peers.get_mut(&to) else { return };
+        // The answer to a probe must not overtake the announcement that was made for it.
+        #[cfg(feature = "drive")]
+        let ticket = match &message {
+            Message::Answer(_) if !peer.is_near() && peer.held > 0 => ticket.max(journal.last_ticket()),
+            _ => ticket,
+        };
         // Nothing overtakes the introduction.
         let ticket = ticket.max(peer.introduced);
         if matches!(message, Message::Open(_)) {
@@ -127,6 +133,12 @@ impl<S: Model> Links<S> {
             && link.is_repaired_at_once
         {
             open.features |= Open::REPAIRS_FIRST;
+        }
+        #[cfg(feature = "drive")]
+        if let Message::Open(open) = &mut message
+            && link.may_form_group()
+        {
+            open.features |= Open::GROUPS;
         }
         link.writer.postmark = postmark;
         #[cfg(crdt_small)]

@@ -135,7 +135,7 @@ impl Known {
 }
 
 impl Base {
-    fn of(dots: DotSet) -> Arc<Self> {
+    pub(super) fn of(dots: DotSet) -> Arc<Self> {
         Arc::new(Self { digest: dots.digest(), runs: dots.run_count(), dots })
     }
 
@@ -143,6 +143,35 @@ impl Base {
     pub(super) fn cut(base: &mut Arc<Self>, dots: &DotSet) -> Option<[Arc<Self>; 2]> {
         let left = (!base.dots.is_subset(dots)).then(|| Self::of(base.dots.intersection(dots)))?;
         Some([core::mem::replace(base, left.clone()), left])
+    }
+}
+
+#[cfg(feature = "drive")]
+impl Known {
+    pub(super) fn base(&self) -> Option<&Arc<Base>> {
+        self.base.as_ref()
+    }
+
+    /// Takes a base that contains the present one.
+    pub(super) fn set_base(&mut self, base: Arc<Base>) {
+        if !self.rest.is_empty() {
+            self.rest = self.rest.difference(&base.dots);
+        }
+        self.base = Some(base);
+        self.whole = OnceLock::new();
+    }
+}
+
+#[cfg(feature = "drive")]
+impl Base {
+    /// The dots of both. It is the first one itself, if that contains the other.
+    pub(super) fn union(one: &Arc<Self>, other: &Self) -> Arc<Self> {
+        if other.dots.is_subset(&one.dots) {
+            return one.clone();
+        }
+        let mut dots = one.dots.clone();
+        dots.union_with(&other.dots);
+        Self::of(dots)
     }
 }
 

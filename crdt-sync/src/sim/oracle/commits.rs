@@ -108,7 +108,15 @@ impl<S: Enrolled> Oracle<S> {
         dots.iter().for_each(|dot| _ = self.records.insert(dot, own));
         // Most voters have accepted it.
         self.safe.union_with(&dots);
-        self.edits.push(Edit { dots, delta, node: by, ticket: Ticket::default(), acknowledged: false, excused: false });
+        self.edits.push(Edit {
+            dots,
+            delta,
+            node: by,
+            ticket: Ticket::default(),
+            acknowledged: false,
+            excused: false,
+            members: Vec::new(),
+        });
         Ok(())
     }
 

@@ -18,6 +18,7 @@ const IMPOSTOR: ReplicaId = ReplicaId::from_u128(99);
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// On links that come up from now on, voters take all other replicas for [writers](Replica::limit_to_writing).
     pub fn limit_clients_to_writing(&mut self) {
+        self.oracle.is_one_group = false;
         self.servers = self.profile.config.voters.as_ref().map_or(0, |voters| voters.ids().len());
     }
 

@@ -96,6 +96,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// On streams that come up from now on, the replica with the higher number [repairs at once](crate::Replica::repair_at_once).
     pub fn let_clients_repair_at_once(&mut self) {
         self.has_eager_clients = true;
+        self.oracle.is_one_group = false;
     }
 
     pub(super) fn link_up(&mut self, number: usize) -> Result<(), Violation> {

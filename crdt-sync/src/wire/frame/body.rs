@@ -9,6 +9,8 @@ use super::sets::{read_frontier, read_live, write_frontier, write_live};
 use crate::model::{DataType, DeltaOps as _, Model};
 use crate::terms::{FrameError, Limits, Mode, Open, OverQuota, Plan, RefuseReason, Role, ScopeId, Voters};
 use crate::wire::announcement::{ASK_VOTERS, Announcement, VOTERS};
+#[cfg(feature = "drive")]
+use crate::wire::group::{GROUP, GroupMessage};
 use crate::wire::record::codec::{Before, read_last};
 use crate::wire::rights::ASK_RIGHTS;
 use crate::wire::transfer::{OFFER, OVER_QUOTA, PULL, TransferMessage};
@@ -137,6 +139,8 @@ impl<S: Model> Message<S> {
             Self::Voters(_) => VOTERS,
             Self::AskRights(_) => ASK_RIGHTS,
             Self::Heard(_) => super::HEARD,
+            #[cfg(feature = "drive")]
+            Self::Group(_) => GROUP,
         }
     }
 
@@ -170,6 +174,8 @@ impl<S: Model> Message<S> {
             Self::Voters(said) => said.iter().flat_map(Announcement::ids).for_each(take),
             Self::AskRights(ask) => ask.each_id(take),
             Self::Heard(opening) => take(opening.replica),
+            #[cfg(feature = "drive")]
+            Self::Group(message) => message.each_id(take),
             Self::Finish(finish) => {
                 [&finish.since, &finish.since_ahead, &finish.frontier, &finish.kept, &finish.retired]
                     .into_iter()
@@ -294,6 +300,8 @@ impl<S: Model> Message<S> {
             Self::AskVoters => {}
             Self::Voters(said) => Announcement::write(said.as_ref(), to),
             Self::AskRights(ask) => ask.write(to),
+            #[cfg(feature = "drive")]
+            Self::Group(message) => message.write(to),
             Self::Heard(opening) => {
                 to.id(opening.replica);
                 write_u64(opening.nonce, to);
@@ -391,6 +399,8 @@ impl<S: Model> Message<S> {
                 let of = if code & 0x80 == 0 { None } else { Some(from.replica()?) };
                 Self::Answer(Answer { call, of, verdict, frontier: read_newest(limits, from)? })
             }
+            #[cfg(feature = "drive")]
+            GROUP => Self::Group(GroupMessage::read(limits, from)?),
             ASK_VOTERS => Self::AskVoters,
             VOTERS => Self::Voters(Announcement::read(from)?),
             ASK_RIGHTS => Self::AskRights(Box::new(AskRights::read(data, from)?)),

@@ -25,8 +25,8 @@ const HEAD_BYTES: usize = 4;
 /// Each part is a sign of life, also on a slow line.
 const PART_BYTES_MAX: usize = 64 << 10;
 
-/// Have, NotInLog, Hello, Summary, LiveSet, Finish and Known: they hold sets of dots, and no data.
-const KINDS: [u8; 7] = [3, 5, 8, 10, 13, 15, 18];
+/// Have, NotInLog, Hello, Summary, LiveSet, Finish, Known and Group: they hold sets of dots, and no data.
+const KINDS: &[u8] = if cfg!(feature = "drive") { &[3, 5, 8, 10, 13, 15, 18, 50] } else { &[3, 5, 8, 10, 13, 15, 18] };
 
 impl FrameWriter {
     /// Learns from the peer's introduction which frames it takes.

@@ -101,7 +101,10 @@ impl Group {
         core.dismiss::<Listener>();
         // The task finds out by itself that a node is closed.
         let _ = core.observe(Listener(Arc::downgrade(&notes.0)));
-        core.with_replica(|replica, now| replica.set_searching(true, now));
+        core.with_replica(|replica, now| {
+            replica.bound_links();
+            replica.set_searching(true, now);
+        });
 
         membership.members_max = membership.members_max.min(core.limits.links_max);
         let since = u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(u64::MAX / 2);

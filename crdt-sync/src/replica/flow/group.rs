@@ -1,0 +1,171 @@
+//! Links to the other members of a group: what they say, and what is sent on those that are not near.
+
+use std::sync::Arc;
+
+use crdt_core::{DotSet, ReplicaId};
+
+use crate::model::{Model, StateOps as _};
+use crate::replica::delivery::Outgoing;
+use crate::replica::group::{Action, Context, Group};
+use crate::replica::links::peer::{Lane, Peer};
+use crate::replica::{Replica, Standing};
+use crate::terms::{FrameError, Mode, Now, PeerId, Role};
+use crate::wire::group::Body;
+use crate::wire::prefix::from_the_first;
+use crate::wire::{Ask, GroupMessage, Message, Record};
+
+impl<S: Model> Replica<S> {
+    /// Sends edits only to a few neighbours, which pass them on. `tcp::join` does this by itself.
+    ///
+    /// By default, a replica with many links to servers also forwards only to its neighbours, but pushes its own edits on all links.
+    /// That saves hops, and costs the writer one message for each link. A link is spared only if both ends have called this.
+    pub fn bound_links(&mut self) {
+        self.group.bound();
+    }
+
+    /// Makes this replica form no group on the links that come up from now on.
+    #[cfg(feature = "relay")]
+    pub(crate) fn stay_out_of_groups(&mut self) {
+        self.group.exclude();
+    }
+
+    /// A page forms no group, and neither does a tab.
+    pub(super) fn offer_group(&mut self, link: PeerId) {
+        if self.config.role == Role::Replica && self.journal.has_rows() && !self.group.is_excluded() {
+            self.links.offer_group(link);
+        }
+    }
+
+    pub(super) fn with_group(&mut self, now: Now, f: impl FnOnce(&mut Group, &mut Context<'_>)) {
+        let mut cx = Context { view: &view!(self), now: now.steady, actions: Vec::new() };
+        f(&mut self.group, &mut cx);
+
+        for action in cx.actions {
+            match action {
+                Action::Send(to, body) => self.send(to, Message::Group(GroupMessage(body))),
+                Action::Introduce(to, members) => self.introduce(to, &members),
+                Action::SetLane(link, lane) => self.set_lane(link, lane, now),
+                Action::Learn(members, dots) => {
+                    self.roster.share(&members, &dots, now.steady);
+                    self.calls.wake_active();
+                    self.advance_stable();
+                }
+            }
+        }
+    }
+
+    pub(super) fn take_group(&mut self, from: PeerId, message: GroupMessage, now: Now) -> Result<(), FrameError> {
+        if let Body::Report(update) | Body::Result(update) = &message.0 {
+            self.view().check_jump(&update.dots)?;
+        }
+        self.with_group(now, |group, cx| group.take(cx, from, message.0));
+        Ok(())
+    }
+
+    pub(super) fn look_at_group(&mut self, now: Now) {
+        if self.journal.has_failed() {
+            return;
+        }
+        self.load_in_turn(now);
+        if self.group.has_links() {
+            self.group.note_durable(self.journal.durable_ticket(), now.steady);
+            self.with_group(now, Group::look);
+        }
+    }
+
+    /// Names the members that count, before a message shows the peer what is here.
+    pub(super) fn introduce_members(&mut self, to: PeerId) {
+        if self.group.has_link(to) {
+            let members = self.group.take_untold_members(&view!(self), to);
+            self.introduce(to, &members);
+        }
+    }
+
+    /// A replica that another member counts also counts here, even if its own link has not been repaired yet.
+    pub(super) fn count_introduced(&mut self, from: PeerId, rows: &[(ReplicaId, DotSet)], now: Now) {
+        for (member, _) in rows.iter().filter(|_| self.group.has_link(from)) {
+            if self.roster.standing(*member) == Some(Standing::Joining) && !self.roster.counts(*member) {
+                self.roster.caught_up(*member, now.steady);
+            }
+        }
+    }
+
+    fn introduce(&mut self, to: PeerId, members: &[ReplicaId]) {
+        for part in members.chunks(self.view().ids_per_frame(to).min(self.config.limits.roster_max.max(1))) {
+            self.send(to, Message::Known(part.iter().map(|member| (*member, DotSet::new())).collect()));
+        }
+    }
+
+    fn set_lane(&mut self, link: PeerId, lane: Lane, now: Now) {
+        let Some(peer) = self.links.get(link) else { return };
+        let writer = peer.member().filter(|_| lane != Lane::Far);
+        self.links.set_lane(link, lane);
+        if lane != Lane::Near {
+            return self.lose_ways(link, writer);
+        }
+
+        // The peer has heard of nothing that came while the link was not near.
+        self.commit(now);
+        if !self.journal.received().is_empty() {
+            self.send(link, Message::Have(self.journal.received().clone()));
+        }
+    }
+
+    /// Pushes the own records of a batch on the links that carry only those.
+    pub(super) fn push_directly(&mut self, records: &[Outgoing<S>]) {
+        if self.links.near().is_none() {
+            return;
+        }
+        let own = records.iter().filter(|(record, _)| record.own.replica == self.id());
+        let own: Vec<Arc<Record<S>>> = own.map(|(record, _)| record.clone()).collect();
+        if own.is_empty() || !self.links.has_direct() {
+            return;
+        }
+        for link in self.view().partners(|_, peer| peer.lane == Lane::Direct) {
+            self.push(link, own.clone());
+        }
+    }
+
+    /// Forwards a record whose effect a repair has brought a moment earlier. The peers that get this writer's records from here
+    /// would hold all later ones back, until they ask for this one.
+    pub(super) fn forward_overtaken(&mut self, record: &Arc<Record<S>>, from: PeerId) {
+        let is_overtaken = || self.journal.log().len_of(record.own) == 0 && !record.own.is_within(self.roster.stable());
+        if self.group.has_link(from) && self.delivery.ways.get(record.own.replica) == Some(from) && is_overtaken() {
+            for to in self.open_near_links() {
+                self.push_new(to, &[(record.clone(), Some(from))]);
+            }
+        }
+    }
+
+    /// Pushes the records that a voter is about to be asked for. They would take several hops, with a flush at each.
+    pub(super) fn push_ahead_of(&mut self, to: PeerId, ask: &Ask) {
+        let Some(peer) = self.links.get(to).filter(|peer| peer.lane == Lane::Far && ask.voters.is_some()) else {
+            return;
+        };
+        let lacking = ask.need.difference(&peer.acked).difference(&peer.sent);
+        if !lacking.is_empty() {
+            self.push(to, self.journal.log().find(&lacking).records);
+        }
+    }
+
+    /// Says what is here ahead of an answer, as announcements in a large group come late or not at all.
+    pub(super) fn announce_ahead_of(&mut self, to: PeerId, asked: &Ask, now: Now) {
+        if self.links.near().is_none() || !self.group.has_link(to) || asked.tell {
+            return;
+        }
+
+        let dots = if self.links.get(to).is_some_and(Peer::is_near) {
+            self.links.take_announcement(to)
+        } else if !asked.need.is_empty() {
+            asked.need.clone()
+        } else {
+            // A probe asks for all that is here.
+            self.commit(now);
+            if self.config.mode == Mode::Causal { self.journal.frontier() } else { self.journal.received() }.clone()
+        };
+
+        if !dots.is_empty() {
+            self.send(to, Message::Have(from_the_first(&dots, self.journal.durably_received())));
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! A group: servers that keep the cost of an edit the same for each of them, however many they are.
+//!
+//! ```text
+//!   members.rs      tells the neighbours of each replica that counts, ahead of any acknowledgement
+//!   tree.rs         elects a spanning tree of the near links
+//!   stability.rs    sends up that tree what each subtree has, and down what all have
+//!   neighbours.rs   keeps a few links near, and releases those whose peers the tree reaches anyway
+//! ```
+//! Only the first is needed for safety: a replica waits for each one that it has heard of, until it is told that this one has the
+//! edit. Each result of the tree names its members, so it stays true while the tree changes.
+
+mod aggregate;
+pub(super) mod loading;
+mod members;
+mod neighbours;
+pub(super) mod patience;
+mod stability;
+mod tree;
+
+use core::time::Duration;
+
+use crdt_core::{DotSet, ReplicaId};
+
+use self::loading::Loading;
+use self::neighbours::Usage;
+use self::patience::Patience;
+use self::stability::Stability;
+use self::tree::{Candidacy, Tree};
+use super::links::peer::{Lane, Peer};
+use super::view::View;
+use crate::terms::few::Few;
+use crate::terms::{Now, PeerId, Steady};
+use crate::wire::group::Body;
+
+/// A review looks at all links. It may look at this many in a millisecond.
+const REVIEWED_PER_MS: usize = 8;
+
+#[derive(Default)]
+pub(super) struct Group {
+    /// This replica forms no group, as its driver has its own way among servers.
+    is_excluded: bool,
+    /// Links that are not near carry no edits at all, not even own ones.
+    is_bounded: bool,
+    /// The links to other members.
+    links: Few<PeerId, Link>,
+    tree: Tree,
+    stability: Stability,
+    pub(super) loading: Loading,
+    pub(super) patience: Patience,
+    /// The version of the roster that the near links have been told of.
+    roster_version: u64,
+    review_due: Option<Steady>,
+    review_not_before: Steady,
+}
+
+#[derive(Default)]
+struct Link {
+    usage: Usage,
+    candidacy: Candidacy,
+    /// The version of the roster up to which the peer knows who counts.
+    members_told: Option<u64>,
+    /// The same for a peer that was never told of all, as it has other neighbours.
+    news_told: Option<u64>,
+}
+
+/// What this part reads, and where its actions go.
+pub(super) struct Context<'a> {
+    pub(super) view: &'a View<'a>,
+    pub(super) now: Steady,
+    pub(super) actions: Vec<Action>,
+}
+
+pub(super) enum Action {
+    Send(PeerId, Body),
+    /// Tell the peer that these replicas count.
+    Introduce(PeerId, Vec<ReplicaId>),
+    SetLane(PeerId, Lane),
+    /// Each of these replicas has these dots on disk.
+    Learn(Vec<ReplicaId>, DotSet),
+}
+
+impl Context<'_> {
+    fn peer(&self, link: PeerId) -> Option<&Peer> {
+        self.view.peers.get(&link)
+    }
+
+    /// Who is at this link, if it has caught up and counts.
+    fn counted_member(&self, link: PeerId) -> Option<ReplicaId> {
+        let peer = self.peer(link).filter(|peer| peer.is_repaired)?;
+        peer.group_member().filter(|member| self.view.roster.counts(*member))
+    }
+}
+
+impl Group {
+    #[cfg(feature = "relay")]
+    pub(super) fn exclude(&mut self) {
+        self.is_excluded = true;
+    }
+
+    pub(super) fn is_excluded(&self) -> bool {
+        self.is_excluded
+    }
+
+    pub(super) fn bound(&mut self) {
+        self.is_bounded = true;
+        self.plan_review(Steady(0));
+    }
+
+    pub(super) fn is_bounded(&self) -> bool {
+        self.is_bounded
+    }
+
+    pub(super) fn has_links(&self) -> bool {
+        self.links.len() > 0
+    }
+
+    pub(super) fn has_link(&self, link: PeerId) -> bool {
+        self.links.contains_key(&link)
+    }
+
+    pub(super) fn due(&self) -> Option<Steady> {
+        if !self.has_links() {
+            return self.loading.due();
+        }
+        [self.review_due, self.stability.due(), self.loading.due()].into_iter().flatten().min()
+    }
+
+    /// Has the tree and the neighbours looked at anew, at this time or soon after it.
+    pub(super) fn plan_review(&mut self, at: Steady) {
+        plan(&mut self.review_due, at.max(self.review_not_before));
+    }
+
+    /// A peer has introduced itself, for the first time or under another id.
+    pub(super) fn note_opened(&mut self, cx: &mut Context<'_>, link: PeerId) {
+        if cx.peer(link).and_then(Peer::group_member).is_some() {
+            self.links.get_or_insert_with(link, Link::default);
+            // Among many links, this one may never be near.
+            if self.links.len() <= neighbours::NEIGHBOURS {
+                self.introduce_members(cx, link);
+            }
+        }
+        self.plan_review(cx.now);
+    }
+
+    pub(super) fn forget_link(&mut self, link: PeerId, now: Now) {
+        self.links.remove(&link);
+        self.stability.forget_child(link);
+        self.loading.forget(link);
+        self.patience.forget(link);
+        self.plan_review(now.steady);
+    }
+
+    pub(super) fn take(&mut self, cx: &mut Context<'_>, from: PeerId, body: Body) {
+        let Some(link) = self.links.get_mut(&from) else { return };
+        match body {
+            Body::Use(link_use) => {
+                link.usage.hear(link_use);
+                self.plan_review(cx.now);
+            }
+            Body::Elect(election) => {
+                link.candidacy.hear(election, cx.now);
+                self.stability.forget_child(from);
+                self.plan_review(cx.now);
+            }
+            Body::Report(update) if link.candidacy.is_in(&self.tree) => self.take_report(cx, from, update),
+            Body::Result(update) if self.tree.parent() == Some(from) => self.take_result(cx, update),
+            // It belongs to a tree that this replica has left.
+            Body::Report(_) | Body::Result(_) => {}
+        }
+    }
+
+    /// Does what is due. At the end of each input, and with no look at all links unless a member or a link has changed.
+    pub(super) fn look(&mut self, cx: &mut Context<'_>) {
+        if self.roster_version != cx.view.roster.version() {
+            self.spread_members(cx);
+            self.plan_review(cx.now);
+        }
+
+        if self.review_due.take_if(|due| *due <= cx.now).is_some() {
+            self.review_not_before = cx.now + Duration::from_millis((self.links.len() / REVIEWED_PER_MS) as u64);
+            self.review_tree(cx);
+            self.review_neighbours(cx);
+            self.announce_election(cx);
+            self.review_subtree(cx);
+        }
+
+        self.report(cx);
+    }
+}
+
+/// Moves a timer forward to this time.
+fn plan(due: &mut Option<Steady>, at: Steady) {
+    *due = Some(due.map_or(at, |due| due.min(at)));
+}

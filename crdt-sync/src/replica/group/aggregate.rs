@@ -1,0 +1,79 @@
+//! What each replica of a list has on disk, and the updates by which two ends of a link keep equal copies of that.
+
+use crdt_core::{DotSet, ReplicaId};
+
+use crate::wire::group::Update;
+use crate::wire::prefix::from_the_first;
+
+#[derive(Default)]
+pub(super) struct Aggregate {
+    /// That of the last update; 0 before the first.
+    pub(super) version: u64,
+    /// Ascending.
+    pub(super) members: Vec<ReplicaId>,
+    pub(super) links_min: u64,
+    pub(super) dots: DotSet,
+}
+
+impl Aggregate {
+    /// Whether some member does not hear the acknowledgements of all others by itself.
+    pub(super) fn is_sparse(&self) -> bool {
+        self.links_min.saturating_add(1) < self.members.len() as u64
+    }
+
+    /// Applies an update. Returns whether more than the dots has changed.
+    pub(super) fn apply(&mut self, update: Update) -> bool {
+        if !update.members.is_empty() {
+            let Update { version, members, links_min, dots } = update;
+            *self = Self { version, members, links_min, dots };
+            return true;
+        }
+
+        // Its list was too long for a frame. These dots may be wrong for the members of the earlier one.
+        if update.version != self.version || self.version == 0 {
+            return false;
+        }
+        self.dots.union_with(&update.dots);
+        core::mem::replace(&mut self.links_min, update.links_min) != update.links_min
+    }
+
+    /// Makes this equal to a newer one. Returns the update that does so for a copy, if there is news or `is_forced`.
+    pub(super) fn advance_to(&mut self, newer: &Self, is_forced: bool) -> Option<Update> {
+        let Self { members, links_min, dots, .. } = newer;
+        let update = if *members == self.members {
+            let dots = from_the_first(&dots.difference(&self.dots), dots);
+            Update { version: self.version, members: Vec::new(), links_min: *links_min, dots }
+        } else {
+            Update { version: self.version + 1, members: members.clone(), links_min: *links_min, dots: dots.clone() }
+        };
+
+        let has_news = self.apply(update.clone()) || !update.dots.is_empty();
+        (has_news || is_forced).then_some(update)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const A: ReplicaId = ReplicaId::from_u128(1);
+    const B: ReplicaId = ReplicaId::from_u128(2);
+
+    fn all_have(members: &[ReplicaId], last: u64) -> Aggregate {
+        let mut dots = DotSet::new();
+        dots.insert_run(A, 1, last);
+        Aggregate { members: members.to_vec(), dots, ..Aggregate::default() }
+    }
+
+    #[test]
+    fn dots_are_not_credited_to_the_members_of_an_earlier_list() {
+        let mut sent = Aggregate::default();
+        let mut copy = Aggregate::default();
+        copy.apply(sent.advance_to(&all_have(&[A, B], 3), false).unwrap());
+        assert!(sent.advance_to(&all_have(&[A, B], 3), false).is_none());
+
+        let _lost = sent.advance_to(&all_have(&[A], 5), false);
+        copy.apply(sent.advance_to(&all_have(&[A], 9), false).unwrap());
+        assert_eq!((copy.members, copy.dots.last(A)), (vec![A, B], 3));
+    }
+}

@@ -1,0 +1,53 @@
+//! Spreads who counts.
+//!
+//! A replica names each member that it counts before it acknowledges anything more. So whoever learns that a neighbour has an edit
+//! also waits for the members behind that neighbour, and in the end for all.
+
+use crdt_core::ReplicaId;
+
+use super::{Action, Context, Group};
+use crate::replica::links::peer::Peer;
+use crate::replica::view::View;
+use crate::terms::PeerId;
+
+impl Group {
+    /// Tells the near links of the members that are new here.
+    pub(super) fn spread_members(&mut self, cx: &mut Context<'_>) {
+        self.roster_version = cx.view.roster.version();
+        // A link that has just come up hears of all members once it is chosen, or is to show something.
+        let told = self.links.iter().filter(|(_, link)| link.members_told.is_some()).map(|(id, _)| *id);
+        let near: Vec<PeerId> = told.filter(|link| cx.peer(*link).is_some_and(Peer::is_near)).collect();
+        near.into_iter().for_each(|link| self.introduce_members(cx, link));
+    }
+
+    /// Tells a peer of the members that count, as far as it has not been told.
+    pub(super) fn introduce_members(&mut self, cx: &mut Context<'_>, to: PeerId) {
+        if let Some(link) = self.links.get_mut(&to) {
+            cx.actions.push(Action::Introduce(to, take_untold(cx.view, to, &mut link.members_told)));
+        }
+    }
+
+    /// The members of which a peer has to hear before it learns what is here. One that the tree reaches has heard of those so far
+    /// from its own neighbours, which saves a newcomer one list on each link.
+    pub(crate) fn take_untold_members(&mut self, view: &View<'_>, to: PeerId) -> Vec<ReplicaId> {
+        let Some(link) = self.links.get_mut(&to) else { return Vec::new() };
+        let is_reached = || view.peers.get(&to).and_then(Peer::member).is_some_and(|id| self.stability.lists(id));
+        if link.members_told.is_none() && is_reached() {
+            link.news_told.get_or_insert(self.roster_version);
+            return take_untold(view, to, &mut link.news_told);
+        }
+        take_untold(view, to, &mut link.members_told)
+    }
+}
+
+/// The members that have begun to count since the version that was `told`. They count as told.
+fn take_untold(view: &View<'_>, to: PeerId, told: &mut Option<u64>) -> Vec<ReplicaId> {
+    let version = view.roster.version();
+    let before = told.replace(version);
+    if before == Some(version) || faulty!(view.config, MembersUntold) {
+        return Vec::new();
+    }
+
+    let peer = view.peers.get(&to).and_then(Peer::member);
+    view.roster.counted_since(before).filter(|member| Some(*member) != peer).collect()
+}

@@ -1,0 +1,160 @@
+//! Chooses the links that carry all edits.
+//!
+//! The members lie on two rings, in the order of two hashes of their ids. Each replica takes the linked member before and after it on
+//! each. In a full mesh both ends choose alike, and the result is a random graph with a diameter of about log n.
+//!
+//! In other topologies those links may not connect the group. So a link is released only while the tree reaches its peer without it.
+
+use core::time::Duration;
+
+use crdt_core::ReplicaId;
+use crdt_core::small::xxh3_64;
+
+use super::{Action, Context, Group};
+use crate::replica::links::peer::{Lane, Peer};
+use crate::terms::{PeerId, Steady};
+use crate::wire::group::{Body, LinkUse};
+
+const RINGS: u8 = 2;
+pub(super) const NEIGHBOURS: usize = 2 * RINGS as usize;
+
+/// The time that a new tree has to form. Meanwhile, links stay as the old one has left them.
+const SETTLES_WITHIN: Duration = Duration::from_secs(2);
+
+/// What the two ends need a link for.
+#[derive(Default)]
+pub(super) struct Usage {
+    told: LinkUse,
+    heard: LinkUse,
+    reach: Reach,
+    /// Since when the tree shows another reach, which counts only once the tree has settled.
+    in_doubt_since: Option<Steady>,
+}
+
+/// How the tree reaches the peer of a link.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+enum Reach {
+    #[default]
+    Not,
+    ByThisLink,
+    ByOtherLinks,
+}
+
+impl Usage {
+    pub(super) fn hear(&mut self, link_use: LinkUse) {
+        self.heard = link_use;
+    }
+
+    pub(super) fn is_neighbour(&self) -> bool {
+        self.told.min(self.heard) == LinkUse::Neighbour
+    }
+
+    pub(super) fn is_near(&self) -> bool {
+        self.lane() == Lane::Near
+    }
+
+    fn lane(&self) -> Lane {
+        match self.told.min(self.heard) {
+            LinkUse::Neighbour | LinkUse::Bridge => Lane::Near,
+            LinkUse::OwnEdits => Lane::Direct,
+            LinkUse::Calls => Lane::Far,
+        }
+    }
+
+    /// Takes what the tree shows now. Returns when to look again, if that may be due to an election under way.
+    fn follow(&mut self, reach: Reach, now: Steady) -> Option<Steady> {
+        let is_certain = reach == self.reach || self.reach == Reach::Not || reach == Reach::ByThisLink;
+        let settles_at = *self.in_doubt_since.get_or_insert(now) + SETTLES_WITHIN;
+        if !is_certain && now < settles_at {
+            return Some(settles_at);
+        }
+        self.reach = reach;
+        self.in_doubt_since = None;
+        None
+    }
+}
+
+impl Group {
+    pub(super) fn review_neighbours(&mut self, cx: &mut Context<'_>) {
+        let neighbours = self.choose_neighbours(cx);
+        let released = if self.is_bounded { LinkUse::Calls } else { LinkUse::OwnEdits };
+        let was_parent_neighbour = self.is_parent_neighbour();
+        let mut next = None;
+        let mut near = Vec::new();
+
+        for (id, link) in self.links.iter_mut() {
+            let member = cx.counted_member(*id);
+            let reach = if self.tree.parent() == Some(*id) || self.stability.has_child(*id) {
+                Reach::ByThisLink
+            } else if member.is_some_and(|member| self.stability.lists(member)) {
+                Reach::ByOtherLinks
+            } else {
+                Reach::Not
+            };
+            link.usage.follow(reach, cx.now).into_iter().for_each(|at| super::plan(&mut next, at));
+
+            let link_use = if neighbours.contains(id) {
+                LinkUse::Neighbour
+            } else if member.is_some() && link.usage.reach != Reach::ByOtherLinks {
+                LinkUse::Bridge
+            } else {
+                released
+            };
+            if core::mem::replace(&mut link.usage.told, link_use) != link_use {
+                cx.actions.push(Action::Send(*id, Body::Use(link_use)));
+            }
+            if link.usage.is_near() && member.is_some() {
+                near.push(*id);
+            }
+        }
+
+        // A link hears of the members before it carries acknowledgements.
+        near.into_iter().for_each(|link| self.introduce_members(cx, link));
+        self.change_lanes(cx);
+
+        if was_parent_neighbour && !self.is_parent_neighbour() {
+            self.plan_review(cx.now);
+        }
+        next.into_iter().for_each(|at| self.plan_review(at));
+    }
+
+    fn is_parent_neighbour(&self) -> bool {
+        self.tree.parent().and_then(|parent| self.links.get(&parent)).is_some_and(|link| link.usage.is_neighbour())
+    }
+
+    /// New near links come first, so that they are asked to push what the old ones did.
+    fn change_lanes(&self, cx: &mut Context<'_>) {
+        let lanes = self.links.iter().map(|(id, link)| (*id, link.usage.lane()));
+        let mut changes: Vec<_> =
+            lanes.filter(|(id, lane)| cx.peer(*id).is_some_and(|peer| peer.lane != *lane)).collect();
+        changes.sort_by_key(|(_, lane)| *lane != Lane::Near);
+        cx.actions.extend(changes.into_iter().map(|(id, lane)| Action::SetLane(id, lane)));
+    }
+
+    fn choose_neighbours(&self, cx: &Context<'_>) -> Vec<PeerId> {
+        let links: Vec<PeerId> = self.links.iter().map(|(id, _)| *id).collect();
+        if links.len() <= NEIGHBOURS {
+            return links;
+        }
+
+        // Voters wait for each other's records and acknowledgements at each commit.
+        let is_voter = |id| cx.view.voting.electorate().is_some_and(|all| all.everybody().any(|voter| voter == id));
+        let leads_to_voter = |link: &PeerId| cx.peer(*link).and_then(Peer::member).is_some_and(is_voter);
+        let mut chosen: Vec<PeerId> =
+            if is_voter(cx.view.id()) { links.iter().copied().filter(leads_to_voter).collect() } else { Vec::new() };
+
+        let members: Vec<_> = links.into_iter().filter_map(|link| Some((cx.counted_member(link)?, link))).collect();
+        for ring in 0..RINGS {
+            let own_place = place(ring, cx.view.id());
+            let ahead = members.iter().map(|(member, link)| (place(ring, *member).wrapping_sub(own_place), *link));
+            chosen.extend([ahead.clone().min(), ahead.max()].into_iter().flatten().map(|(_, link)| link));
+        }
+        chosen
+    }
+}
+
+fn place(ring: u8, member: ReplicaId) -> u64 {
+    let mut bytes = [ring; 17];
+    bytes[1..].copy_from_slice(&member.to_bytes());
+    xxh3_64(&bytes)
+}

@@ -1,0 +1,55 @@
+//! Tells a record that is late from one that is lost.
+//!
+//! While the link that pushes a writer's records keeps bringing new ones, a missing record is most likely queued behind them. To
+//! ask another peer for it would double the load just when the group is slow.
+
+use core::time::Duration;
+
+use crdt_core::DotSet;
+
+use crate::replica::delivery::ways::Ways;
+use crate::replica::view::View;
+use crate::terms::few::Few;
+use crate::terms::{PeerId, Steady};
+
+/// After this, a record is asked for even if its link is busy.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+#[derive(Default)]
+pub(crate) struct Patience {
+    /// When each link to a member last pushed a new record.
+    pushed_at: Few<PeerId, Steady>,
+    /// The dots that have been late for longest, and since when.
+    oldest: DotSet,
+    since: Steady,
+}
+
+impl Patience {
+    pub(crate) fn note_push(&mut self, link: PeerId, now: Steady) {
+        self.pushed_at.insert(link, now);
+    }
+
+    pub(super) fn forget(&mut self, link: PeerId) {
+        self.pushed_at.remove(&link);
+    }
+
+    /// Those of the missing dots that are not to be asked for yet.
+    pub(crate) fn late(&mut self, view: &View<'_>, ways: &Ways, missing: &DotSet, now: Steady) -> DotSet {
+        let is_busy = |link| self.pushed_at.get(&link).is_some_and(|at| now - *at < view.config.timing.want_after);
+        let mut late = DotSet::new();
+        for (writer, first, last) in missing.runs() {
+            let way = ways.get(writer).filter(|way| is_busy(*way)).and_then(|way| view.peers.get(&way));
+            // A peer announces only what it does not push.
+            if way.is_some_and(|peer| peer.acked.last(writer) < first) {
+                late.insert_run(writer, first, last);
+            }
+        }
+
+        self.oldest = self.oldest.intersection(&late);
+        if self.oldest.is_empty() {
+            self.oldest.clone_from(&late);
+            self.since = now;
+        }
+        if now - self.since < PATIENCE { late } else { late.difference(&self.oldest) }
+    }
+}

@@ -1,0 +1,251 @@
+//! Aggregates what all members have on disk.
+//!
+//! Each replica reports to its parent what it has in common with its subtree. The root's result travels down. A replica also speaks
+//! for its peers outside the group, such as clients and earlier releases. Where all members are each other's neighbours, their
+//! acknowledgements say it all, and the tree only carries the list of members.
+
+use core::time::Duration;
+
+use crdt_core::{DotSet, ReplicaId};
+
+use super::aggregate::Aggregate;
+use super::{Action, Context, Group, plan};
+use crate::terms::few::Few;
+use crate::terms::{Config, PeerId, Steady, Ticket};
+use crate::wire::group::{Body, Update};
+
+/// The interval of reports while edits flow. A replica that has news of all its children reports at once.
+const REPORT_EVERY: Duration = Duration::from_millis(250);
+/// The delay of a report after the subtree has changed, so that one covers many changes.
+const GATHER_FOR: Duration = Duration::from_millis(50);
+/// After so many heartbeats without a word, a parent or child counts as lost.
+const HEARTBEATS_MISSED_MAX: u32 = 3;
+
+#[derive(Default)]
+pub(super) struct Stability {
+    children: Few<PeerId, Child>,
+    /// The linked replicas that count, and are no members of the group.
+    outsiders: Vec<ReplicaId>,
+    /// The number of replicas that count and have a near link here.
+    near_count: u64,
+    /// What the parent was told.
+    reported: Aggregate,
+    /// What the whole tree has. The last one stays while a new tree forms.
+    result: Aggregate,
+    parent_heard: Steady,
+    /// The last batch whose durability has caused a report.
+    durable: Ticket,
+    report_due: Option<Steady>,
+    report_not_before: Steady,
+    heartbeat_due: Option<Steady>,
+}
+
+#[derive(Default)]
+struct Child {
+    report: Aggregate,
+    /// It has reported since this replica has.
+    has_news: bool,
+    heard: Steady,
+    /// The result, as far as it was told.
+    told: Aggregate,
+}
+
+/// Heartbeats keep distant members of an idle group from falling dormant.
+fn heartbeat_every(config: &Config) -> Duration {
+    config.timing.known_every.min(config.timing.dormant_after / 8).max(REPORT_EVERY)
+}
+
+impl Stability {
+    pub(super) fn due(&self) -> Option<Steady> {
+        self.report_due.into_iter().chain(self.heartbeat_due).min()
+    }
+
+    /// Whether the tree reaches this replica.
+    pub(super) fn lists(&self, replica: ReplicaId) -> bool {
+        self.result.members.binary_search(&replica).is_ok()
+    }
+
+    pub(super) fn has_child(&self, link: PeerId) -> bool {
+        self.children.contains_key(&link)
+    }
+
+    pub(super) fn forget_child(&mut self, link: PeerId) {
+        self.children.remove(&link);
+    }
+
+    /// This replica has entered another tree.
+    pub(super) fn start_anew(&mut self, now: Steady) {
+        self.children.clear();
+        self.reported = Aggregate::default();
+        self.result.version = 0;
+        self.parent_heard = now;
+        self.report_due = Some(now + GATHER_FOR);
+    }
+
+    fn note_progress(&mut self, now: Steady) {
+        if self.result.is_sparse() {
+            let has_all_news = self.children.len() > 0 && self.children.values().all(|child| child.has_news);
+            plan(&mut self.report_due, if has_all_news { now } else { self.report_not_before });
+        }
+    }
+
+    /// What this replica, its outsiders and its children's subtrees have in common.
+    fn subtree(&self, cx: &Context<'_>) -> Aggregate {
+        let dots = if self.result.is_sparse() { cx.view.on_disk.clone() } else { DotSet::new() };
+        let mut subtree = Aggregate { version: 0, members: vec![cx.view.id()], links_min: self.near_count, dots };
+
+        for outsider in &self.outsiders {
+            if let Some(known) = cx.view.roster.known_of(*outsider) {
+                subtree.members.push(*outsider);
+                subtree.dots = known.among(&subtree.dots);
+            }
+        }
+
+        for Child { report, .. } in self.children.values() {
+            subtree.members.extend(&report.members);
+            subtree.links_min = subtree.links_min.min(report.links_min);
+            if !faulty!(cx.view.config, SubtreeUnasked) {
+                subtree.dots = subtree.dots.intersection(&report.dots);
+            }
+        }
+
+        subtree.members.sort();
+        subtree.members.dedup();
+        subtree
+    }
+
+    fn has_lost_contact(&self, has_parent: bool, cx: &Context<'_>) -> bool {
+        let patience = heartbeat_every(cx.view.config).saturating_mul(HEARTBEATS_MISSED_MAX);
+        let heard = self.children.values().map(|child| child.heard).chain(has_parent.then_some(self.parent_heard));
+        heard.min().is_some_and(|heard| cx.now - heard > patience)
+    }
+}
+
+impl Group {
+    /// Whether the results of the tree say what this replica has, so that nobody else need tell.
+    pub(crate) fn aggregates(&self, replica: ReplicaId) -> bool {
+        self.stability.result.is_sparse() && self.stability.lists(replica)
+    }
+
+    pub(crate) fn note_durable(&mut self, ticket: Ticket, now: Steady) {
+        if core::mem::replace(&mut self.stability.durable, ticket) != ticket {
+            self.stability.note_progress(now);
+        }
+    }
+
+    /// A peer has said what it has.
+    pub(crate) fn note_peer_has(&mut self, link: PeerId, now: Steady) {
+        if !self.stability.outsiders.is_empty() && !self.has_link(link) {
+            self.stability.note_progress(now);
+        }
+    }
+
+    pub(super) fn review_subtree(&mut self, cx: &mut Context<'_>) {
+        if !self.tree.exists() {
+            return;
+        }
+        let stability = &mut self.stability;
+        stability.children.retain(|link, _| cx.counted_member(*link).is_some());
+
+        let mut near = Vec::new();
+        stability.outsiders.clear();
+        for (id, peer) in cx.view.peers.iter().filter(|(_, peer)| peer.is_open()) {
+            let Some(member) = peer.member().filter(|member| cx.view.roster.counts(*member)) else { continue };
+            let link = self.links.get(id);
+            stability.outsiders.extend(link.is_none().then_some(member));
+            near.extend(link.is_none_or(|link| link.usage.is_near() && peer.is_repaired).then_some(member));
+        }
+        near.sort();
+        near.dedup();
+        stability.near_count = near.len() as u64;
+
+        plan(&mut stability.report_due, cx.now + GATHER_FOR);
+    }
+
+    pub(super) fn take_report(&mut self, cx: &mut Context<'_>, from: PeerId, update: Update) {
+        let stability = &mut self.stability;
+        let is_new = !stability.has_child(from);
+        if is_new && update.members.is_empty() {
+            // This child was dropped while it did not count, and its list with it.
+            self.call_election(cx);
+            return self.plan_review(cx.now);
+        }
+
+        let child = stability.children.get_or_insert_with(from, Child::default);
+        child.heard = cx.now;
+        child.has_news |= !update.dots.is_empty();
+        if child.report.apply(update) {
+            plan(&mut stability.report_due, cx.now + GATHER_FOR);
+        } else {
+            stability.note_progress(cx.now);
+        }
+
+        if is_new {
+            // Its subtree may have moved here from another child, which leaves the result as it is.
+            self.publish(cx);
+            self.plan_review(cx.now);
+        }
+    }
+
+    pub(super) fn take_result(&mut self, cx: &mut Context<'_>, update: Update) {
+        let stability = &mut self.stability;
+        let was_sparse = stability.result.is_sparse();
+        let has_other_members = stability.result.apply(update);
+        stability.parent_heard = cx.now;
+
+        if !stability.result.is_sparse() {
+            stability.heartbeat_due = None;
+        } else if !was_sparse {
+            stability.heartbeat_due = Some(cx.now + heartbeat_every(cx.view.config));
+            stability.children.values_mut().for_each(|child| child.heard = cx.now);
+            plan(&mut stability.report_due, cx.now);
+        }
+
+        self.publish(cx);
+        if has_other_members {
+            self.plan_review(cx.now);
+        }
+    }
+
+    /// Hands the result to the roster and to the children.
+    fn publish(&mut self, cx: &mut Context<'_>) {
+        let Stability { result, children, .. } = &mut self.stability;
+        // The members of an earlier tree may be gone.
+        if result.version == 0 {
+            return;
+        }
+        for (link, child) in children.iter_mut() {
+            let update = child.told.advance_to(result, result.is_sparse());
+            cx.actions.extend(update.map(|update| Action::Send(*link, Body::Result(update))));
+        }
+        if result.is_sparse() {
+            cx.actions.push(Action::Learn(result.members.clone(), result.dots.clone()));
+        }
+    }
+
+    /// Tells the parent what the subtree has, if that is due.
+    pub(super) fn report(&mut self, cx: &mut Context<'_>) {
+        let is_heartbeat = self.stability.heartbeat_due.is_some_and(|due| due <= cx.now);
+        if is_heartbeat {
+            self.stability.heartbeat_due = Some(cx.now + heartbeat_every(cx.view.config));
+            if self.stability.has_lost_contact(self.tree.parent().is_some(), cx) {
+                self.call_election(cx);
+                return self.plan_review(cx.now);
+            }
+        }
+
+        let stability = &mut self.stability;
+        if stability.report_due.take_if(|due| *due <= cx.now).is_none() && !is_heartbeat {
+            return;
+        }
+        stability.report_not_before = cx.now + REPORT_EVERY;
+        let subtree = stability.subtree(cx);
+        let Some(update) = stability.reported.advance_to(&subtree, is_heartbeat) else { return };
+        stability.children.values_mut().for_each(|child| child.has_news = false);
+
+        match self.tree.parent() {
+            Some(parent) => cx.actions.push(Action::Send(parent, Body::Report(update))),
+            None => self.take_result(cx, update),
+        }
+    }
+}

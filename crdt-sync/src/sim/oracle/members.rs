@@ -1,0 +1,43 @@
+//! An edit is stable only once the whole group has it, also the members of which its writer had not heard when it was made.
+
+use std::collections::BTreeSet;
+
+use crdt_core::laws::Enrolled;
+use crdt_core::{DotSet, ReplicaId};
+
+use super::{Named, Oracle};
+use crate::sim::violation::{Check, Violation};
+
+impl<S: Enrolled> Oracle<S> {
+    /// The replicas that this one counts as active, those that these count, and so on.
+    pub(super) fn members_around(&self, node: usize) -> Vec<ReplicaId> {
+        let mut members = BTreeSet::new();
+        let mut unvisited = if self.is_one_group { self.nodes[node].active.clone() } else { Vec::new() };
+        while let Some(member) = unvisited.pop() {
+            if members.insert(member) {
+                let knowledge = self.nodes.iter().find(|knowledge| knowledge.ids.contains(&member));
+                unvisited.extend(knowledge.into_iter().flat_map(|knowledge| &knowledge.active));
+            }
+        }
+        members.into_iter().collect()
+    }
+
+    /// Checks the own edits among dots that have just become stable at a replica.
+    pub(super) fn check_members(&self, node: usize, stable: &DotSet) -> Result<(), Violation> {
+        // Once an id has changed, replicas may differ on who the members are.
+        if !self.is_one_group || self.truth.len() > self.nodes.len() || self.has_clashed() || self.deceived {
+            return Ok(());
+        }
+
+        for dot in stable.iter() {
+            let Some(Named::Edit(id)) = self.names.get(&dot) else { continue };
+            let edit = &self.edits[*id];
+            let lacks = |member: &&ReplicaId| self.truth.get(member).is_some_and(|has| !has.contains(dot));
+            let lacking = edit.members.iter().find(lacks).filter(|_| edit.node == node);
+            self.blind.holds(Check::Belief, lacking.is_none(), || {
+                format!("replica {node} counts {dot} as stable, and {lacking:?}, a member of its group, lacks it")
+            })?;
+        }
+        Ok(())
+    }
+}

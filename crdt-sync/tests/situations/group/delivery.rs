@@ -1,0 +1,107 @@
+//! Edits take few links, and still reach everybody.
+
+use crdt_core::DotSet;
+use crdt_sync::sim::Chance;
+
+use super::network::Network;
+
+/// Lets each of these replicas edit, and checks that all of them get it without a request or a repair.
+#[track_caller]
+fn assert_connected(network: &mut Network, replicas: &[usize]) {
+    let mut dots = DotSet::new();
+    replicas.iter().for_each(|at| _ = dots.union_with(&network.edit(*at)));
+    network.within(50, |network| network.have(replicas.iter().copied(), &dots));
+}
+
+#[test]
+fn each_member_of_a_mesh_pushes_to_four_others_at_most() {
+    let mut network = Network::mesh(16, |_| ());
+    assert_connected(&mut network, &Vec::from_iter(0..16));
+    for at in 0..16 {
+        let receivers = network.pushes.iter().filter(|(from, _)| *from == at).count();
+        assert!((1..=4).contains(&receivers), "replica {at} has pushed to {receivers}");
+    }
+}
+
+#[test]
+fn the_only_link_between_two_meshes_is_never_released() {
+    let mut network = Network::new(24, |_| ());
+    network.link_all(0..12);
+    network.link_all(12..24);
+    network.link(3, 17);
+    network.pass(500);
+    for second in 0..8 {
+        if second == 4 {
+            // A new tree forms.
+            network.isolate(0);
+            (1..12).for_each(|other| network.link(0, other));
+        }
+        let dots = network.edit(5);
+        network.within(400, |network| network.have(12..24, &dots));
+        network.pass(1_000);
+    }
+}
+
+#[test]
+fn kills_and_partitions_leave_no_group_divided() {
+    let mut chance = Chance::new(3);
+    let mut network = Network::mesh(18, |_| ());
+    let mut alive = Vec::from_iter(0..18);
+    for _ in 0..3 {
+        alive.sort_by_cached_key(|_| chance.draw());
+        alive.drain(..2).for_each(|killed| network.isolate(killed));
+        let (left, right) = alive.split_at(alive.len() / 2);
+        let across = Vec::from_iter(left.iter().flat_map(|one| right.iter().map(move |other| (*one, *other))));
+
+        across.iter().for_each(|(one, other)| network.cut(*one, *other));
+        network.pass(100);
+        assert_connected(&mut network, left);
+        assert_connected(&mut network, right);
+
+        across.iter().for_each(|(one, other)| network.link(*one, *other));
+        network.pass(1_000);
+        assert_connected(&mut network, &alive);
+    }
+}
+
+#[test]
+fn a_record_that_has_waited_is_pushed_to_the_peer_that_brought_its_cause() {
+    let [writer, answerer, between, carrier] = [0, 1, 2, 3];
+    let mut network = Network::new(4, |_| ());
+    network.link_ring(&[writer, answerer, between, carrier]);
+    network.pass(1_000);
+    // The carrier becomes the only one that pushes the writer's records to `between`.
+    network.lag_ms.insert((answerer, between), 1);
+    network.edit(writer);
+    network.pass(1_000);
+    network.lag_ms.clear();
+
+    network.lag_ms.extend([((carrier, between), 20), ((answerer, writer), 1_000)]);
+    let question = network.edit(writer);
+    network.within(10, |network| network.have([answerer], &question));
+    let answer = network.edit(answerer);
+    network.within(30, |network| network.have([carrier], &answer));
+    assert_eq!(network.replicas[between].stats().parked_records_max, 1);
+}
+
+#[test]
+fn records_that_are_queued_on_a_busy_link_are_not_asked_for_again() {
+    let [writer, slow] = [0, 1];
+    let mut network = Network::mesh(3, |config| {
+        config.timing.repair_every_min = std::time::Duration::from_secs(600);
+        config.timing.repair_every_max = config.timing.repair_every_min;
+    });
+    network.edit(writer);
+    network.pass(1_000);
+    let repeated = network.sum(|stats| stats.records_repeated);
+
+    let mut dots = DotSet::new();
+    for edit in 0..60 {
+        network.lag_ms.insert((writer, slow), 5 * edit);
+        dots = network.edit(writer);
+        network.pass(20);
+    }
+    network.pass(1_000);
+    assert!(network.have([slow], &dots));
+    assert_eq!(network.sum(|stats| stats.records_repeated), repeated);
+}

@@ -1,0 +1,95 @@
+//! Stability in groups whose members do not all hear each other.
+
+use std::time::Duration;
+
+use crdt_sync::{Ack, Standing};
+
+use super::network::{Network, id};
+
+fn ring(count: usize, dormant_after: Duration) -> Network {
+    let mut network = Network::new(count, |config| config.timing.dormant_after = dormant_after);
+    network.link_ring(&Vec::from_iter(0..count));
+    network.pass(2_000);
+    network
+}
+
+#[test]
+fn edits_are_stable_in_a_busy_ring_within_a_second() {
+    let mut network = ring(20, Duration::MAX);
+    let mut edits = Vec::new();
+    for edit in 0..60 {
+        edits.push(network.edit(edit % 20));
+        network.pass(50);
+        assert!(edits.iter().rev().skip(20).all(|dots| network.is_stable_everywhere(dots)), "after edit {edit}");
+    }
+}
+
+#[test]
+fn nothing_is_stable_while_a_distant_member_lacks_it() {
+    let mut network = ring(20, Duration::MAX);
+    network.isolate(10);
+    let dots = network.edit(0);
+    assert!(!network.is_acknowledged(0, &dots, Ack::Active, 5_000));
+    assert!(network.replicas.iter().all(|replica| dots.is_disjoint(replica.stable())));
+
+    network.link(10, 11);
+    assert!(network.is_acknowledged(0, &dots, Ack::Active, 2_000));
+}
+
+#[test]
+fn an_edit_from_before_the_first_link_is_confirmed_only_by_all() {
+    let mut network = Network::new(4, |_| ());
+    (1..3).for_each(|at| network.link(at, at + 1));
+    network.pass(1_000);
+    network.isolate(3);
+
+    let dots = network.edit(0);
+    network.pass(100);
+    network.link(0, 1);
+    assert!(!network.is_acknowledged(0, &dots, Ack::Active, 3_000));
+}
+
+#[test]
+fn idle_members_stay_active_and_one_that_hangs_falls_dormant() {
+    let mut network = ring(8, Duration::from_secs(8));
+    network.pass(20_000);
+    assert!((1..8).all(|other| network.replicas[0].standing(id(other)) == Some(Standing::Active)));
+
+    network.hung.insert(4);
+    let dots = network.edit(0);
+    assert!(network.is_acknowledged(0, &dots, Ack::Active, 20_000));
+    assert_eq!(network.replicas[0].active().count(), 6);
+
+    network.isolate(4);
+    network.hung.clear();
+    network.link(3, 4);
+    network.within(3_000, |network| network.replicas[0].standing(id(4)) == Some(Standing::Active));
+}
+
+#[test]
+fn a_member_that_hangs_holds_nothing_back_once_it_is_retired() {
+    let mut network = Network::mesh(12, |_| ());
+    for hung in 1..4 {
+        network.hung.insert(hung);
+        let dots = network.edit(0);
+        network.pass(500);
+        network.isolate(hung);
+        network.input(0, |replica, now| replica.retire(id(hung), now)).unwrap();
+        network.within(2_000, |network| (4..12).all(|at| dots.is_subset(network.replicas[at].stable())));
+    }
+}
+
+#[test]
+fn a_member_speaks_for_its_clients() {
+    let client = 6;
+    let mut network = Network::new(7, |_| ());
+    network.link_ring(&Vec::from_iter(0..client));
+    network.link_client(3, client);
+    network.pass(2_000);
+    let dots = network.edit(0);
+    assert!(network.is_acknowledged(0, &dots, Ack::Active, 1_000));
+
+    network.hung.insert(client);
+    let dots = network.edit(0);
+    assert!(!network.is_acknowledged(0, &dots, Ack::Active, 2_000));
+}
