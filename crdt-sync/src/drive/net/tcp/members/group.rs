@@ -152,10 +152,9 @@ impl Group {
     fn act(&mut self) -> Option<Steady> {
         let now = self.core.now().steady;
         let due = self.table.review(now);
-        let (up, members) = (self.table.up(), self.table.members());
         // A subscriber that gets an event finds it in the list.
-        if self.published.read(|published| (&published.up, &published.members) != (&up, &members)) {
-            self.published.update(|published| (published.up, published.members) = (up, members));
+        if self.table.take_has_news() {
+            self.publish();
         }
         while let Some(action) = self.table.poll_action() {
             match action {
@@ -177,6 +176,14 @@ impl Group {
             }
         }
         due
+    }
+
+    fn publish(&self) {
+        let up = self.table.up();
+        let members = self.table.members();
+        if self.published.read(|published| (&published.up, &published.members) != (&up, &members)) {
+            self.published.update(|published| (published.up, published.members) = (up, members));
+        }
     }
 
     fn tell_replica(&self, event: MemberEvent) {

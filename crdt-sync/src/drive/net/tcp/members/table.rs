@@ -98,6 +98,12 @@ pub(super) struct Table {
     swim: Swim,
     entries: BTreeMap<SocketAddr, Entry>,
     links: Links,
+    /// The link for each address, as of the last look at all members.
+    routes: BTreeMap<SocketAddr, (PeerId, Link)>,
+    /// When to look at all members next. Gossip that changes no member and no link does not bring that forward.
+    next_look: Steady,
+    /// Whether the members may have changed since [`take_has_news`](Self::take_has_news).
+    has_news: bool,
     /// The addresses of each seed, once it has been resolved.
     seeds: Vec<Option<Vec<SocketAddr>>>,
     /// The end of the first search for members, while it lasts.
@@ -121,6 +127,9 @@ impl Table {
             swim: Swim::new(me, since, membership.probe_every, members_max, seed, now),
             entries: BTreeMap::new(),
             links: Links::default(),
+            routes: BTreeMap::new(),
+            next_look: now,
+            has_news: false,
             seeds: vec![None; membership.seeds.len()],
             search_ends: Some(now + membership.first_after),
             has_data: false,
@@ -146,12 +155,19 @@ impl Table {
         self.links.select(|link| link.addr.is_some())
     }
 
+    pub(super) fn take_has_news(&mut self) -> bool {
+        std::mem::take(&mut self.has_news)
+    }
+
     pub(super) fn poll_action(&mut self) -> Option<Action> {
         self.actions.pop_front()
     }
 
     /// Takes an input. Call [`review`](Self::review) after the last one that waits.
     pub(super) fn handle(&mut self, input: Input, now: Steady) {
+        if !matches!(input, Input::Heard(..)) {
+            self.next_look = now;
+        }
         match input {
             Input::Closed(link) => self.links.remove(link),
             _ if self.leaves_at.is_some() => {}
@@ -179,7 +195,9 @@ impl Table {
         let Some(link) = self.links.get_mut(from) else { return };
         let Some(addr) = self.swim.hear(bytes, now) else { return };
         (link.heard, link.has_gossiped) = (now, true);
-        if !link.was_dialled {
+        let is_routed = link.addr == Some(addr) && self.routes.get(&addr).is_some_and(|(route, _)| *route == from);
+        if !link.was_dialled && (!is_routed || self.next_look <= now) {
+            self.next_look = now;
             link.addr = Some(addr);
             let replica = link.replica;
             // Both ends have dialled. The link of the lower address stays.
@@ -192,13 +210,25 @@ impl Table {
     /// Does all that follows from the inputs and the time. Returns when to call it again, or `None` once the node has left.
     pub(super) fn review(&mut self, now: Steady) -> Option<Steady> {
         if let Some(at) = self.leaves_at {
+            self.routes = self.links.routes();
             self.send();
             return (now < at && !self.links().is_empty()).then_some(at);
         }
         self.swim.timeout(now);
-        self.announce(now);
+        if self.next_look <= now {
+            self.announce(now);
+            self.routes = self.links.routes();
+        }
         self.send();
         self.follow_swim(now);
+        if self.next_look <= now {
+            self.look_at_members(now);
+        }
+        Some(self.swim.poll_timeout().map_or(self.next_look, |due| due.min(self.next_look)))
+    }
+
+    fn look_at_members(&mut self, now: Steady) {
+        self.has_news = true;
         self.close_silent(now);
         let routes = self.links.routes();
         self.identify(&routes);
@@ -206,8 +236,11 @@ impl Table {
         let next_dial = self.dial(&routes, &seeds, now);
         self.end_search(now);
         self.retire(now);
+        self.routes = routes;
+
         // The timers of links, of the search and of retirements need not be exact.
-        [next_dial, self.swim.poll_timeout(), Some(now + self.probe)].into_iter().flatten().min()
+        let soon = now + self.probe;
+        self.next_look = next_dial.map_or(soon, |dial| dial.min(soon));
     }
 
     fn probes(&self, count: u32) -> Duration {
@@ -231,9 +264,8 @@ impl Table {
     }
 
     fn send(&mut self) {
-        let routes = self.links.routes();
         while let Some((to, bytes)) = self.swim.poll_send() {
-            self.actions.extend(routes.get(&to).map(|(link, _)| Action::Send(*link, bytes)));
+            self.actions.extend(self.routes.get(&to).map(|(link, _)| Action::Send(*link, bytes)));
         }
     }
 
@@ -246,6 +278,7 @@ impl Table {
 
     fn follow_swim(&mut self, now: Steady) {
         while let Some(change) = self.swim.poll_change() {
+            self.next_look = now;
             match change {
                 Change::Up(addr) => {
                     let wait = self.probes(if self.me < addr { 0 } else { HEAD_START });
