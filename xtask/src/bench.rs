@@ -10,6 +10,8 @@
 //!
 //! `cargo xtask bench scale`: many replicas, documents and nodes, for `docs/reference/scale.md`.
 //!
+//! `cargo xtask bench gossip [SYSTEM NODES]`: groups of up to 100 nodes beside chitchat, for the same page.
+//!
 //! `cargo xtask bench web [TRACE]`: the public workloads B1 to B4 with the package, as it was built last by `cargo xtask wasm`,
 //! beside its peers in Node. The peers are pinned in `benches/web`, so that the package itself stays free of them.
 //!
@@ -39,10 +41,16 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
         ("traces", _) => native("traces", rest),
         ("rich", []) => bundled("rich", &[]),
         ("scale", []) => scale(),
+        ("gossip", _) => gossip(rest),
         ("parallel", []) => parallel(),
         ("levels", []) => levels(),
         _ => native("table", arguments),
     }
+}
+
+fn gossip(arguments: &[String]) -> Outcome {
+    let mut command = run::cargo(["run", "--locked", "--release", "--manifest-path", "benches/gossip/Cargo.toml"]);
+    run::run(command.arg("--").args(arguments))
 }
 
 fn parallel() -> Outcome {

@@ -9,7 +9,7 @@ use crate::{fuzz, new_user, tools, wasm};
 
 pub(crate) fn format() -> Checked {
     run::run(&mut run::cargo(["fmt", "--all", "--check"]))?;
-    for outside in ["benches", fuzz::PACKAGE, "xtask/api", "xtask/counts"] {
+    for outside in ["benches", "benches/gossip", fuzz::PACKAGE, "xtask/api", "xtask/counts"] {
         run::run(&mut run::cargo(["fmt", "--check", "--manifest-path", &format!("{outside}/Cargo.toml")]))?;
     }
     // Programs of their own, so no crate's formatting reaches them.
@@ -40,6 +40,9 @@ pub(crate) fn tools() -> Checked {
 
 /// Lints the benches, which compiles every library that they compare with.
 pub(crate) fn benches() -> Checked {
+    if cfg!(target_os = "linux") {
+        outside("benches/gossip", "--all-targets")?;
+    }
     passed(outside("benches", "--all-targets"))
 }
 

@@ -58,7 +58,7 @@ usage: cargo xtask COMMAND
   demo --headless | --endless    replicas in processes of their own, with durable stores, over loopback TCP; headless: a
                                  script of edits, an outage, a kill and a rejoin, and nothing lost
   demo --nats                    the stall over NATS; the server is killed, and everything goes on
-  service                        five processes of a service that share a rate limiter, sessions and flags by gossip
+  service [--nodes COUNT]        five or more processes of a service that share a rate limiter, sessions and flags by gossip
   history                        replay this project's own history (and a generated one) as replicas that edit and merge
   docs                           build the manual as a site with search, beside the API docs, into target/docs/site
   quick [word]                   after each edit: format, lints, and the quick tests of the crate that changed;
@@ -72,6 +72,7 @@ usage: cargo xtask COMMAND
   bench [filter]                 measure beside the peers and store the table under benches/results
   bench levels                   what reads at each level and acknowledgements cost: trips, bytes, time
   bench scale                    many replicas, documents and nodes
+  bench gossip [SYSTEM NODES]    what a write costs in groups of up to 100 nodes, beside chitchat
   bench parallel                 what threads gain in merge_all
   bench server [OPTIONS]         what the relay costs, beside Hocuspocus
   bench journeys [TRACE]         what users of the package wait for, beside its peers; writes the README's figures

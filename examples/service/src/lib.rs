@@ -1,6 +1,7 @@
 //! Starts processes of the service on the loopback address, as an orchestrator would.
 
-use std::io::{self, BufRead as _, BufReader};
+use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
@@ -15,6 +16,24 @@ pub struct Process {
     /// The address of its HTTP server.
     pub http: String,
     gossip: String,
+}
+
+impl Process {
+    /// Sends a request, such as `GET /total`. Returns the status and the body of the reply.
+    ///
+    /// # Errors
+    /// If the process does not answer.
+    pub fn call(&self, request: &str, token: &str, body: &str) -> io::Result<(u16, String)> {
+        let mut stream = TcpStream::connect(&self.http)?;
+        let head = format!("{request} HTTP/1.0\r\ntoken: {token}\r\ncontent-length: {}", body.len());
+        stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes())?;
+
+        let mut reply = String::new();
+        stream.read_to_string(&mut reply)?;
+        let status = reply.split(' ').nth(1).and_then(|status| status.parse().ok());
+        let body = reply.split_once("\r\n\r\n").map(|(_, body)| body.to_owned());
+        status.zip(body).ok_or_else(|| io::Error::other("the reply is no HTTP"))
+    }
 }
 
 impl Drop for Process {

@@ -1,8 +1,6 @@
 //! Five real processes are replaced one by one, while clients use them.
 #![cfg(unix)]
 
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
 use std::process::Command;
 use std::sync::RwLock;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
@@ -10,15 +8,6 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use service::{Launcher, Process};
-
-/// Returns the status and the body.
-fn call(process: &Process, request: &str, token: &str, body: &str) -> (u16, String) {
-    let (mut stream, mut reply) = (TcpStream::connect(&process.http).unwrap(), String::new());
-    let head = format!("{request} HTTP/1.0\r\ntoken: {token}\r\ncontent-length: {}", body.len());
-    stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes()).unwrap();
-    stream.read_to_string(&mut reply).unwrap();
-    (reply[9..12].parse().unwrap(), reply.split_once("\r\n\r\n").unwrap().1.to_owned())
-}
 
 fn soon(what: &str, mut is_done: impl FnMut() -> bool) {
     let start = Instant::now();
@@ -32,7 +21,7 @@ fn soon(what: &str, mut is_done: impl FnMut() -> bool) {
 fn answer(process: &Process, request: &str, token: &str, body: &str) -> String {
     let mut reply = (0, String::new());
     soon(request, || {
-        reply = call(process, request, token, body);
+        reply = process.call(request, token, body).unwrap();
         reply.0 != 503
     });
     assert_eq!(reply.0, 200, "{request}: {}", reply.1);
@@ -65,7 +54,7 @@ fn processes_are_replaced_one_by_one_under_load_and_nothing_is_lost() {
         while !replacing.is_finished() {
             let serving = serving.read().unwrap();
             turn += 1;
-            let (status, body) = call(&serving[turn % serving.len()], "POST /hit/ada", "", "");
+            let (status, body) = serving[turn % serving.len()].call("POST /hit/ada", "", "").unwrap();
             assert!(matches!(status, 200 | 429), "{status}: {body}");
             counted.fetch_add(1, SeqCst);
         }
@@ -76,7 +65,7 @@ fn processes_are_replaced_one_by_one_under_load_and_nothing_is_lost() {
     for number in 0..5 {
         assert_eq!(answer(&all[0], &format!("GET /session/{number}"), "", ""), "ada");
     }
-    assert_eq!(call(&all[0], "GET /session/other", "", "").0, 401);
+    assert_eq!(all[0].call("GET /session/other", "", "").unwrap().0, 401);
     let lag = |process| answer(process, "GET /metrics", "", "").contains("\ncrdt_sync_lag_dots 0\n");
     soon("nobody waits for a process that has left", || all.iter().all(lag));
 }

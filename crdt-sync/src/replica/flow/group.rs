@@ -19,6 +19,8 @@ impl<S: Model> Replica<S> {
     ///
     /// By default, a replica with many links to servers also forwards only to its neighbours, but pushes its own edits on all links.
     /// That saves hops, and costs the writer one message for each link. A link is spared only if both ends have called this.
+    ///
+    /// It suits a full mesh. In other topologies, a link that the group needs may carry no edits for its first seconds.
     pub fn bound_links(&mut self) {
         self.group.bound();
     }

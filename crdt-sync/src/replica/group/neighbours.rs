@@ -76,26 +76,17 @@ impl Usage {
 
 impl Group {
     pub(super) fn review_neighbours(&mut self, cx: &mut Context<'_>) {
+        self.follow_tree(cx);
         let neighbours = self.choose_neighbours(cx);
+        let bridges = self.choose_bridges(cx);
         let released = if self.is_bounded { LinkUse::Calls } else { LinkUse::OwnEdits };
         let was_parent_neighbour = self.is_parent_neighbour();
-        let mut next = None;
+
         let mut near = Vec::new();
-
         for (id, link) in self.links.iter_mut() {
-            let member = cx.counted_member(*id);
-            let reach = if self.tree.parent() == Some(*id) || self.stability.has_child(*id) {
-                Reach::ByThisLink
-            } else if member.is_some_and(|member| self.stability.lists(member)) {
-                Reach::ByOtherLinks
-            } else {
-                Reach::Not
-            };
-            link.usage.follow(reach, cx.now).into_iter().for_each(|at| super::plan(&mut next, at));
-
             let link_use = if neighbours.contains(id) {
                 LinkUse::Neighbour
-            } else if member.is_some() && link.usage.reach != Reach::ByOtherLinks {
+            } else if bridges.contains(id) {
                 LinkUse::Bridge
             } else {
                 released
@@ -103,7 +94,7 @@ impl Group {
             if core::mem::replace(&mut link.usage.told, link_use) != link_use {
                 cx.actions.push(Action::Send(*id, Body::Use(link_use)));
             }
-            if link.usage.is_near() && member.is_some() {
+            if link.usage.is_near() && cx.counted_member(*id).is_some() {
                 near.push(*id);
             }
         }
@@ -115,7 +106,46 @@ impl Group {
         if was_parent_neighbour && !self.is_parent_neighbour() {
             self.plan_review(cx.now);
         }
+    }
+
+    /// Notes how the tree reaches the peer of each link.
+    fn follow_tree(&mut self, cx: &Context<'_>) {
+        let mut next = None;
+        for (id, link) in self.links.iter_mut() {
+            let reach = if self.tree.parent() == Some(*id) || self.stability.has_child(*id) {
+                Reach::ByThisLink
+            } else if cx.counted_member(*id).is_some_and(|member| self.stability.lists(member)) {
+                Reach::ByOtherLinks
+            } else {
+                Reach::Not
+            };
+            link.usage.follow(reach, cx.now).into_iter().for_each(|at| super::plan(&mut next, at));
+        }
         next.into_iter().for_each(|at| self.plan_review(at));
+    }
+
+    /// The links of the tree, and those to members that it does not reach.
+    fn choose_bridges(&mut self, cx: &Context<'_>) -> Vec<PeerId> {
+        let with_reach = |reach| {
+            let links =
+                self.links.iter().filter(|(id, link)| link.usage.reach == reach && cx.counted_member(**id).is_some());
+            links.map(|(id, _)| *id).collect::<Vec<_>>()
+        };
+        let mut bridges = with_reach(Reach::ByThisLink);
+        let unreached = with_reach(Reach::Not);
+        if !self.is_bounded || unreached.len() <= 1 {
+            bridges.extend(unreached);
+            return bridges;
+        }
+
+        // An overloaded group is slow to form its tree, and more near links would make it slower. So they take turns.
+        let turn_ms = SETTLES_WITHIN.as_millis() as u64;
+        let turn = cx.now.0 / turn_ms;
+        bridges.extend(
+            unreached.into_iter().min_by_key(|link| xxh3_64([turn, link.0].map(u64::to_le_bytes).as_flattened())),
+        );
+        self.plan_review(Steady((turn + 1) * turn_ms));
+        bridges
     }
 
     fn is_parent_neighbour(&self) -> bool {

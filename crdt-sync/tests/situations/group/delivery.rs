@@ -105,3 +105,17 @@ fn records_that_are_queued_on_a_busy_link_are_not_asked_for_again() {
     assert!(network.have([slow], &dots));
     assert_eq!(network.sum(|stats| stats.records_repeated), repeated);
 }
+
+/// The tree took long to form, so nearly all links became bridges, which kept the group overloaded.
+#[test]
+fn a_mesh_whose_frames_are_slow_keeps_its_links_few() {
+    let mut network = Network::new(20, |_| ());
+    network.link_all(0..20);
+    network.pass(40);
+    network.lag_ms.extend((0..20).flat_map(|one| (0..20).map(move |other| ((one, other), 2_000))));
+    network.pass(5_000);
+
+    network.edit(0);
+    network.pass(10);
+    assert!(network.pushes.len() <= 10, "{:?}", network.pushes);
+}
