@@ -14,8 +14,8 @@ use std::rc::Rc;
 
 use crdt_sync::crdt_core::plain::{Op, Patch, Rows, Shape, Stored, Sweep, Tag, Type, View, Write, Writing};
 use crdt_sync::crdt_core::{
-    Causal, Change, Document, Dot, DotStore as _, EditError, EditOptions, Kind, Observed, Outline, Parent, Path, Report,
-    Reporting, Step, Timestamp, Writer,
+    Causal, Change, Document, Dot, DotStore as _, EditError, EditOptions, Kind, Observed, Outline, Parent, Path,
+    Report, Reporting, Step, Timestamp, Writer,
 };
 use wasm_bindgen::prelude::wasm_bindgen;
 

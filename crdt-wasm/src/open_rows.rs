@@ -57,7 +57,8 @@ pub fn open_rows(doc: u32, handle: u32, name: &[u8], index: u32) -> Vec<u8> {
 }
 
 fn is_short(path: &[Step]) -> bool {
-    let is_long = |step: &Step| matches!(step, Step::Key(key) if key.weigh(1).is_none_or(|bytes| bytes > KEY_BYTES_MAX));
+    let is_long =
+        |step: &Step| matches!(step, Step::Key(key) if key.weigh(1).is_none_or(|bytes| bytes > KEY_BYTES_MAX));
     path.len() <= STEPS_MAX && !path.iter().any(is_long)
 }
 

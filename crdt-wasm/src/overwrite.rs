@@ -201,7 +201,12 @@ impl Doc {
 
         let start = all.ways.len();
         all.ways.extend_from_slice(way);
-        all.targets.push(Target { turn: self.batch.turn(), handle, way: start..all.ways.len(), in_json: found.in_json });
+        all.targets.push(Target {
+            turn: self.batch.turn(),
+            handle,
+            way: start..all.ways.len(),
+            in_json: found.in_json,
+        });
 
         // The watch judges and orders removals edit by edit.
         if self.replica.watches_conflicts() {

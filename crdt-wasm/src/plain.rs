@@ -10,8 +10,8 @@ use crate::convert::{In, Out};
 use crate::edit::Op;
 use crate::replica::Doc;
 use crate::seam::{bytes, changed, done, number, with_draft};
-use crate::tree::parent_of;
 use crate::tables::{Planned, Wish};
+use crate::tree::parent_of;
 
 /// Tells a document its schema.
 #[wasm_bindgen]

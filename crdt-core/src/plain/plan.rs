@@ -18,10 +18,10 @@ mod unseen;
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
+use self::fill::OpenRows;
 #[cfg(feature = "serde")]
 pub(super) use self::list::indexes_of;
 pub use self::unseen::Loss;
-use self::fill::OpenRows;
 use super::PlainErrorKind::{BadValue, Missing, OtherType, Schema, TooDeep};
 use super::{Op, Patch, PlainError, Snapshot, Stored, Type, View};
 use crate::codec::DEPTH_MAX;

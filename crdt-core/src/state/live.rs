@@ -374,7 +374,8 @@ impl<P: Place> Pages<P> {
     fn insert_new(&mut self, run: Run, place: P) {
         let (number, at) = split(run.first);
         let is_last = |page: &&mut Page<P>| {
-            let is_highest = page.bits[at / 64] >> (at % 64) == 0 && page.bits[at / 64 + 1..].iter().all(|word| *word == 0);
+            let is_highest =
+                page.bits[at / 64] >> (at % 64) == 0 && page.bits[at / 64 + 1..].iter().all(|word| *word == 0);
             page.number == number && run.last / PAGE == number && is_highest
         };
 

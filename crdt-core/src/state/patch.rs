@@ -230,7 +230,8 @@ impl Patch {
                 rename(id);
             }
         }
-        if let Op::Create(Parent::Node(id), ..) | Op::Rows(Parent::Node(id), ..) | Op::Move(_, Parent::Node(id), _) = op {
+        if let Op::Create(Parent::Node(id), ..) | Op::Rows(Parent::Node(id), ..) | Op::Move(_, Parent::Node(id), _) = op
+        {
             rename(id);
         }
     }

@@ -231,7 +231,9 @@ impl<M: Removable> Plain for Forest<M> {
         let count = |parent| edit.view().map_or(0, |tree| tree.child_count(parent));
         match (at.path, at.op) {
             ([Step::Item { id, .. }, ..], _) => M::write_plain(&mut edit.data(*id).ok_or(UNFIT)?, at.in_item()),
-            ([], Op::Rows(parent, index, rows)) => edit.create_rows(*parent, count(*parent).min(*index), rows, at.times),
+            ([], Op::Rows(parent, index, rows)) => {
+                edit.create_rows(*parent, count(*parent).min(*index), rows, at.times)
+            }
             ([], Op::Create(crate::Parent::Strays, ..)) => edit.create_stray().map(Some),
             ([], &Op::Create(parent, index, _)) => edit.create(parent, index.min(count(parent))).map(Some),
             ([], &Op::Move(id, parent, index)) => {

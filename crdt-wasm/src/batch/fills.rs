@@ -1,7 +1,7 @@
 //! Keeps the fills of a batch without reports, as long as no other edit touches what they have made.
 
-use crdt_sync::crdt_core::small::{BTreeMap, BTreeSet, hash_of};
 use crdt_sync::crdt_core::Step;
+use crdt_sync::crdt_core::small::{BTreeMap, BTreeSet, hash_of};
 
 use super::{Batch, Removes, Turn, forget_indexes};
 use crate::fill::Fill;

@@ -74,7 +74,8 @@ impl Planner {
         let Some(tag) = Tag::of(now.shape.of).filter(|_| is_map) else { return false };
 
         // A removed key of a whole map may have left something, which a single insertion sweeps.
-        let is_stored = matches!(now.stored, Stored::Map(map) if tag.is_whole() && map.stored(key, Kind::List).is_some());
+        let is_stored =
+            matches!(now.stored, Stored::Map(map) if tag.is_whole() && map.stored(key, Kind::List).is_some());
         let map = Place::of(now, self.weight());
         !is_stored && self.add_row(now, Target::in_map(tag), &mut |body| body.entry(map, key, next))
     }
@@ -136,8 +137,13 @@ impl Planner {
         }
 
         let Target { tag, parent, index } = target;
-        let mut open = self.open_rows.take().unwrap_or_else(|| {
-            OpenRows { path: self.path.clone(), tag, parent, index, count: 0, writer: RowWriter::default() }
+        let mut open = self.open_rows.take().unwrap_or_else(|| OpenRows {
+            path: self.path.clone(),
+            tag,
+            parent,
+            index,
+            count: 0,
+            writer: RowWriter::default(),
         });
         let start = open.writer.len();
         let is_written = write(&mut Body { planner: self, to: &mut open.writer }).is_some();

@@ -142,10 +142,7 @@ impl Planner {
         let is_save = core::mem::take(&mut self.is_save);
         self.below(now, step.clone(), Some(there), &there.read(), next)?;
         self.is_save = is_save;
-        if is_save
-            && self.count_edits() > before
-            && (search.below(now, &step, next) || !search.rich_texts.is_empty())
-        {
+        if is_save && self.count_edits() > before && (search.below(now, &step, next) || !search.rich_texts.is_empty()) {
             self.lose(ConflictKind::Overruled, Some(&step), search.dot);
         }
         Ok(())

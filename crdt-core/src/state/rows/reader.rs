@@ -117,7 +117,12 @@ impl<'b> RowReader<'b> {
     }
 
     /// Grafts an entry under the next dot.
-    pub(crate) fn graft<S: DotStore>(&mut self, store: &mut S, entry: S::Entry, visit: &mut dyn FnMut(DotRun, S::Place)) {
+    pub(crate) fn graft<S: DotStore>(
+        &mut self,
+        store: &mut S,
+        entry: S::Entry,
+        visit: &mut dyn FnMut(DotRun, S::Place),
+    ) {
         let dots = self.take_dots(1);
         visit(dots, store.graft(dots.first(), entry));
     }

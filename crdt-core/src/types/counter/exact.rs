@@ -6,12 +6,12 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::copies::{Copies, LABEL_LEN};
-use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::nested::Nested as _;
 use crate::collections::ordered::Ordered;
 use crate::collections::small::Large;
 use crate::data::change::{Observed, Path};
+use crate::state::rows::RowReader;
 use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, ReplicaId};
 
 /// A counter that can be the value of an [`OrMap`](crate::OrMap). Each increment has its own dot, so removing the key

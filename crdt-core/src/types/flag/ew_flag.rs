@@ -4,9 +4,9 @@ use core::fmt;
 
 use alloc::vec::Vec;
 
-use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Observed, Path};
+use crate::state::rows::RowReader;
 use crate::types::siblings::Siblings;
 use crate::{Dot, DotRun, DotStore, Edit, Removable, Undoing};
 

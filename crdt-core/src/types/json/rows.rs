@@ -105,8 +105,9 @@ impl JsonRows<'_> {
     /// Writes a string that is too long for one value.
     fn pieces(&mut self, text: &str) {
         let count = text.len().div_ceil(PIECE_BYTES);
-        let start =
-            |piece: usize| (piece * PIECE_BYTES..text.len()).find(|at| text.is_char_boundary(*at)).unwrap_or(text.len());
+        let start = |piece: usize| {
+            (piece * PIECE_BYTES..text.len()).find(|at| text.is_char_boundary(*at)).unwrap_or(text.len())
+        };
 
         self.to.value(&count.into());
         self.to.tag(Tag::OBJECT);

@@ -94,7 +94,8 @@ impl<M: Removable> Items<M> {
         while done.is_some() && next_item(row) {
             done = branch.index_of(row.next_dot()).and_then(|index| {
                 let place = elements.push(index);
-                let slot = self.items.slot_or_insert_with(place, || Item { place: Some(place), ..Item::with_seed(seed) });
+                let slot =
+                    self.items.slot_or_insert_with(place, || Item { place: Some(place), ..Item::with_seed(seed) });
                 self.fill_item(slot, row, visit)
             });
         }

@@ -17,11 +17,11 @@ use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::data::shape::Shape;
 use crate::state::edit::dots_of;
-use crate::state::indexed::Indexed;
 use crate::state::edit::fill::add_row_like;
-use crate::state::rows::RowReader;
+use crate::state::indexed::Indexed;
 use crate::state::patch::Written;
 use crate::state::patch::{Op, Writing};
+use crate::state::rows::RowReader;
 use crate::types::apply::element;
 use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Removable, Timestamp, Undoing, Value};
 

@@ -6,11 +6,11 @@ use core::hash::Hash;
 
 use alloc::vec::Vec;
 
-use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::state::bytes::read_store;
+use crate::state::rows::RowReader;
 use crate::types::counter::Rights;
 use crate::types::twins::Twins;
 use crate::{BoundedCounter, Dot, DotRun, DotSet, DotStore, Edit, Element, Timestamp, Undoing};

@@ -7,7 +7,6 @@ use core::hash::Hash;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::collections::nested::Nested as _;
@@ -16,6 +15,7 @@ use crate::collections::small::SmallVec;
 use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path, Step};
 use crate::state::query::Hidden;
+use crate::state::rows::RowReader;
 use crate::types::siblings;
 use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Timestamp, Undoing};
 

@@ -8,10 +8,10 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::GMap;
-use crate::state::patch::Written;
-use crate::state::rows::{RowReader, Rows, Times};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::change::{Extent, Observed, Path};
+use crate::state::patch::Written;
+use crate::state::rows::{RowReader, Rows, Times};
 use crate::types::list::{ItemEntry, Remains};
 use crate::types::sequence::Name;
 use crate::{Dot, DotRun, DotStore, Edit, Element, List, Removable, Undoing};

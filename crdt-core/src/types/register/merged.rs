@@ -10,10 +10,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::MvRegister;
-use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::data::custom::read::Read;
 use crate::data::custom::spell::Spell;
+use crate::state::rows::RowReader;
 use crate::{Dot, DotRun, DotStore, Edit, Merge, Observed, Path, Removable, Undoing, Value};
 
 /// Makes a type of your own a field that is stored and synced (feature `serde`). Reading gives the merge of all

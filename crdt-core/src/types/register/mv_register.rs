@@ -4,10 +4,10 @@ use core::fmt;
 
 use alloc::vec::Vec;
 
-use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path};
+use crate::state::rows::RowReader;
 use crate::types::siblings::{self, Siblings as Entries};
 use crate::{Dot, DotRun, DotSet, DotStore, Edit, Element, Removable, Undoing};
 

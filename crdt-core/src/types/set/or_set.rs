@@ -8,13 +8,13 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::column::{self, Entries, Found};
-use crate::state::rows::RowReader;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::collections::keyed::Keyed;
 use crate::collections::ordered::{At, Ordered};
 use crate::collections::small::SmallVec;
 use crate::collections::small::{Large, large};
 use crate::data::change::{Observed, Path, Step};
+use crate::state::rows::RowReader;
 use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Undoing};
 
 /// A set in which insert wins over a concurrent remove (the observed-remove set).

@@ -6,7 +6,6 @@ use super::entry::{Edge, TreeEntry, TreePlace, What};
 use super::forest::Forest;
 use super::graph::Graph;
 use super::shape::{LazyShape, slot_of};
-use crate::state::rows::RowReader;
 use crate::DotSet;
 use crate::Parent;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
@@ -15,6 +14,7 @@ use crate::collections::small::BTreeSet;
 use crate::data::change::{Extent, Observed, Path, Step};
 use crate::state::query::{Bond, Detail, Hidden};
 use crate::state::query::{Near, Overruled, Query, Reveal};
+use crate::state::rows::RowReader;
 use crate::{COUNTER_MAX, Dot, DotRun, DotStore, Edit, Removable, Undoing};
 
 /// What a dot takes in the bytes if its replica is not in the table, about.

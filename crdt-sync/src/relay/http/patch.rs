@@ -193,7 +193,8 @@ impl Patch {
             let losses = std::mem::take(&mut planner.losses);
             let planned = planned.map(|()| planner.finish());
             let mut writes = planned.iter().flat_map(|it| &it.writes);
-            let creation = writes.find_map(|(place, op)| op.creation().map(|(parent, index)| (place.clone(), parent, index)));
+            let creation =
+                writes.find_map(|(place, op)| op.creation().map(|(parent, index)| (place.clone(), parent, index)));
             let done = planned.and_then(|planned| {
                 let applied = planned.apply_reporting(losses, root, &shape, stamp, Sweep::Nested);
                 applied.map_err(|error| Refusal { place: path.iter().rev().cloned().collect(), ..error.into() })

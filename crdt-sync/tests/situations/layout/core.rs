@@ -60,7 +60,7 @@ fn each_folder_of_core_imports_only_those_before_it() {
     sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../crdt-core/src/lib.rs"), Vec::new(), &mut all);
     let (_, root) = all.pop().unwrap();
     let homes = homes(&root);
-    assert_eq!((&*homes["Causal"], &*homes["Detached"], &*homes["Text"]), ("state", "state", "types"));
+    assert_eq!((&*homes["Causal"], &*homes["Edit"], &*homes["Text"]), ("state", "state", "types"));
 
     let (mut upward, mut count) = (BTreeSet::new(), 0);
     for (module, code) in &all {
