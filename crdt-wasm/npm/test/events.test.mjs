@@ -48,36 +48,33 @@ test("a seed gives the same transcript again, whatever was played before", async
   for (let seed = 4; seed > 0; seed -= 1) assert.equal(lineOf(seed, await transcriptOf(api, seed)), lines[seed - 1]);
 });
 
-/** Plays the first seeds, and inspects the document after each of these calls. Returns how many items were attached in bulk. */
-async function replay(calls) {
+/** Plays the first seeds with other functions in the seam. Returns how often each function of `counted` has written rows. */
+async function replay(functions, counted) {
   const real = { ...seam };
-  const attached = new Map();
-  for (const name of calls) {
-    seam[name] = (doc, ...more) => {
-      const answer = real[name](doc, ...more);
-      const { buffer, byteLength } = real.inspect(doc);
-      if (byteLength > 8) attached.set(doc, new DataView(buffer).getFloat64(byteLength - 8, true));
+  const written = Object.fromEntries(counted.map((name) => [name, 0]));
+  Object.assign(seam, functions);
+  for (const name of counted) {
+    seam[name] = (...given) => {
+      const answer = real[name](...given);
+      if (name === "write_open_rows" || answer > 0) written[name] += 1;
       return answer;
     };
   }
-  let total = 0;
+
   try {
-    for (let seed = 1; seed <= SEEDS / 8; seed += 1) {
-      attached.clear();
-      assert.equal(lineOf(seed, await transcriptOf(api, seed)), lines[seed - 1]);
-      for (const count of attached.values()) total += count;
-    }
+    for (let seed = 1; seed <= SEEDS / 8; seed += 1) assert.equal(lineOf(seed, await transcriptOf(api, seed)), lines[seed - 1]);
   } finally {
     Object.assign(seam, real);
   }
-  return total;
+  return written;
 }
 
-// New items wait for their fields until another call looks at the document, as `inspect` does.
-test("items that are filled in bulk give the events, values and bytes of items that are written field by field", async () => {
-  const inBulk = await replay(["commit", "end"]);
-  const byField = await replay(["arrange", "insert", "tree_edit", "commit", "end"]);
-  assert.ok(inBulk > 5 * (SEEDS / 8) && byField === 0, `${inBulk} and ${byField} items were attached`);
+test("items from rows give the events, values and bytes of items that are written field by field", async () => {
+  const written = await replay({}, ["insert_row", "write_open_rows"]);
+  for (const [name, count] of Object.entries(written)) assert.ok(count > SEEDS / 8, `${name} wrote rows ${count} times`);
+
+  const declining = { insert_row: () => 0, open_rows: () => Uint8Array.of(0) };
+  assert.deepEqual(await replay(declining, ["write_open_rows"]), { write_open_rows: 0 });
 });
 
 test("each kind of step and event occurs often enough", (context) => {

@@ -3,13 +3,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { createDeltaCodec, createDoc, t, takeBlocks, takeInstructions } from "./growth/meter.mjs";
+import { createDeltaCodec, createDoc, memoryStore, openDoc, t, takeBlocks, takeInstructions } from "./growth/meter.mjs";
 
-/** The most instructions, and for some rows the most blocks of the package's JavaScript. */
+/** The most instructions, and the most blocks of the package's JavaScript. */
 const BOUNDS = {
   "a keystroke, with the codec and its merge at a second replica": { instructions: 117_000, blocks: 365 },
-  "a new item by push": { instructions: 82_000 },
-  "a new item from data": { instructions: 152_000 },
+  "a new card by push": { instructions: 20_000, blocks: 175 },
+  "a new card from data": { instructions: 20_000, blocks: 95 },
+  "a new card by push, with a store and a subscriber": { instructions: 60_000, blocks: 210 },
+  "a card that is loaded and read": { instructions: 50_000, blocks: 160 },
+  "a new shape in a list, with undo and onChange": { instructions: 56_000, blocks: 160 },
+  "a new shape whose changes the listener reads": { instructions: 100_000, blocks: 1_800 },
+  "a new shape in a map": { instructions: 110_000, blocks: 320 },
+  "a new shape in a tree": { instructions: 110_000, blocks: 320 },
+  "a new shape in JSON": { instructions: 110_000, blocks: 320 },
   "a write of a drag in a list, with undo and onChange": { instructions: 23_000, blocks: 90 },
   "the same if the listener reads every change": { instructions: 30_000, blocks: 270 },
   "a write of a drag in a map": { instructions: 45_000, blocks: 150 },
@@ -68,29 +75,50 @@ bounded("a keystroke, with the codec and its merge at a second replica", async (
   return cost;
 });
 
+const card = t.struct({ title: t.lwwRegister(), done: t.ewFlag(), rank: t.lwwRegister() });
+const WITH_CARDS = { schema: { cards: t.list(card) }, documentId: "d" };
+const cards = times(16_000, (rank) => ({ title: `What to do about card ${rank}`, done: rank % 2 === 0, rank }));
+
+function pushCards(doc) {
+  doc.edit(() => {
+    for (const { title, done, rank } of cards) {
+      doc.root.cards.push((item) => {
+        item.title.set(title);
+        item.done.set(done);
+        item.rank.set(rank);
+      });
+    }
+  });
+}
+
 /** The cost of each card, if one edit fills a list. */
-async function costOfCard(fill) {
-  const card = t.struct({ title: t.lwwRegister(), done: t.ewFlag(), rank: t.lwwRegister() });
-  const doc = createDoc({ schema: { cards: t.list(card) }, documentId: "d" });
-  const all = times(2_000, (rank) => ({ title: `What to do about card ${rank}`, done: rank % 2 === 0, rank }));
-  const cost = await costOf(1, () => doc.edit(() => fill(doc.root.cards, all)), all.length);
-  assert.deepEqual(doc.root.cards.snapshot(), all);
+async function costOfCard(doc, fill) {
+  const cost = await costOf(1, () => fill(doc), cards.length);
+  assert.deepEqual(doc.root.cards.snapshot(), cards);
   return cost;
 }
 
-bounded("a new item by push", () =>
-  costOfCard((cards, all) => {
-    for (const { title, done, rank } of all) {
-      cards.push((card) => {
-        card.title.set(title);
-        card.done.set(done);
-        card.rank.set(rank);
-      });
-    }
-  }),
-);
+bounded("a new card by push", () => costOfCard(createDoc(WITH_CARDS), pushCards));
+bounded("a new card from data", () => costOfCard(createDoc(WITH_CARDS), (doc) => doc.root.cards.assign(cards)));
 
-bounded("a new item from data", () => costOfCard((cards, all) => cards.assign(all)));
+bounded("a new card by push, with a store and a subscriber", async () => {
+  const doc = await openDoc({ ...WITH_CARDS, store: memoryStore() });
+  doc.root.cards.subscribe(() => {});
+  const cost = await costOfCard(doc, () => (pushCards(doc), doc.version()));
+  doc.dispose();
+  return cost;
+});
+
+bounded("a card that is loaded and read", async () => {
+  const doc = createDoc(WITH_CARDS);
+  doc.root.cards.assign(cards);
+  const initial = doc.encode();
+
+  let shown;
+  const cost = await costOf(1, () => (shown = createDoc({ ...WITH_CARDS, initial }).root.cards.snapshot()), cards.length);
+  assert.deepEqual(shown, cards);
+  return cost;
+});
 
 const FRAMES = 60;
 const MOVED = 200;
@@ -108,6 +136,7 @@ function moveShape({ x, y }, to) {
 /** The same shapes in each kind of container. */
 const IN_LIST = { type: t.wholeList(shape), data: shapes, move: (field, at, to) => moveShape(field.at(at), to) };
 const IN_MAP = { type: t.wholeMap(shape), data: shapesByKey, move: (field, at, to) => moveShape(field.get(`s${at}`), to) };
+const IN_TREE = { type: t.tree(shape), data: { root: shapes.map((data) => ({ data, children: [] })) } };
 const IN_JSON = { type: t.wholeJson(), data: shapesByKey, move: (field, at, to) => ["x", "y"].forEach((name) => field.setIn([`s${at}`, name], to)) };
 
 /** A document with undo and a listener. `heard` counts the batches, or their changes if the listener reads those. */
@@ -119,6 +148,21 @@ function boardOf({ type, move }, { readsChanges = false, initial } = {}) {
   doc.onChange((batch) => (board.heard += readsChanges ? batch.changes.length : 1));
   return board;
 }
+
+/** The cost of each shape, if one edit fills a board. */
+async function costOfShape(container, readsChanges) {
+  const board = boardOf(container, { readsChanges });
+  const cost = await costOf(1, () => board.field.assign(container.data), shapes.length);
+  assert.ok(readsChanges ? board.heard > shapes.length : board.heard === 1);
+  assert.equal(JSON.stringify(board.field).split('"label"').length - 1, shapes.length);
+  return cost;
+}
+
+bounded("a new shape in a list, with undo and onChange", () => costOfShape(IN_LIST));
+bounded("a new shape whose changes the listener reads", () => costOfShape(IN_LIST, true));
+bounded("a new shape in a map", () => costOfShape(IN_MAP));
+bounded("a new shape in a tree", () => costOfShape(IN_TREE));
+bounded("a new shape in JSON", () => costOfShape(IN_JSON));
 
 /** The cost of each write of a drag, with the undo that takes all of it back. */
 async function costOfDrag(container, readsChanges) {

@@ -19,7 +19,8 @@ Date.now = () => 1_800_000_000_000;
 performance.now = () => 0;
 
 // The engine counts only in code that it loads afterwards.
-export const { createDeltaCodec, createDoc, migrate, t, initSync } = await import("crdt-wasm/slim");
+export const { createDeltaCodec, createDoc, migrate, openDoc, t, initSync } = await import("crdt-wasm/slim");
+export const { memoryStore } = await import("crdt-wasm/store");
 initSync(readFileSync(new URL("../../build/metered.wasm", import.meta.url)));
 const { steps } = (await import("../../dist/raw.js")).initSync();
 
