@@ -75,13 +75,13 @@ impl In<'_> {
             Form::Text => Snapshot::Scalar(self.text()?.into()),
             Form::Same => Snapshot::Same(self.u32()?),
             Form::Foreign => Snapshot::Foreign(self.u32()?, Box::new(self.data(levels + 1)?)),
-            Form::Map => {
+            tag @ (Form::Map | Form::Struct) => {
                 let count = self.u32()?;
                 let mut entries = Vec::with_capacity(count.min(RESERVED_MAX));
                 for _ in 0..count {
                     entries.push((self.value()?, self.data(levels + 1)?));
                 }
-                Snapshot::map(entries)
+                if tag == Form::Map { Snapshot::map(entries) } else { Snapshot::Map(entries) }
             }
             tag @ (Form::List | Form::Packed) => {
                 let count = self.u32()?;

@@ -31,6 +31,8 @@ use crate::seam::{bytes, with_overwrites};
 /// The outlines by their numbers in a description.
 const OUTLINES: [Outline; 3] = [Outline::Nothing, Outline::Items, Outline::ItemsAndValues];
 
+const FEW_ROWS: usize = 4;
+
 /// Rows that an edit has written.
 #[derive(Clone)]
 pub(crate) struct Fill {
@@ -115,7 +117,6 @@ impl Doc {
             created.extend(rows.ids(first));
         }
 
-        self.rows_written += rows.count() as u64;
         if let Some(outline) = self.next_outline() {
             let (path, rows, is_content) = (path.clone(), rows.clone(), matches!(op, Op::Fill(_)));
             self.batch.add_fill(Fill { root, path, outline, is_content, index, first, rows });
@@ -145,6 +146,21 @@ impl Fill {
         !self.is_content && !self.is_in_json() && !self.rows.tag().has_ids()
     }
 
+    /// Returns whether its report leaves out the content of the rows.
+    fn is_outlined(&self) -> bool {
+        let tag = self.rows.tag();
+        match self.outline {
+            Outline::Nothing => false,
+            Outline::Items => tag.has_ids(),
+            _ => tag.has_ids() || tag.is_whole(),
+        }
+    }
+
+    /// Returns whether its report is smaller than its description, which has all content.
+    pub(crate) fn has_short_report(&self) -> bool {
+        self.is_outlined() && !self.is_in_json() && self.rows.count() <= FEW_ROWS
+    }
+
     /// Calls `visit` with the path of each item or key that it has made, or with that of the item that it has filled.
     pub(crate) fn visit_new_places(&self, visit: &mut dyn FnMut(&[Step])) {
         if self.is_content {
@@ -160,17 +176,10 @@ impl Fill {
 
     /// Returns the report that its edit would have made. JSON is told by its places.
     pub(crate) fn report(&self, seed: u64) -> Report {
-        let tag = self.rows.tag();
-        let is_outlined = match self.outline {
-            Outline::Nothing => false,
-            Outline::Items => tag.has_ids(),
-            _ => tag.has_ids() || tag.is_whole(),
-        };
-
         let mut report = Report::default();
         if self.is_in_json() {
             self.visit_new_places(&mut |path| report.unseen.push(path.to_vec()));
-        } else if is_outlined {
+        } else if self.is_outlined() {
             let came = |path: &[Step]| Change { after: Observed::Present, ..change::at(path.to_vec()) };
             self.visit_new_places(&mut |path| report.changes.push(came(path)));
         } else {

@@ -238,6 +238,8 @@ tables! {
         Text = 15,
         /// A list with the first ids of a packed array.
         Packed = 16,
+        /// A map whose keys ascend.
+        Struct = 17,
     }
 
     /// What `plan` is asked for.

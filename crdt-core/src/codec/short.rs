@@ -14,6 +14,7 @@ const TEXT: u8 = 6;
 /// Reads null, a boolean, a float, a small integer from 0 up, or a short string. Also returns its length in bytes.
 ///
 /// Returns `None` for all other bytes. [`Decoder::value`] reads those, or says what is wrong.
+#[inline]
 #[must_use]
 pub fn short_value(bytes: &[u8]) -> Option<(Value, usize)> {
     Some(match *bytes {
@@ -30,6 +31,16 @@ pub fn short_value(bytes: &[u8]) -> Option<(Value, usize)> {
         [FLOAT, ref rest @ ..] => (Value::Float(Float::new(f64::from_le_bytes(*rest.first_chunk()?))?), 9),
         _ => return None,
     })
+}
+
+/// Returns the length of null, a boolean or a small integer from 0 up.
+#[inline]
+fn small_scalar_len(bytes: &[u8]) -> Option<usize> {
+    match bytes {
+        [NULL | FALSE | TRUE, ..] => Some(1),
+        [INT, rest @ ..] => Some(1 + small_int(rest)?.1),
+        _ => None,
+    }
 }
 
 /// Returns the bytes of an encoded string whose length takes one byte.
@@ -58,6 +69,14 @@ impl<'b> Decoder<'b> {
         let Some((value, len)) = short_value(self.left()) else { return self.value().ok() };
         self.skip(len);
         Some(value)
+    }
+
+    /// Skips null, a boolean or a small integer from 0 up, and returns its length. Stays in front of any other value.
+    #[inline]
+    pub(crate) fn skip_small_scalar(&mut self) -> Option<usize> {
+        let len = small_scalar_len(self.left())?;
+        self.skip(len);
+        Some(len)
     }
 
     /// Reads the bytes of a value that is a string, without a copy. It may be longer than other values.

@@ -67,8 +67,19 @@ where
         let (delta, report) = self.state.try_edit_with(&mut self.writer, options, &mut edit, &|_| Ok(())).unwrap();
         let (merged, bytes) = (twin.merge_changes(&delta), self.state.encode());
         assert!(twin.encode() == bytes, "the delta is not what the edit did");
-        Edited { delta, reported: report.changes, merged, bytes, value: shape.read(&*self.state) }
+        let [reported, merged] = [report.changes, merged].map(without_revisions);
+        Edited { delta, reported, merged, bytes, value: shape.read(&*self.state) }
     }
+}
+
+/// A revision says only that a rich text differs, and each replica has its own numbers for that.
+fn without_revisions(mut changes: Vec<Change>) -> Vec<Change> {
+    for seen in changes.iter_mut().flat_map(|change| [&mut change.before, &mut change.after]) {
+        if let crate::Observed::Revision(revision) = seen {
+            *revision = 0;
+        }
+    }
+    changes
 }
 
 /// Only the first `writers` of three edit.
@@ -183,13 +194,14 @@ fn an_edit_reports_what_the_merge_of_its_delta_does() {
     let mut changes = 0;
     for seed in seeds(30) {
         for (nth, mut edited) in play::<Document>(&schema_of(seed), seed, 3).into_iter().enumerate() {
-            // A revision says only that a rich text differs.
-            let all = edited.reported.iter_mut().chain(&mut edited.merged);
-            for seen in all.flat_map(|change| [&mut change.before, &mut change.after]) {
-                if let crate::Observed::Revision(revision) = seen {
-                    *revision = 0;
-                }
-            }
+            // An undo may write into a rich text and take that back. The revision moves on, although the delta has nothing of it.
+            let is_only_revision = |change: &Change| {
+                change.before == crate::Observed::Revision(0)
+                    && change.after == change.before
+                    && change.splices.is_empty()
+            };
+            edited.reported.retain(|change| !is_only_revision(change) || edited.merged.contains(change));
+
             for (reported, merged) in edited.reported.iter().zip(&edited.merged) {
                 assert_eq!(reported, merged, "seed {seed}, edit {nth}");
             }

@@ -369,27 +369,34 @@ impl<P: Place> Pages<P> {
         is_new
     }
 
-    /// Adds counters that are not here. It is fastest if they are the highest, and their place differs from the one before.
-    #[inline]
-    fn insert_new(&mut self, run: Run, place: P) {
-        let (number, at) = split(run.first);
-        let is_last = |page: &&mut Page<P>| {
-            let is_highest =
-                page.bits[at / 64] >> (at % 64) == 0 && page.bits[at / 64 + 1..].iter().all(|word| *word == 0);
-            page.number == number && run.last / PAGE == number && is_highest
-        };
+    /// Returns the highest counter, or 0.
+    fn highest(&self) -> u64 {
+        let Some(page) = self.0.last() else { return 0 };
+        let word = page.bits.iter().rposition(|word| *word != 0).unwrap_or(0);
+        page.number * PAGE + 64 * word as u64 + u64::from(page.bits[word].checked_ilog2().unwrap_or(0))
+    }
 
-        let left = match self.0.last_mut().filter(is_last) {
-            Some(page) => page.places.push(&page.bits, at, run.last - run.first + 1, place).map(|()| {
-                (at..=split(run.last).1).for_each(|at| page.bits[at / 64] |= 1 << (at % 64));
-            }),
-            None => Err(place),
+    /// Adds counters of one place that are above all others.
+    #[inline]
+    fn append(&mut self, run: Run, place: P) {
+        let (number, at) = split(run.first);
+        let Some(page) = self.0.last_mut().filter(|page| page.number == number && run.last / PAGE == number) else {
+            return self.insert_new(run, place);
         };
-        let is_new = match left {
-            Ok(()) => true,
-            Err(place) if run.first == run.last => self.insert(run.first, place),
-            Err(place) => self.insert_run(run, &place),
-        };
+        if let Err(place) = page.places.push(&page.bits, at, run.last - run.first + 1, place) {
+            return self.insert_new(run, place);
+        }
+
+        page.bits[at / 64] |= 1 << (at % 64);
+        if run.last > run.first {
+            page.bits.iter_mut().zip(mask_of(run, number)).for_each(|(word, mask)| *word |= mask);
+        }
+    }
+
+    /// Adds counters of one place, none of which is here.
+    #[inline(never)]
+    fn insert_new(&mut self, run: Run, place: P) {
+        let is_new = if run.first == run.last { self.insert(run.first, place) } else { self.insert_run(run, &place) };
         debug_assert!(is_new, "the dots of an edit are new");
     }
 
@@ -581,8 +588,15 @@ impl<P: Place> Live<P> {
     pub(crate) fn insert_from<R>(&mut self, first: Dot, add: impl FnOnce(&mut dyn FnMut(DotRun, P)) -> R) -> R {
         let pages = self.rows.entry(first.replica());
         let mut len = 0;
+        let mut highest = pages.highest();
         let answer = add(&mut |dots, place| {
-            pages.insert_new(run_of(dots), place);
+            let run = run_of(dots);
+            if run.first > highest {
+                pages.append(run, place);
+                highest = run.last;
+            } else {
+                pages.insert_new(run, place);
+            }
             len += dots.len();
         });
 

@@ -48,6 +48,10 @@ use crate::{Dot, DotRun, Step, Timestamp};
 /// Ends a body. No value and no tag begins with this byte.
 const END: u8 = 0xff;
 
+/// The first bytes of encoded values.
+const NULL: u8 = 0;
+const TEXT: u8 = 6;
+
 /// The label of a node names its parent. Null stands for the parent of the node before.
 pub(crate) mod label {
     pub(crate) const ROOT: usize = 0;

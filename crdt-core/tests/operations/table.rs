@@ -57,7 +57,7 @@ pub(super) enum Work {
 
 /// Constructors, what the macros for structs use, and the methods of a view or a whole state, which belong to no one data type.
 pub(super) fn is_no_operation(module: &Path, name: &str) -> bool {
-    ["new", "kind", "add_columns", "read_field", "packed_id", "place_of"].contains(&name)
+    ["new", "kind", "add_columns", "add_field", "read_field", "packed_id", "place_of"].contains(&name)
         || ["record/access", "record/columns", "record/fields", "record/originals", "view", "convert", "counter/rights"]
             .iter()
             .any(|other| module == Path::new(other))

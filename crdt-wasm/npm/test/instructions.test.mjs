@@ -1,7 +1,9 @@
 // What the most common edits cost in instructions of the wasm for pages. Unlike a time, the count is the same in each run.
 // The bounds are for the optimised build, which `cargo xtask wasm` makes.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
+import { fileURLToPath } from "node:url";
 
 import { createDeltaCodec, createDoc, memoryStore, openDoc, t, takeBlocks, takeInstructions } from "./growth/meter.mjs";
 
@@ -42,9 +44,14 @@ async function costOf(count, step, units = count) {
   return { instructions: sum / units, blocks: takeBlocks(true, false) / units };
 }
 
+/** What the allocator costs depends on what was freed before. So each row is counted in a process of its own. */
 function bounded(what, measure) {
-  test(what, async (context) => {
-    const cost = await measure();
+  const { ROW } = process.env;
+  if (ROW === what) setImmediate(async () => process.stdout.write(JSON.stringify(await measure())));
+  if (ROW) return;
+
+  test(what, (context) => {
+    const cost = JSON.parse(execFileSync(process.execPath, [fileURLToPath(import.meta.url)], { env: { ...process.env, ROW: what } }));
     for (const [unit, bound] of Object.entries(BOUNDS[what])) {
       const count = Math.round(cost[unit]);
       const line = `${count.toLocaleString("en")} ${unit}, and the bound is ${bound.toLocaleString("en")}`;

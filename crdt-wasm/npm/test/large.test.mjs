@@ -107,3 +107,17 @@ test("a listener removes the right item, even if a move has arrived that it was 
   doc.merge(rung);
   assert.deepEqual(list.ids(), [second]);
 });
+
+for (const kind of ["map", "wholeMap"]) {
+  test(`a ${kind} that was loaded with integers and fractions as keys shows them in order, and follows its edits`, () => {
+    const schema = { map: t[kind](t.lwwRegister(), { keys: "number", large: true }) };
+    const keys = [1, 3, 7, -1.5, 0.5, 2 ** 60];
+    const source = make(schema);
+    source.root.map.assign(new Map(keys.map((key) => [key, "old"])));
+
+    const { map } = make(schema, source.encode()).root;
+    assert.deepEqual([map.keys(), [...map.snapshot().keys()]], [keys, keys]);
+    for (const key of keys) map.get(key).set("new");
+    assert.deepEqual([...map.snapshot()], keys.map((key) => [key, "new"]));
+  });
+}

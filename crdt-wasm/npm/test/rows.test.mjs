@@ -2,13 +2,15 @@
 // These are the cases that those histories lack.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { MessageChannel } from "node:worker_threads";
 
 import { connect, createDoc, openDoc, t } from "crdt-wasm";
 import { messagePort } from "crdt-wasm/connect";
 import { memoryStore } from "crdt-wasm/store";
 import { seam } from "../dist/ffi/wasm.js";
-import { hex, until } from "./help.mjs";
+import { until } from "./help.mjs";
 
 const shape = t.struct({ x: t.lwwRegister(), votes: t.mvRegister(), label: t.text(), tags: t.wholeList(t.lwwRegister()) });
 const schema = { list: t.wholeList(shape), map: t.wholeMap(shape), tree: t.tree(shape), json: t.wholeJson(), notes: t.text() };
@@ -71,7 +73,7 @@ for (const [name, fill] of Object.entries(FILLS)) {
     assert.equal(JSON.stringify(batches[0].changes).replaceAll(lateId, replicaId), JSON.stringify(atOnce));
   });
 
-  test(`${name} that is too large for a record reaches a store, a link and onDelta, and can be undone`, async () => {
+  test(`${name} that is too large for a record reaches a store, a link and onDelta, and can be undone`, async (context) => {
     const store = memoryStore();
     const doc = await openDoc({ ...options, store });
     const history = doc.undo();
@@ -80,8 +82,9 @@ for (const [name, fill] of Object.entries(FILLS)) {
     doc.onDelta((delta) => merging.merge(delta));
     const { port1, port2 } = new MessageChannel();
     const links = [connect(doc, messagePort(port1)), connect(linked, messagePort(port2))];
+    context.after(() => links.forEach((link) => link.close()));
     await until(() => links.every((link) => link.status.snapshot().state === "synced"));
-    const haveAll = () => [linked, merging].every((other) => hex(other.encode()) === hex(doc.encode()));
+    const haveAll = () => [linked, merging].every((other) => JSON.stringify(other.snapshot()) === JSON.stringify(doc.snapshot()));
 
     doc.edit(() => {
       doc.root.notes.insert(0, "before");
@@ -91,14 +94,13 @@ for (const [name, fill] of Object.entries(FILLS)) {
     const filled = JSON.stringify(doc.snapshot());
     assert.ok(filled.length > 400_000);
     await until(haveAll);
-    await doc.flush();
+    await until(() => doc.status.snapshot().storage === "saved");
     const reopened = await openDoc({ ...options, store });
     assert.equal(JSON.stringify(reopened.snapshot()), filled);
 
     history.undo();
     assert.equal(JSON.stringify(doc.snapshot()), JSON.stringify(createDoc(options).snapshot()));
     await until(haveAll);
-    for (const link of links) link.close();
     for (const each of [doc, linked, merging, reopened]) each.dispose();
   });
 }
@@ -134,7 +136,7 @@ test("a multi-value register, and a large or empty value, are overwritten in pla
     for (const value of values) {
       x.set(value);
       votes.set(value);
-      assert.deepEqual([x.value, votes.values], [value, [value]]);
+      assert.deepEqual([x.value, votes.snapshot()], [value, [value]]);
     }
   } finally {
     seam.write_at = write_at;
@@ -142,4 +144,37 @@ test("a multi-value register, and a large or empty value, are overwritten in pla
   assert.deepEqual(answers, times(2 * values.length, () => CHANGED));
   history.undo();
   assert.deepEqual(doc.root.list.snapshot(), shapesOf(1));
+});
+
+test("the keys of a map are told right after the key around it was removed and made again from data", () => {
+  const doc = createDoc({ schema: { outer: t.map(t.struct({ name: t.lwwRegister(), inner: t.map(t.lwwRegister()) })) }, documentId: "d" });
+  const { outer } = doc.root;
+  outer.assign({ key: { name: 1 } });
+  const heard = [];
+  doc.onChange(({ changes }) => heard.push(...changes.filter(({ kind }) => kind === "map")));
+  outer.delete("key");
+  outer.assign({ key: { inner: { x: 1, y: 1 } } });
+
+  heard.length = 0;
+  outer.get("key").inner.delete("y");
+  assert.deepEqual(heard, [{ path: ["outer", "key", "inner"], kind: "map", added: [], removed: ["y"] }]);
+});
+
+test("a listener does not keep the rows of removed items", async () => {
+  setFlagsFromString("--expose-gc");
+  const collect = runInNewContext("gc");
+  const doc = createDoc({ schema: { queue: t.list(t.struct({ body: t.lwwRegister(), unused: t.map(t.lwwRegister()) })) }, documentId: "d" });
+  doc.onChange(() => {});
+  const buffersAfter = async (count) => {
+    for (let left = count; left > 0; left--) {
+      doc.root.queue.push({ body: "x".repeat(100_000) });
+      doc.root.queue.remove(0);
+    }
+    for (let turn = 0; turn < 3; turn++) await new Promise((done) => (collect(), setImmediate(done)));
+    return process.memoryUsage().arrayBuffers;
+  };
+
+  const before = await buffersAfter(10);
+  const growth = (await buffersAfter(200)) - before;
+  assert.ok(growth < 5_000_000, `${growth} bytes more`);
 });

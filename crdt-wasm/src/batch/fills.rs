@@ -61,7 +61,7 @@ impl Batch {
         }
 
         let turn = self.take_turn();
-        if fill.adds_keys() && self.has_reported_keys_of(&fill) {
+        if fill.has_short_report() || fill.adds_keys() && self.has_reported_keys_of(&fill) {
             self.add_at(turn, fill.report(self.seed), Removes::Nothing, fill.outline);
         } else {
             self.fills.all.push(Some((turn, fill)));

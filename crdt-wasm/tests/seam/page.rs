@@ -121,7 +121,7 @@ impl Page {
         let bytes = answer(crdt_wasm::commit(self.doc, 0));
         let mut from = From(&bytes[8 + 16 + 8 + 8..]);
         let changes = from.changes();
-        assert!(from.0.is_empty());
+        assert_eq!(from.0, [0; 4], "these edits make no fills");
         changes
     }
 

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{END, Tag};
+use super::{END, TEXT, Tag};
 use crate::codec::{DEPTH_MAX, Decoder, Ids, NAME_BYTES_MAX, VALUE_BYTES_MAX};
 use crate::{Element as _, Kind, Value};
 
@@ -11,9 +11,6 @@ const STORE_WEIGHT_MAX: usize = 80;
 
 /// So many dots fit one run of a text, and one branch of a list.
 const DOTS_MAX: u64 = 1 << 30;
-
-/// The first byte of a string among encoded values.
-const TEXT: u8 = 6;
 
 /// Rows that were found to be valid.
 #[derive(PartialEq, Eq, Debug)]
@@ -184,19 +181,22 @@ impl Measure<'_> {
     }
 
     /// Skips a value in a store. Returns its weight, which for a string is its length.
+    #[inline]
     fn label(&mut self, around: Around) -> Option<usize> {
-        match self.from.peek()? {
-            // Null and the booleans take one byte.
-            0..=2 => self.from.byte().ok().map(|_| 1),
-            TEXT => Some(self.from.text_bytes()?.len()).filter(|len| *len <= VALUE_BYTES_MAX),
-            _ => {
-                let value = self.from.likely_short_value()?;
-                self.levels = self.levels.max(around.levels + 1 + depth_of(&value));
-                value.weigh(DEPTH_MAX)
-            }
+        if self.from.peek()? == TEXT {
+            return Some(self.from.text_bytes()?.len()).filter(|len| *len <= VALUE_BYTES_MAX);
         }
+        self.from.skip_small_scalar().or_else(|| self.other_value(around))
     }
 
+    #[inline(never)]
+    fn other_value(&mut self, around: Around) -> Option<usize> {
+        let value = self.from.likely_short_value()?;
+        self.levels = self.levels.max(around.levels + 1 + depth_of(&value));
+        value.weigh(DEPTH_MAX)
+    }
+
+    #[inline]
     fn entry(&mut self, around: Around, dots: u64) {
         self.taken.dots += dots;
         self.heaviest = self.heaviest.max(around.weight);

@@ -4,7 +4,7 @@ use core::fmt;
 
 use alloc::string::String;
 
-use super::{END, Fill, Tag, Times};
+use super::{END, Fill, NULL, Tag, Times};
 use crate::codec::{Decoder, Ids};
 use crate::{Dot, DotRun, DotStore, Element, Kind, ReplicaId, Timestamp};
 
@@ -82,6 +82,12 @@ impl<'b> RowReader<'b> {
     pub(crate) fn element<T: Element>(&mut self) -> Option<T> {
         let value = self.from.likely_short_value()?;
         if cfg!(crdt_small) { T::from_value(value) } else { T::from_any_spelling(&value) }
+    }
+
+    /// Reads the label of an item of a list. Returns false if that is not null.
+    #[inline]
+    pub(crate) fn skip_null(&mut self) -> bool {
+        self.from.byte().is_ok_and(|byte| byte == NULL)
     }
 
     /// Reads the body of a text, which may be longer than a value.

@@ -4,13 +4,9 @@ use core::mem;
 
 use alloc::vec::Vec;
 
-use super::{END, Rows, Tag};
+use super::{END, NULL, Rows, TEXT, Tag};
 use crate::Value;
 use crate::codec::{Encoder, Ids};
-
-/// The first bytes of encoded values.
-const NULL: u8 = 0;
-const TEXT: u8 = 6;
 
 /// The body of a container, while it is written.
 #[derive(Default, Debug)]

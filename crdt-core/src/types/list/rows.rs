@@ -49,7 +49,7 @@ impl<M: Removable> Items<M> {
         visit: Visit<'_, M>,
     ) -> Option<()> {
         let branch = first.map_or_else(|| rule_of(row.tag()).branch(row.next_dot()), |first| first.item.branch.clone());
-        self.add_items(branch, row, &mut |row| row.has_more() && row.element::<()>().is_some(), visit)
+        self.add_items(branch, row, &mut |row| row.has_more() && row.skip_null(), visit)
     }
 
     /// Adds one item as the value under a key of a whole map.

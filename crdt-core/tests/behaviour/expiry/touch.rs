@@ -47,7 +47,10 @@ fn a_touch_of_a_sequence_can_be_stored_whichever_entry_comes_first() {
     for removed in 0..4 {
         let mut texts = Replica::<ExpiringMap<u8, Text>>::new(1);
         let _ = texts.edit(|map| map.insert(1, at(0), ms(10)).push("hello"));
-        let _ = texts.edit(|map| done(map.entry(1, at(0), ms(10)).remove(0..removed)));
+        let _ = texts.edit(|map| {
+            map.entry(1, at(0), ms(10)).remove(0..removed);
+            done(())
+        });
         let _ = texts.edit(|map| assert!(map.touch(&1, at(9), ms(10))));
         let loaded = Causal::<ExpiringMap<u8, Text>>::decode(&texts.state.encode()).unwrap();
         assert_eq!(loaded.get(&1, at(18)).unwrap().to_string(), "hello"[removed..]);
@@ -66,7 +69,10 @@ fn an_undo_takes_back_a_touch() {
     let mut replica = Replica::<Visits>::new(1);
     let mut history = History::new(5);
     let _ = replica.edit(start_visit);
-    let _ = replica.edit(|map| done(history.record(map, touch).keep()));
+    let _ = replica.edit(|map| {
+        history.record(map, touch).keep();
+        done(())
+    });
     let _ = replica.edit(|map| done(history.undo(map).keep()));
     assert_whole_visit(&replica.state, 10);
 }

@@ -1,7 +1,7 @@
 //! The body of a patch: a schema and operations, which make one edit or none.
 
 use crdt_core::codec::NAME_BYTES_MAX;
-use crdt_core::plain::{self, Planner, Stored, Sweep, View, spell_id};
+use crdt_core::plain::{Planner, Stored, Sweep, View, spell_id};
 use crdt_core::{Document, Dot, Edit, Parent, Step, Timestamp};
 use serde::Deserialize;
 use serde_json::Value as Json;

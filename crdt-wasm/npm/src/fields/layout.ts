@@ -1,6 +1,7 @@
 // What is known of the fields of a struct, once for all structs of a type.
 import { utf8 } from "../base/bytes.js";
 import { byCodePoint, encodeValue } from "../base/values.js";
+import { tagOf } from "./rows/tags.js";
 import type { AnyType, Schema } from "./schema.js";
 
 /** One field of a struct. */
@@ -11,6 +12,8 @@ export interface Part {
   /** Its stored name in UTF-8, and as an encoded value. */
   readonly key: Uint8Array;
   readonly encodedKey: Uint8Array;
+  /** What stands before its body in a row. */
+  readonly rowHead: Uint8Array;
 }
 
 export interface Layout {
@@ -26,6 +29,9 @@ export function layoutOf(struct: AnyType): Layout {
   return layouts.get(struct) ?? makeLayout(struct);
 }
 
+/** Half a surrogate pair is stored as the character that replaces it. */
+const wellFormed = (name: string): string => name.replace(/\p{Surrogate}/gu, "\ufffd");
+
 function makeLayout(struct: AnyType): Layout {
   const byName = new Map<string, Part>();
   const byKey = new Map<string, Part>();
@@ -33,13 +39,13 @@ function makeLayout(struct: AnyType): Layout {
     const stored = type.key ?? name;
     const key = utf8(stored);
 
-    // Half a surrogate pair is stored as the character that replaces it.
-    const part = { name, type, key, encodedKey: encodeValue(stored.replace(/\p{Surrogate}/gu, "\ufffd")) };
+    const encodedKey = encodeValue(wellFormed(stored));
+    const part = { name, type, key, encodedKey, rowHead: Uint8Array.of(...encodedKey, tagOf(type)) };
     byName.set(name, part);
     byKey.set(stored, part);
   }
 
-  const sorted = [...byKey].sort(([one], [other]) => byCodePoint(one, other)).map(([, part]) => part);
+  const sorted = [...byKey].sort(([one], [other]) => byCodePoint(wellFormed(one), wellFormed(other))).map(([, part]) => part);
   const layout = { byName, byKey, sorted };
   layouts.set(struct, layout);
   return layout;

@@ -40,7 +40,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
     return this.#keyTree().size;
   }
 
-  /** The keys, sorted: numbers by size and strings by their UTF-8 bytes. The order is the same on all replicas. */
+  /** The keys, sorted: numbers by size with the integers first, and strings by their UTF-8 bytes. The order is the same on all replicas. */
   keys(): readonly K[] {
     return keysOf(this.#keyTree());
   }

@@ -51,7 +51,7 @@ export class Telling {
   readonly #known = new Map<string, Set<Key>>();
   /** Each field of JSON that is not empty. */
   readonly #mirrors = new Map<string, JsonMirror>();
-  /** Rows whose maps and JSON are not among those yet. They are read when a map or a mirror is missing. */
+  /** Rows whose maps and JSON are not among those yet. They are read when a map or a mirror is missing, or something is removed. */
   readonly #unread: (() => Contents)[] = [];
   /** The mirrors that were written, and the changes of new JSON, in the order in which they will be told. */
   readonly #written = new Map<JsonMirror | LazyChanges, JsonRoot | undefined>();
@@ -92,7 +92,7 @@ export class Telling {
     if (at instanceof StructField) for (const name of Object.keys(at.type.fields ?? {})) this.#learn(at.part(name));
     if (at instanceof GrowMap) {
       const keys = at.readKeys();
-      this.#known.set(idOf(at), new Set(keys));
+      if (keys.length > 0) this.#known.set(idOf(at), new Set(keys));
       if (hasMap(at.type.item)) for (const key of keys) this.#learn(at.entry(key) as Base<unknown>);
     }
     if (hasItems(at)) for (const id of at.readIds()) this.#learn(at.entry(id));
@@ -147,6 +147,9 @@ export class Telling {
     const is = raw.after.tag;
     const isTombstone = was === Observation.Absent && is === Observation.Absent;
     if (news.isStepwise || isTombstone) news.endMerge();
+
+    // Rows that nobody reads would keep the data of removed items for ever.
+    if (was === Observation.Present && is === Observation.Absent) this.#readRows();
 
     const place = this.#find(raw, was <= Observation.Present && is <= Observation.Present, news);
     if (place?.inJson) return this.#writtenMirror(place.at as JsonRoot).note(place.inJson);

@@ -93,9 +93,14 @@ function floor<K extends Key>(keys: readonly K[], key: K): number {
   let [at, end] = [0, keys.length];
   while (at < end) {
     const middle = (at + end) >> 1;
-    const order = typeof key === "number" ? (keys[middle] as number) - key : byCodePoint(keys[middle] as string, key);
+    const order = typeof key === "number" ? byEncoding(keys[middle] as number, key) : byCodePoint(keys[middle] as string, key);
     if (order <= 0) at = middle + 1;
     else end = middle;
   }
   return at - 1;
+}
+
+/** Orders numbers as the wasm does: the safe integers come before all others. */
+function byEncoding(one: number, other: number): number {
+  return Number(Number.isSafeInteger(other)) - Number(Number.isSafeInteger(one)) || one - other;
 }

@@ -1,7 +1,7 @@
 // For each check, a fault that is put into the package, and a story in which the check must find it.
 import { Acks } from "../../dist/document/acks.js";
 import { Asks } from "../../dist/calls/asks.js";
-import { Telling } from "../../dist/fields/changes.js";
+import { Telling } from "../../dist/fields/telling.js";
 import { Deferred } from "../../dist/base/deferred.js";
 import { Base } from "../../dist/fields/base.js";
 import { Keeper } from "../../dist/store/keeper.js";
@@ -45,7 +45,7 @@ export const FAULTS = {
   "every edit crosses every link": [skip(Links, "transmit"), edit],
   "own edits show at once": [skip(Base, "stale"), [["act", 0, "add", "read"]]],
   "subscribe hears every edit": [skip(Base, "notify"), edit],
-  "onChange hears every edit once": [change(Telling, "tell", (tell, raws) => tell(raws).flatMap((one) => [one, one])), edit],
+  "onChange hears every edit once": [change(Telling, "tell", (tell, ...given) => tell(...given).flatMap((one) => [one, one])), edit],
   "onSplice hears every edit in order": [change(Deferred, "add", (_, call) => call()), CASES["a listener of the status types while text arrives"]],
   "onDelta hears every own edit": [skip(DocRuntime, "delta"), [["act", 3, "add"]]],
   "removed listeners hear nothing": [change(Listeners, "add", (add, listener) => add(listener) && (() => {})), CASES["a listener removes a later one"]],

@@ -4,7 +4,7 @@ use alloc::borrow::Cow;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::codec::DEPTH_MAX;
+use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
 use crate::collections::sort::Sort as _;
 use crate::plain::plan::json::check_in;
 use crate::plain::plan::leaves::{check_size, integer_of};
@@ -37,6 +37,16 @@ impl<'s> Place<'s> {
     /// Returns the place one step below, under a key of this weight.
     pub(super) fn inside(self, shape: &'s Shape, key_weight: usize) -> Self {
         Self { shape, levels: self.levels + self.shape.levels(), weight: self.weight + key_weight }
+    }
+
+    /// Returns whether a value is flat, and so far below the limit of size that it need not be weighed.
+    fn takes_for_certain(self, value: &Value) -> bool {
+        let len = match value {
+            Value::Text(text) => text.len(),
+            Value::Null | Value::Bool(_) | Value::Int(_) | Value::Float(_) => 0,
+            _ => return false,
+        };
+        self.weight + len <= VALUE_BYTES_MAX / 2 && self.shape.values.is_any()
     }
 
     fn view(self) -> View<'s> {
@@ -228,7 +238,10 @@ impl Body<'_> {
     }
 
     fn value(&mut self, place: Place<'_>, data: &Snapshot) -> Option<()> {
-        self.to.value(&*checked(place, data)?);
+        match data {
+            Snapshot::Scalar(value) if place.takes_for_certain(value) => self.to.value(value),
+            _ => self.to.value(&*checked(place, data)?),
+        }
         Some(())
     }
 }

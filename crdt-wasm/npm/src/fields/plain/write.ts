@@ -136,7 +136,8 @@ export class DataWriter {
   }
 
   #struct(at: Spot, data: object): void {
-    const count = this.#beginMap();
+    this.to.byte(Form.Struct);
+    const count = this.to.later();
     const { byName, sorted } = layoutOf(at.type);
     const { hasRoom } = at;
     const given = data as Record<string, unknown>;
@@ -144,7 +145,6 @@ export class DataWriter {
       if (!byName.has(name) && given[name] !== undefined && !this.moves) throw at.below(name).refusal("the schema has no such field");
     }
 
-    // In this order, the wasm does not have to sort them.
     let written = 0;
     for (const { name, type, encodedKey } of sorted) {
       if (!Object.prototype.propertyIsEnumerable.call(given, name)) continue;

@@ -202,8 +202,12 @@ export class OpenRows {
     const { names, layout } = level;
     if (!names) return level.emptyItem === name && this.#beginContent(level, type);
     if (names.size === names.add(name).size || key.length > KEY_BYTES_MAX) return false;
-    this.#to.raw(layout ? (layout.byName.get(name as string) as Part).encodedKey : key);
-    this.#to.byte(tagOf(type));
+    if (layout) {
+      this.#to.raw((layout.byName.get(name as string) as Part).rowHead);
+    } else {
+      this.#to.raw(key);
+      this.#to.byte(tagOf(type));
+    }
     return true;
   }
 
