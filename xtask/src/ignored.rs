@@ -21,6 +21,7 @@ pub(crate) enum Runner {
     Sequencers,
     LongTests,
     StormControls,
+    Upgrade,
     Models,
     LargeDocuments,
     ReleaseCheck,
@@ -29,7 +30,7 @@ pub(crate) enum Runner {
     Contributor,
 }
 
-const REASONS: [(&str, Runner); 20] = [
+const REASONS: [(&str, Runner); 21] = [
     ("slow", Runner::SlowTests),
     ("needs valgrind", Runner::SlowTests),
     ("needs git", Runner::SlowTests),
@@ -44,6 +45,7 @@ const REASONS: [(&str, Runner); 20] = [
     ("very slow, and needs valgrind", Runner::LongTests),
     ("needs git's history", Runner::LongTests),
     ("very slow fault injection", Runner::StormControls),
+    ("needs the last release", Runner::Upgrade),
     ("very slow model check", Runner::Models),
     ("needs gigabytes of memory", Runner::LargeDocuments),
     ("too slow for the soak", Runner::ReleaseCheck),
@@ -62,6 +64,7 @@ impl Runner {
             Self::Sequencers => "cargo xtask engine sequencers",
             Self::LongTests => "cargo xtask soak 'long tests'",
             Self::StormControls => "cargo xtask soak 'seeded faults'",
+            Self::Upgrade => "cargo xtask soak upgrade",
             Self::Models => "cargo xtask soak model",
             Self::LargeDocuments => "cargo xtask soak 'large documents'",
             Self::ReleaseCheck => "cargo xtask release check kills",

@@ -73,8 +73,8 @@ impl Tests {
         self
     }
 
-    pub(crate) fn env(mut self, name: &str, number: u64) -> Self {
-        self.command.env(name, number.to_string());
+    pub(crate) fn env(mut self, name: &str, value: impl std::fmt::Display) -> Self {
+        self.command.env(name, value.to_string());
         self
     }
 

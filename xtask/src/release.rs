@@ -8,6 +8,8 @@ mod web;
 
 use std::path::{Path, PathBuf};
 
+use crate::ignored::Runner;
+use crate::nextest::{Profile, Tests};
 use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Checked, Verdict, passed};
@@ -64,6 +66,33 @@ pub(crate) fn mixed(releases: &[String]) -> Checked {
         run::run(&mut tests)?;
     }
     Ok(Verdict::Covered(releases.join(", ")))
+}
+
+/// Replaces servers of the last release with today's, one by one: under the storm, and in the example of a service.
+pub(crate) fn upgrade() -> Checked {
+    let last = last()?;
+    if let Some(skipped) = skipped_without_history(std::slice::from_ref(&last)) {
+        return Ok(skipped);
+    }
+    let checkout = checkout(&last)?;
+    let built = |arguments: &[&str]| {
+        let mut cargo = run::cargo(arguments.iter().chain(&["--locked", "--message-format=json"]));
+        let messages = run::output(cargo.current_dir(&checkout).env_remove("CARGO_TARGET_DIR").envs(WITHOUT_DEBUG))?;
+        last_executable(&messages).ok_or_else(|| Failure::new("cargo has built no program"))
+    };
+    let storm = built(&["test", "--no-run", "--package=crdt-sync", "--features=drive,redb", "--test=storm"])?;
+    let service = built(&["build", "--package=service", "--bin=service"])?;
+
+    let tests = Tests::ignored(Profile::Soak, Runner::Upgrade)?.verbose();
+    tests.env("STORM_RELEASE", storm).env("SERVICE_RELEASE", service).run()?;
+    Ok(Verdict::Covered(last))
+}
+
+/// Cargo builds what it was asked for last.
+fn last_executable(messages: &str) -> Option<String> {
+    let executable =
+        |line| Some(serde_json::from_str::<serde_json::Value>(line).ok()?["executable"].as_str()?.to_owned());
+    messages.lines().rev().find_map(executable)
 }
 
 pub(crate) fn last() -> Result<String, Failure> {

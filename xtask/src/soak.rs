@@ -66,6 +66,7 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
         |name, seconds, tests: fn() -> Tests| Task::fixed(name, seconds, &[TESTS], move || passed(tests().run()));
     let mut tasks = vec![
         Task::fixed("storm: seeded faults", 60, &[TESTS], || storm(Runner::StormControls, |tests| tests)),
+        Task::fixed("storm: upgrade", 420, &[TESTS], release::upgrade),
         // The floors of coverage hold from 1,000 histories on, and only for the fixed seed.
         rust("laws: coverage", 450, || named(CORE, &["random_histories"]).env("LAWS_HISTORIES", 1_000)),
         Task::fixed("laws: small", 600, &[], move || small_laws(seed)),

@@ -18,6 +18,8 @@ macro_rules! view {
     ($config:expr, $state:expr, $roster:expr, $identity:expr, $journal:expr, $links:expr, $voting:expr) => {
         $crate::replica::view::View {
             config: &$config,
+            #[cfg(feature = "drive")]
+            near: $links.near(),
             roster: &$roster,
             identity: &$identity,
             voting: &$voting,
@@ -96,7 +98,7 @@ impl<S: Model> Replica<S> {
     /// Sends a message once all it may show is durable.
     fn send(&mut self, to: PeerId, message: Message<S>) {
         #[cfg(feature = "drive")]
-        if matches!(message, Message::Have(_) | Message::Push(_)) {
+        if matches!(message, Message::Have(_) | Message::Push(_) | Message::Answer(_)) {
             self.introduce_members(to);
         }
         self.links.enqueue(&self.config, &self.journal, self.identity.id(), to, message);

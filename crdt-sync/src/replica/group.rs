@@ -22,6 +22,7 @@ use core::time::Duration;
 use crdt_core::{DotSet, ReplicaId};
 
 use self::loading::Loading;
+pub(super) use self::members::Introduction;
 use self::neighbours::Usage;
 use self::patience::Patience;
 use self::stability::Stability;
@@ -34,6 +35,8 @@ use crate::wire::group::Body;
 
 /// A review looks at all links. It may look at this many in a millisecond.
 const REVIEWED_PER_MS: usize = 8;
+
+const TERM_JUMP_MAX: u64 = 1 << 32;
 
 #[derive(Default)]
 pub(super) struct Group {
@@ -72,8 +75,9 @@ pub(super) struct Context<'a> {
 
 pub(super) enum Action {
     Send(PeerId, Body),
-    /// Tell the peer that these replicas count.
-    Introduce(PeerId, Vec<ReplicaId>),
+    Introduce(PeerId, Introduction),
+    /// Count these dormant replicas again.
+    Revive(Vec<ReplicaId>),
     SetLane(PeerId, Lane),
     /// Each of these replicas has these dots on disk.
     Learn(Vec<ReplicaId>, DotSet),
@@ -157,6 +161,8 @@ impl Group {
                 link.usage.hear(link_use);
                 self.plan_review(cx.now);
             }
+            // Nobody could outbid the greatest term, and no group gets this far ahead by itself.
+            Body::Elect(election) if election.term > self.tree.term().saturating_add(TERM_JUMP_MAX) => {}
             Body::Elect(election) => {
                 link.candidacy.hear(election, cx.now);
                 self.stability.forget_child(from);
@@ -166,6 +172,7 @@ impl Group {
             Body::Result(update) if self.tree.parent() == Some(from) => self.take_result(cx, update),
             // It belongs to a tree that this replica has left.
             Body::Report(_) | Body::Result(_) => {}
+            Body::Returned(members) => cx.actions.push(Action::Revive(members)),
         }
     }
 
@@ -184,7 +191,7 @@ impl Group {
             self.review_subtree(cx);
         }
 
-        self.report(cx);
+        self.aggregate(cx);
     }
 }
 

@@ -56,6 +56,9 @@ struct Member {
     /// The version of the roster at which it began to count.
     #[cfg(feature = "drive")]
     counted_at: u64,
+    /// It was dormant until then.
+    #[cfg(feature = "drive")]
+    was_dormant: bool,
 }
 
 /// The replicas of a scope as far as heard.
@@ -100,6 +103,9 @@ pub(crate) struct Roster {
     /// Some member may count without being active.
     #[cfg(feature = "drive")]
     has_joiners: bool,
+    /// A member has begun to count since the roster was stored.
+    #[cfg(feature = "drive")]
+    has_new_members: bool,
     /// A group has told of many members at once.
     #[cfg(feature = "drive")]
     is_shared: bool,
@@ -120,9 +126,12 @@ impl Roster {
         stable: &DotSet,
         now: Steady,
     ) -> Self {
+        // A member of a group is stored as soon as it counts, and without any dots until it is active.
+        let is_joining = |known: &DotSet| cfg!(feature = "drive") && known.is_empty() && !stable.is_empty();
+        let standing_of = |known: &DotSet| if is_joining(known) { Standing::Joining } else { Standing::Active };
         let member = |known: &DotSet| {
             Box::new(Member {
-                standing: Standing::Active,
+                standing: standing_of(known),
                 repaired: true,
                 heard: now,
                 is_hearsay: true,
@@ -130,11 +139,15 @@ impl Roster {
                 runs_added: 0,
                 #[cfg(feature = "drive")]
                 counted_at: 0,
+                #[cfg(feature = "drive")]
+                was_dormant: false,
             })
         };
         let mut roster = Self {
             members: members.iter().map(|(replica, known)| (*replica, member(known))).collect(),
             stable: stable.clone(),
+            #[cfg(feature = "drive")]
+            has_joiners: members.iter().any(|(_, known)| is_joining(known)),
             ..Self::default()
         };
         roster.count_runs();
@@ -177,6 +190,8 @@ impl Roster {
             runs_added: 0,
             #[cfg(feature = "drive")]
             counted_at: 0,
+            #[cfg(feature = "drive")]
+            was_dormant: false,
         };
         self.members.insert(replica, Box::new(joining));
         self.learn(replica, has, limits);
@@ -362,6 +377,9 @@ impl Roster {
         };
         let mut news = Cow::Borrowed(&unstable);
         for member in counted(false).chain(counted(true)) {
+            if news.is_empty() {
+                break;
+            }
             news = Cow::Owned(member.known.among(&news));
         }
         let news = news.into_owned();
@@ -398,13 +416,17 @@ impl Roster {
         self.stable.share()
     }
 
-    /// The active members with what they have, and what is stable, for the store. That is written every few seconds. So among
+    /// The members that count with what they have, and what is stable, for the store. That is written every few seconds. So among
     /// very many writers, or many retired ones, it tells only of the `own` dots, and the first repairs tell the rest again.
     pub(crate) fn to_store(&self, received: &DotSet, own: &DotSet) -> (Vec<(ReplicaId, DotSet)>, DotSet) {
         let is_much = received.replica_count() > MANY_WRITERS || self.retired.len() > MANY_RETIRED;
         let part = |known: &Known| if is_much { known.among(own) } else { known.to_dot_set() };
         let stable = if is_much { self.stable.intersection(own) } else { self.stable.clone() };
-        (self.active().map(|(replica, known)| (replica, part(known))).collect(), stable)
+        let row = |member: &Member| match member.standing {
+            Standing::Active => Some(part(&member.known)),
+            _ => (cfg!(feature = "drive") && member.repaired).then(DotSet::new),
+        };
+        (self.members.iter().filter_map(|(replica, member)| Some((*replica, row(member)?))).collect(), stable)
     }
 
     pub(crate) fn stable(&self) -> &DotSet {

@@ -20,6 +20,9 @@ use crate::wire::{Payload, Record};
 
 pub(super) struct View<'a> {
     pub(super) config: &'a Config,
+    /// The near links, if there are others.
+    #[cfg(feature = "drive")]
+    pub(super) near: Option<&'a [PeerId]>,
     pub(super) roster: &'a Roster,
     pub(super) identity: &'a Identity,
     pub(super) voting: &'a Voting,
@@ -78,6 +81,16 @@ impl View<'_> {
     pub(super) fn partners(&self, mut fits: impl FnMut(PeerId, &Peer) -> bool) -> Vec<PeerId> {
         let open = self.peers.iter().filter(|(_, peer)| peer.is_open() && peer.kind != LinkKind::Hint);
         open.filter(|(id, peer)| fits(**id, peer)).map(|(id, _)| *id).collect()
+    }
+
+    /// Calls `visit` with each open link that carries all edits. In a large group, that costs nothing for the others.
+    pub(super) fn visit_near_peers(&self, mut visit: impl FnMut(PeerId, &Peer)) {
+        #[cfg(feature = "drive")]
+        if let Some(near) = self.near {
+            let peers = near.iter().filter_map(|link| Some((*link, self.peers.get(link)?)));
+            return peers.filter(|(_, peer)| peer.is_open()).for_each(|(link, peer)| visit(link, peer));
+        }
+        self.peers.iter().filter(|(_, peer)| peer.is_open()).for_each(|(link, peer)| visit(*link, peer));
     }
 
     /// Whether this is a client whose only link leads to its home. It passes nothing on, and after a crash its home sends

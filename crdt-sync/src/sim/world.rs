@@ -506,6 +506,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             replica.act_as_page(kind == 2);
             replica.flush(now);
         }
+        // Most starts spare links, as `tcp::join` does.
+        #[cfg(feature = "drive")]
+        if seed[1] % 4 > 0 {
+            replica.bound_links();
+        }
         if had_id {
             self.tally.restarts += 1;
             self.tally.fresh_ids += u64::from(replica.id() == fresh);

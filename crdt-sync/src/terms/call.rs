@@ -41,7 +41,10 @@ pub enum Ack {
     Peers(usize),
     /// Every active replica, and at least one besides this one. A replica is active if it was seen within the last
     /// [`dormant_after`](crate::Timing::dormant_after). The call also waits for linked replicas that have not caught up
-    /// yet. This needs no voters. It sends no requests, so it may take a few seconds.
+    /// yet. This needs no voters.
+    ///
+    /// A server asks its peers, and waits for all members of its [group](crate::Replica::bound_links). A client waits for the replicas
+    /// that it has heard of, and may take minutes to hear of those behind its server.
     Active,
 }
 

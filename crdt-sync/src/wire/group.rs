@@ -5,7 +5,9 @@
 //!           | 1 · term · draw, 8 bytes
 //!           | 2 · update    (report)
 //!           | 3 · update    (result)
-//! update   := version · links_min · count · the members' indexes, by id · dots
+//!           | 4 · members   (returned)
+//! update   := version · links_min · members · dots
+//! members  := count · their indexes, by id
 //! ```
 
 use crdt_core::codec::{Decoder, Encoder};
@@ -29,6 +31,8 @@ pub(crate) enum Body {
     Report(Update),
     /// From a parent: what the whole tree has.
     Result(Update),
+    /// These replicas were dormant, and count again.
+    Returned(Vec<ReplicaId>),
 }
 
 /// What one end needs a link for. The end that needs more decides.
@@ -71,9 +75,13 @@ pub(crate) struct Update {
 
 impl GroupMessage {
     pub(super) fn each_id(&self, take: &mut dyn FnMut(ReplicaId)) {
-        if let Body::Report(update) | Body::Result(update) = &self.0 {
-            update.members.iter().for_each(|member| take(*member));
-            update.dots.runs().for_each(|(writer, ..)| take(writer));
+        match &self.0 {
+            Body::Report(update) | Body::Result(update) => {
+                update.members.iter().for_each(|member| take(*member));
+                update.dots.runs().for_each(|(writer, ..)| take(writer));
+            }
+            Body::Returned(members) => members.iter().for_each(|member| take(*member)),
+            Body::Use(_) | Body::Elect(_) => {}
         }
     }
 
@@ -87,6 +95,10 @@ impl GroupMessage {
             }
             Body::Report(update) => update.write(2, to),
             Body::Result(update) => update.write(3, to),
+            Body::Returned(members) => {
+                to.byte(4);
+                write_members(members, to);
+            }
         }
     }
 
@@ -103,6 +115,7 @@ impl GroupMessage {
             }
             2 => Body::Report(Update::read(limits, from)?),
             3 => Body::Result(Update::read(limits, from)?),
+            4 => Body::Returned(read_members(limits, from)?),
             code => return Err(from.error(DecodeErrorKind::Unknown(code)).into()),
         };
         Ok(Self(body))
@@ -114,24 +127,32 @@ impl Update {
         to.byte(code);
         to.varint(self.version);
         to.varint(self.links_min);
-        to.varint(self.members.len() as u64);
-        self.members.iter().for_each(|member| to.id(*member));
+        write_members(&self.members, to);
         to.dot_set(&self.dots);
     }
 
     fn read(limits: &Limits, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let version = from.varint()?;
         let links_min = from.varint()?;
-
-        let count = from.count(1)?;
-        if count > limits.set_replicas_max {
-            return Err(FrameError::too_large("set_replicas_max", limits.set_replicas_max as u64));
-        }
-        let members = (0..count).map(|_| from.replica()).collect::<Result<Vec<_>, _>>()?;
-        if !members.is_sorted_by(|earlier, later| earlier < later) {
-            return Err(from.error(DecodeErrorKind::NotCanonical).into());
-        }
-
+        let members = read_members(limits, from)?;
         Ok(Self { version, links_min, members, dots: from.dot_set()? })
     }
+}
+
+fn write_members(members: &[ReplicaId], to: &mut Encoder<'_>) {
+    to.varint(members.len() as u64);
+    members.iter().for_each(|member| to.id(*member));
+}
+
+fn read_members(limits: &Limits, from: &mut Decoder<'_>) -> Result<Vec<ReplicaId>, FrameError> {
+    let count = from.count(1)?;
+    if count > limits.set_replicas_max {
+        return Err(FrameError::too_large("set_replicas_max", limits.set_replicas_max as u64));
+    }
+
+    let members = (0..count).map(|_| from.replica()).collect::<Result<Vec<_>, _>>()?;
+    if !members.is_sorted_by(|earlier, later| earlier < later) {
+        return Err(from.error(DecodeErrorKind::NotCanonical).into());
+    }
+    Ok(members)
 }

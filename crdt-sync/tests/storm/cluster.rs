@@ -1,7 +1,8 @@
 //! The servers of one round, with their stores and their network.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -23,6 +24,8 @@ use crate::words::{Answer, Ask, Change, Contents, Request, Sequenced, Setup, Sta
 
 pub(crate) struct Cluster {
     processes: Vec<Mutex<Option<Arc<Process>>>>,
+    /// The program of each server that still runs an earlier release.
+    releases: Mutex<BTreeMap<usize, PathBuf>>,
     pub(crate) network: Network,
     pub(crate) history: Arc<History>,
     pub(crate) voters: Vec<String>,
@@ -38,6 +41,7 @@ impl Cluster {
     pub(crate) fn new(servers: usize, fault: Option<Fault>, chance: Chance) -> Self {
         let mut cluster = Self {
             processes: (0..servers).map(|_| Mutex::default()).collect(),
+            releases: Mutex::default(),
             network: Network::new(servers, chance),
             history: Arc::new(History::new()),
             voters: Vec::new(),
@@ -84,8 +88,24 @@ impl Cluster {
             fault,
             sequenced: self.sequenced.clone(),
         };
-        *self.processes[at].lock().unwrap() = Some(Arc::new(Process::start(at, &setup, Arc::clone(&self.history))));
+        let release = self.releases.lock().unwrap().get(&at).cloned();
+        let program = release.unwrap_or_else(|| std::env::current_exe().unwrap());
+        let process = Process::start(&program, at, &setup, Arc::clone(&self.history));
+        *self.processes[at].lock().unwrap() = Some(Arc::new(process));
         self.status(at).inspect(|status| self.network.route(at, Some(status.address)))
+    }
+
+    /// Lets all servers run this program of an earlier release, until they are upgraded.
+    pub(crate) fn begin_with(&self, release: &Path) {
+        *self.releases.lock().unwrap() = (0..self.size()).map(|at| (at, release.to_owned())).collect();
+    }
+
+    /// Kills one server of an earlier release, if there is one left. It starts again with today's program.
+    pub(crate) fn upgrade_one(&self) -> Option<usize> {
+        let (at, _) = self.releases.lock().unwrap().pop_last()?;
+        self.history.note(&format!("upgrade of {at}"));
+        self.kill(at);
+        Some(at)
     }
 
     /// Says whether the server ran.

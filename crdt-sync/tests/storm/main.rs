@@ -9,11 +9,13 @@
 //!      └─ nemesis: kills, pauses, cuts, delays, wrong clocks, full disks, restored backups
 //! ```
 //! `cargo test -p crdt-sync --test storm -- --ignored --nocapture --test-threads 1` runs all of it.
+//! `cargo xtask soak upgrade` builds the last release for the test that needs it.
 //!
 //! | variable | |
 //! |---|---|
 //! | `STORM_SECONDS` | makes it a long storm: rounds follow each other for so long, and blows last longer |
 //! | `STORM_SEED` | repeats the blows of an earlier storm. The system still decides who runs when |
+//! | `STORM_RELEASE` | this program as the last release has built it, for the test of an upgrade |
 //! | `CRDT_FAULT` | runs only the control with this fault |
 #![allow(clippy::print_stdout, reason = "what was reached is part of the result")]
 // Other systems do not say whether they were restarted, so there each kill costs a voter its vote for a while.
@@ -78,4 +80,19 @@ fn servers_keep_their_promises() {
     println!("0 violations in {:.0?}\n{tally}", start.elapsed());
     let slowest = tally.slowest(tally::RESUMED);
     println!("commits resumed at most {slowest:?} after a heal");
+}
+
+/// Seven servers have more links than neighbours, so the upgraded ones release some.
+#[test]
+#[ignore = "needs the last release"]
+fn servers_of_the_last_release_are_upgraded_one_by_one() {
+    let release = std::env::var_os("STORM_RELEASE").expect("STORM_RELEASE names the release's build of this program");
+    let mut chance = chance();
+    let cluster = cluster::Cluster::new(7, None, chance.fork());
+    cluster.begin_with(release.as_ref());
+
+    let mut tally = Tally::default();
+    round::run_on(&cluster, "upgrade", 1_000, chance, &mut tally);
+    assert_eq!(cluster.upgrade_one(), None);
+    println!("0 violations\n{tally}");
 }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::process::CommandExt as _;
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::sync::{Arc, Mutex};
@@ -23,10 +24,10 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    pub(crate) fn start(at: usize, setup: &Setup, history: Arc<History>) -> Self {
+    pub(crate) fn start(program: &Path, at: usize, setup: &Setup, history: Arc<History>) -> Self {
         // With this signal ignored, a write beyond the limit of a file fails as it does on a full disk.
         let mut child = shell("trap '' XFSZ; exec \"$0\" server::serve --exact --ignored --nocapture")
-            .arg(std::env::current_exe().unwrap())
+            .arg(program)
             .env(SETUP, serde_json::to_string(setup).unwrap())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())

@@ -50,7 +50,8 @@ fn rage(cluster: &Cluster, mut nemesis: Nemesis<'_>) -> Result<(), Violation> {
             let other = nemesis.chance.pick(&Blow::ALL[early]);
             let first = nemesis.chance.pick(&[None, None, Some(Blow::Delay), Some(other)]);
             nemesis.attack(&Vec::from_iter(first.into_iter().chain([blow])))?;
-            nemesis.heal()
+            nemesis.heal()?;
+            if count > 0 && cluster.upgrade_one().is_some() { nemesis.heal() } else { Ok(()) }
         });
         // All die in the middle of their work: what is there at the end has come from the disks.
         let all = nemesis.servers();

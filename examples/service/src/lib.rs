@@ -67,6 +67,12 @@ impl Launcher {
         Ok(Self { program: program.to_owned(), stores, voters })
     }
 
+    /// Returns the same settings for another program, such as a newer release.
+    #[must_use]
+    pub fn with_program(&self, program: &Path) -> Self {
+        Self { program: program.to_owned(), stores: self.stores.clone(), voters: self.voters.clone() }
+    }
+
     /// Starts a process at new addresses, with the others as its seeds. The first [`VOTERS`] numbers are voters.
     ///
     /// # Errors

@@ -1,6 +1,7 @@
-//! Five real processes are replaced one by one, while clients use them.
+//! Real processes are replaced one by one, while clients use them.
 #![cfg(unix)]
 
+use std::path::Path;
 use std::process::Command;
 use std::sync::RwLock;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
@@ -32,19 +33,36 @@ fn total(process: &Process) -> u64 {
     answer(process, "GET /total", "", "").parse().unwrap()
 }
 
+const PROGRAM: &str = env!("CARGO_BIN_EXE_service");
+
 #[test]
 fn processes_are_replaced_one_by_one_under_load_and_nothing_is_lost() {
+    replace_all(5, PROGRAM.as_ref());
+}
+
+/// Among so many, the upgraded processes send no edits on most of their links.
+#[test]
+#[ignore = "needs the last release"]
+fn processes_of_the_last_release_are_upgraded_one_by_one() {
+    let release =
+        std::env::var_os("SERVICE_RELEASE").expect("SERVICE_RELEASE names the release's build of the service");
+    replace_all(12, release.as_ref());
+}
+
+/// Starts so many processes of a program, and replaces each with today's.
+fn replace_all(count: usize, first_program: &Path) {
     let folder = tempfile::tempdir().unwrap();
-    let launcher = Launcher::new(env!("CARGO_BIN_EXE_service").as_ref(), folder.path()).unwrap();
+    let first_launcher = Launcher::new(first_program, folder.path()).unwrap();
+    let launcher = first_launcher.with_program(PROGRAM.as_ref());
     let mut all = Vec::new();
-    (0..5).for_each(|number| all.push(launcher.start(number, &all).unwrap()));
+    (0..count).for_each(|number| all.push(first_launcher.start(number, &all).unwrap()));
     all.iter().for_each(|process| drop(answer(process, "GET /ready", "", "")));
     // The processes that the load balancer sends requests to.
     let (serving, counted) = (RwLock::new(all), AtomicU64::new(0));
 
     thread::scope(|scope| {
         let replacing = scope.spawn(|| {
-            for number in 0..5 {
+            for number in 0..count {
                 let before = counted.load(SeqCst);
                 soon("more requests", || counted.load(SeqCst) >= before + 20);
                 replace(&launcher, &serving, number);
@@ -62,7 +80,7 @@ fn processes_are_replaced_one_by_one_under_load_and_nothing_is_lost() {
 
     let all = serving.into_inner().unwrap();
     soon("all have counted each request once", || all.iter().all(|process| total(process) == counted.load(SeqCst)));
-    for number in 0..5 {
+    for number in 0..count {
         assert_eq!(answer(&all[0], &format!("GET /session/{number}"), "", ""), "ada");
     }
     assert_eq!(all[0].call("GET /session/other", "", "").unwrap().0, 401);

@@ -13,7 +13,7 @@ use core::time::Duration;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::{Action, Aim, Calls, Context};
-use crate::replica::links::peer::Peer;
+use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::roster::Standing;
 use crate::replica::view::View;
 use crate::terms::few::Few;
@@ -33,8 +33,10 @@ pub(super) struct Lag {
     round: u64,
     /// The earliest time at which a probe or its answer is due.
     due: Option<Steady>,
-    /// Nothing has happened since the last look that could complete or begin a probe before `due`.
-    is_settled: bool,
+    /// The links at which a probe may complete or begin before `due`.
+    unsettled: Unsettled,
+    /// The links that have a probe or wait for one.
+    busy: Vec<PeerId>,
     /// The driver is still looking for peers, so those that are linked may not be all.
     is_searching: bool,
     has_caught_up: bool,
@@ -42,15 +44,23 @@ pub(super) struct Lag {
     interrupted: Few<ReplicaId, Steady>,
     /// When the last link to a peer ended. In a group, when its last frame came.
     unlinked_since: Option<Steady>,
-    /// The store had edits when it was opened.
+    /// The store had edits when it was opened, and had met other replicas.
     had_data: bool,
-    /// When the last frame came from any peer.
+    /// When the last frame came from any server.
     heard: Steady,
     /// The interval of gossip, while the group has other members.
     gossip_every: Option<Duration>,
     has_had_members: bool,
     /// Members that have stopped answering without a farewell.
     lost: Few<ReplicaId, ()>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+enum Unsettled {
+    None,
+    Busy,
+    #[default]
+    All,
 }
 
 #[derive(Default)]
@@ -80,7 +90,19 @@ impl Lag {
     }
 
     pub(super) fn note_change(&mut self) {
-        self.is_settled = false;
+        self.unsettled = Unsettled::All;
+    }
+
+    fn note_busy_change(&mut self) {
+        self.unsettled = self.unsettled.max(Unsettled::Busy);
+    }
+
+    /// No link brings edits. The next one must be noticed.
+    fn note_unlinked(&mut self, was_linked: bool, now: Now) {
+        self.note_change();
+        if was_linked {
+            self.unlinked_since = Some(if self.has_had_members { self.heard } else { now.steady });
+        }
     }
 
     /// The time since the last frame, if gossip should have come meanwhile.
@@ -96,7 +118,8 @@ impl Lag {
         };
         let away = self.lost.iter().map(|(id, ())| *id).filter(is_away);
         let heard: Vec<Steady> = away.filter_map(|id| view.roster.heard_at(id)).collect();
-        let last = heard.iter().max().filter(|_| heard.len() > sources(view).count())?;
+        let servers = sources(view).filter(|(_, peer)| peer.rank == Rank::Server);
+        let last = heard.iter().max().filter(|_| heard.len() > servers.count())?;
         Some(now.steady - *last)
     }
 
@@ -116,8 +139,11 @@ impl Lag {
 
 /// The links that bring edits.
 fn sources<'a>(view: &View<'a>) -> impl Iterator<Item = (PeerId, &'a Peer)> + use<'a> {
-    let is_source = |peer: &Peer| peer.is_open() && peer.member().is_some() && !peer.only_reads();
-    view.peers.iter().filter(move |(_, peer)| is_source(peer)).map(|(link, peer)| (*link, peer))
+    view.peers.iter().filter(|(_, peer)| is_source(peer)).map(|(link, peer)| (*link, peer))
+}
+
+fn is_source(peer: &Peer) -> bool {
+    peer.is_open() && peer.member().is_some() && !peer.only_reads()
 }
 
 fn answers(peer: &Peer) -> bool {
@@ -165,6 +191,14 @@ impl Calls {
         }
     }
 
+    /// A new member is taken to replace the one that was lost first. Else the crashes of a day would add up to a majority.
+    #[cfg(feature = "foca")]
+    pub(crate) fn note_joined(&mut self, view: &View<'_>, member: ReplicaId) {
+        let lost = self.lag.lost.iter().map(|(id, ())| *id);
+        let replaced = lost.min_by_key(|id| (*id != member, view.roster.heard_at(*id)));
+        self.set_lost(view, replaced.unwrap_or(member), false);
+    }
+
     #[cfg(feature = "foca")]
     pub(crate) fn had_data(&self) -> bool {
         self.lag.had_data
@@ -199,16 +233,20 @@ impl Calls {
 
     /// Notes that a peer has edits which were not here.
     pub(crate) fn note_busy(&mut self, link: PeerId) {
-        if let Some(lag) = self.lag.links.as_mut().and_then(|links| links.get_mut(&link)) {
-            self.lag.is_settled &= lag.is_busy;
-            lag.is_busy = true;
+        if let Some(lag) = self.lag.links.as_mut().and_then(|links| links.get_mut(&link))
+            && !core::mem::replace(&mut lag.is_busy, true)
+        {
+            self.lag.busy.extend(lag.probe.is_none().then_some(link));
+            self.lag.note_busy_change();
         }
     }
 
-    pub(crate) fn note_heard(&mut self, link: PeerId, now: Now) {
+    pub(crate) fn note_heard(&mut self, view: &View<'_>, link: PeerId, now: Now) {
         if let Some(lag) = self.lag.links.as_mut().and_then(|links| links.get_mut(&link)) {
             lag.heard = now.steady;
-            self.lag.heard = now.steady;
+            if view.peers.get(&link).is_some_and(|peer| peer.rank == Rank::Server) {
+                self.lag.heard = now.steady;
+            }
         }
     }
 
@@ -219,7 +257,7 @@ impl Calls {
             return false;
         };
         probe.missing = Some(peer.acked.difference(view.received));
-        self.lag.note_change();
+        self.lag.note_busy_change();
         true
     }
 
@@ -263,57 +301,90 @@ impl Calls {
 
     /// Completes probes, and sends those that are due.
     pub(crate) fn look_at_lag(&mut self, cx: &mut Context<'_>, now: Now) {
-        if self.lag.is_settled && self.lag.due.is_none_or(|due| now.steady < due) {
+        if self.lag.due.is_some_and(|due| due <= now.steady) {
+            self.lag.note_busy_change();
+        }
+        if self.lag.unsettled == Unsettled::None {
             return;
         }
         let Some(mut links) = self.lag.links.take() else { return };
-        let (view, before, mut linked) = (cx.view, links.len(), 0);
-        links.retain(|link, _| view.peers.get(link).is_some_and(Peer::is_open));
-        let mut has_news = links.len() < before;
+        let view = cx.view;
+        let mut looked_at = core::mem::take(&mut self.lag.busy);
+        let mut has_news = false;
+
         self.lag.due = None;
-        self.lag.is_settled = true;
-        for (link, peer) in sources(view) {
-            linked += 1;
-            let lag = links.get_or_insert_with(link, LinkLag::default);
-            if !answers(peer) {
-                has_news = true;
-                self.lag.is_settled = false;
-                continue;
-            }
-            let is_here = |probe: &mut Probe| probe.missing.as_ref().is_some_and(|dots| dots.is_subset(view.received));
-            if let Some(probe) = lag.probe.take_if(|probe| peer.is_repaired && is_here(probe)) {
-                (lag.took, lag.round) = (now.steady - probe.asked, Some(probe.round));
-                lag.is_busy |= lag.took > SLOW && peer.is_near();
-                has_news = true;
-            }
-            self.lag.is_settled &= lag.probe.as_ref().is_none_or(|probe| probe.missing.is_none());
-            let is_awaited = lag.round < Some(self.lag.round);
-            if lag.probe.is_none() && (is_awaited || lag.is_busy && lag.not_before <= now.steady) {
-                let call = self.next_call().0;
-                lag.probe = Some(Probe { call, asked: now.steady, round: self.lag.round, missing: None });
-                (lag.is_busy, lag.not_before) = (false, now.steady + PROBE_EVERY);
-                let (need, pass_to) = (DotSet::new(), Vec::new());
-                let ask = Ask { call, voters: None, within_ms: 0, need, tell: false, slot: false, pass_to };
-                cx.actions.push(Action::Ask(link, ask));
-            }
-            let patience = view.config.timing.repair_idle_max.saturating_mul(2);
-            let due = match &lag.probe {
-                Some(probe) => probe.missing.is_none().then(|| probe.asked.max(lag.heard) + patience),
-                None => lag.is_busy.then_some(lag.not_before),
-            };
-            if due.is_some_and(|due| due <= now.steady) {
-                cx.actions.push(Action::Close(link));
-            } else {
-                self.lag.due = self.lag.due.into_iter().chain(due).min();
+        if core::mem::replace(&mut self.lag.unsettled, Unsettled::None) == Unsettled::All {
+            let count_before = links.len();
+            links.retain(|link, _| view.peers.get(link).is_some_and(Peer::is_open));
+            looked_at = sources(view).map(|(link, _)| link).collect();
+            has_news = links.len() < count_before || looked_at.is_empty();
+
+            if looked_at.is_empty() {
+                self.lag.note_unlinked(count_before > 0, now);
             }
         }
-        if before > 0 && linked == 0 {
-            self.lag.unlinked_since = Some(if self.lag.has_had_members { self.lag.heard } else { now.steady });
+
+        for link in looked_at {
+            if let Some(peer) = view.peers.get(&link).filter(|peer| is_source(peer)) {
+                has_news |= self.look_at_link(cx, (link, peer), links.get_or_insert_with(link, LinkLag::default), now);
+            }
         }
+
         self.lag.links = Some(links);
-        self.lag.is_settled &= linked > 0;
-        if has_news || linked == 0 {
+        if has_news {
             self.wake_synced();
         }
+    }
+
+    /// Returns whether a call that waits for probes may have its answer now.
+    fn look_at_link(
+        &mut self,
+        cx: &mut Context<'_>,
+        (link, peer): (PeerId, &Peer),
+        lag: &mut LinkLag,
+        now: Now,
+    ) -> bool {
+        if !answers(peer) {
+            self.lag.note_change();
+            return true;
+        }
+
+        let view = cx.view;
+        let is_here = |probe: &mut Probe| probe.missing.as_ref().is_some_and(|dots| dots.is_subset(view.received));
+        let completed = lag.probe.take_if(|probe| peer.is_repaired && is_here(probe));
+        if let Some(probe) = &completed {
+            lag.took = now.steady - probe.asked;
+            lag.round = Some(probe.round);
+            lag.is_busy |= lag.took > SLOW && peer.is_near();
+        }
+        if lag.probe.as_ref().is_some_and(|probe| probe.missing.is_some()) {
+            self.lag.note_busy_change();
+        }
+
+        let is_awaited = lag.round < Some(self.lag.round);
+        if lag.probe.is_none() && (is_awaited || lag.is_busy && lag.not_before <= now.steady) {
+            let call = self.next_call().0;
+            lag.probe = Some(Probe { call, asked: now.steady, round: self.lag.round, missing: None });
+            lag.is_busy = false;
+            lag.not_before = now.steady + PROBE_EVERY;
+
+            let need = DotSet::new();
+            let ask = Ask { call, voters: None, within_ms: 0, need, tell: false, slot: false, pass_to: Vec::new() };
+            cx.actions.push(Action::Ask(link, ask));
+        }
+
+        let patience = view.config.timing.repair_idle_max.saturating_mul(2);
+        let due = match &lag.probe {
+            Some(probe) => probe.missing.is_none().then(|| probe.asked.max(lag.heard) + patience),
+            None => lag.is_busy.then_some(lag.not_before),
+        };
+        if due.is_some_and(|due| due <= now.steady) {
+            cx.actions.push(Action::Close(link));
+        } else {
+            self.lag.due = self.lag.due.into_iter().chain(due).min();
+        }
+
+        self.lag.busy.extend((lag.is_busy || lag.probe.is_some()).then_some(link));
+        completed.is_some()
     }
 }

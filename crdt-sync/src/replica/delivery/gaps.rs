@@ -53,14 +53,14 @@ impl Gaps {
         let is_complete = core::mem::take(&mut self.claimed_runs) <= CLAIMED_RUNS_MAX;
         let missing = core::mem::take(&mut self.claimed).difference(view.received);
         let mut wanted = DotSet::new();
-        for (link, peer) in view.peers.iter().filter(|(_, peer)| peer.is_near() && peer.is_open()) {
+        view.visit_near_peers(|link, peer| {
             let said =
                 if is_complete { peer.acked.intersection(&missing) } else { peer.acked.difference(view.received) };
             self.claimed.union_with(&said);
-            if counts(*link) {
+            if counts(link) {
                 wanted.union_with(&said);
             }
-        }
+        });
         wanted
     }
 

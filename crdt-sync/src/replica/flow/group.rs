@@ -6,7 +6,7 @@ use crdt_core::{DotSet, ReplicaId};
 
 use crate::model::{Model, StateOps as _};
 use crate::replica::delivery::Outgoing;
-use crate::replica::group::{Action, Context, Group};
+use crate::replica::group::{Action, Context, Group, Introduction};
 use crate::replica::links::peer::{Lane, Peer};
 use crate::replica::{Replica, Standing};
 use crate::terms::{FrameError, Mode, Now, PeerId, Role};
@@ -45,7 +45,8 @@ impl<S: Model> Replica<S> {
         for action in cx.actions {
             match action {
                 Action::Send(to, body) => self.send(to, Message::Group(GroupMessage(body))),
-                Action::Introduce(to, members) => self.introduce(to, &members),
+                Action::Introduce(to, introduction) => self.introduce(to, introduction),
+                Action::Revive(members) => self.revive(&members, now),
                 Action::SetLane(link, lane) => self.set_lane(link, lane, now),
                 Action::Learn(members, dots) => {
                     self.roster.share(&members, &dots, now.steady);
@@ -70,6 +71,10 @@ impl<S: Model> Replica<S> {
         }
         self.load_in_turn(now);
         if self.group.has_links() {
+            // After a restart, a member that counts must still hold back what it lacks.
+            if self.roster.take_has_new_members() {
+                self.journal.save_meta();
+            }
             self.group.note_durable(self.journal.durable_ticket(), now.steady);
             self.with_group(now, Group::look);
         }
@@ -78,8 +83,8 @@ impl<S: Model> Replica<S> {
     /// Names the members that count, before a message shows the peer what is here.
     pub(super) fn introduce_members(&mut self, to: PeerId) {
         if self.group.has_link(to) {
-            let members = self.group.take_untold_members(&view!(self), to);
-            self.introduce(to, &members);
+            let introduction = self.group.take_untold_members(&view!(self), to);
+            self.introduce(to, introduction);
         }
     }
 
@@ -92,9 +97,21 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    fn introduce(&mut self, to: PeerId, members: &[ReplicaId]) {
-        for part in members.chunks(self.view().ids_per_frame(to).min(self.config.limits.roster_max.max(1))) {
+    fn introduce(&mut self, to: PeerId, Introduction { members, returned }: Introduction) {
+        let ids_max = self.view().ids_per_frame(to).min(self.config.limits.roster_max.max(1));
+        for part in members.chunks(ids_max) {
             self.send(to, Message::Known(part.iter().map(|member| (*member, DotSet::new())).collect()));
+        }
+        for part in returned.chunks(ids_max) {
+            self.send(to, Message::Group(GroupMessage(Body::Returned(part.to_vec()))));
+        }
+    }
+
+    fn revive(&mut self, members: &[ReplicaId], now: Now) {
+        for member in members {
+            if !self.roster.counts(*member) {
+                self.roster.caught_up(*member, now.steady);
+            }
         }
     }
 

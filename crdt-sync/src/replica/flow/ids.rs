@@ -181,9 +181,13 @@ impl<S: Model> Replica<S> {
             self.journal.restart_lease(0);
             self.introduce_again();
         }
-        // Nobody writes under these any more.
+        // Nobody writes under these any more. In a group, distant members wait even for one that never has.
+        #[cfg(feature = "drive")]
+        let is_in_group = self.group.has_links();
+        #[cfg(not(feature = "drive"))]
+        let is_in_group = false;
         for id in former.since {
-            if self.journal.received().last(id) > 0 {
+            if is_in_group || self.journal.received().last(id) > 0 {
                 self.write_retirement(id, now);
             }
         }

@@ -53,6 +53,8 @@ impl<S: Model> Replica<S> {
                 return None;
             }
             Message::Cancel { repair, .. } => self.group.loading.drop_hello(from, repair),
+            // A repair from the log sends its records like any others.
+            Message::Push(_) => self.group.loading.note_progress(from, now.steady),
             _ if Tier::of(&message) == Tier::Repair => self.group.loading.note_progress(from, now.steady),
             _ => {}
         }

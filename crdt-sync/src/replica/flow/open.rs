@@ -145,7 +145,11 @@ impl<S: Model> Replica<S> {
             draw,
         };
         #[cfg(feature = "drive")]
-        replica.calls.note_opened(!loaded.received.is_empty());
+        {
+            // Own edits alone are not the group's data.
+            let has_met_others = replica.roster.known().next().is_some() || !replica.identity.past().peers().is_empty();
+            replica.calls.note_opened(has_met_others && !loaded.received.is_empty());
+        }
         #[cfg(feature = "feed")]
         if let Some(bytes_max) = replica.config.feed_bytes_max {
             replica.journal.open_feed(loaded, bytes_max, instance)?;

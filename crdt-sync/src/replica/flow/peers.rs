@@ -90,6 +90,12 @@ impl<S: Model> Replica<S> {
         self.calls.set_lost(&view!(self), member, is_lost);
     }
 
+    /// Reports that a member is new, or has come back.
+    #[cfg(feature = "foca")]
+    pub(crate) fn note_joined(&mut self, member: ReplicaId) {
+        self.calls.note_joined(&view!(self), member);
+    }
+
     /// Asks the peer at an idle link for an answer. The link is closed if none comes.
     #[cfg(feature = "foca")]
     pub(crate) fn probe(&mut self, link: crate::terms::PeerId, now: Now) {

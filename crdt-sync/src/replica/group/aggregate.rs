@@ -1,5 +1,7 @@
 //! What each replica of a list has on disk, and the updates by which two ends of a link keep equal copies of that.
 
+use std::sync::Arc;
+
 use crdt_core::{DotSet, ReplicaId};
 
 use crate::wire::group::Update;
@@ -9,8 +11,8 @@ use crate::wire::prefix::from_the_first;
 pub(super) struct Aggregate {
     /// That of the last update; 0 before the first.
     pub(super) version: u64,
-    /// Ascending.
-    pub(super) members: Vec<ReplicaId>,
+    /// Ascending. Copies share it, so that they need not compare it.
+    pub(super) members: Arc<[ReplicaId]>,
     pub(super) links_min: u64,
     pub(super) dots: DotSet,
 }
@@ -25,7 +27,7 @@ impl Aggregate {
     pub(super) fn apply(&mut self, update: Update) -> bool {
         if !update.members.is_empty() {
             let Update { version, members, links_min, dots } = update;
-            *self = Self { version, members, links_min, dots };
+            *self = Self { version, members: members.into(), links_min, dots };
             return true;
         }
 
@@ -40,14 +42,15 @@ impl Aggregate {
     /// Makes this equal to a newer one. Returns the update that does so for a copy, if there is news or `is_forced`.
     pub(super) fn advance_to(&mut self, newer: &Self, is_forced: bool) -> Option<Update> {
         let Self { members, links_min, dots, .. } = newer;
-        let update = if *members == self.members {
+        let update = if Arc::ptr_eq(members, &self.members) || *members == self.members {
             let dots = from_the_first(&dots.difference(&self.dots), dots);
             Update { version: self.version, members: Vec::new(), links_min: *links_min, dots }
         } else {
-            Update { version: self.version + 1, members: members.clone(), links_min: *links_min, dots: dots.clone() }
+            Update { version: self.version + 1, members: members.to_vec(), links_min: *links_min, dots: dots.clone() }
         };
 
         let has_news = self.apply(update.clone()) || !update.dots.is_empty();
+        self.members = members.clone();
         (has_news || is_forced).then_some(update)
     }
 }
@@ -62,7 +65,7 @@ mod tests {
     fn all_have(members: &[ReplicaId], last: u64) -> Aggregate {
         let mut dots = DotSet::new();
         dots.insert_run(A, 1, last);
-        Aggregate { members: members.to_vec(), dots, ..Aggregate::default() }
+        Aggregate { members: members.into(), dots, ..Aggregate::default() }
     }
 
     #[test]
@@ -74,6 +77,6 @@ mod tests {
 
         let _lost = sent.advance_to(&all_have(&[A], 5), false);
         copy.apply(sent.advance_to(&all_have(&[A], 9), false).unwrap());
-        assert_eq!((copy.members, copy.dots.last(A)), (vec![A, B], 3));
+        assert_eq!((&*copy.members, copy.dots.last(A)), (&[A, B][..], 3));
     }
 }

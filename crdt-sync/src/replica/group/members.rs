@@ -10,6 +10,15 @@ use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
 use crate::terms::PeerId;
 
+/// What a peer has not been told yet.
+#[derive(Default)]
+pub(crate) struct Introduction {
+    /// Replicas that count.
+    pub(crate) members: Vec<ReplicaId>,
+    /// Those of them that were dormant until just now. The others must not revive anybody, or a dead one would count for ever.
+    pub(crate) returned: Vec<ReplicaId>,
+}
+
 impl Group {
     /// Tells the near links of the members that are new here.
     pub(super) fn spread_members(&mut self, cx: &mut Context<'_>) {
@@ -27,27 +36,35 @@ impl Group {
         }
     }
 
-    /// The members of which a peer has to hear before it learns what is here. One that the tree reaches has heard of those so far
-    /// from its own neighbours, which saves a newcomer one list on each link.
-    pub(crate) fn take_untold_members(&mut self, view: &View<'_>, to: PeerId) -> Vec<ReplicaId> {
-        let Some(link) = self.links.get_mut(&to) else { return Vec::new() };
+    /// The members of which a peer has to hear before it learns what is here. One that the tree reaches has heard of all that the
+    /// tree lists, which saves a newcomer one list on each link.
+    pub(crate) fn take_untold_members(&mut self, view: &View<'_>, to: PeerId) -> Introduction {
+        let Some(link) = self.links.get_mut(&to) else { return Introduction::default() };
         let is_reached = || view.peers.get(&to).and_then(Peer::member).is_some_and(|id| self.stability.lists(id));
-        if link.members_told.is_none() && is_reached() {
-            link.news_told.get_or_insert(self.roster_version);
-            return take_untold(view, to, &mut link.news_told);
+        if link.members_told.is_some() || !is_reached() {
+            return take_untold(view, to, &mut link.members_told);
         }
-        take_untold(view, to, &mut link.members_told)
+
+        let is_first = link.news_told.is_none();
+        let mut untold = take_untold(view, to, &mut link.news_told);
+        if is_first {
+            untold.members.retain(|member| !self.stability.lists(*member));
+        }
+        untold
     }
 }
 
 /// The members that have begun to count since the version that was `told`. They count as told.
-fn take_untold(view: &View<'_>, to: PeerId, told: &mut Option<u64>) -> Vec<ReplicaId> {
+fn take_untold(view: &View<'_>, to: PeerId, told: &mut Option<u64>) -> Introduction {
     let version = view.roster.version();
     let before = told.replace(version);
     if before == Some(version) || faulty!(view.config, MembersUntold) {
-        return Vec::new();
+        return Introduction::default();
     }
 
     let peer = view.peers.get(&to).and_then(Peer::member);
-    view.roster.counted_since(before).filter(|member| Some(*member) != peer).collect()
+    let members: Vec<ReplicaId> = view.roster.counted_since(before).filter(|member| Some(*member) != peer).collect();
+    let returned =
+        members.iter().copied().filter(|member| before.is_some() && view.roster.was_dormant(*member)).collect();
+    Introduction { members, returned }
 }

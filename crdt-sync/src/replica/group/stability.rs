@@ -5,6 +5,7 @@
 //! acknowledgements say it all, and the tree only carries the list of members.
 
 use core::time::Duration;
+use std::sync::Arc;
 
 use crdt_core::{DotSet, ReplicaId};
 
@@ -20,12 +21,22 @@ const REPORT_EVERY: Duration = Duration::from_millis(250);
 const GATHER_FOR: Duration = Duration::from_millis(50);
 /// After so many heartbeats without a word, a parent or child counts as lost.
 const HEARTBEATS_MISSED_MAX: u32 = 3;
+/// A result that has not grown for this long, although edits wait for it, may hang on a link that has fallen silent.
+const STALLS_AFTER: Duration = Duration::from_secs(4);
+/// A new tree does not help against a slow member. So each stall doubles that time, and after so many the heartbeats decide.
+const STALLS_MAX: u32 = 5;
+/// The roster takes a result member by member. It spends this share of a second on each, however many they are.
+const PAUSE_PER_MEMBER: Duration = Duration::from_millis(1);
 
 #[derive(Default)]
 pub(super) struct Stability {
     children: Few<PeerId, Child>,
     /// The linked replicas that count, and are no members of the group.
     outsiders: Vec<ReplicaId>,
+    /// The same with those that do not count, ascending. Only their own frames show that they are alive.
+    linked_outsiders: Vec<ReplicaId>,
+    /// This replica, its outsiders and the members of its children's reports. `None` if one of those has changed.
+    subtree_members: Option<Arc<[ReplicaId]>>,
     /// The number of replicas that count and have a near link here.
     near_count: u64,
     /// What the parent was told.
@@ -38,6 +49,12 @@ pub(super) struct Stability {
     report_due: Option<Steady>,
     report_not_before: Steady,
     heartbeat_due: Option<Steady>,
+    /// When the roster gets the result.
+    share_due: Option<Steady>,
+    share_not_before: Steady,
+    /// When to look whether the result has stalled, and how many trees have formed since it grew.
+    stall_due: Option<Steady>,
+    stalls: u32,
 }
 
 #[derive(Default)]
@@ -57,7 +74,7 @@ fn heartbeat_every(config: &Config) -> Duration {
 
 impl Stability {
     pub(super) fn due(&self) -> Option<Steady> {
-        self.report_due.into_iter().chain(self.heartbeat_due).min()
+        [self.report_due, self.heartbeat_due, self.share_due, self.stall_due].into_iter().flatten().min()
     }
 
     /// Whether the tree reaches this replica.
@@ -71,15 +88,38 @@ impl Stability {
 
     pub(super) fn forget_child(&mut self, link: PeerId) {
         self.children.remove(&link);
+        self.subtree_members = None;
     }
 
     /// This replica has entered another tree.
     pub(super) fn start_anew(&mut self, now: Steady) {
         self.children.clear();
+        self.subtree_members = None;
         self.reported = Aggregate::default();
         self.result.version = 0;
         self.parent_heard = now;
         self.report_due = Some(now + GATHER_FOR);
+
+        if self.stall_due.take().is_some() {
+            self.stalls += 1;
+            self.expect_growth(now);
+        }
+    }
+
+    fn expect_growth(&mut self, now: Steady) {
+        if self.result.is_sparse() && self.stalls < STALLS_MAX {
+            self.stall_due.get_or_insert(now + STALLS_AFTER * (1 << self.stalls));
+        }
+    }
+
+    /// Whether edits have waited too long for the result.
+    fn has_stalled(&mut self, cx: &Context<'_>) -> bool {
+        if self.stall_due.is_none_or(|due| cx.now < due) {
+            return false;
+        }
+        let is_waiting = self.result.is_sparse() && !cx.view.on_disk.is_subset(&self.result.dots);
+        self.stall_due = self.stall_due.filter(|_| is_waiting);
+        is_waiting
     }
 
     fn note_progress(&mut self, now: Steady) {
@@ -90,28 +130,50 @@ impl Stability {
     }
 
     /// What this replica, its outsiders and its children's subtrees have in common.
-    fn subtree(&self, cx: &Context<'_>) -> Aggregate {
-        let dots = if self.result.is_sparse() { cx.view.on_disk.clone() } else { DotSet::new() };
-        let mut subtree = Aggregate { version: 0, members: vec![cx.view.id()], links_min: self.near_count, dots };
-
-        for outsider in &self.outsiders {
-            if let Some(known) = cx.view.roster.known_of(*outsider) {
-                subtree.members.push(*outsider);
-                subtree.dots = known.among(&subtree.dots);
-            }
+    fn subtree(&mut self, cx: &Context<'_>) -> Aggregate {
+        let mut dots = if self.result.is_sparse() { cx.view.on_disk.clone() } else { DotSet::new() };
+        let outsider_count = self.outsiders.len();
+        self.outsiders.retain(|outsider| {
+            let known = cx.view.roster.known_of(*outsider);
+            known.inspect(|known| dots = known.among(&dots)).is_some()
+        });
+        if self.outsiders.len() < outsider_count {
+            self.subtree_members = None;
         }
 
+        let mut links_min = self.near_count;
         for Child { report, .. } in self.children.values() {
-            subtree.members.extend(&report.members);
-            subtree.links_min = subtree.links_min.min(report.links_min);
+            links_min = links_min.min(report.links_min);
             if !faulty!(cx.view.config, SubtreeUnasked) {
-                subtree.dots = subtree.dots.intersection(&report.dots);
+                dots = dots.intersection(&report.dots);
             }
         }
 
-        subtree.members.sort();
-        subtree.members.dedup();
-        subtree
+        Aggregate { version: 0, members: self.subtree_members(cx.view.id()), links_min, dots }
+    }
+
+    fn subtree_members(&mut self, own_id: ReplicaId) -> Arc<[ReplicaId]> {
+        let list =
+            self.subtree_members.take().filter(|list| list.binary_search(&own_id).is_ok()).unwrap_or_else(|| {
+                let reported = self.children.values().flat_map(|child| child.report.members.iter());
+                let mut members: Vec<ReplicaId> = reported.chain(&self.outsiders).chain([&own_id]).copied().collect();
+                members.sort();
+                members.dedup();
+                members.into()
+            });
+        self.subtree_members.insert(list).clone()
+    }
+
+    /// Hands the result to the roster, if that is due.
+    fn share(&mut self, cx: &mut Context<'_>) {
+        if self.share_due.take_if(|due| *due <= cx.now).is_none() {
+            return;
+        }
+        let Aggregate { members, dots, .. } = &self.result;
+        self.share_not_before = cx.now + PAUSE_PER_MEMBER * members.len() as u32;
+
+        let others = members.iter().filter(|member| self.linked_outsiders.binary_search(member).is_err());
+        cx.actions.push(Action::Learn(others.copied().collect(), dots.clone()));
     }
 
     fn has_lost_contact(&self, has_parent: bool, cx: &Context<'_>) -> bool {
@@ -130,6 +192,7 @@ impl Group {
     pub(crate) fn note_durable(&mut self, ticket: Ticket, now: Steady) {
         if core::mem::replace(&mut self.stability.durable, ticket) != ticket {
             self.stability.note_progress(now);
+            self.stability.expect_growth(now);
         }
     }
 
@@ -149,12 +212,17 @@ impl Group {
 
         let mut near = Vec::new();
         stability.outsiders.clear();
+        stability.linked_outsiders.clear();
+        stability.subtree_members = None;
         for (id, peer) in cx.view.peers.iter().filter(|(_, peer)| peer.is_open()) {
-            let Some(member) = peer.member().filter(|member| cx.view.roster.counts(*member)) else { continue };
             let link = self.links.get(id);
+            stability.linked_outsiders.extend(peer.member().filter(|_| link.is_none()));
+
+            let Some(member) = peer.member().filter(|member| cx.view.roster.counts(*member)) else { continue };
             stability.outsiders.extend(link.is_none().then_some(member));
             near.extend(link.is_none_or(|link| link.usage.is_near() && peer.is_repaired).then_some(member));
         }
+        stability.linked_outsiders.sort();
         near.sort();
         near.dedup();
         stability.near_count = near.len() as u64;
@@ -175,6 +243,7 @@ impl Group {
         child.heard = cx.now;
         child.has_news |= !update.dots.is_empty();
         if child.report.apply(update) {
+            stability.subtree_members = None;
             plan(&mut stability.report_due, cx.now + GATHER_FOR);
         } else {
             stability.note_progress(cx.now);
@@ -190,8 +259,15 @@ impl Group {
     pub(super) fn take_result(&mut self, cx: &mut Context<'_>, update: Update) {
         let stability = &mut self.stability;
         let was_sparse = stability.result.is_sparse();
+        let has_grown = !update.dots.is_subset(&stability.result.dots);
         let has_other_members = stability.result.apply(update);
         stability.parent_heard = cx.now;
+
+        if has_grown {
+            stability.stalls = 0;
+            stability.stall_due = None;
+            stability.expect_growth(cx.now);
+        }
 
         if !stability.result.is_sparse() {
             stability.heartbeat_due = None;
@@ -209,7 +285,7 @@ impl Group {
 
     /// Hands the result to the roster and to the children.
     fn publish(&mut self, cx: &mut Context<'_>) {
-        let Stability { result, children, .. } = &mut self.stability;
+        let Stability { result, children, share_due, share_not_before, .. } = &mut self.stability;
         // The members of an earlier tree may be gone.
         if result.version == 0 {
             return;
@@ -219,19 +295,26 @@ impl Group {
             cx.actions.extend(update.map(|update| Action::Send(*link, Body::Result(update))));
         }
         if result.is_sparse() {
-            cx.actions.push(Action::Learn(result.members.clone(), result.dots.clone()));
+            plan(share_due, cx.now.max(*share_not_before));
         }
     }
 
-    /// Tells the parent what the subtree has, if that is due.
-    pub(super) fn report(&mut self, cx: &mut Context<'_>) {
-        let is_heartbeat = self.stability.heartbeat_due.is_some_and(|due| due <= cx.now);
+    /// Passes on what is due: the subtree's dots to the parent, and the result to the roster.
+    pub(super) fn aggregate(&mut self, cx: &mut Context<'_>) {
+        self.report(cx);
+        self.stability.share(cx);
+    }
+
+    fn report(&mut self, cx: &mut Context<'_>) {
+        let is_heartbeat = self.stability.heartbeat_due.take_if(|due| *due <= cx.now).is_some();
         if is_heartbeat {
             self.stability.heartbeat_due = Some(cx.now + heartbeat_every(cx.view.config));
-            if self.stability.has_lost_contact(self.tree.parent().is_some(), cx) {
-                self.call_election(cx);
-                return self.plan_review(cx.now);
-            }
+        }
+
+        let has_lost_contact = is_heartbeat && self.stability.has_lost_contact(self.tree.parent().is_some(), cx);
+        if has_lost_contact || self.stability.has_stalled(cx) {
+            self.call_election(cx);
+            return self.plan_review(cx.now);
         }
 
         let stability = &mut self.stability;

@@ -40,6 +40,10 @@ impl Tree {
         self.parent.map(|parent| parent.link)
     }
 
+    pub(super) fn term(&self) -> u64 {
+        self.election.term
+    }
+
     pub(super) fn exists(&self) -> bool {
         self.election != Election::default()
     }

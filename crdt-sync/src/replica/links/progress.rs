@@ -64,7 +64,8 @@ impl<S: Model> Links<S> {
             let announce_after = config.timing.announce_after;
             // Stability does not wait for the announcements in a large group, so one can cover more.
             #[cfg(feature = "drive")]
-            let announce_after = if self.near.is_some() { announce_after.saturating_mul(5) } else { announce_after };
+            let announce_after =
+                announce_after.saturating_mul(if self.near.is_some() && peer.group_member().is_some() { 5 } else { 1 });
             let due = now.steady + if can_wait { LEAF_DELAY } else { announce_after };
             self.announce_due = Some(self.announce_due.map_or(due, |earlier| earlier.min(due)));
         }

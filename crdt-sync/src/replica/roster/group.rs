@@ -34,9 +34,21 @@ impl Roster {
     pub(super) fn note_counted(&mut self, replica: ReplicaId) {
         self.version += 1;
         self.has_joiners = true;
+        self.has_new_members = true;
         if let Some(member) = self.members.get_mut(&replica) {
             member.counted_at = self.version;
+            member.was_dormant = member.standing == Standing::Dormant;
         }
+    }
+
+    /// Whether a member was dormant before it last began to count.
+    pub(crate) fn was_dormant(&self, replica: ReplicaId) -> bool {
+        self.members.get(&replica).is_some_and(|member| member.was_dormant)
+    }
+
+    /// Whether a member that is not active has begun to count since the last call.
+    pub(crate) fn take_has_new_members(&mut self) -> bool {
+        core::mem::take(&mut self.has_new_members) && self.has_joiners
     }
 
     /// Whether the members that count, and are not active yet, have these dots. They may lack what was stable before they came.

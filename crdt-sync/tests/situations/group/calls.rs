@@ -59,6 +59,15 @@ fn quorum_reads_and_commits_work_at_each_member() {
 }
 
 #[test]
+fn the_edit_of_any_member_is_stable_everywhere_within_a_second() {
+    let mut network = Network::mesh(MEMBERS, |_| ());
+    for at in 0..MEMBERS {
+        let dots = network.edit(at);
+        network.within(1_000, |network| network.is_stable_everywhere(&dots));
+    }
+}
+
+#[test]
 fn a_small_window_allows_a_hundred_edits_a_second() {
     for adapt in [|_: &mut Config| (), with_voters] {
         let mut network = Network::mesh(MEMBERS, |config| {

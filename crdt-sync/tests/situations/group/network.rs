@@ -6,7 +6,8 @@ use std::time::Duration;
 use crdt_core::{Counter, DotSet, OrSet, ReplicaId};
 use crdt_sync::sim::Chance;
 use crdt_sync::{
-    Ack, Call, Config, Event, LinkKind, Loaded, Now, Outcome, PeerId, Replica, ScopeId, Stats, Steady, Wall,
+    Ack, Call, Config, Event, LinkKind, Loaded, MemoryStorage, Now, Outcome, PeerId, Replica, ScopeId, Stats, Steady,
+    Storage as _, Wall,
 };
 
 crdt_core::fields! {
@@ -23,9 +24,13 @@ pub(super) struct Network {
     pub(super) lag_ms: BTreeMap<(usize, usize), u64>,
     /// Replicas that take no input and send nothing, although their links stay up.
     pub(super) hung: BTreeSet<usize>,
+    /// Pairs between which all frames are lost, although their links stay up.
+    silent: BTreeSet<(usize, usize)>,
     /// Who has pushed records to whom.
     pub(super) pushes: BTreeSet<(usize, usize)>,
     answers: BTreeMap<(usize, Call), Outcome>,
+    /// The stores of the first replicas, which can be restarted. The others keep nothing.
+    stores: Vec<MemoryStorage>,
     /// The name of each link, which is the same at both ends, by the lower and the higher replica.
     links: BTreeMap<(usize, usize), PeerId>,
     ends: Vec<(usize, usize)>,
@@ -42,6 +47,8 @@ struct Frame {
 
 /// The second byte of a frame with records.
 const PUSH: u8 = 2;
+
+const RESTARTABLE: usize = 1;
 
 pub(super) fn id(at: usize) -> ReplicaId {
     ReplicaId::from_u128(u128::from(Chance::new(at as u64).draw()) << 64 | at as u128)
@@ -64,8 +71,10 @@ impl Network {
             replicas: Vec::new(),
             lag_ms: BTreeMap::new(),
             hung: BTreeSet::new(),
+            silent: BTreeSet::new(),
             pushes: BTreeSet::new(),
             answers: BTreeMap::new(),
+            stores: Vec::from_iter((0..RESTARTABLE).map(|_| MemoryStorage::new())),
             links: BTreeMap::new(),
             ends: Vec::new(),
             frames: BTreeMap::new(),
@@ -143,14 +152,30 @@ impl Network {
         }
     }
 
+    pub(super) fn silence(&mut self, one: usize, other: usize) {
+        self.silent.insert(pair(one, other));
+    }
+
     pub(super) fn isolate(&mut self, at: usize) {
         (0..self.replicas.len()).for_each(|other| self.cut(at, other));
+    }
+
+    /// Kills a replica, and opens its store again, without links. After a reboot, it takes a temporary id at first.
+    pub(super) fn restart(&mut self, at: usize, is_reboot: bool) {
+        self.isolate(at);
+        let loaded = Loaded { is_newest: !is_reboot, ..self.stores[at].load().unwrap() };
+        let config = self.replicas[at].config().clone();
+        self.replicas[at] = Replica::open(loaded, config, id(10_000 + at), [0xff; 32], self.now()).unwrap();
+        self.input(at, |replica, _| replica.bound_links());
     }
 
     fn drain(&mut self, at: usize) {
         let now = self.now();
         let replica = &mut self.replicas[at];
         while let Some(persist) = replica.poll_persist() {
+            if let Some(store) = self.stores.get_mut(at) {
+                store.commit(std::slice::from_ref(&persist.batch)).unwrap();
+            }
             replica.durable(persist.ticket, now);
         }
 
@@ -179,7 +204,8 @@ impl Network {
             self.time += 1;
             for Frame { to, link, bytes } in self.frames.remove(&self.time).unwrap_or_default() {
                 let (one, other) = self.ends[link.0 as usize];
-                if !self.hung.contains(&to) && self.links.get(&pair(one, other)) == Some(&link) {
+                let is_lost = self.hung.contains(&to) || self.silent.contains(&pair(one, other));
+                if !is_lost && self.links.get(&pair(one, other)) == Some(&link) {
                     self.input(to, |replica, now| replica.handle_message(link, &bytes, now)).unwrap();
                 }
             }

@@ -93,3 +93,74 @@ fn a_member_speaks_for_its_clients() {
     let dots = network.edit(0);
     assert!(!network.is_acknowledged(0, &dots, Ack::Active, 2_000));
 }
+
+#[test]
+fn a_restart_forgets_no_member_that_has_yet_to_catch_up() {
+    let mut network = Network::new(4, |_| ());
+    (1..3).for_each(|at| network.link(at, at + 1));
+    network.pass(1_000);
+    network.isolate(3);
+    let dots = network.edit(0);
+    network.pass(100);
+    network.link(0, 1);
+    network.pass(3_000);
+
+    network.restart(0, false);
+    network.link(0, 1);
+    assert!(!network.is_acknowledged(0, &dots, Ack::Active, 3_000));
+    network.link(2, 3);
+    assert!(network.is_acknowledged(0, &dots, Ack::Active, 3_000));
+}
+
+#[test]
+fn nobody_waits_for_the_temporary_id_of_a_member_whose_machine_was_restarted() {
+    let mut network = ring(8, Duration::MAX);
+    let dots = network.edit(0);
+    network.within(2_000, |network| network.is_stable_everywhere(&dots));
+
+    network.restart(0, true);
+    assert_ne!(network.replicas[0].id(), id(0));
+    network.link(0, 1);
+    network.link(0, 7);
+    network.within(60_000, |network| network.replicas[0].id() == id(0));
+
+    let dots = network.edit(4);
+    network.within(3_000, |network| network.is_stable_everywhere(&dots));
+}
+
+#[test]
+fn a_member_that_returns_from_dormancy_counts_everywhere_before_the_tree_lists_it() {
+    let mut network = ring(8, Duration::from_secs(8));
+    network.isolate(4);
+    network.within(20_000, |network| network.replicas[0].standing(id(4)) == Some(Standing::Dormant));
+    network.pass(2_000);
+
+    network.link(3, 4);
+    network.within(100, |network| network.replicas[3].standing(id(4)) == Some(Standing::Active));
+    network.isolate(4);
+    let dots = network.edit(0);
+    assert!(!network.is_acknowledged(0, &dots, Ack::Active, 3_000));
+}
+
+#[test]
+fn a_link_that_falls_silent_holds_nothing_back_for_long() {
+    for silent in 0..8 {
+        let mut network = ring(8, Duration::MAX);
+        network.silence(silent, (silent + 1) % 8);
+        let dots = network.edit(0);
+        network.within(6_000, |network| network.is_stable_everywhere(&dots));
+    }
+}
+
+#[test]
+fn a_client_that_hangs_falls_dormant() {
+    let client = 6;
+    let mut network = Network::new(7, |config| config.timing.dormant_after = Duration::from_secs(8));
+    network.link_ring(&Vec::from_iter(0..client));
+    network.link_client(3, client);
+    network.pass(2_000);
+
+    network.hung.insert(client);
+    let dots = network.edit(0);
+    assert!(network.is_acknowledged(0, &dots, Ack::Active, 30_000));
+}

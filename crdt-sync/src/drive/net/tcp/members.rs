@@ -175,7 +175,7 @@ impl Members {
 pub fn join<S: Data>(node: &Node<S>, membership: Membership, security: Security) -> Members {
     let address = membership.advertise;
     assert!(
-        !address.ip().to_canonical().is_unspecified() && address.port() != 0,
+        !address.ip().to_canonical().is_unspecified(),
         "cannot advertise {address}: give `Membership::new` the address at which other members reach this node"
     );
     Group::start(node.core.driver(), membership, security)

@@ -60,7 +60,7 @@ impl<S: Model> Sleeping<S> {
             Err(error) => return self.defer(Input::BadFrame(from, kind, error)),
         };
         #[cfg(feature = "drive")]
-        self.calls.note_heard(from, now);
+        self.calls.note_heard(&view!(self), from, now);
         self.note_alive(from, &DotSet::new(), now);
         let is_here = |dots: &DotSet| dots.is_subset(self.journal.received());
         match message {

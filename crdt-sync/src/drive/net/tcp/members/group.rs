@@ -187,10 +187,13 @@ impl Group {
     }
 
     fn tell_replica(&self, event: MemberEvent) {
-        let (MemberEvent::Joined(member) | MemberEvent::Left(member) | MemberEvent::Lost(member)) = event;
         let has_members = self.published.read(|published| !published.members.is_empty());
         self.core.with_replica(|replica, _| {
-            replica.set_lost(member.replica, matches!(event, MemberEvent::Lost(_)));
+            match event {
+                MemberEvent::Joined(member) => replica.note_joined(member.replica),
+                MemberEvent::Left(member) => replica.set_lost(member.replica, false),
+                MemberEvent::Lost(member) => replica.set_lost(member.replica, true),
+            }
             replica.expect_gossip(has_members.then_some(self.probe_every));
         });
     }
