@@ -158,7 +158,12 @@ pub use store::{Enrolled, Store, StoreOp, StoreValue};
 pub use subject::{Refused, Subject};
 pub use tally::Tally;
 
+// Rust exports a macro from the root of its crate, where the docs hide these two.
+#[doc(inline)]
+pub use crate::{enrol_fields, law_suite};
+
 /// Makes the tests of several types, one line for each: `name: subject;`. See [`laws`](crate::laws).
+#[doc(hidden)]
 #[macro_export]
 macro_rules! law_suite {
     ($($name:ident: $subject:ty;)+) => { $(

@@ -2,9 +2,9 @@
 //! replicas can edit at the same time, offline too. Replicas merge each other's edits and end up with the same value.
 //!
 //! ```
-//! use crdt_core::{OrMap, prelude::*};
+//! use crdt_core::textbook::*;
 //!
-//! crdt_core::fields! {
+//! fields! {
 //!     /// What a household wants to buy.
 //!     pub struct Cart { items: OrMap<String, Counter>, note: MvRegister<String>, paid: EwFlag }
 //! }
@@ -34,19 +34,26 @@
 //!
 //! # Where to begin
 //!
+//! Take one of three imports. The guides are in the repository.
+//!
+//! | you want | import | guide |
+//! |---|---|---|
+//! | the types alone: clocks, counters, sets and registers | [`crdt_core::textbook::*`](textbook) | `docs/tutorials/merge.md` |
+//! | a service whose processes share data | `crdt_sync::service::*` | `docs/guides/rust/service.md` |
+//! | an application whose users have documents | `crdt_sync::app::*` | `docs/guides/rust/documents.md` |
+//!
+//! The last two store and send the edits for you. With the types alone, you send the bytes yourself, and import any further type by name:
+//!
 //! | you need | use |
 //! |---|---|
-//! | the usual names | the [`prelude`] |
-//! | vector clocks, counters, sets and registers as in the literature | the module [`textbook`] |
-//! | a field of your own type that has [`Merge`] | `Merged` (feature `serde`) |
 //! | text, a list, a map, a tree, any JSON | [`Text`], [`RichText`], [`WholeList`], [`WholeMap`], [`Tree`], [`WholeJson`] |
 //! | one value, a flag, a set, a sum | [`LwwRegister`], [`EwFlag`], [`OrSet`], [`Counter`]; see all [types] |
 //! | keys that expire, such as sessions | [`ExpiringMap`] |
 //! | a struct of those | [`fields!`], or `#[derive(Crdt)]` (feature `derive`) |
+//! | a field of your own type that has [`Merge`] | `types::register::Merged` (feature `serde`) |
 //! | your data as JSON, or as a serde struct | [`plain`] |
-//! | undo; saved versions; edits that a merge has hidden | [`History`]; [`Archive`]; [`Conflict`] |
-//! | to store it, and to sync with browsers | the crate `crdt-sync` |
-//! | a type of your own, and tests of its merge | [`DotStore`], and `laws` (feature `laws`) |
+//! | undo; saved versions; edits that a merge has hidden | [`undo`]; [`archive`]; [`conflicts`] |
+//! | a data type of your own, and tests of its merge | [`dot_store`], and `laws` (feature `laws`) |
 //!
 //! # How an edit travels
 //!
@@ -103,7 +110,8 @@ mod value;
 mod versions;
 mod visibility;
 
-/// What an application needs to declare, edit and merge its data.
+// A released import. Add no name to it: that name could clash with one from another glob import.
+#[doc(hidden)]
 pub mod prelude {
     #[cfg(feature = "derive")]
     #[doc(no_inline)]
@@ -116,6 +124,59 @@ pub mod prelude {
         Causal, Counter, Delta, Document, Dot, EwFlag, Float, LwwRegister, Merge, MvRegister, OrSet, Parent, ReplicaId,
         RichText, Text, Timestamp, Tree, Value, WholeJson, WholeList, WholeMap, Writer, plain,
     };
+}
+
+/// Saved versions of a state, and their authors.
+pub mod archive {
+    pub use crate::versions::{Archive, ArchiveFull, Authors, Retention, Version};
+}
+
+/// What an edit or a merge has changed for a reader; see [`Causal::merge_changes`].
+pub mod changes {
+    pub use crate::data::change::{Change, Extent, Observed, Path, Splice, Step};
+}
+
+/// Dots, which identify edits, and the other parts of [`VersionVector`], [`HybridClock`] and [`Causal`].
+pub mod clocks {
+    pub use crate::clock::dot::{Dot, DotRun};
+    pub use crate::clock::dot_set::DotSet;
+    pub use crate::clock::hybrid::Skew;
+    pub use crate::state::causal::Summary;
+}
+
+/// Edits that a merge has hidden, and values that do not fit their Rust type.
+pub mod conflicts {
+    #[cfg(not(crdt_small))]
+    pub use crate::visibility::mismatch::Mismatch;
+    pub use crate::visibility::{Conflict, ConflictKind, ConflictWatch, Sender};
+}
+
+/// The traits of the data types that a [`Causal`] can hold. You need them for generic code, or to write such a type.
+pub mod dot_store {
+    pub use crate::state::query::Undoing;
+    pub use crate::state::store::{DotStore, Place, Removable};
+}
+
+/// Plain values that have [`Merge`], and need no replica id.
+pub mod lattice {
+    pub use crate::merge::{Max, Min};
+    #[cfg(feature = "rayon")]
+    pub use crate::parallel::merge_all;
+}
+
+/// Changes of a schema that fill a new field from an old one.
+pub mod migrations {
+    pub use crate::migration::{Migration, Migrator, Missed};
+}
+
+/// Undo and redo of one writer's edits.
+pub mod undo {
+    pub use crate::history::{History, Noted};
+}
+
+/// The elements of sets, the values of registers and the keys of maps; see also [`Value`].
+pub mod values {
+    pub use crate::value::{Element, Fields, Float};
 }
 
 // For crdt-sync and for bindings to other languages.
@@ -139,14 +200,20 @@ pub use state::edit::fill::Built;
 #[doc(hidden)]
 pub use state::edit::overwrite::Overwrite;
 
-pub use clock::dot::{Dot, DotRun, ReplicaId};
-pub use clock::dot_set::DotSet;
-pub use clock::hybrid::{HybridClock, Skew, Timestamp};
-pub use clock::vector::{Causality, VersionVector};
-pub use clock::writer::Writer;
-pub use codec::{Canonical, DecodeError, DecodeErrorKind, Kind, decode};
 #[doc(hidden)]
 pub use collections::small;
+#[doc(hidden)]
+pub use data::change::Outline;
+#[doc(hidden)]
+pub use migration::{Need, OldFieldsCache};
+
+// The names that the first page shows. `cargo xtask ship "released API"` bounds their number.
+pub use clock::dot::ReplicaId;
+pub use clock::hybrid::{HybridClock, Timestamp};
+pub use clock::vector::{Causality, VersionVector};
+pub use clock::writer::Writer;
+#[doc(inline)]
+pub use codec::DecodeError;
 /// Makes a struct of data types a data type itself (feature `derive`). It gets the methods and the bytes that [`fields!`] gives.
 ///
 /// ```
@@ -173,42 +240,63 @@ pub use collections::small;
 ///
 #[cfg(feature = "derive")]
 pub use crdt_core_derive::Crdt;
-#[doc(hidden)]
-pub use data::change::Outline;
-pub use data::change::{Change, Extent, Observed, Path, Splice, Step};
 #[cfg(feature = "serde")]
 pub use data::custom::Custom;
-pub use data::parent::Parent;
 pub use error::EditError;
-pub use history::{History, Noted};
-pub use merge::{Max, Merge, Min};
-#[doc(hidden)]
-pub use migration::Need;
-#[doc(hidden)]
-pub use migration::OldFieldsCache;
-pub use migration::{Migration, Migrator, Missed};
-#[cfg(feature = "rayon")]
-pub use parallel::merge_all;
-pub use state::causal::{Causal, Summary};
+pub use merge::Merge;
+pub use state::causal::Causal;
 pub use state::delta::Delta;
 pub use state::edit::Edit;
-pub use state::query::Undoing;
-pub use state::store::{DotStore, Place, Removable};
-pub use types::counter::{BoundedCounter, Counter, GCounter, PnCounter};
-pub use types::flag::{DwFlag, EwFlag};
-pub use types::list::{Items, List, WholeList};
-pub use types::map::{ExpiringMap, GMap, LwwMap, OrMap, SlotMap, WholeMap};
-pub use types::record::{Document, DocumentGrowMap, DocumentItem, DocumentList, DocumentMap, Node};
+#[doc(inline)]
+pub use types::{
+    WholeJson,
+    counter::{Counter, GCounter, PnCounter},
+    flag::EwFlag,
+    list::WholeList,
+    map::{ExpiringMap, OrMap, WholeMap},
+    record::Document,
+    register::{LwwRegister, MvRegister},
+    rich_text::RichText,
+    set::{GSet, OrSet},
+    text::Text,
+    tree::Tree,
+};
+pub use value::Value;
+
+// Released paths of names that the docs show in a module.
+#[cfg(feature = "rayon")]
+#[doc(hidden)]
+pub use parallel::merge_all;
 #[cfg(feature = "serde")]
+#[doc(hidden)]
 pub use types::register::Merged;
-pub use types::register::{LwwRegister, MvRegister, Resolver, Siblings};
-pub use types::rich_text::RichText;
-pub use types::set::{GSet, OrSet, RwSet};
-pub use types::text::Text;
-pub use types::tree::{DocumentTree, Forest, Tree};
-pub use types::{Anchor, Json, Red, Side, WholeJson};
-pub use value::{Element, Fields, Float, Value};
-pub use versions::{Archive, ArchiveFull, Authors, Retention, Version};
 #[cfg(not(crdt_small))]
+#[doc(hidden)]
 pub use visibility::mismatch::Mismatch;
-pub use visibility::{Conflict, ConflictKind, ConflictWatch, Sender};
+#[doc(hidden)]
+pub use {
+    clock::dot::{Dot, DotRun},
+    clock::dot_set::DotSet,
+    clock::hybrid::Skew,
+    codec::{Canonical, DecodeErrorKind, Kind, decode},
+    data::change::{Change, Extent, Observed, Path, Splice, Step},
+    data::parent::Parent,
+    history::{History, Noted},
+    merge::{Max, Min},
+    migration::{Migration, Migrator, Missed},
+    state::causal::Summary,
+    state::query::Undoing,
+    state::store::{DotStore, Place, Removable},
+    types::counter::BoundedCounter,
+    types::flag::DwFlag,
+    types::list::{Items, List},
+    types::map::{GMap, LwwMap, SlotMap},
+    types::record::{DocumentGrowMap, DocumentItem, DocumentList, DocumentMap, Node},
+    types::register::{Resolver, Siblings},
+    types::set::RwSet,
+    types::tree::{DocumentTree, Forest},
+    types::{Anchor, Json, Red, Side},
+    value::{Element, Fields, Float},
+    versions::{Archive, ArchiveFull, Authors, Retention, Version},
+    visibility::{Conflict, ConflictKind, ConflictWatch, Sender},
+};

@@ -40,14 +40,21 @@
 //! | multi-value register | [`MvRegister`] | `MVReg` |
 //! | observed-remove map | [`OrMap`] | `Map` |
 //!
-//! A name that your module declares or imports by name hides the one from here.
+//! Import any other [type](crate::types) by name, as in `use crdt_core::{Text, WholeList, textbook::*}`. A name that your module
+//! declares or imports by name hides the one from here.
 
 #[cfg(feature = "serde")]
 #[doc(no_inline)]
-pub use crate::Merged;
+pub use crate::types::register::Merged;
 #[doc(no_inline)]
 pub use crate::{
-    Canonical, Causal, Causality, Counter, Delta, Dot, DwFlag, EditError, EwFlag, GCounter, GMap, GSet, HybridClock,
-    LwwMap, LwwRegister, Max, Merge, Min, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, RwSet, Timestamp,
-    VersionVector, Writer, fields,
+    Causal, Causality, Counter, Delta, EditError, EwFlag, GCounter, GSet, HybridClock, LwwRegister, Merge, MvRegister,
+    OrMap, OrSet, PnCounter, ReplicaId, Timestamp, VersionVector, Writer,
+    clocks::Dot,
+    codec::Canonical,
+    fields,
+    lattice::{Max, Min},
+    types::flag::DwFlag,
+    types::map::{GMap, LwwMap},
+    types::set::RwSet,
 };

@@ -4,8 +4,7 @@
 use std::error::Error;
 use std::time::Duration;
 
-use crdt_core::prelude::*;
-use crdt_sync::prelude::*;
+use crdt_sync::app::*;
 use crdt_sync::relay::{Relay, RelayConfig};
 use tokio::net::TcpListener;
 

@@ -2,8 +2,7 @@
 //!
 //! ```
 //! # #[cfg(feature = "documents")] {
-//! use crdt_core::prelude::*;
-//! use crdt_sync::prelude::*;
+//! use crdt_sync::app::*;
 //!
 //! #[derive(Clone, Default, Crdt)]
 //! struct Note {
@@ -25,25 +24,29 @@
 //!
 //! # Where to begin
 //!
-//! | you build | use | feature |
-//! |---|---|---|
-//! | an application whose users have documents | [`Documents`] of the `prelude`; `docs/guides/rust/documents.md` is its guide | `documents` |
-//! | servers or devices that sync with each other | [`Node`]; see the `README.md` in this crate's folder | `drive`, `redb` |
-//! | the server for both, and for browsers | the program `crdt-relay`, or a [`Relay`] in your own | `relay` |
+//! Take one of three imports. The guides are in the repository.
+//!
+//! | you want | import | features | guide |
+//! |---|---|---|---|
+//! | the types alone: clocks, counters, sets and registers | [`crdt_core::textbook::*`](crdt_core::textbook) | | `docs/tutorials/merge.md` |
+//! | a service whose processes share data | [`crdt_sync::service::*`][service] | `foca`, `redb` | `docs/guides/rust/service.md` |
+//! | an application whose users have documents | [`crdt_sync::app::*`][app] | `documents` | `docs/guides/rust/documents.md` |
+//!
+//! Applications and browsers sync through a server: the program `crdt-relay`, or a [`Relay`] in your own (feature `relay`).
 //!
 //! No feature is on by default, and these docs show only the items of those that are on. `cargo doc --all-features` shows all.
 //!
-//! To use your own disk, clock or network, drive a [`Replica`] [as below](#without-io): pass in one input, handle all outputs, then
-//! sleep until [`Replica::poll_timeout`]. To use your own store with a `Node`, implement [`Storage`]. To test your own
-//! data type with simulated network and disk faults, use `sim` (feature `sim`).
+//! A service edits through its [`Node`], and an application through its `Doc`. The other ways to edit, in [`sans_io`], are parts for
+//! those who build their own driver. To use your own store with a `Node`, see [`store`]. To test your own data type with simulated
+//! network and disk faults, use `sim` (feature `sim`).
 //!
 //! | you need | use |
 //! |---|---|
 //! | an answer at any time, offline too | plain edits and reads |
-//! | users to read their own writes at every server | a [`Session`] |
+//! | users to read their own writes at every server | a session, from [`Node`]`::session` |
 //! | bounded staleness, or every acknowledged edit | [`Level::bounded`], [`Level::quorum`] |
 //! | an edit to survive the loss of its server | [`Ack::Majority`] |
-//! | a transaction, or a total order of edits | a [commit](Replica::propose), and [`Level::linearizable`] |
+//! | a transaction, or a total order of edits | [`Node`]`::commit`, and [`Level::linearizable`] |
 //!
 //! `docs/concepts/choosing.md` in the repository recommends a level for each kind of data.
 //!
@@ -69,66 +72,10 @@
 //!   [quota](Replica::set_quota) can bound. Members of a scope are trusted not to forge each
 //!   other's dots.
 //!
-//! # Without I/O
-//!
-//! The core of the crate is a [`Replica`], a state machine without I/O. Received bytes, the time and random seeds go in
-//! as arguments. Bytes to send, deadlines and batches for the disk come out as return values. The same inputs give the
-//! same outputs on every platform, so a test can simulate any network and any disk. Drivers for real networks and disks
-//! are behind features.
-//!
-//! Two replicas over a channel that loses a third of all frames:
-//!
-//! ```
-//! use crdt_sync::crdt_core::{OrSet, ReplicaId};
-//! use crdt_sync::{Config, LinkKind, Loaded, Now, PeerId, Replica, ScopeId, Steady, Wall};
-//!
-//! let scope = ScopeId::from_bytes(*b"a shopping list!");
-//! let at = |ms| Now { steady: Steady(ms), wall: Wall(1_790_000_000_000 + ms) };
-//! let mut replicas = [1, 2].map(|id| {
-//!     let fresh = ReplicaId::from_u128(id);                          // in production: ReplicaId::random()
-//!     Replica::<OrSet<String>>::open(Loaded::default(), Config::new(scope), fresh, [id as u8; 32], at(0)).unwrap()
-//! });
-//! for replica in &mut replicas {
-//!     replica.peer_up(PeerId(0), LinkKind::Datagram, at(0));
-//! }
-//! replicas[0].edit(at(1), |list| list.insert("milk")).unwrap();
-//! replicas[1].edit(at(1), |list| list.insert("eggs")).unwrap();
-//!
-//! let mut frames = 0;
-//! for ms in 1..60_000 {
-//!     for here in [0, 1] {
-//!         if replicas[here].poll_timeout().is_some_and(|due| due <= Steady(ms)) {
-//!             replicas[here].handle_timeout(at(ms));
-//!         }
-//!         while let Some(persist) = replicas[here].poll_persist() {
-//!             replicas[here].durable(persist.ticket, at(ms));        // in production: after the disk has flushed
-//!         }
-//!         while let Some(transmit) = replicas[here].poll_transmit() {
-//!             frames += 1;
-//!             if frames * 37 % 101 % 3 != 0 {
-//!                 let _ = replicas[1 - here].handle_message(PeerId(0), &transmit.frame, at(ms));
-//!             }
-//!         }
-//!     }
-//! }
-//! assert!(replicas[0].state().contains("eggs") && replicas[1].state().contains("milk"));
-//! assert_eq!(replicas[0].state().encode(), replicas[1].state().encode());
-//! ```
-//!
-//! # The path of an edit
-//!
-//! ```text
-//!   replica A                                                        replica B
-//!   edit ──► record ──► disk ──► frame ═══ any network ═══► frame ──► inbox ──► merge ──► disk ──► event
-//!            record.rs  storage.rs  frame.rs                          inbox.rs (causes first)      event.rs
-//! ```
-//!
-//! If a frame is lost, a repair (anti-entropy) delivers its edits: two replicas compare what they have and exchange
-//! only what differs, whatever the size of the state. Without a link, replicas exchange parcels, for example as files:
-//! [`Replica::export`], [`Replica::import`]. `PROTOCOL.md` in this crate's folder specifies every byte.
-//!
-#![cfg_attr(feature = "documents", doc = "[`Documents`]: drive::documents::Documents")]
-#![cfg_attr(not(feature = "documents"), doc = "[`Documents`]: #where-to-begin")]
+#![cfg_attr(feature = "documents", doc = "[app]: app")]
+#![cfg_attr(not(feature = "documents"), doc = "[app]: #where-to-begin")]
+#![cfg_attr(feature = "drive", doc = "[service]: service")]
+#![cfg_attr(not(feature = "drive"), doc = "[service]: #where-to-begin")]
 #![cfg_attr(feature = "drive", doc = "[`Node`]: drive::Node")]
 #![cfg_attr(not(feature = "drive"), doc = "[`Node`]: #where-to-begin")]
 #![cfg_attr(feature = "relay", doc = "[`Relay`]: relay::Relay")]
@@ -150,6 +97,8 @@ macro_rules! faulty {
     }};
 }
 
+#[cfg(feature = "documents")]
+pub mod app;
 #[cfg(feature = "drive")]
 pub mod drive;
 #[allow(unreachable_pub, reason = "Rust 1.90 overlooks that the bounds of public types reach these items")]
@@ -161,6 +110,9 @@ pub mod relay;
 #[doc(hidden)]
 pub mod repair;
 mod replica;
+pub mod sans_io;
+#[cfg(feature = "drive")]
+pub mod service;
 #[cfg(feature = "sim")]
 pub mod sim;
 #[doc(hidden)]
@@ -174,8 +126,9 @@ mod wire;
 
 pub use crdt_core;
 
-/// What an application needs, beside [`crdt_core::prelude`] (feature `documents`).
+// A released import. Add no name to it: that name could clash with one from another glob import.
 #[cfg(feature = "documents")]
+#[doc(hidden)]
 pub mod prelude {
     #[doc(no_inline)]
     pub use crate::drive::documents::{Doc, DocEvent, DocEvents, Documents, Origin, Removal, Status, Versions, seed};
@@ -185,25 +138,73 @@ pub mod prelude {
     pub use crate::{Ack, Level};
 }
 
-pub use replica::{Health, Replica, Session, SessionError, Standing, Transmit, Unsent, VotersHealth};
-pub use storage::{
-    Batch, Fetch, FormerId, Loaded, LogEntry, LogRecord, MemoryStorage, Meta, Persist, Snapshot, Stage, Storage,
-};
+/// Who may join a scope and write to it, and why a peer or an edit was refused; see [`Config::authorise`].
+pub mod access {
+    pub use crate::terms::{Applicant, Authorise, OverQuota, RefuseReason, Role};
+}
+
+/// What reads, acknowledgements and sessions have achieved, and the errors of [`Level`], [`Token`] and [`Voters`].
+pub mod consistency {
+    pub use crate::strong::Electorate;
+    pub use crate::terms::{Achieved, Guarantees, LevelError, Receipt, SealError, TokenError, VotersError};
+}
+
+/// Faults that a test switches on, to see that the checks of [`sim`] find them (feature `sim`).
+#[cfg(feature = "sim")]
+pub mod faults {
+    pub use crate::terms::{Fault, Faults};
+}
+
+/// The change feed: every change, kept in the store until a consumer has it (feature `feed`).
 #[cfg(feature = "feed")]
+pub mod feed {
+    pub use crate::storage::{Feed, FeedCursor, FeedEntry, FeedError};
+}
+
+/// The statistics of a replica, and the details of its [`Health`].
+pub mod monitoring {
+    pub use crate::replica::{Standing, VotersHealth};
+    pub use crate::terms::{RepairTier, Transfer};
+    pub use crate::wire::{Stats, Tier, Traffic, Violations};
+}
+
+/// What a store holds. Implement [`Storage`] to keep a replica in a database of your own.
+pub mod store {
+    pub use crate::storage::{Batch, FormerId, Loaded, LogEntry, LogRecord, Meta, Snapshot, Stage, Storage};
+    #[cfg(feature = "redb")]
+    pub use crate::stores::redb::Rescued;
+    pub use crate::terms::{StorageError, StorageFault};
+}
+
+// The names that the first page shows. `cargo xtask ship "released API"` bounds their number.
+pub use replica::Health;
+pub use storage::MemoryStorage;
+#[cfg(feature = "redb")]
+pub use stores::redb::RedbStorage;
+pub use terms::{Ack, Config, Durability, Event, Level, Limits, Mode, ScopeId, Timing, Token, Voters};
+
+// Released paths of names that the docs show in a module.
+#[cfg(feature = "feed")]
+#[doc(hidden)]
 pub use storage::{Feed, FeedCursor, FeedEntry, FeedError};
 #[cfg(feature = "redb")]
-pub use stores::redb::{RedbStorage, Rescued};
-pub use strong::Electorate;
-pub use terms::{
-    Achieved, Ack, Applicant, Authorise, Call, Config, Durability, EditError, Event, FrameError, Guarantees, Level,
-    LevelError, Limits, LinkKind, Mode, Now, OpenError, Opening, Outcome, Own, PeerId, Receipt, RefuseReason,
-    RepairTier, Role, ScopeId, SealError, Steady, StorageError, StorageFault, Ticket, Timing, Token, TokenError,
-    Voters, VotersError, Wall,
-};
+#[doc(hidden)]
+pub use stores::redb::Rescued;
 #[cfg(any(test, feature = "sim"))]
+#[doc(hidden)]
 pub use terms::{Fault, Faults};
-pub use terms::{OverQuota, Transfer};
-pub use wire::{DeltaCodec, ParcelError, Stats, Tier, Traffic, Violations};
+#[doc(hidden)]
+pub use {
+    replica::{Replica, Session, SessionError, Standing, Transmit, Unsent, VotersHealth},
+    storage::{Batch, Fetch, FormerId, Loaded, LogEntry, LogRecord, Meta, Persist, Snapshot, Stage, Storage},
+    strong::Electorate,
+    terms::{
+        Achieved, Applicant, Authorise, Call, EditError, FrameError, Guarantees, LevelError, LinkKind, Now, OpenError,
+        Opening, Outcome, OverQuota, Own, PeerId, Receipt, RefuseReason, RepairTier, Role, SealError, Steady,
+        StorageError, StorageFault, Ticket, TokenError, Transfer, VotersError, Wall,
+    },
+    wire::{DeltaCodec, ParcelError, Stats, Tier, Traffic, Violations},
+};
 
 // The messages of the protocol.
 #[doc(hidden)]
@@ -212,12 +213,10 @@ pub use terms::{Ballot, Open, Plan};
 #[doc(hidden)]
 pub use wire::GroupMessage;
 #[doc(hidden)]
-#[doc(hidden)]
-pub use wire::has_check;
 pub use wire::{
     Announcement, Answer, Ask, AskRights, CancelReason, Cell, Extension, Fate, Finish, FrameReader, FrameWriter, Hello,
     Message, Payload, Promise, Record, Refuse, RepairId, Reply, SlotMessage, SummaryOf, TransferMessage, Verdict,
-    with_check,
+    has_check, with_check,
 };
 
 #[path = "../../crdt-core/tests/growth/instructions.rs"]

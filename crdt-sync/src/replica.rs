@@ -65,7 +65,7 @@ use crate::terms::schedule::Draw;
 use crate::terms::{Config, Event, PeerId};
 use crate::wire::Stats;
 
-/// One replica of a scope: a state machine without I/O. Most applications use a `drive::Node` instead, which runs it.
+/// One replica of a scope: a state machine without I/O, for those who build their own driver. A `drive::Node` runs one for you.
 ///
 /// Call it in a loop:
 ///

@@ -25,7 +25,8 @@ use crate::{Dot, DotRun, DotSet, DotStore, EditError, Merge, Writer};
 /// merged.
 ///
 /// **Reading**: the methods of the data type are available directly, as in `cart.items().get("milk")`. **Writing**: use
-/// [`edit`](Self::edit) or [`try_edit`](Self::try_edit).
+/// [`edit`](Self::edit) or [`try_edit`](Self::try_edit), and send the deltas yourself. With crdt-sync, edit through its `Node` or
+/// `Doc` instead, which hold a `Causal` and its [`Writer`].
 ///
 /// **Concurrent edits.** For each dot there are three stages: not seen yet; live, with its entry in the store; and
 /// retired, when the entry was removed or overwritten. A merge moves each dot to the later stage of the two sides. So a

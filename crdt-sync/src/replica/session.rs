@@ -9,8 +9,10 @@ use crate::model::{Editor, Model, with_editor};
 use crate::replica::Replica;
 use crate::terms::{Call, EditError, Guarantees, Level, LevelError, Now, Steady, Ticket, Token, TokenError};
 
-/// A session: the sequence of reads and edits of one client. It keeps its [`Guarantees`], such as "read your writes", when
-/// the client moves to another replica (Terry et al. 1994).
+/// A session on a [`Replica`], for those who build their own driver. A `drive::Node` has a `drive::Session` instead.
+///
+/// A session is the sequence of reads and edits of one client. It keeps its [`Guarantees`], such as "read your writes",
+/// when the client moves to another replica (Terry et al. 1994).
 ///
 /// To move to another replica, get a [`token`](Self::token) here, and [`open`](Self::open) a session with it there. The
 /// other replica may not have received everything that the client has seen. Until then it refuses reads and edits with

@@ -21,6 +21,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "stores",
             "drive sim",
             "relay",
+            "app sans_io service",
         ],
     ),
     ("stores", &["permissions", "files", "restore_marker", "redb", "log", "sqlite"]),
@@ -43,6 +44,9 @@ const LAYERS: &[(&str, &[&str])] = &[
 
 /// These implement `Replica`, or use its methods. The parts do not know it.
 const AROUND_THE_PARTS: [&str; 3] = ["flow", "health", "session"];
+
+/// These only gather names for users, and the docs print the paths that they import. So they may use those of the root.
+const IMPORTS_OF_USERS: [&str; 2] = ["app", "service"];
 
 type Module = Vec<String>;
 
@@ -113,7 +117,12 @@ fn may_import(module: &[String], path: &[String]) -> bool {
     let layer = |name: &str| layers.iter().position(|layer| layer.split(' ').any(|other| other == name));
     let own = layer(from).unwrap_or_else(|| panic!("give `{from}` a place in LAYERS"));
     // What is no child is an item or a re-export of the parent, which knows all its children.
-    layer(to).map_or(parent == "replica" && AROUND_THE_PARTS.contains(&from.as_str()), |other| other < own)
+    let may_know_parent = match parent.as_str() {
+        "" => IMPORTS_OF_USERS.contains(&from.as_str()),
+        "replica" => AROUND_THE_PARTS.contains(&from.as_str()),
+        _ => false,
+    };
+    layer(to).map_or(may_know_parent, |other| other < own)
 }
 
 #[test]

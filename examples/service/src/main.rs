@@ -11,13 +11,10 @@ use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{get, post};
-use crdt_core::{Counter, ExpiringMap, GCounter, LwwRegister, OrMap};
-use crdt_sync::drive::Node;
-use crdt_sync::drive::tcp::{self, Membership, Security};
-use crdt_sync::{Ack, Config, Level, MemoryStorage, RedbStorage, ScopeId, Voters};
+use crdt_sync::service::*;
 use tokio::net::TcpListener;
 
-crdt_core::fields! {
+fields! {
     struct Shared {
         total: GCounter,
         hits: ExpiringMap<String, Counter>,
@@ -127,8 +124,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut membership = Membership::new(gossip.local_addr()?, list("SEEDS"));
     membership.retire_after = Some(Duration::from_secs(60));
     println!("{} {}", http.local_addr()?, membership.advertise);
-    let _listening = tcp::listen(&node, gossip, Security::Plain);
-    let members = tcp::join(&node, membership, Security::Plain);
+    let _listening = listen(&node, gossip, Security::Plain);
+    let members = join(&node, membership, Security::Plain);
     let _expiry = node.expire_keys();
 
     let router = Router::new()

@@ -6,8 +6,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use crdt_core::prelude::*;
-use crdt_sync::prelude::*;
+use crdt_sync::app::*;
 use serde::Deserialize;
 
 const USAGE: &str = "usage: notes FOLDER [--offline] COMMAND

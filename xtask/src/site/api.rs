@@ -11,8 +11,8 @@ pub(super) const JAVASCRIPT: &str = "api/javascript";
 
 pub(super) const PAGE: &str = "# API documentation
 
-- [`crdt-core`](rust/crdt_core/index.html) has the data types. Begin with its [prelude](rust/crdt_core/prelude/index.html).
-- [`crdt-sync`](rust/crdt_sync/index.html) has replication, stores and the relay. Begin with its [prelude](rust/crdt_sync/prelude/index.html).
+- [`crdt-core`](rust/crdt_core/index.html) has the data types. Begin with [`textbook`](rust/crdt_core/textbook/index.html).
+- [`crdt-sync`](rust/crdt_sync/index.html) has replication, stores and the relay. Begin with [`service`](rust/crdt_sync/service/index.html) or [`app`](rust/crdt_sync/app/index.html).
 - [`crdt-wasm`](javascript/index.html) is the npm package.
 ";
 

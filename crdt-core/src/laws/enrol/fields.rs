@@ -4,6 +4,7 @@
 /// OrMap<String, Counter>, paid: EwFlag });`. Each field's type must be [`Enrolled`](crate::laws::Enrolled).
 ///
 /// Its specification is that of its fields, each independent of the others.
+#[doc(hidden)]
 #[macro_export]
 macro_rules! enrol_fields {
     ($name:ident { $($field:ident: $store:ty),+ $(,)? }) => {
