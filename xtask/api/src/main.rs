@@ -1,5 +1,6 @@
 //! Prints the public API of the libraries in the current folder, one fact a line. A program that compiled against one
 //! version compiles against another if no line is gone. With `--shown`, it leaves out the items that are `#[doc(hidden)]`.
+//! With `--roots`, it prints instead the names that the docs show at the root of each library, apart from modules.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -8,7 +9,7 @@ use std::process::{Command, Stdio};
 
 use public_api::tokens::Token;
 use public_api::{Builder, PublicItem};
-use rustdoc_types::{Attribute, Crate, Id, ItemEnum, StructKind, Type, VariantKind};
+use rustdoc_types::{Attribute, Crate, Id, Item, ItemEnum, ItemKind, StructKind, Type, VariantKind};
 use serde_json::Value;
 
 const LIBRARIES: [&str; 2] = ["crdt-core", "crdt-sync"];
@@ -35,11 +36,17 @@ fn main() -> Fallible<()> {
     let metadata = output(Command::new("cargo").args(["metadata", "--no-deps", "--format-version=1"]))?;
     let metadata: Value = serde_json::from_slice(&metadata)?;
     let folder = Path::new(metadata["target_directory"].as_str().ok_or("cargo names no target folder")?).join("doc");
+    let only_roots = std::env::args().any(|argument| argument == "--roots");
     let mut lines = BTreeSet::new();
     for package in metadata["packages"].as_array().into_iter().flatten() {
         let Some(name) = package["name"].as_str().filter(|name| LIBRARIES.contains(name)) else { continue };
-        lines.extend(features(name, package));
-        lines.extend(items(&folder.join(name.replace('-', "_")).with_extension("json"))?);
+        let json = folder.join(name.replace('-', "_")).with_extension("json");
+        if only_roots {
+            lines.extend(root_names(&json)?.iter().map(|shown| format!("{name} {shown}")));
+        } else {
+            lines.extend(features(name, package));
+            lines.extend(items(&json)?);
+        }
     }
     lines.iter().for_each(|line| println!("{line}"));
     Ok(())
@@ -60,6 +67,33 @@ fn features(name: &str, package: &Value) -> Vec<String> {
         lines.extend(own.map(|other| format!("feature {name}/{feature} implies {other}")));
     }
     lines
+}
+
+/// The names that the docs show at the root of a library, apart from modules and crates.
+fn root_names(json: &Path) -> Fallible<Vec<String>> {
+    let library: Crate = serde_json::from_slice(&std::fs::read(json)?)?;
+    let ItemEnum::Module(root) = &library.index[&library.root].inner else {
+        return Err("the root is no module".into());
+    };
+    let is_module = |id: Id| library.paths.get(&id).is_some_and(|summary| summary.kind == ItemKind::Module);
+
+    let mut names = Vec::new();
+    for item in root.items.iter().map(|id| &library.index[id]).filter(|item| !is_hidden(item)) {
+        match &item.inner {
+            ItemEnum::Module(_) | ItemEnum::ExternCrate { .. } => {}
+            ItemEnum::Use(import) if import.is_glob => {
+                return Err(format!("name the exports of {}, so that they can be counted", import.source).into());
+            }
+            ItemEnum::Use(import) if import.id.is_some_and(is_module) => {}
+            ItemEnum::Use(import) => names.push(import.name.clone()),
+            _ => names.extend(item.name.clone()),
+        }
+    }
+    Ok(names)
+}
+
+fn is_hidden(item: &Item) -> bool {
+    item.attrs.iter().any(|attribute| matches!(attribute, Attribute::Other(text) if text.contains("doc(hidden)")))
 }
 
 fn items(json: &Path) -> Fallible<Vec<String>> {
@@ -156,8 +190,7 @@ fn closed(library: &Crate, id: Id) -> Option<String> {
         }
         _ => return None,
     };
-    let is_hidden = |attribute: &Attribute| matches!(attribute, Attribute::Other(text) if text.contains("doc(hidden)"));
-    let shown = members.iter().filter(|id| !library.index[id].attrs.iter().any(is_hidden));
+    let shown = members.iter().filter(|id| !is_hidden(&library.index[id]));
     let names: BTreeSet<&str> = shown.filter_map(|id| library.index[id].name.as_deref()).collect();
     Some(format!("{verb} {{{}}}", Vec::from_iter(names).join(", ")))
 }

@@ -3,7 +3,7 @@
 //! A release offers the items that its docs show, and the hidden ones that its macros expand to. What was offered once stays on the
 //! list, also if a later release hides it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::Command;
 
@@ -23,11 +23,41 @@ const CHANGED_HEADER: &str = "\
 const MACROS: [&str; 3] =
     ["crdt-core/src/types/record/fields.rs", "crdt-core/src/laws/enrol/fields.rs", "crdt-core/src/laws.rs"];
 
+/// How many names the docs may show at the root of a crate, apart from its modules. A newcomer reads them all.
+const ROOT_NAMES_MAX: usize = 35;
+
 /// The step of `ship`.
 pub(crate) fn check() -> Result<Verdict, Failure> {
     let today = run::output(&mut lister(&run::root())?)?;
     let promised = promises_kept_by(&today)?;
-    Ok(Verdict::Covered(format!("{} lines", promised.len())))
+
+    let roots = run::output(lister(&run::root())?.arg("--roots"))?;
+    let counts = count_root_names(&roots)?;
+    Ok(Verdict::Covered(format!("{} lines; names at the roots: {counts}", promised.len())))
+}
+
+/// Counts the names of each crate in lines of the form `crate name`. Fails if a crate has too many.
+fn count_root_names(roots: &str) -> Result<String, Failure> {
+    let mut names_by_crate = BTreeMap::<&str, Vec<&str>>::new();
+    for (library, name) in roots.lines().filter_map(|line| line.split_once(' ')) {
+        names_by_crate.entry(library).or_default().push(name);
+    }
+    if names_by_crate.is_empty() {
+        return Err(Failure::new("found no name at the root of any crate"));
+    }
+
+    let mut counts = Vec::new();
+    for (library, names) in names_by_crate {
+        if names.len() > ROOT_NAMES_MAX {
+            return Err(Failure::new(format!(
+                "the root of {library} shows {} names, but may show {ROOT_NAMES_MAX}. Move some to a module: {}",
+                names.len(),
+                names.join(", ")
+            )));
+        }
+        counts.push(format!("{library} {}", names.len()));
+    }
+    Ok(counts.join(", "))
 }
 
 /// Adds what a release offers to the list.
@@ -104,6 +134,16 @@ mod tests {
     fn a_listed_change_puts_the_new_line_in_place_of_the_released_one() {
         let promised = promises("fn a()\nfn b()\nfn c()", "# why\nfn b()\n+ fn b<T>()\n# why\nfn c()");
         assert_eq!(promised, BTreeSet::from(["fn a()", "fn b<T>()"]));
+    }
+
+    #[test]
+    fn each_root_has_its_own_bound_on_names() {
+        let root =
+            |library: &str, count: usize| String::from_iter((0..count).map(|nth| format!("{library} Name{nth}\n")));
+        let full = root("core", ROOT_NAMES_MAX) + &root("sync", 2);
+        assert_eq!(count_root_names(&full).ok().as_deref(), Some("core 35, sync 2"));
+        assert!(count_root_names(&root("core", ROOT_NAMES_MAX + 1)).is_err());
+        assert!(count_root_names("").is_err());
     }
 
     #[test]
