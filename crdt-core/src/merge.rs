@@ -1,5 +1,8 @@
 //! The [`Merge`] trait, and the plain lattices.
 
+use alloc::collections::btree_map::Entry;
+use alloc::collections::{BTreeMap, BTreeSet};
+
 /// Merges another value into this one.
 ///
 /// Merging is idempotent, commutative and associative. Values may be merged in any order, in any grouping and more than
@@ -117,6 +120,70 @@ impl<T: Clone + for<'a> Merge<&'a T>> Merge<&Option<T>> for Option<T> {
                 true
             }
         }
+    }
+}
+
+/// The union of both sets. An element that you remove comes back with the next merge; an [`OrSet`](crate::OrSet) can remove.
+impl<T: Ord> Merge for BTreeSet<T> {
+    fn merge(&mut self, rhs: Self) -> bool {
+        let len_before = self.len();
+        self.extend(rhs);
+        self.len() > len_before
+    }
+}
+
+impl<T: Ord + Clone> Merge<&BTreeSet<T>> for BTreeSet<T> {
+    fn merge(&mut self, rhs: &Self) -> bool {
+        let mut grew = false;
+        for element in rhs {
+            grew |= !self.contains(element) && self.insert(element.clone());
+        }
+        grew
+    }
+}
+
+/// Keeps the keys of both maps, and merges the values under each. A key that you remove comes back with the next merge; a
+/// [`WholeMap`](crate::WholeMap) can remove.
+///
+/// Write `Merge::merge(&mut map, other)`. The compiler warns about `map.merge(other)`, because the standard library has an
+/// unstable method with that name.
+///
+/// ```
+/// use std::collections::BTreeMap;
+/// use crdt_core::textbook::*;
+///
+/// let mut offsets = BTreeMap::from([("orders", Max(7)), ("users", Max(2))]);
+/// Merge::merge(&mut offsets, BTreeMap::from([("orders", Max(5)), ("mails", Max(1))]));
+/// assert_eq!(offsets, BTreeMap::from([("mails", Max(1)), ("orders", Max(7)), ("users", Max(2))]));
+/// ```
+impl<K: Ord, V: Merge> Merge for BTreeMap<K, V> {
+    fn merge(&mut self, rhs: Self) -> bool {
+        let mut grew = false;
+        for (key, theirs) in rhs {
+            match self.entry(key) {
+                Entry::Occupied(mine) => grew |= mine.into_mut().merge(theirs),
+                Entry::Vacant(missing) => {
+                    missing.insert(theirs);
+                    grew = true;
+                }
+            }
+        }
+        grew
+    }
+}
+
+impl<K: Ord + Clone, V: Clone + for<'a> Merge<&'a V>> Merge<&BTreeMap<K, V>> for BTreeMap<K, V> {
+    fn merge(&mut self, rhs: &Self) -> bool {
+        let mut grew = false;
+        for (key, theirs) in rhs {
+            if let Some(mine) = self.get_mut(key) {
+                grew |= mine.merge(theirs);
+            } else {
+                self.insert(key.clone(), theirs.clone());
+                grew = true;
+            }
+        }
+        grew
     }
 }
 

@@ -1,5 +1,6 @@
 //! What sets, registers and map keys can hold.
 
+mod address;
 pub(crate) mod convert;
 #[cfg(feature = "serde")]
 pub(crate) mod number;
@@ -132,8 +133,10 @@ impl Hash for Float {
     }
 }
 
-/// A type that sets, registers and map keys can hold. For a type of your own, implement `Custom` (feature `serde`),
-/// which takes one line.
+/// A type that sets, registers and map keys can hold, such as an integer, a `String`, a `Uuid` or a `SocketAddr`.
+///
+/// For a type of your own, implement `Custom` (feature `serde`), which takes one line. Rust does not let you implement it for a
+/// type of another crate, so wrap such a type in a struct of your own.
 ///
 /// Replicas compare elements independently of each other. So `Eq`, `Ord` and `Hash` must agree with each other and
 /// depend on nothing outside the value. Converting an element to a [`Value`] and back must give an equal element.
@@ -145,6 +148,7 @@ impl Hash for Float {
     message = "`{Self}` is not a type that sets, registers and keys may hold",
     label = "not an `Element`",
     note = "for a type of your own, enable the feature `serde` and implement `crdt_core::Custom`, which takes one line",
+    note = "for a type of another crate, wrap it in a struct of your own, and implement `Custom` for that",
     note = "for a float, use `crdt_core::Float`, which has an order",
     note = "for a type with its own `Merge`, use `crdt_core::Merged<{Self}>` instead of a register"
 )]

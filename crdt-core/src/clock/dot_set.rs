@@ -331,6 +331,13 @@ impl fmt::Debug for DotSet {
     }
 }
 
+/// Writes `{replica.first..=last, …}` on one line.
+impl fmt::Display for DotSet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{self:?}")
+    }
+}
+
 struct RunOf {
     replica: ReplicaId,
     first: u64,

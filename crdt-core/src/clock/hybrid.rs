@@ -52,6 +52,13 @@ impl fmt::Debug for Timestamp {
     }
 }
 
+/// Writes the milliseconds and the counter, as in `1500ms+2`.
+impl fmt::Display for Timestamp {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(self, f)
+    }
+}
+
 /// A clock whose timestamps always increase, even if the wall clock stands still or jumps back. It also moves past the
 /// timestamps of other replicas that it observes.
 ///
@@ -76,6 +83,13 @@ impl fmt::Debug for Timestamp {
 pub struct HybridClock {
     last: Timestamp,
     skew_ms_max: u64,
+}
+
+/// Writes the [last](HybridClock::last) timestamp.
+impl fmt::Display for HybridClock {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(&self.last, f)
+    }
 }
 
 /// An observed timestamp is further ahead of the wall clock than allowed. The [`HybridClock`] did not change. Merge the

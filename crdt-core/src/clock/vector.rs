@@ -218,6 +218,25 @@ impl fmt::Debug for VersionVector {
     }
 }
 
+/// Writes `{replica: count, …}` on one line, ordered by replica.
+impl fmt::Display for VersionVector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{self:?}")
+    }
+}
+
+/// Writes `equal`, `before`, `after` or `concurrent`.
+impl fmt::Display for Causality {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Self::Equal => "equal",
+            Self::Before => "before",
+            Self::After => "after",
+            Self::Concurrent => "concurrent",
+        })
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

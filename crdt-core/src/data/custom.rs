@@ -69,6 +69,7 @@ pub(crate) mod spell;
     message = "`{Self}` is not a type that sets, registers and keys may hold",
     label = "not an `Element`",
     note = "for a type of your own, derive serde's `Serialize` and `Deserialize`, and write `impl crdt_core::Custom for {Self} {{}}`",
+    note = "for a type of another crate, wrap it in a struct of your own, and implement `Custom` for that",
     note = "for a float, use `crdt_core::Float`, which has an order",
     note = "for a type with its own `Merge`, use `crdt_core::Merged<{Self}>` instead of a register"
 )]

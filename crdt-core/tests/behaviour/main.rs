@@ -6,6 +6,7 @@ mod converge;
 mod custom;
 mod derive;
 mod expiry;
+mod first_guesses;
 mod forms;
 mod golden;
 mod grants;
