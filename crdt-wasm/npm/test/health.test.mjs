@@ -73,15 +73,41 @@ test("a voter tells its peers that it decides no commits, so that no change of v
 });
 
 test("health says who is linked, and whether most voters are", async () => {
-  const alone = { isWell: true, takesEdits: true, isStalled: false, violations: 0, linked: [], voters: null };
+  const alone = { isWell: true, isReady: true, takesEdits: true, isStalled: false, violations: 0, linked: [], voters: null };
   assert.deepEqual(make().health(), alone);
   const doc = await server(0, { voters });
-  assert.deepEqual(doc.health(), { ...alone, isWell: false, voters: { votes: true, reached: 1, majority: 2, ageMs: null } });
+  assert.deepEqual(doc.health(), { ...alone, isWell: false, isReady: false, voters: { votes: true, reached: 1, majority: 2, ageMs: null } });
   const links = link(doc, await server(1, { voters }));
   await until(() => doc.health().isWell);
   assert.deepEqual(doc.health().linked, [voters[1]]);
   links.forEach((one) => one.close());
   assert.equal(doc.health().isWell, false);
+});
+
+test("a replica is ready once it has the data of its peer, and stays so without it", async () => {
+  const [fresh, peer] = [make(), make()];
+  peer.root.tags.add("tea");
+  const links = link(fresh, peer);
+  assert.equal(fresh.health().isWell, true);
+  assert.equal(fresh.health().isReady, false);
+
+  await until(() => fresh.health().isReady);
+  assert.deepEqual(fresh.snapshot().tags, ["tea"]);
+  links.forEach((one) => one.close());
+  assert.equal(fresh.health().isReady, true);
+});
+
+test("a replica with a server is ready only once it has synced with that", async () => {
+  const [fresh, peer, relay] = [make(), make(), make()];
+  const [near, far] = portPair();
+  connect(fresh, { ...near, server: true });
+  link(fresh, peer);
+  await until(() => fresh.status.snapshot().lastSyncedMs !== null);
+  assert.equal(fresh.health().isReady, false, "a peer may be as empty as this replica");
+
+  connect(relay, far);
+  await until(() => fresh.health().isReady);
+  assert.equal(fresh.status.snapshot().server, "synced");
 });
 
 test("calls end when the store hangs, and work again when it answers", { timeout: 60_000 }, async (context) => {

@@ -240,8 +240,9 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * client, use {@link status}.
    */
   health(): Health {
-    const { machine, keeper } = this.inside;
-    return readHealth(answerOf(seam.health(machine.doc, steady(), Date.now())), keeper?.stall.isStalled ?? false);
+    const { machine, keeper, links } = this.inside;
+    const answer = answerOf(seam.health(machine.doc, steady(), Date.now()));
+    return readHealth(answer, keeper?.stall.isStalled ?? false, links?.hasCaughtUp ?? true);
   }
 
   /**

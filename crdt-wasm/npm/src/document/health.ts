@@ -7,6 +7,11 @@ export interface Health {
    * also be `true` offline.
    */
   readonly isWell: boolean;
+  /**
+   * Whether the replica is well and has caught up, so that a load balancer can send it requests. It has caught up once it has synced
+   * with a server. Without a link to a server, a sync with any peer counts, and so does having no peer.
+   */
+  readonly isReady: boolean;
   /** `false` if the window is full, the store has failed, or too much waits for the store. */
   readonly takesEdits: boolean;
   /** The store has not answered for ten seconds. */
@@ -28,10 +33,11 @@ export interface Health {
 }
 
 /** @internal */
-export function readHealth(from: Reader, isStalled: boolean): Health {
-  const [isWell, takesEdits, violations] = [from.byte() === 1, from.byte() === 1, from.float()];
+export function readHealth(from: Reader, isStalled: boolean, hasCaughtUp: boolean): Health {
+  const [isReplicaWell, takesEdits, violations] = [from.byte() === 1, from.byte() === 1, from.float()];
   const linked = Array.from({ length: from.u32() }, () => hex(from.raw(16)));
   const known = (ms: number) => (ms < 0 ? null : ms);
   const voters = from.done ? null : { votes: from.byte() === 1, reached: from.u32(), majority: from.u32(), ageMs: known(from.float()) };
-  return { isWell: isWell && takesEdits && !isStalled, takesEdits, isStalled, violations, linked, voters };
+  const isWell = isReplicaWell && takesEdits && !isStalled;
+  return { isWell, isReady: isWell && hasCaughtUp, takesEdits, isStalled, violations, linked, voters };
 }

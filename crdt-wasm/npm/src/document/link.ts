@@ -113,6 +113,7 @@ export class Links {
   readonly #links = new Set<LinkHandle>();
   /** When it was last found that the other end of one had the same. */
   lastSyncedMs: number | null = null;
+  #hasSyncedWithServer = false;
   readonly #met = new Listeners<[]>();
   readonly #left = new Listeners<[replica: string]>();
   readonly #ends = new Listeners<[]>();
@@ -345,8 +346,10 @@ export class Links {
         const number = from.u32();
         from.byte();
         this.lastSyncedMs = Date.now();
+        const isServer = this.#wires.get(number)?.port.server ?? false;
+        this.#hasSyncedWithServer ||= isServer;
         // First, because the id may change, and a listener may edit as soon as it hears of the sync.
-        this.inside.synced(number, this.#wires.get(number)?.port.server ?? false);
+        this.inside.synced(number, isServer);
         this.#note(number, { synced: true, delays: {} });
         return true;
       }
@@ -455,6 +458,12 @@ export class Links {
   /** To how many servers it connects, whether they can be reached or not. */
   get serverCount(): number {
     return [...this.#links].filter(({ isServer }) => isServer).length;
+  }
+
+  /** Whether the document has had the data of its links once. Where there is a server, a peer does not count: it may be new, too. */
+  get hasCaughtUp(): boolean {
+    if (this.serverCount > 0) return this.#hasSyncedWithServer;
+    return this.lastSyncedMs !== null || this.#wires.size === 0;
   }
 
   get delays(): Delays {
