@@ -14,16 +14,16 @@
 //! | [`GSet`](crate::GSet) | elements that are never removed | all elements stay | no |
 //! | [`OrSet`](crate::OrSet) | elements | insert wins over remove | yes |
 //! | [`RwSet`](crate::RwSet) | elements | remove wins over insert | no |
-//! | [`OrMap`](crate::OrMap) | any type with "yes" here, under keys | editing a value wins over removing its key | yes |
+//! | [`WholeMap`](crate::WholeMap) | any type with "yes" here, under keys | removing a key wins over editing its value; one of two new values wins | yes |
+//! | [`OrMap`](crate::OrMap) | the same | an edit brings back a removed key, with that edit alone | yes |
 //! | [`GMap`](crate::GMap) | any type, under keys that are never removed | each value follows its own type | no |
 //! | [`LwwMap`](crate::LwwMap) | plain values under keys | one write or removal wins, key by key | yes |
 //! | [`SlotMap`](crate::SlotMap) | an `LwwMap` with one result for each worker | all results stay, in one order | yes |
 //! | [`ExpiringMap`](crate::ExpiringMap) | any type with "yes" here, under keys with deadlines | the later deadline wins; removing a key wins over touching it, and loses to refreshing it | no |
 //! | [`Text`](crate::Text) | text | what each replica typed stays together; a removal takes only what it has seen | yes |
 //! | [`RichText`](crate::RichText) | text with marks, blocks, embeds and tables | as in a `Text`; one value wins for each key of a mark or attribute | yes |
-//! | [`List`](crate::List) | any type with "yes" here, in order | what each replica inserted stays together; editing an item wins over removing it | yes |
-//! | [`WholeList`](crate::WholeList) | the same | removing an item wins over editing it | yes |
-//! | [`WholeMap`](crate::WholeMap) | any type with "yes" here, under keys | removing a key wins over editing its value; one of two new values wins | yes |
+//! | [`WholeList`](crate::WholeList) | any type with "yes" here, in order | what each replica inserted stays together; removing an item wins over editing it | yes |
+//! | [`List`](crate::List) | the same | the same, but an edit brings back a removed item, with that edit alone | yes |
 //! | [`Tree`](crate::Tree) | any type with "yes" here, in nodes that can be moved | each node is in one place, and there is no cycle; removing a node wins over editing it | yes |
 //! | [`WholeJson`] | a JSON object of any shape | objects merge by key, and arrays by item; removing wins over editing | yes |
 //! | [`Json`] | the same | the same, but two new objects or arrays at one place merge | yes |
@@ -31,6 +31,7 @@
 //! | [`fields!`](crate::fields) | a struct of these types | each field follows its own type | if every field's type is |
 //! | [`Document`](crate::Document) | any of these types under text keys | each field follows its own type | no |
 //! | [`Max`](crate::Max), [`Min`](crate::Min), tuples, `Option` | plain values | the largest or smallest, part by part | no |
+//! | `BTreeSet`, `BTreeMap` | elements; values that have `Merge`, under keys | all elements and keys stay, and values merge | no |
 //!
 //! The last column says whether the type may be the value of an [`OrMap`](crate::OrMap), whose keys can be removed.
 //! [`Removable`](crate::Removable) explains why some types may not.

@@ -92,7 +92,9 @@ pub(crate) fn shown_path(path: &[Step], start: usize) -> Path {
     path.iter().enumerate().filter_map(shown).collect()
 }
 
-/// A JSON object of any shape. Objects merge by key, and arrays by item. Places are named by JSON Pointers (RFC 6901).
+/// A JSON object in which an edit under a removed key can come back, once that key is set again. Most JSON should be a [`WholeJson`].
+///
+/// It can have any shape. Objects merge by key, and arrays by item. Places are named by JSON Pointers (RFC 6901).
 ///
 /// | concurrent | result |
 /// |---|---|

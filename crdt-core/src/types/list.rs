@@ -38,7 +38,9 @@ pub use items::Items;
 pub(crate) use rule::{Remains, Rule};
 pub use whole::WholeList;
 
-/// A list whose items are themselves data types, such as registers, texts, maps or other lists. Items can be moved.
+/// A list in which a removed item can come back, with only what a concurrent edit wrote. Most lists should be a [`WholeList`].
+///
+/// Its items are themselves data types, such as registers, texts, maps or other lists, and can be moved.
 ///
 /// Items stay in the order in which they were put. What one replica inserts at a place stays together. An item is there
 /// from its insertion to its removal, even if nothing is in it. A concurrent edit in a removed item brings it back. It then

@@ -46,6 +46,7 @@ export {
   type FieldOf,
   type FieldOptions,
   type FieldType,
+  type ItemType,
   type KeyName,
   type KeyOf,
   type ListOptions,
@@ -55,6 +56,8 @@ export {
   type Snapshot,
   type SnapshotOf,
   type Struct,
+  type StructFields,
+  type StructType,
   t,
   type ValueOptions,
 } from "./fields/schema.js";

@@ -13,8 +13,10 @@ use crate::state::edit::dots_of;
 use crate::state::store::store_around;
 use crate::{DotStore, Edit, Element, Removable};
 
-/// A map whose values are themselves data types, such as counters, sets or other maps. Editing a value wins over
-/// removing its key concurrently.
+/// A map in which a removed key can come back, with only what a concurrent edit wrote. That suits counts by key. For objects by id,
+/// use a [`WholeMap`](crate::WholeMap).
+///
+/// Its values are themselves data types, such as counters, sets or other maps.
 ///
 /// Removing a key removes everything under it that the replica has seen, at every level. Concurrent edits of the value
 /// stay, without the older data they were based on.

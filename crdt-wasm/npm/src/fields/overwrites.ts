@@ -93,7 +93,11 @@ export class Overwrites {
       const turn = summary.u32();
       const start = next;
       const end = (next += summary.u32());
-      const part = { places: places.slice(start, end), changes: () => all().slice(start, end), section: Section.Places };
+      const part = {
+        places: places.slice(start, end),
+        changes: () => all().slice(start, end),
+        section: Section.Places,
+      };
       placed.push({ parts: [part], position, section: Section.Places, turn });
     }
 

@@ -98,7 +98,10 @@ function needsChanges(core: Core, fill: Fill, listener: Listener): boolean {
 }
 
 /** Returns the field of a fill's container, if there is one. In JSON, it also returns the steps that lead on from that. */
-function containerOf(core: Core, { handle, steps }: Fill): { at: Base<unknown>; inJson: readonly RawStep[] } | undefined {
+function containerOf(
+  core: Core,
+  { handle, steps }: Fill,
+): { at: Base<unknown>; inJson: readonly RawStep[] } | undefined {
   let at = core.nodes.get(handle);
   let depth = 0;
   while (at && depth < steps.length && !(at instanceof JsonRoot)) at = at.below((steps[depth++] as RawStep).value);
@@ -122,9 +125,11 @@ export function inOrder(changes: readonly RawChange[], others: Placed[]): Report
 export function followParts(core: Core, parts: readonly ReportPart[], visit: Visit, isKnown: boolean): void {
   for (const part of parts) {
     // A draft has fields of its own.
-    if ("handle" in part) follow(core.shadow ? core.nodes.get(part.handle)?.known() : core.nodes.get(part.handle), part, visit, isKnown);
+    if ("handle" in part)
+      follow(core.shadow ? core.nodes.get(part.handle)?.known() : core.nodes.get(part.handle), part, visit, isKnown);
     else if ("places" in part) for (const raw of part.places) follow(core.nodes.get(raw.handle), raw, visit, isKnown);
-    else if (part.section === (part.fill.hasPlaces ? Section.Places : Section.Written)) followFill(core, part.fill, visit, isKnown);
+    else if (part.section === (part.fill.hasPlaces ? Section.Places : Section.Written))
+      followFill(core, part.fill, visit, isKnown);
   }
 }
 
@@ -147,7 +152,8 @@ function followFill(core: Core, fill: Fill, visit: Visit, isKnown: boolean): voi
 
 /** Returns a batch whose changes are made when they are first read, unless all are there already. */
 export function batchOf(told: readonly (Change | LazyChanges)[], origin: unknown, local: boolean): Batch {
-  if (!told.some((each) => typeof each === "function")) return Object.freeze({ changes: told as Change[], origin, local });
+  if (!told.some((each) => typeof each === "function"))
+    return Object.freeze({ changes: told as Change[], origin, local });
 
   let changes: readonly Change[] | undefined;
   return Object.freeze({

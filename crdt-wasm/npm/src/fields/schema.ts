@@ -47,6 +47,7 @@ export type Kind = keyof typeof KINDS;
 export const codeOf = ({ kind, whole }: AnyType): number => KINDS[kind] + (whole ? 0x100 : 0);
 
 declare const types: unique symbol;
+declare const names: unique symbol;
 
 /** Field types that can be used in a map, because they can be removed. */
 export type Removable = "removable";
@@ -79,6 +80,20 @@ export interface FieldType<F, S, R extends Removable | Fixed> {
   readonly json?: "merged" | "whole";
   readonly [types]?: [F, S, R];
 }
+
+/** The type of a struct, made by `t.struct`. It knows the names of its fields, so that the compiler can refuse a reserved one. */
+export interface StructType<S extends Schema> extends FieldType<Struct<S>, Snapshot<S>, RemovableOf<S[keyof S]>> {
+  readonly [names]?: S;
+}
+
+/** No field has this type. The compiler shows the text if a struct or an item has a field with a reserved name. */
+export type Reserved = "this name is reserved: rename the field, and store it under the old name with the option key";
+
+/** The fields that a struct can have. It has `path`, `snapshot` and `subscribe` itself. */
+export type StructFields = Schema & { readonly path?: Reserved; readonly snapshot?: Reserved; readonly subscribe?: Reserved };
+
+/** A type that the items of a list or a tree can have. An item has an `id` itself. */
+export type ItemType = FieldType<any, any, Removable> & { readonly [names]?: Schema & { readonly id?: Reserved } };
 
 /** What the keys of a map can be. */
 export type KeyName = "text" | "number";
@@ -304,7 +319,53 @@ export const t = {
   richText: (options?: FieldOptions) => type<RichTextField, readonly Block[], Removable>("richText", options),
 
   /**
-   * A map with a field under each key. Keys are strings, or numbers with `{ keys: "number" }`.
+   * A list of fields, in which a removed item stays removed, even if it is edited at the same time.
+   *
+   * Each item has an `id` that never changes. Items can be moved. If an item is moved in two places at the same time, it ends in one of
+   * them. A {@link t.list} can become a `t.wholeList` once all browser clients have a release with this type. Existing items keep the old rule.
+   */
+  wholeList: <T extends ItemType>(item: T, options?: ListOptions) =>
+    type<ListField<FieldOf<T>, SnapshotOf<T>>, readonly SnapshotOf<T>[], Removable>("list", options, { item, whole: true }),
+
+  /**
+   * A map with a field under each key, in which a removed key stays removed, even if its field is edited at the same time.
+   *
+   * A key exists from `set` to `delete`, even if its field is empty. Keys are strings, or numbers with `{ keys: "number" }`. Use it for
+   * new fields: it does not show the data of a {@link t.map}.
+   */
+  wholeMap: <T extends FieldType<any, any, Removable>, const K extends KeyName = "text", const L extends boolean = false>(
+    item: T,
+    options?: MapOptions<K, L>,
+  ) =>
+    type<WholeMap<FieldOf<T>, SnapshotOf<T>, KeyOf<K>, NoInfer<L>>, MapSnapshot<KeyOf<K>, SnapshotOf<T>, NoInfer<L>>, Removable>(
+      "map",
+      options,
+      { item, whole: true },
+    ),
+
+  /** A JSON object of any shape. Objects merge by key, and arrays by item. It starts as `{}`, and is not validated against `T`. */
+  wholeJson: <T extends object = JsonObject>(options?: ListOptions) =>
+    type<JsonField<NoInfer<T>>, NoInfer<T>, Removable>("map", options, { json: "whole" }),
+
+  /**
+   * A tree of fields with movable nodes and a bin (trash). Releases without this type ask for an update when they meet it, so update
+   * servers and browser clients before you write to one.
+   */
+  tree: <T extends ItemType>(item: T, options?: FieldOptions) =>
+    type<TreeField<FieldOf<T>, SnapshotOf<T>>, TreeSnapshot<SnapshotOf<T>>, Removable>("tree", options, { item }),
+
+  /**
+   * A removed item can come back, with only what a concurrent edit wrote: prefer {@link t.wholeList}.
+   *
+   * In all else this list is like that one. Use it if no edit of an item may be lost.
+   */
+  list: <T extends ItemType>(item: T, options?: FieldOptions) =>
+    type<ListField<FieldOf<T>, SnapshotOf<T>>, readonly SnapshotOf<T>[], Removable>("list", options, { item }),
+
+  /**
+   * A removed key can come back, with only what a concurrent edit wrote: for objects by id, prefer {@link t.wholeMap}.
+   *
+   * This map has a field under each key, and suits counts by key. Keys are strings, or numbers with `{ keys: "number" }`.
    *
    * A key exists as long as something is stored under it, so there are no empty entries. Removing a key removes what was seen
    * under it; what others write there at the same time stays. Keys of the other type, which another program may have written, are
@@ -321,47 +382,9 @@ export const t = {
     ),
 
   /**
-   * A list of fields, each with an `id` that never changes. Items can be moved. If an item is moved in two places at the same time, it
-   * ends in one of them.
-   */
-  list: <T extends FieldType<any, any, Removable>>(item: T, options?: FieldOptions) =>
-    type<ListField<FieldOf<T>, SnapshotOf<T>>, readonly SnapshotOf<T>[], Removable>("list", options, { item }),
-
-  /**
-   * A remove-wins {@link t.list}: removing an item wins over a concurrent edit of it, so no partial item is left behind. A `t.list` can
-   * become a `t.wholeList` once all browser clients have a release with this type. Existing items keep the old rule.
-   */
-  wholeList: <T extends FieldType<any, any, Removable>>(item: T, options?: ListOptions) =>
-    type<ListField<FieldOf<T>, SnapshotOf<T>>, readonly SnapshotOf<T>[], Removable>("list", options, { item, whole: true }),
-
-  /**
-   * A map in which a key exists from `set` to `delete`, even if its field is empty. Removing a key wins over editing its field. Use it
-   * for new fields: it does not show the data of a {@link t.map}.
-   */
-  wholeMap: <T extends FieldType<any, any, Removable>, const K extends KeyName = "text", const L extends boolean = false>(
-    item: T,
-    options?: MapOptions<K, L>,
-  ) =>
-    type<WholeMap<FieldOf<T>, SnapshotOf<T>, KeyOf<K>, NoInfer<L>>, MapSnapshot<KeyOf<K>, SnapshotOf<T>, NoInfer<L>>, Removable>(
-      "map",
-      options,
-      { item, whole: true },
-    ),
-
-  /**
-   * A tree of fields with movable nodes and a bin (trash). Releases without this type ask for an update when they meet it, so update
-   * servers and browser clients before you write to one.
-   */
-  tree: <T extends FieldType<any, any, Removable>>(item: T, options?: FieldOptions) =>
-    type<TreeField<FieldOf<T>, SnapshotOf<T>>, TreeSnapshot<SnapshotOf<T>>, Removable>("tree", options, { item }),
-
-  /** A JSON object of any shape. Objects merge by key, and arrays by item. It starts as `{}`, and is not validated against `T`. */
-  wholeJson: <T extends object = JsonObject>(options?: ListOptions) =>
-    type<JsonField<NoInfer<T>>, NoInfer<T>, Removable>("map", options, { json: "whole" }),
-
-  /**
-   * Like {@link t.wholeJson}, but objects or arrays that are created concurrently under one key are merged, and arrays of numbers take
-   * far more space.
+   * An edit under a removed key can come back once that key is set again: prefer {@link t.wholeJson}.
+   *
+   * Unlike there, objects or arrays that are created concurrently under one key are merged, and arrays of numbers take far more space.
    */
   json: <T extends object = JsonObject>(options?: ListOptions) =>
     type<JsonField<NoInfer<T>>, NoInfer<T>, Removable>("map", options, { json: "merged" }),
@@ -379,9 +402,8 @@ export const t = {
    */
   lwwMap: ((options?: FieldOptions) => type("lwwMap", options)) as LwwMapType,
 
-  /** A group of fields with fixed names. */
-  struct: <S extends Schema>(fields: S, options?: FieldOptions) =>
-    type<Struct<S>, Snapshot<S>, RemovableOf<S[keyof S]>>("struct", options, { fields }),
+  /** A group of fields with fixed names. None can be named `path`, `snapshot` or `subscribe`, nor `id` in an item of a list or a tree. */
+  struct: <S extends StructFields>(fields: S, options?: FieldOptions): StructType<S> => type("struct", options, { fields }),
 
   /**
    * A field that only `doc.commit` can edit, with all that is in it. Any other edit of it throws `SCHEMA`. Use it for data with a rule

@@ -29,7 +29,12 @@ type Told = (Change | LazyChanges)[];
 
 /** What came to a set or a list, what went, and what was moved. */
 interface Group {
-  readonly change: { readonly added: Value[]; readonly removed: Value[]; readonly moved?: Value[]; readonly steps?: ListStep[] };
+  readonly change: {
+    readonly added: Value[];
+    readonly removed: Value[];
+    readonly moved?: Value[];
+    readonly steps?: ListStep[];
+  };
   readonly items: Map<string, readonly [item: Value, was: boolean, is: boolean]>;
 }
 
@@ -158,7 +163,8 @@ export class Telling {
     if (!place || isTombstone) return;
     const { at, element, entry, item } = place;
     if (item !== undefined) return news.note(at, item, raw);
-    if (was === Observation.Revision || is === Observation.Revision) return news.noteRichText(at, was === Observation.Absent);
+    if (was === Observation.Revision || is === Observation.Revision)
+      return news.noteRichText(at, was === Observation.Absent);
     if (this.#core.isMixed(at) && !at.type.json && !shows(at, element ?? entry, raw.after)) return;
     if (element !== undefined) return news.note(at, element, raw);
 
@@ -178,7 +184,8 @@ export class Telling {
     const contents = news.contentsOf(fill, at);
     const isInJson = section === Section.Written;
     if (!fill.isContent) news.noteRows(at, fill, isInJson);
-    if (isInJson) this.#written.set(() => contents().json.flatMap(([field, value]) => changesOfNew(field, value)), undefined);
+    if (isInJson)
+      this.#written.set(() => contents().json.flatMap(([field, value]) => changesOfNew(field, value)), undefined);
     else news.changes.push(() => contents().changes);
 
     if (hasMap(fill.isContent ? at.type : at.type.item)) {
@@ -270,7 +277,11 @@ class News {
 
   constructor(readonly isStepwise: boolean) {}
 
-  itemOf(container: ListField<unknown, unknown> | TreeField<unknown, unknown>, id: string, depth: number): Base<unknown> {
+  itemOf(
+    container: ListField<unknown, unknown> | TreeField<unknown, unknown>,
+    id: string,
+    depth: number,
+  ): Base<unknown> {
     const last = this.#way[depth];
     if (last?.up === container && last.name === id) return last;
 
@@ -289,7 +300,12 @@ class News {
   #groupOf(at: Base<unknown>): Group {
     let group = this.#latest?.[0] === at ? this.#latest[1] : this.#groups.get(idOf(at));
     if (!group) {
-      const more = at instanceof ListField ? { kind: "list", moved: [], steps: [] } : hasItems(at) ? { kind: "tree", moved: [] } : { kind: "set" };
+      const more =
+        at instanceof ListField
+          ? { kind: "list", moved: [], steps: [] }
+          : hasItems(at)
+            ? { kind: "tree", moved: [] }
+            : { kind: "set" };
       const change = { path: at.path, added: [], removed: [], ...more };
       group = { change, items: new Map() };
       this.#groups.set(idOf(at), group);
@@ -302,8 +318,10 @@ class News {
   /** An element, an item or a node has come, gone or moved. */
   note(at: Base<unknown>, item: Value, { before, after }: RawChange): void {
     const group = this.#groupOf(at);
-    if (before.index !== undefined) this.#pending.push([group, { action: "remove", index: before.index, id: item as string }]);
-    if (after.index !== undefined) this.#pending.push([group, { action: "insert", index: after.index, id: item as string }]);
+    if (before.index !== undefined)
+      this.#pending.push([group, { action: "remove", index: before.index, id: item as string }]);
+    if (after.index !== undefined)
+      this.#pending.push([group, { action: "insert", index: after.index, id: item as string }]);
 
     const key = hasItems(at) ? (item as string) : hex(encodeValue(item));
     const was = group.items.get(key)?.[1] ?? before.tag === Observation.Present;
@@ -329,7 +347,9 @@ class News {
   /** Rows have come to a container: those that hold nothing but JSON, or the others. */
   noteRows(at: Base<unknown>, fill: Fill, areOnlyJson: boolean): void {
     if (!fill.hasIds) {
-      fill.names.forEach((key, row) => fill.isOnlyJson(row) === areOnlyJson && this.keysOf(at as AnyMap).set(key, true));
+      fill.names.forEach(
+        (key, row) => fill.isOnlyJson(row) === areOnlyJson && this.keysOf(at as AnyMap).set(key, true),
+      );
     } else if (!areOnlyJson) {
       const { items } = this.#groupOf(at);
       for (const id of fill.names) items.set(id as string, [id, false, true]);
@@ -363,7 +383,11 @@ class News {
 }
 
 function isEmptyGroup(change: Change): boolean {
-  return "added" in change && change.added.length + change.removed.length === 0 && !("moved" in change && change.moved.length > 0);
+  return (
+    "added" in change &&
+    change.added.length + change.removed.length === 0 &&
+    !("moved" in change && change.moved.length > 0)
+  );
 }
 
 function changeOfNewKey({ map, key }: NewKey): Change {
@@ -374,11 +398,15 @@ function changeOfNewKey({ map, key }: NewKey): Change {
 function shows(at: Base<unknown>, item: Value | undefined, { tag, number, values }: Observed): boolean {
   const { kind } = at.type;
   if (kind === "text") return tag === Observation.Splices;
-  if (kind.endsWith("Set")) return item === undefined || (at as GrowSet<Value>).has(item) === (tag === Observation.Present);
+  if (kind.endsWith("Set"))
+    return item === undefined || (at as GrowSet<Value>).has(item) === (tag === Observation.Present);
   const now = kind === "lwwMap" ? (at as LwwMap<Value>).get(item as string) : at.make(undefined);
-  if (tag === Observation.Number || tag === Observation.Off || tag === Observation.On) return now === (tag === Observation.Number ? number : tag === Observation.On);
+  if (tag === Observation.Number || tag === Observation.Off || tag === Observation.On)
+    return now === (tag === Observation.Number ? number : tag === Observation.On);
   const all = kind === "mvRegister" ? (now as Value[]) : now === undefined ? [] : [now as Value];
-  return tag === Observation.Absent || tag === Observation.Crowded || hex(encodeValue(all)) === hex(encodeValue(values));
+  return (
+    tag === Observation.Absent || tag === Observation.Crowded || hex(encodeValue(all)) === hex(encodeValue(values))
+  );
 }
 
 /** Of one merge, removals come first, from the back. Insertions follow, from the front. */
@@ -407,7 +435,13 @@ const SEEN_OF: Partial<Record<Kind, readonly Observation[]>> = {
 };
 
 function registerChange(path: Path, { before, after }: Pick<RawChange, "before" | "after">): Change {
-  return { path, kind: "register", before: before.values[0], after: after.values[0], conflict: after.values.length > 1 || after.tag === Observation.Crowded };
+  return {
+    path,
+    kind: "register",
+    before: before.values[0],
+    after: after.values[0],
+    conflict: after.values.length > 1 || after.tag === Observation.Crowded,
+  };
 }
 
 function changeOf({ path, type: { kind } }: Base<unknown>, { before, after }: RawChange): Change | undefined {

@@ -88,13 +88,27 @@ export class OpenRows {
   /** Begins with an empty item that the document has already. */
   constructor(container: Field, item: string | number, { nextCounter, length, nextIndex }: Opening) {
     this.#idPrefix = `${container.core.writer}:`;
-    this.#level = this.#root = { field: container, up: undefined, bodies: 2, layout: undefined, names: undefined, emptyItem: item, length, nextIndex };
+    this.#level = this.#root = {
+      field: container,
+      up: undefined,
+      bodies: 2,
+      layout: undefined,
+      names: undefined,
+      emptyItem: item,
+      length,
+      nextIndex,
+    };
     this.#nextCounter = nextCounter;
   }
 
   /** Adds the value of a register, or the amount of a counter. A text takes one dot for each of its characters. */
   addScalar(field: Field, value: unknown, dots = 1): boolean {
-    return this.#begin() && this.#writeHead(field) && (writeScalar(value, this.#to) || this.#writeString(value)) && this.#finish(dots);
+    return (
+      this.#begin() &&
+      this.#writeHead(field) &&
+      (writeScalar(value, this.#to) || this.#writeString(value)) &&
+      this.#finish(dots)
+    );
   }
 
   #writeString(value: unknown): boolean {
