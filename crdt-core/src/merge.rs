@@ -13,7 +13,8 @@ use alloc::collections::{BTreeMap, BTreeSet};
 /// field with `Merged` (feature `serde`).
 ///
 /// ```
-/// use crdt_core::{Max, Merge};
+/// use crdt_core::lattice::Max;
+/// use crdt_core::Merge;
 ///
 /// let mut highest = (Max(3), Max("a"));
 /// assert!(highest.merge((Max(5), Max("A"))));
@@ -38,7 +39,8 @@ pub trait Merge<Rhs = Self> {
 /// | 3 ∥ 5 | 5 |
 ///
 /// ```
-/// use crdt_core::{Max, Merge, Min};
+/// use crdt_core::lattice::{Max, Min};
+/// use crdt_core::Merge;
 ///
 /// // Two gateways record when they first and last heard from a sensor.
 /// let mut north = (Min(100), Max(180));

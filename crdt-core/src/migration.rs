@@ -45,7 +45,8 @@ use crate::{Causal, Dot, DotSet, DotStore, EditError, ReplicaId};
 /// The old field stays, and a [`Migrator`] finds the edits in it that the result has missed.
 ///
 /// ```
-/// use crdt_core::{Causal, EditError, LwwRegister, Merge, Migration, ReplicaId, Text, Timestamp, Writer};
+/// use crdt_core::migrations::Migration;
+/// use crdt_core::{Causal, EditError, LwwRegister, Merge, ReplicaId, Text, Timestamp, Writer};
 ///
 /// crdt_core::fields! { pub struct Note { name: LwwRegister<String>, title: Text } }
 ///

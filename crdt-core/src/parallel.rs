@@ -12,7 +12,8 @@ use crate::Merge;
 /// Merging is associative. So the result has the same bytes as that of a loop, with any number of threads.
 ///
 /// ```
-/// use crdt_core::{Causal, Merge, OrSet, ReplicaId, Writer, merge_all};
+/// use crdt_core::lattice::merge_all;
+/// use crdt_core::{Causal, Merge, OrSet, ReplicaId, Writer};
 ///
 /// // Each replica inserts and removes, and has heard of some of the others.
 /// let mut states: Vec<Causal<OrSet<u64>>> = Vec::new();

@@ -2,7 +2,8 @@
 //!
 //! ```
 //! use crdt_core::plain::{self, PlainError};
-//! use crdt_core::{Causal, EwFlag, Fields, Merge, ReplicaId, Text, Timestamp, Value, WholeList, Writer};
+//! use crdt_core::values::Fields;
+//! use crdt_core::{Causal, EwFlag, Merge, ReplicaId, Text, Timestamp, Value, WholeList, Writer};
 //!
 //! crdt_core::fields! { pub struct Bill { name: Text, paid: EwFlag } }
 //! let bills = |names: [&str; 3]| Value::List(names.map(|name| Fields::new([("name", name.into())]).unwrap().into()).into());

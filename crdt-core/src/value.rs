@@ -71,7 +71,8 @@ impl Hash for Value {
 /// from 0 up, 4 a negative integer (as its complement), 5 a float, 6 text, 7 bytes, 8 a list, 9 a record.
 ///
 /// ```
-/// use crdt_core::{Canonical, Value};
+/// use crdt_core::codec::Canonical;
+/// use crdt_core::Value;
 ///
 /// assert_eq!(Value::from("milk").encode(), b"\x06\x04milk");
 /// assert_eq!(Value::from(-1).encode(), [4, 0]);

@@ -6,7 +6,8 @@
 //! estimate of the difference is needed: if the cells so far do not decode, more of the same row are sent.
 //!
 //! ```
-//! use crdt_sync::crdt_core::{Dot, DotSet, ReplicaId};
+//! use crdt_sync::crdt_core::clocks::{Dot, DotSet};
+//! use crdt_sync::crdt_core::ReplicaId;
 //! use crdt_sync::sketch::{Alphabet, SketchKey, cells_of, peel, subtract};
 //!
 //! let id = ReplicaId::from_u128(7);

@@ -24,7 +24,8 @@ use rows::Rows;
 /// dot.
 ///
 /// ```
-/// use crdt_core::{Dot, DotSet, ReplicaId};
+/// use crdt_core::clocks::{Dot, DotSet};
+/// use crdt_core::ReplicaId;
 ///
 /// let (a, b) = (ReplicaId::from_u128(1), ReplicaId::from_u128(2));
 /// let mut seen = DotSet::new();

@@ -9,7 +9,8 @@
 //! ```
 //! use crdt_core::laws::Refused;
 //! use crdt_core::laws::color::{Audit, Color};
-//! use crdt_core::{BoundedCounter, Edit, PnCounter};
+//! use crdt_core::types::counter::BoundedCounter;
+//! use crdt_core::{Edit, PnCounter};
 //!
 //! let account = Audit::new(|account: &PnCounter| account.value() >= 0)
 //!     .operation("deposit", |account| Ok(account.increment(2)?))

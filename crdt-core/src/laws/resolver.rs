@@ -13,7 +13,7 @@ use std::prelude::rust_2024::*;
 /// two or more of the type's [`Few`] values: in all orders, and with each member repeated.
 ///
 /// ```
-/// use crdt_core::Siblings;
+/// use crdt_core::types::register::Siblings;
 /// use crdt_core::laws::check_resolver;
 ///
 /// check_resolver(&|siblings: &Siblings<u64>| *siblings.values.iter().max().unwrap()).unwrap();

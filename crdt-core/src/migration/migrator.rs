@@ -17,7 +17,9 @@ const PROMPT_RENEWALS: usize = 32;
 /// A [`Migration`], with what a replica knows about it: its old fields, the time, and whether the replica may write.
 ///
 /// ```
-/// use crdt_core::{Causal, DotStore, EditError, LwwRegister, Merge, Migration, Migrator, ReplicaId, Text, Timestamp, Writer};
+/// use crdt_core::dot_store::DotStore;
+/// use crdt_core::migrations::{Migration, Migrator};
+/// use crdt_core::{Causal, EditError, LwwRegister, Merge, ReplicaId, Text, Timestamp, Writer};
 ///
 /// crdt_core::fields! { pub struct Old { name: LwwRegister<String> } }
 /// crdt_core::fields! { pub struct Note { name: LwwRegister<String>, title: Text } }

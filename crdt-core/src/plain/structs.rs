@@ -40,7 +40,8 @@ pub fn read_as<T: DeserializeOwned>(store: &impl DotStore) -> Result<T, ConvertE
 /// A row without an id becomes a new item, and so does a second row with the same id.
 ///
 /// ```
-/// use crdt_core::{Causal, Dot, ReplicaId, Text, Timestamp, WholeList, Writer, plain};
+/// use crdt_core::clocks::Dot;
+/// use crdt_core::{Causal, ReplicaId, Text, Timestamp, WholeList, Writer, plain};
 /// use serde_json::json;
 ///
 /// crdt_core::fields! { pub struct Task { label: Text, owner: Text } }

@@ -103,7 +103,8 @@ pub(crate) fn shown_path(path: &[Step], start: usize) -> Path {
 /// | remove a key or item ∥ edit inside it | it is gone |
 ///
 /// ```
-/// use crdt_core::{Causal, EditError, Json, Merge, ReplicaId, Timestamp, Value, Writer};
+/// use crdt_core::types::Json;
+/// use crdt_core::{Causal, EditError, Merge, ReplicaId, Timestamp, Value, Writer};
 ///
 /// let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
 /// let (mut a, now) = (Causal::<Json>::new(), Timestamp::new(1, 0));

@@ -60,7 +60,8 @@ pub use whole::WholeList;
 /// | move several items ∥ insert between them | the new item stays where it was inserted |
 ///
 /// ```
-/// use crdt_core::{Causal, List, Merge, MvRegister, ReplicaId, Writer};
+/// use crdt_core::types::list::List;
+/// use crdt_core::{Causal, Merge, MvRegister, ReplicaId, Writer};
 ///
 /// let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
 /// let mut a = Causal::<List<MvRegister<String>>>::new();

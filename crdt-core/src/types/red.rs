@@ -20,7 +20,9 @@ use crate::{DotStore, Edit};
 /// other replicas which edit is next. What arrives from other replicas is merged as ever.
 ///
 /// ```
-/// use crdt_core::{Causal, Counter, EditError, GMap, MvRegister, OrMap, Red, ReplicaId, Writer};
+/// use crdt_core::types::Red;
+/// use crdt_core::types::map::GMap;
+/// use crdt_core::{Causal, Counter, EditError, MvRegister, OrMap, ReplicaId, Writer};
 ///
 /// crdt_core::fields! {
 ///     struct Shop { carts: OrMap<String, Counter>, names: Red<GMap<String, MvRegister<String>>> }

@@ -47,7 +47,8 @@ pub use forest::Forest;
 /// | delete a node ∥ create a child in it | the child is a [stray](Parent::Strays) | the child is in the bin |
 ///
 /// ```
-/// use crdt_core::{Causal, EditError, Merge, Parent, ReplicaId, Text, Tree, Writer};
+/// use crdt_core::types::tree::Parent;
+/// use crdt_core::{Causal, EditError, Merge, ReplicaId, Text, Tree, Writer};
 ///
 /// let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
 /// let mut a = Causal::<Tree<Text>>::new();

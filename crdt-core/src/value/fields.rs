@@ -9,7 +9,8 @@ use crate::{EditError, Value};
 /// The fields of a [`Value::Record`]: named values, sorted by name, each name once.
 ///
 /// ```
-/// use crdt_core::{EditError, Fields, Value};
+/// use crdt_core::values::Fields;
+/// use crdt_core::{EditError, Value};
 ///
 /// let book = Fields::new([("title", Value::from("Emma")), ("author", Value::from("Jane Austen"))])?;
 /// assert_eq!(book[0].0, "author");                                   // sorted by name

@@ -14,7 +14,8 @@ use crate::{Causal, Delta, DotSet, DotStore, Merge as _, Summary};
 /// others. To keep it, store the result of [`encode`](Self::encode).
 ///
 /// ```
-/// use crdt_core::{Archive, Causal, ReplicaId, Retention, Text, Writer};
+/// use crdt_core::archive::{Archive, Retention};
+/// use crdt_core::{Causal, ReplicaId, Text, Writer};
 ///
 /// let (mut letter, mut me) = (Causal::<Text>::new(), Writer::new(ReplicaId::from_u128(1)));
 /// let (mut archive, keep) = (Archive::new(), Retention::default());

@@ -12,7 +12,8 @@ use crate::{Dot, DotSet, DotStore as _, Edit, Element, GSet, Text};
 /// claim any name, and the edits of a user who does not sign in count for the one who had the id before.
 ///
 /// ```
-/// use crdt_core::{Authors, Causal, GSet, ReplicaId, Text, Writer};
+/// use crdt_core::archive::Authors;
+/// use crdt_core::{Causal, GSet, ReplicaId, Text, Writer};
 ///
 /// crdt_core::fields! { pub struct Page { body: Text, authors: GSet<String> } }
 ///

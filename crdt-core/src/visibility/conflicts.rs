@@ -17,7 +17,8 @@ use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Kind, Merge as _, Path
 /// What one writer wrote at one place, and no reader sees because of a concurrent edit.
 ///
 /// ```
-/// use crdt_core::{Causal, ConflictKind, EditError, LwwRegister, Merge, ReplicaId, Timestamp, Writer};
+/// use crdt_core::conflicts::ConflictKind;
+/// use crdt_core::{Causal, EditError, LwwRegister, Merge, ReplicaId, Timestamp, Writer};
 ///
 /// let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
 /// let (mut a, mut b) = (Causal::<LwwRegister<String>>::new(), Causal::<LwwRegister<String>>::new());

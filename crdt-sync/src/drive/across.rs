@@ -17,7 +17,8 @@
 //! ```
 //! use std::time::Duration;
 //! use crdt_core::types::RedCursor;
-//! use crdt_core::{Counter, Red};
+//! use crdt_core::types::Red;
+//! use crdt_core::Counter;
 //! use crdt_sync::drive::Node;
 //! use crdt_sync::drive::across::{AcrossError, Participant, Transaction, Transactions};
 //!

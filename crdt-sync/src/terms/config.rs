@@ -151,7 +151,8 @@ pub struct Applicant<'a> {
 ///
 /// ```
 /// use std::collections::BTreeSet;
-/// use crdt_sync::{Authorise, Config, ScopeId};
+/// use crdt_sync::access::Authorise;
+/// use crdt_sync::{Config, ScopeId};
 ///
 /// // The certificates of peers that may join this scope, in DER form.
 /// let members: BTreeSet<Vec<u8>> = BTreeSet::new();

@@ -32,7 +32,8 @@ use books::Books;
 /// | grant to b ∥ spend | both succeed, if the replica had rights for both: no right is used twice |
 ///
 /// ```
-/// use crdt_core::{BoundedCounter, EditError, Merge, ReplicaId};
+/// use crdt_core::types::counter::BoundedCounter;
+/// use crdt_core::{EditError, Merge, ReplicaId};
 ///
 /// let [shop, van] = [1, 2].map(ReplicaId::from_u128);
 /// let mut stock = BoundedCounter::new();

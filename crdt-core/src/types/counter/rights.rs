@@ -31,7 +31,9 @@ impl<S: DotStore> Causal<S> {
     /// finished delta is passed to `allow`, as in [`try_edit_if`](Self::try_edit_if).
     ///
     /// ```
-    /// use crdt_core::{BoundedCounter, Causal, Document, GMap, Merge, ReplicaId, Writer};
+    /// use crdt_core::types::counter::BoundedCounter;
+    /// use crdt_core::types::map::GMap;
+    /// use crdt_core::{Causal, Document, Merge, ReplicaId, Writer};
     ///
     /// crdt_core::fields! { struct Shop { stock: GMap<String, BoundedCounter> } }
     ///

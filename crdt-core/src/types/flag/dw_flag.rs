@@ -18,7 +18,8 @@ use crate::{Dot, DotRun, DotStore, Edit, Undoing};
 /// | disable ∥ disable | unset |
 ///
 /// ```
-/// use crdt_core::{Causal, DwFlag, Merge, ReplicaId, Writer};
+/// use crdt_core::types::flag::DwFlag;
+/// use crdt_core::{Causal, Merge, ReplicaId, Writer};
 ///
 /// let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
 /// let (mut a, mut b) = (Causal::<DwFlag>::new(), Causal::<DwFlag>::new());

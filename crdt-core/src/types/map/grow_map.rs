@@ -27,7 +27,9 @@ use crate::{BoundedCounter, Dot, DotRun, DotSet, DotStore, Edit, Element, Timest
 /// | first edit under k ∥ first edit under k | one key, with both edits |
 ///
 /// ```
-/// use crdt_core::{BoundedCounter, Causal, GMap, Merge, ReplicaId, Writer};
+/// use crdt_core::types::counter::BoundedCounter;
+/// use crdt_core::types::map::GMap;
+/// use crdt_core::{Causal, Merge, ReplicaId, Writer};
 ///
 /// let (mut north, mut south) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
 /// type Stock = GMap<String, BoundedCounter>;

@@ -33,7 +33,8 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Timestamp, Undoing}
 /// | insert (k, x) at 7 ∥ remove k at 5 | x |
 ///
 /// ```
-/// use crdt_core::{Causal, LwwMap, Merge, ReplicaId, Timestamp, Writer};
+/// use crdt_core::types::map::LwwMap;
+/// use crdt_core::{Causal, Merge, ReplicaId, Timestamp, Writer};
 ///
 /// let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
 /// let (mut a, mut b) = (Causal::<LwwMap<String, u32>>::new(), Causal::<LwwMap<String, u32>>::new());

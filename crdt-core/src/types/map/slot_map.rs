@@ -9,7 +9,9 @@ use super::LwwMap;
 /// the same bits, although the sum of floats depends on their order.
 ///
 /// ```
-/// use crdt_core::{Causal, Float, Merge, ReplicaId, SlotMap, Timestamp, Writer};
+/// use crdt_core::types::map::SlotMap;
+/// use crdt_core::values::Float;
+/// use crdt_core::{Causal, Merge, ReplicaId, Timestamp, Writer};
 ///
 /// let results = [1e16, 1.0, -1e16];
 /// assert_ne!(results[0] + results[1] + results[2], results[0] + results[2] + results[1]);

@@ -16,7 +16,8 @@ use crate::{Edit, Element, MvRegister, Siblings};
 /// occurs. `laws::check_resolver` (feature `laws`) tests this.
 ///
 /// ```
-/// use crdt_core::{Causal, Merge, MvRegister, ReplicaId, Siblings, Writer};
+/// use crdt_core::types::register::Siblings;
+/// use crdt_core::{Causal, Merge, MvRegister, ReplicaId, Writer};
 ///
 /// let longest = |drafts: &Siblings<String>| {
 ///     drafts.values.iter().max_by_key(|draft| (draft.len(), *draft)).cloned().unwrap_or_default()

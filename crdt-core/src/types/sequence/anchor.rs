@@ -30,7 +30,9 @@ pub enum Side {
 /// An anchor in a list does not follow an item that moves. For this there is the [id](crate::Items::id) of the item.
 ///
 /// ```
-/// use crdt_core::{Anchor, Canonical, Causal, Merge, ReplicaId, Side, Text, Writer};
+/// use crdt_core::codec::Canonical;
+/// use crdt_core::types::{Anchor, Side};
+/// use crdt_core::{Causal, Merge, ReplicaId, Text, Writer};
 ///
 /// let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
 /// let mut a = Causal::<Text>::new();

@@ -29,7 +29,8 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Undoing};
 /// | remove x, then insert x having seen it | x is in |
 ///
 /// ```
-/// use crdt_core::{Causal, Merge, ReplicaId, RwSet, Writer};
+/// use crdt_core::types::set::RwSet;
+/// use crdt_core::{Causal, Merge, ReplicaId, Writer};
 ///
 /// let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
 /// let (mut a, mut b) = (Causal::<RwSet<String>>::new(), Causal::<RwSet<String>>::new());

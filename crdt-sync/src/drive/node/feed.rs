@@ -18,7 +18,8 @@ impl<S: Data> Node<S> {
     ///
     /// ```
     /// use std::time::Duration;
-    /// use crdt_core::{Observed, OrSet};
+    /// use crdt_core::changes::Observed;
+    /// use crdt_core::OrSet;
     /// use crdt_sync::drive::Node;
     /// use crdt_sync::{Config, MemoryStorage, ScopeId};
     ///

@@ -193,7 +193,8 @@ impl<S: Data> Node<S> {
     ///
     /// ```
     /// use std::time::Duration;
-    /// use crdt_core::{OrSet, Red};
+    /// use crdt_core::types::Red;
+    /// use crdt_core::OrSet;
     /// use crdt_sync::drive::{LeaseError, Leases, Node};
     /// use crdt_sync::{Config, MemoryStorage, ScopeId, Voters};
     ///

@@ -70,7 +70,8 @@ impl<S: Data> Node<S> {
     ///
     /// ```
     /// use std::time::Duration;
-    /// use crdt_core::{BoundedCounter, GMap};
+    /// use crdt_core::types::counter::BoundedCounter;
+    /// use crdt_core::types::map::GMap;
     /// use crdt_sync::drive::{Node, RightsError};
     /// use crdt_sync::{Config, MemoryStorage, ScopeId};
     ///

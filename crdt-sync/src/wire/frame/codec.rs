@@ -26,7 +26,7 @@ const FLAGS: u8 = 0x0F;
 /// A codec keeps at most 18 KiB.
 ///
 /// ```
-/// use crdt_sync::{DeltaCodec, FrameError};
+/// use crdt_sync::sans_io::{DeltaCodec, FrameError};
 /// # let frame = crdt_sync::with_check([1, 2, 3].into_iter().chain(0..100).collect());
 ///
 /// let (mut here, mut there) = (DeltaCodec::new(), DeltaCodec::new());

@@ -55,7 +55,8 @@ impl Edit<'_, BoundedCounter> {
     /// counter may become [overdrawn](BoundedCounter::is_overdrawn). Inherit before each sale, so that late edits count.
     ///
     /// ```
-    /// use crdt_core::{BoundedCounter, Causal, ReplicaId, Writer};
+    /// use crdt_core::types::counter::BoundedCounter;
+    /// use crdt_core::{Causal, ReplicaId, Writer};
     ///
     /// let [monday, tuesday] = [1, 2].map(ReplicaId::from_u128);
     /// let mut stock = Causal::<BoundedCounter>::new();

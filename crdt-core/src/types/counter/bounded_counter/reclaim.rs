@@ -35,7 +35,8 @@ impl Edit<'_, BoundedCounter> {
     /// sees all final sales, so their sum is covered. If late sales arrive, settle what is [owed](BoundedCounter::owed_by).
     ///
     /// ```
-    /// use crdt_core::{BoundedCounter, Causal, ReplicaId, Writer};
+    /// use crdt_core::types::counter::BoundedCounter;
+    /// use crdt_core::{Causal, ReplicaId, Writer};
     ///
     /// let [van, shop, voters] = [1, 2, 3].map(ReplicaId::from_u128);
     /// let mut stock = Causal::<BoundedCounter>::new();
