@@ -14,7 +14,8 @@
 //! let (mut a, mut b) = (PnCounter::new(), PnCounter::new());
 //! a.increment(east, 3)?;
 //! b.decrement(west, 1)?;
-//! a.merge(b);
+//! let bytes = b.encode();                                            // send these in any way
+//! a.merge(PnCounter::decode(&bytes)?);
 //! assert_eq!(a.value(), 2);
 //!
 //! // A type that can remove must know what it has seen. Its `new` makes a `Causal`, which a `Writer` edits.
@@ -26,7 +27,7 @@
 //! let _ = b.edit(&mut at_west, |set| set.insert("tea"));
 //! a.merge(b);
 //! assert!(a.contains("tea"));                                        // the insert wins
-//! # Ok::<(), EditError>(())
+//! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
 //! | in the literature | here | in the crate `crdts` |

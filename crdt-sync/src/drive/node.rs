@@ -51,7 +51,10 @@ use crate::terms::{Config, Event, NodeError, StorageError, Ticket};
 use crate::wire::Stats;
 
 /// A running replica: a [`Replica`](crate::Replica) with its store, its clock and its links (feature `drive`). This is the type that
-/// most applications use.
+/// a [service](crate::service) uses.
+///
+/// Begin with [`open`](Self::open), [`edit`](Self::edit), [`read`](Self::read), [`health`](Self::health) and [`close`](Self::close).
+/// The other methods are for particular needs.
 ///
 /// A node needs no async runtime: it starts two threads, one for the store and one for timers. Many nodes can
 /// share [`Workers`] instead. Everything that takes time
@@ -61,11 +64,9 @@ use crate::wire::Stats;
 /// still written to the store.
 ///
 /// ```
-/// use crdt_core::OrSet;
-/// use crdt_sync::drive::Node;
-/// use crdt_sync::{Config, MemoryStorage, ScopeId};
+/// use crdt_sync::service::*;
 ///
-/// let node = Node::<OrSet<String>>::open(MemoryStorage::new(), Config::new(ScopeId::from_bytes([1; 16])))?;
+/// let node = Node::<OrSet<String>>::open(MemoryStorage::new(), Config::new(ScopeId::named("groceries")))?;
 /// node.edit(|set| set.insert("milk")).wait()?;                  // or `.await?`; the edit is on disk afterwards
 /// assert!(node.read(|set| set.contains("milk")));
 /// node.close().wait()?;
