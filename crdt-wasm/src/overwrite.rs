@@ -102,6 +102,11 @@ fn fits(value: &Value, steps: usize) -> bool {
     levels.and_then(|levels| value.weigh(levels)).is_some_and(|bytes| bytes <= VALUE_BYTES_MAX)
 }
 
+fn is_empty_container(value: &Value) -> bool {
+    matches!(value, Value::List(items) if items.is_empty())
+        || matches!(value, Value::Record(fields) if fields.is_empty())
+}
+
 fn read_values(bytes: &[u8]) -> Result<Vec<Value>, Code> {
     let no_ids = Ids::default();
     let mut from = Decoder::new(bytes, &no_ids);
@@ -118,7 +123,10 @@ impl Doc {
             let register = doc.reach(handle, way).filter(|register| fits(&value, register.depth))?;
             let (dot, old) = register.node.overwritable()?;
             let has_time = matches!(register.node, Node::LwwRegister(_));
-            Some(Found { dot, has_time, is_equal: *old == value, in_json: Path::new() })
+            let is_equal = *old == value;
+
+            // In JSON, `{}` and `[]` stand for a new container. So a report names the place, although nothing differs.
+            (!is_equal || !is_empty_container(old)).then(|| Found { dot, has_time, is_equal, in_json: Path::new() })
         });
         if let Some(found) = found {
             let done = if found.is_equal { Overwritten::Unchanged } else { Overwritten::Changed };

@@ -6,7 +6,7 @@ import { placed } from "../../base/path.js";
 import { checkText, encodeValue, type Value, writeScalar, writeValue } from "../../base/values.js";
 import { type Move, movedId } from "../../ffi/moves.js";
 import { bytesOfId } from "../ids.js";
-import { layoutOf } from "../layout.js";
+import { layoutOf, type Part } from "../layout.js";
 import { Outlines, outlinesOf } from "../movable/data.js";
 import { idsOfSnapshots } from "../order.js";
 import { checkedBlocks, checkedText } from "../rich/assign.js";
@@ -151,10 +151,26 @@ export class DataWriter {
       const value = given[name];
       if (value === undefined && type.kind !== "lwwRegister") continue;
       this.to.raw(encodedKey);
-      if (!(hasRoom && this.#scalar(type, value))) this.write(at.below(name, type), value);
+      if (!(hasRoom && this.#scalar(type, value))) this.#field(at, given, name);
       written++;
     }
     this.to.setU32(count, written);
+  }
+
+  /** If several fields are refused, the error is that of the first in the data. They are written in another order. */
+  #field(struct: Spot, given: Record<string, unknown>, name: string): void {
+    const { byName, sorted } = layoutOf(struct.type);
+    const part = byName.get(name) as Part;
+    try {
+      this.write(struct.below(name, part.type), given[name]);
+    } catch (error) {
+      const unwritten = new Set(sorted.slice(sorted.indexOf(part) + 1));
+      const names = Object.keys(given);
+      for (const earlier of names.slice(0, names.indexOf(name))) {
+        if (unwritten.has(byName.get(earlier) as Part)) this.write(struct.below(earlier, byName.get(earlier)?.type), given[earlier]);
+      }
+      throw error;
+    }
   }
 
   #tree({ tops }: Outlines): void {
