@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use crate::data::elements::Elements;
 use crate::data::snapshot::Snapshot;
-use crate::{Node, Value};
+use crate::{Node, OrSet, Value};
 
 impl Elements {
     /// Takes the values that a [`Merged`](crate::Merged) can read, as they are spelled.
@@ -52,5 +52,14 @@ impl Node {
             Self::RwSet(set) => set.calls.find(element, &|stored| is_it(stored) && set.contains(stored)),
             _ => None,
         }
+    }
+}
+
+impl OrSet<Value> {
+    /// Returns the stored element that spells this one in another way, such as `2.0` for `2`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn other_spelling(&self, element: &Value) -> Option<&Value> {
+        self.elements.find(element, &|stored| is_respelling(stored, element))
     }
 }
