@@ -5,7 +5,7 @@ use std::process::Command;
 use crate::programs::WORKSPACE;
 use crate::run::{self, Outcome};
 use crate::steps::{Checked, passed};
-use crate::{fuzz, new_user, tools, wasm};
+use crate::{fuzz, new_user, textbook, tools, wasm};
 
 pub(crate) fn format() -> Checked {
     run::run(&mut run::cargo(["fmt", "--all", "--check"]))?;
@@ -26,7 +26,7 @@ pub(crate) fn workspace() -> Outcome {
 pub(crate) fn small() -> Checked {
     tools::ensure_target(wasm::TARGET)?;
     let mut clippy = run::cargo(["clippy", "--locked", "--package", "crdt-wasm", "--target", wasm::TARGET]);
-    passed(run::run(clippy.args(["--", wasm::SMALL, "-Dwarnings"])))
+    passed(run::run(clippy.args(["--package", textbook::PACKAGE, "--", wasm::SMALL, "-Dwarnings"])))
 }
 
 /// Lints the programs outside the workspace, except the benches.

@@ -40,6 +40,7 @@ mod soak;
 mod sources;
 mod steps;
 mod test;
+mod textbook;
 mod third_party;
 mod times;
 mod tools;

@@ -21,13 +21,14 @@ pub(crate) const TESTS: &str = "build: tests";
 pub(crate) const PROGRAMS: &str = "build: programs";
 
 /// With the examples, cargo takes the same features as for the tests.
-const TARGETS: [&str; 6] = [
+const TARGETS: [&str; 7] = [
     "--bin=market",
     "--bin=notes",
     "--bin=workspace-server",
     "--bin=crdt-relay",
     "--example=transcript",
     "--example=assign",
+    "--example=textbook_peer",
 ];
 
 /// Cargo with these arguments, on the one build.

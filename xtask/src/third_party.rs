@@ -6,15 +6,15 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use crate::run::{self, Failure, Outcome};
-use crate::wasm;
+use crate::{textbook, wasm};
 
 /// All that we take. Each of these asks at most for a notice; a new name here is a decision.
 const TAKEN: [&str; 5] = ["MIT", "Apache-2.0", "Zlib", "BSL-1.0", "Unicode-3.0"];
 
 const HEAD: &str = "\
-# Whose code is in `crdt.wasm`
+# Whose code is in `crdt.wasm` and `textbook.wasm`
 
-Written by `cargo xtask wasm --third-party` from the crates that are compiled into it. What offers the Apache License 2.0 is
+Written by `cargo xtask wasm --third-party` from the crates that are compiled into them. What offers the Apache License 2.0 is
 taken under that one (its text is in `LICENSE-APACHE`); the terms of the others follow the table.
 
 | what | version | licence | from |
@@ -66,7 +66,7 @@ fn text() -> Result<String, Failure> {
 fn crates() -> Result<Vec<Crate>, Failure> {
     let kinds = ["--edges", "normal,no-proc-macro", "--prefix", "none", "--format", "{p}"];
     let mut tree = run::cargo(["tree", "--locked", "--package", "crdt-wasm", "--target", wasm::TARGET]);
-    let compiled = run::output(tree.args(kinds))?;
+    let compiled = run::output(tree.args(["--package", textbook::PACKAGE]).args(kinds))?;
     let metadata = run::output(&mut run::cargo(["metadata", "--locked", "--format-version", "1"]))?;
     let metadata: Value = serde_json::from_str(&metadata).map_err(|error| Failure::new(error.to_string()))?;
     let packages = metadata["packages"].as_array().ok_or_else(|| Failure::new("cargo metadata names no packages"))?;

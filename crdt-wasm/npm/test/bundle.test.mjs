@@ -11,6 +11,7 @@ import { build } from "esbuild";
 import packed from "../dist/inline.js";
 import forNode from "../dist/inline-node.js";
 import { unpack, unpacked } from "../dist/ffi/unpack.js";
+import textbook from "../dist/textbook/inline.js";
 
 const here = new URL("..", import.meta.url).pathname;
 const out = mkdtempSync(join(tmpdir(), "crdt-bundle-"));
@@ -65,6 +66,15 @@ test("the slim entry takes both files in every form", () => {
       assert.equal(execFileSync(process.execPath, ["--input-type=module", "-e", program], { cwd: here, encoding: "utf8" }).trim(), '{"n":2,"m":{"k":["x"]}}', `${file}: ${form}`);
     }
   }
+});
+
+test("the entry textbook runs in one file, and neither entry brings the wasm of the other", async () => {
+  const outfile = await bundle("textbook", `import { GCounter } from "crdt-wasm/textbook"; console.log(GCounter.decode(new GCounter().increment(2).encode()).value);`);
+  assert.equal(run(outfile), "2");
+  assert.ok(!readFileSync(outfile, "utf8").includes(packed[2]));
+
+  const main = await bundle("main", `export * from "crdt-wasm";`);
+  assert.ok(!readFileSync(main, "utf8").includes(textbook[2]));
 });
 
 test("a bundle has storing and the channel between tabs only if it uses them", async () => {

@@ -5,7 +5,7 @@ import { posix, sep } from "node:path";
 import { test } from "node:test";
 
 /** A folder imports only from itself and from lower layers, so there is no circle between folders. */
-const LAYERS = { base: 1, ffi: 2, fields: 3, store: 4, calls: 5, document: 6, connect: 7, documents: 7, versions: 7, editors: 7, entry: 8 };
+const LAYERS = { base: 1, ffi: 2, fields: 3, textbook: 3, store: 4, calls: 5, document: 6, connect: 7, documents: 7, versions: 7, editors: 7, entry: 8 };
 /** The build writes these. They belong to `ffi`. */
 const GENERATED = ["raw.js", "inline.js", "inline-node.js", "crdt.wasm"];
 

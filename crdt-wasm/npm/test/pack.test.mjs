@@ -17,7 +17,7 @@ after(stop);
 test("the tarball holds the manual and the files of the list, and no others", () => {
   const files = packed.files.map(({ path }) => path).filter((path) => !/^dist\/manual\/.*\.md$/.test(path)).sort();
   assert.deepEqual(files, readFileSync(new URL("files.txt", import.meta.url), "utf8").trim().split("\n"));
-  assert.deepEqual(files.filter((path) => path.endsWith(".wasm")), ["dist/crdt.wasm", "dist/packed.wasm"]);
+  assert.deepEqual(files.filter((path) => path.endsWith(".wasm")), ["dist/crdt.wasm", "dist/packed.wasm", "dist/textbook.wasm"]);
 });
 
 test("it installs into an empty project without anything else, and every entry can be imported and required", () => {

@@ -11,7 +11,7 @@ const LONG = /^(controls|browser\/examples)\./;
 /** `shipped` runs these on the wasm for pages, too. */
 const TWICE = /^(doc|golden|items|newer|releases|rich|seed|stack|trap|tree|values|versions)\./;
 /** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
-const ONCE = /^(api|assign|bundle|conflicts|controls|cost|documents|events|file|forms|frameworks|growth|instructions|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|upgrade|vectors|watchdog)\./;
+const ONCE = /^(api|assign|bundle|conflicts|controls|cost|documents|events|file|forms|frameworks|growth|instructions|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|textbook|upgrade|vectors|watchdog)\./;
 /** The source of a file that has a long form or random cases, or that imports a helper with them. */
 const VARIES = /SHORT|SEED|\bchance\b|[sS]eeds\(|eachSeed/;
 /** `soak` gives this file a step of its own. */
@@ -28,7 +28,7 @@ export const jobOf = (file, name = file, flags = []) => ({ name, flags, file });
 const plain = (files) => files.map((name) => jobOf(join(here, name), name));
 /** The build that starts first is the one that runs. */
 const onWasmForPages = (files) => files.map((name) => jobOf(join(here, name), `${name} on the wasm for pages`, ["--import=./dist/index.js"]));
-const TYPES = ["types", "types/dom", "types/editors", "types/status-page"].map((name) => ({ name, program: ["node_modules/typescript/bin/tsc", "-p", `test/${name}`] }));
+const TYPES = ["types", "types/dom", "types/editors", "types/status-page", "types/textbook"].map((name) => ({ name, program: ["node_modules/typescript/bin/tsc", "-p", `test/${name}`] }));
 
 const isWanted = (name) => !(process.env.SHORT && LONG.test(name));
 const onBoth = (files) => [...plain(files), ...onWasmForPages(files.filter((name) => inNode.includes(name) && (process.env.SHORT ? TWICE.test(name) : !ONCE.test(name))))];

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! wasm-tools bindgen IN.wasm FOLDER     writes raw.js, raw.d.ts and crdt.wasm there, and says what the wasm imports
+//! wasm-tools classes IN.wasm FOLDER     writes raw.js, raw.d.ts and raw_bg.wasm there, as wasm-bindgen makes them
 //! wasm-tools arrange IN.wasm OUT.wasm   writes the same code so that it compresses better
 //! wasm-tools inline UNPACKER IN OUT.js  writes the wasm as a script, with the wasm that unpacks it
 //! wasm-tools pack UNPACKER IN OUT.wasm  writes the same as one wasm
@@ -29,12 +30,13 @@ fn main() -> ExitCode {
     let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let done = match words.as_slice() {
         ["bindgen", input, folder] => bindgen(Path::new(input), Path::new(folder)),
+        ["classes", input, folder] => classes(Path::new(input), Path::new(folder)),
         ["arrange", input, output] => arrange(Path::new(input), Path::new(output)),
         ["inline", unpacker, input, output] => inline(Path::new(unpacker), Path::new(input), Path::new(output)),
         ["pack", unpacker, input, output] => pack(Path::new(unpacker), Path::new(input), Path::new(output)),
         ["meter", input, output] => meter(Path::new(input), Path::new(output)),
         _ => {
-            Err("usage: wasm-tools bindgen IN FOLDER | arrange IN OUT | (inline | pack) UNPACKER IN OUT | meter IN OUT"
+            Err("usage: (bindgen | classes) IN FOLDER | (arrange | meter) IN OUT | (inline | pack) UNPACKER IN OUT"
                 .into())
         }
     };
@@ -73,12 +75,31 @@ fn bindgen(input: &Path, folder: &Path) -> Result<(), Box<dyn Error>> {
         println!("{} {}", import.module, import.name);
     }
     let module = output.wasm_mut();
-    for name in ["linking", "reloc.CODE", "reloc.DATA"] {
-        module.customs.remove_raw(name);
-    }
+    remove_relocations(module);
     walrus::passes::gc::run(module);
     fs::write(folder.join("crdt.wasm"), module.emit_wasm())?;
     Ok(())
+}
+
+fn classes(input: &Path, folder: &Path) -> Result<(), Box<dyn Error>> {
+    let mut output = Bindgen::new()
+        .input_path(input)
+        .out_name("raw")
+        .web(true)?
+        .omit_default_module_path(true)
+        .typescript(true)
+        .ts_typed_array_buffers(true)
+        .remove_producers_section(true)
+        .generate_output()?;
+    remove_relocations(output.wasm_mut());
+    Ok(output.emit(folder)?)
+}
+
+/// Removes the sections that the linker has kept for `traps.rs`.
+fn remove_relocations(module: &mut walrus::Module) {
+    for name in ["linking", "reloc.CODE", "reloc.DATA"] {
+        module.customs.remove_raw(name);
+    }
 }
 
 fn arrange(input: &Path, output: &Path) -> Result<(), Box<dyn Error>> {

@@ -1,4 +1,4 @@
-// A new project with the tarball, and a bundler without any setting: both entries, in a real browser.
+// A new project with the tarball, and a bundler without any setting: the three entries with a wasm, in a real browser.
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { createServer as createSite } from "node:http";
@@ -16,7 +16,11 @@ const PROGRAM = `const doc = createDoc({ schema: { n: t.pnCounter() }, documentI
   doc.root.n.increment(2);
   window.answer = doc.snapshot().n;`;
 const INLINE = `import { createDoc, t } from "crdt-wasm"; ${PROGRAM}`;
-const NAMES = ["inline", "slim"];
+const TEXTBOOK = `import { PnCounter } from "crdt-wasm/textbook";
+  const counter = new PnCounter();
+  counter.merge(new PnCounter().increment(2).encode());
+  window.answer = counter.value;`;
+const NAMES = ["inline", "slim", "textbook"];
 
 let project;
 let browser;
@@ -44,6 +48,7 @@ async function answers(url) {
 function write(slim, script) {
   project.write("inline.js", INLINE);
   project.write("slim.js", slim);
+  project.write("textbook.js", TEXTBOOK);
   for (const name of NAMES) project.write(`${name}.html`, `<!doctype html><script ${script(name)}></script>`);
 }
 

@@ -56,6 +56,14 @@ export function testEssentials(start, editors = []) {
     assert.equal(await pages[1].evaluate(() => open("tabs", []).then(() => doc.root.stock.value)), 4);
   });
 
+  test("the entry textbook starts its own wasm, and merges", async (context) => {
+    const value = await (await tab(context)).evaluate(async () => {
+      const { PnCounter } = await import("/dist/textbook.js");
+      return PnCounter.decode(new PnCounter().decrement(2).encode()).value;
+    });
+    assert.equal(value, -2);
+  });
+
   test("every type of field is stored, folded and opened again", async (context) => {
     const [written, read] = await (await tab(context)).evaluate(async () => {
       const { dataOf, documentId, fill, schemaOf } = await import("/releases/sample.mjs");

@@ -54,6 +54,7 @@ for (const version of [22, 24]) {
 
 const WORKER = `
   import { createDoc, t } from "crdt-wasm";
+  import { OrSet } from "crdt-wasm/textbook";
   const schema = { n: t.pnCounter(), m: t.map(t.orSet()) };
   export default {
     test() {
@@ -64,6 +65,7 @@ const WORKER = `
       const seen = JSON.stringify(a.snapshot());
       if (seen !== '{"n":2,"m":{"k":["x"]}}') throw new Error(seen);
       a.dispose();
+      if (!OrSet.decode(new OrSet().add("tea").encode()).has("tea")) throw new Error("the set lacks its element");
     },
   };`;
 
@@ -72,7 +74,7 @@ const config = (date) => `
   const unit :Workerd.Config = (services = [(name = "main", worker = .main)]);
   const main :Workerd.Worker = (
     compatibilityDate = "${date}",
-    modules = [(name = "worker", esModule = embed "worker.mjs"), (name = "crdt.wasm", wasm = embed "crdt.wasm")],
+    modules = [(name = "worker", esModule = embed "worker.mjs"), (name = "crdt.wasm", wasm = embed "crdt.wasm"), (name = "textbook.wasm", wasm = embed "textbook.wasm")],
   );`;
 
 // The first one before these engines had weak references.
@@ -83,7 +85,7 @@ for (const date of ["2025-05-01", "2026-11-01"]) {
       stdin: { contents: WORKER, resolveDir: root }, bundle: true, format: "esm", target: "es2022", conditions: ["workerd"], external: ["*.wasm"],
       outfile: join(root, "worker.mjs"), logLevel: "error",
     });
-    copyFileSync(join(root, "node_modules/crdt-wasm/dist/crdt.wasm"), join(root, "crdt.wasm"));
+    for (const file of ["crdt.wasm", "textbook.wasm"]) copyFileSync(join(root, "node_modules/crdt-wasm/dist", file), join(root, file));
     project.write("config.capnp", config(date));
     project.run(program("@cloudflare", "bin/workerd"), "test", join(root, "config.capnp"));
   });

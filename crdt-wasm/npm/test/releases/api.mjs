@@ -59,7 +59,9 @@ class Api {
     const symbol = this.#target(alias);
     const nodes = this.#ours(symbol).filter((node) => !ts.isTypeParameterDeclaration(node));
     if (nodes.length === 0) return symbol.name;
-    let place = symbol.name;
+    // The entry `textbook` uses names of the engine again, and must not take their places.
+    const isOfTextbook = resolve(nodes[0].getSourceFile().fileName).startsWith(join(this.#dist, "textbook"));
+    let place = isOfTextbook ? `textbook/${symbol.name}` : symbol.name;
     while ((this.#names.get(place) ?? symbol) !== symbol) place += "'";
     this.#names.set(place, symbol);
     const walk = (node, at) => {

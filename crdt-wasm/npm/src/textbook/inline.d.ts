@@ -1,0 +1,2 @@
+/** Like `../inline.js`, with the wasm of the entry `textbook`. */
+export { default } from "../inline.js";
