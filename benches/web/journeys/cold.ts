@@ -25,6 +25,12 @@ export const PAGES = {
     code: `import { init, openDoc, t } from "crdt-wasm/slim"; await init("crdt.wasm"); ${OURS}`,
     wasm: { "crdt.wasm": "../../crdt-wasm/npm/dist/packed.wasm" },
   },
+  textbook: {
+    code: `
+      import { OrSet } from "crdt-wasm/textbook";
+      const set = new OrSet();
+      set.add("x"); ${done('[...set].join("")')}`,
+  },
   yjs: {
     code: `
       import { Doc } from "yjs";

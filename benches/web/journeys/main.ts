@@ -30,7 +30,8 @@ import { traceOf } from "./traces.ts";
 
 const [KEYSTROKES, ROUNDS] = [20_000, 3];
 /** The other pages open no store and dial no server, so they are in no ratio. */
-const VISITS = { default: 5, slim: 5, yjs: 5, yjs14: 1, loro: 1, automerge: 1 };
+const VISITS = { default: 5, slim: 5, textbook: 5, yjs: 5, yjs14: 1, loro: 1, automerge: 1 };
+const OUR_ENTRIES = ["default", "slim", "textbook"];
 const PARTS = [...Object.keys(JOURNEYS), "first", "memory", "cold"];
 
 const TRAVEL = {
@@ -113,7 +114,7 @@ async function inNewPage<Result>(name: "travel" | "firstKeys", ...given: unknown
 }
 
 async function coldPages(): Promise<Figures> {
-  const entries = ["default", "slim", ...plan.names.filter((name) => name !== "ours")] as (keyof typeof PAGES)[];
+  const entries = [...OUR_ENTRIES, ...plan.names.filter((name) => name !== "ours")] as (keyof typeof PAGES)[];
   using pages = await startSite(Object.fromEntries(entries.map((entry) => [entry, PAGES[entry]])));
   const beside = (ours: string, valueOf: (entry: string) => number) =>
     Object.fromEntries(plan.names.map((name) => [name, { value: valueOf(name === "ours" ? ours : name) }]));
@@ -126,7 +127,7 @@ async function coldPages(): Promise<Figures> {
       }
     }
     const median = (entry: string) => times[entry].sort((a, b) => a - b)[times[entry].length >> 1];
-    for (const entry of ["default", "slim"]) figures[`${speed} ${entry}`] = beside(entry, median);
+    for (const entry of OUR_ENTRIES) figures[`${speed} ${entry}`] = beside(entry, median);
   }
   return figures;
 }

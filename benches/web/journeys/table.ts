@@ -33,6 +33,7 @@ const ROWS: Record<string, [words: string, isBytes?: true]> = {
   download: ["download of a page, with brotli", true],
   "fast default": ["cold page to first edit, Fast 4G"],
   "fast slim": ["the same with `crdt-wasm/slim`, preloaded"],
+  "fast textbook": ["the same with a set of `crdt-wasm/textbook`, which has no store and no link"],
   "slow default": ["cold page to first edit, Slow 4G"],
 };
 
