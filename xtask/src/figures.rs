@@ -10,14 +10,16 @@ const BEGIN: &str = "<!-- figures: written by `cargo xtask bench`, compared by `
 const END: &str = "<!-- end of figures -->\n";
 
 /// How the rows for the README begin. They are named here, so that a row is shown whether it was won or lost.
-const HEADLINES: [&str; 10] = [
+const HEADLINES: [&str; 12] = [
     "a keystroke",
     "its bytes, ours",
     "its bytes, if each delta",
     "a keystroke with stores",
     "fill a list",
     "fill a board",
+    "the same fill",
     "drag 200",
+    "the same drag",
     "load and read the cards",
     "load and read 10 MB",
     "cold page to first edit",

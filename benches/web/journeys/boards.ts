@@ -15,10 +15,15 @@ export interface Board {
   beginStep(): void;
   undo(): void;
   redo(): void;
-  watch(listener: () => void): void;
+  /** The listener gets a function that reads each change with its path, and returns how many parts it has read. */
+  watch(listener: (read: () => number) => void): void;
   xOf(at: number): unknown;
   shapes(): readonly unknown[];
   dispose(): void;
+}
+
+function sumOf<T>(all: readonly T[], count: (each: T) => number): number {
+  return all.reduce((sum, each) => sum + count(each), 0);
 }
 
 export function ourBoard(): Board {
@@ -39,7 +44,7 @@ export function ourBoard(): Board {
     beginStep: () => history.endStep(),
     undo: () => history.undo(),
     redo: () => history.redo(),
-    watch: (listener) => doc.onChange(listener),
+    watch: (listener) => doc.onChange((batch) => listener(() => sumOf(batch.changes, ({ path }) => path.length))),
     xOf: (at) => shapes.at(at)?.x.value,
     shapes: () => shapes.snapshot(),
     dispose: () => doc.dispose(),
@@ -64,7 +69,10 @@ export function yjsBoard(): Board {
     beginStep: () => history.stopCapturing(),
     undo: () => history.undo(),
     redo: () => history.redo(),
-    watch: (listener) => shapes.observeDeep(listener),
+    watch: (listener) =>
+      shapes.observeDeep((events) =>
+        listener(() => sumOf(events, ({ path, changes }) => path.length + changes.keys.size + changes.delta.length)),
+      ),
     xOf: (at) => shapes.get(at).get("x"),
     shapes: () => shapes.toJSON(),
     dispose: () => doc.destroy(),
@@ -100,7 +108,8 @@ export function yjs14Board(): Board {
     beginStep: () => history.stopCapturing(),
     undo: () => history.undo(),
     redo: () => history.redo(),
-    watch: (listener) => shapes.observeDeep(listener),
+    watch: (listener) =>
+      shapes.observeDeep((event) => listener(() => event.deltaDeep.attrs.size + event.deltaDeep.children.len)),
     xOf: (at) => (shapes.get(at) as Y14.Node).getAttr("x"),
     shapes: () =>
       nodes().map((node) => {
@@ -140,7 +149,8 @@ export function loroBoard(): Board {
     beginStep: () => history.groupStart(),
     undo: () => (history.groupEnd(), history.undo()),
     redo: () => history.redo(),
-    watch: (listener) => (unsubscribe = doc.subscribe(listener)),
+    watch: (listener) =>
+      (unsubscribe = doc.subscribe(({ events }) => listener(() => sumOf(events, ({ path }) => path.length)))),
     xOf: (at) => (shapes.get(at) as LoroMap).get("x"),
     shapes: () => shapes.toJSON(),
     dispose: () => (unsubscribe?.(), history.free(), doc.free()),

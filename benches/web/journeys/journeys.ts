@@ -128,12 +128,12 @@ const cards: Journey = async (library, share) => {
 };
 
 /** Fills a board, drags some of its shapes, and takes the drag back. */
-const shapes: Journey = async (library, share): Promise<Rows> => {
+async function editBoard(library: Library, share: number, readsChanges: boolean): Promise<Rows> {
   const board = library.board?.();
   if (!board) return {};
   const [all, count] = [shapesOf(share), part(MOVED, share)];
   let heard = 0;
-  board.watch(() => heard++);
+  board.watch((read) => (heard += readsChanges ? read() : 1));
   /** The listener must have run before the clock stops. */
   async function told(edit: () => void): Promise<void> {
     const before = heard;
@@ -160,8 +160,11 @@ const shapes: Journey = async (library, share): Promise<Rows> => {
     all.map((shape, at) => (at < count ? { ...shape, x: FRAMES, y: FRAMES } : shape)),
   );
   board.dispose();
-  return { nested, drag, undo };
-};
+  return readsChanges ? { "nested read": nested, "drag read": drag } : { nested, drag, undo };
+}
+
+const shapes: Journey = (library, share) => editBoard(library, share, false);
+const shapesRead: Journey = (library, share) => editBoard(library, share, true);
 
 /** A client that begins with an empty document gets the text of a server. Only the client is timed. */
 async function synced(library: Library, empty: Uint8Array, server: Replica): Promise<[ms: number, text: string]> {
@@ -210,6 +213,7 @@ export const JOURNEYS: Record<string, [Journey, ofAutomerge: number]> = {
   paced: [pacedKeystrokes, SHARES.keys],
   cards: [cards, SHARES.cards],
   shapes: [shapes, 1],
+  shapesRead: [shapesRead, 1],
   text: [largeText, SHARES.text],
 };
 

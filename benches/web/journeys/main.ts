@@ -172,7 +172,8 @@ ${tables}
 * A card has a title, a flag and a number. Each fill is one edit. One by one, Yjs 13 calls \`insert\` at the end, because its \`push\` walks the whole list.
   In Yjs 14 both calls do that.
 * A shape has two numbers, a text and a list of two tags. The board is filled in one call, except in Loro. Each of the ${FRAMES} frames is one edit that sets both numbers
-  of ${MOVED} shapes, after which one number is read. The listener only counts its calls, so Yjs need not work out what changed. Automerge has no undo.
+  of ${MOVED} shapes, after which one number is read. The listener only counts its calls, so neither we nor Yjs need work out what changed. In two more rows it reads each change.
+  For a fill, ours and Loro's name every field of every shape, and that of Yjs 13 only the new shapes. Automerge has no undo.
 * The large text is a hundred pastes. For a client that syncs, only its own time counts. Ours runs the protocol of links, and Automerge its sync protocol.
   Yjs and Loro exchange versions, and then one update each way. For Yjs that is little more than a load.
 * Memory is the growth of the heap and the wasm in a process of its own, with the stored bytes, after our store has compacted them.

@@ -45,7 +45,9 @@ function makeLayout(struct: AnyType): Layout {
     byKey.set(stored, part);
   }
 
-  const sorted = [...byKey].sort(([one], [other]) => byCodePoint(wellFormed(one), wellFormed(other))).map(([, part]) => part);
+  const sorted = [...byKey]
+    .sort(([one], [other]) => byCodePoint(wellFormed(one), wellFormed(other)))
+    .map(([, part]) => part);
   const layout = { byName, byKey, sorted };
   layouts.set(struct, layout);
   return layout;
