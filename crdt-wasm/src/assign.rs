@@ -11,7 +11,7 @@ use crate::batch::Removes;
 use crate::code::Code;
 use crate::convert::{self, Out};
 use crate::edit::{Op, apply};
-use crate::replica::{Doc, spelled_key};
+use crate::replica::{Doc, EditParts, spelled_key};
 use crate::seam::{bytes, with_draft};
 use crate::tables::{PlanOp, Planned};
 
@@ -178,6 +178,13 @@ impl Doc {
     }
 
     pub(crate) fn write_run(&mut self, handle: u32, run: Vec<Write>, created: &mut Vec<Dot>) -> Result<bool, Code> {
+        self.edit_parts = EditParts::First;
+        let done = self.write_in_parts(handle, run, created);
+        self.edit_parts = EditParts::One;
+        done
+    }
+
+    fn write_in_parts(&mut self, handle: u32, run: Vec<Write>, created: &mut Vec<Dot>) -> Result<bool, Code> {
         let (root, above) = (self.shape.clone(), self.handles.path(handle)?);
         let (field, _) = shape_at(&root, &above)?;
 
@@ -188,10 +195,14 @@ impl Doc {
             let is_in_new = write.0[..steps].iter().any(is_new);
             let has_rows = matches!(write.1, plain::Op::Rows(..) | plain::Op::Fill(_));
             let is_json = shape.is_json() && !is_in_new;
-            let is_alone = has_rows || is_json || !is_in_new && may_only_remove(&write.1);
+            let is_alone = is_json || !is_in_new && may_only_remove(&write.1);
             let more = bytes_of(&write);
-            if is_alone || bytes + more > if is_in_new { ITEM_BYTES } else { EDIT_BYTES } {
+            let ends_edit = is_alone || bytes + more > if is_in_new { ITEM_BYTES } else { EDIT_BYTES };
+            if ends_edit || has_rows {
                 self.write_together(core::mem::take(&mut together), Removes::Nothing, created)?;
+            }
+            if ends_edit {
+                self.edit_parts = if is_alone { EditParts::One } else { EditParts::First };
                 bytes = 0;
             }
             bytes += more;
@@ -201,17 +212,19 @@ impl Doc {
             self.spell_keys(&mut write, above.len() + steps);
             if has_rows {
                 self.write_rows(write, created)?;
-                continue;
-            }
-
-            let stamp = self.take_stamps(write.1.stamps(shape));
-            if is_json {
-                has_removed = self.write_json(write, above.len() + steps, stamp)?;
-            } else if is_alone {
-                let removes = removes_of(&write.1, shape);
-                self.write_together(Vec::from([(write, stamp)]), removes, created)?;
             } else {
-                together.push((write, stamp));
+                let stamp = self.take_stamps(write.1.stamps(shape));
+                if is_json {
+                    has_removed = self.write_json(write, above.len() + steps, stamp)?;
+                } else if is_alone {
+                    let removes = removes_of(&write.1, shape);
+                    self.write_together(Vec::from([(write, stamp)]), removes, created)?;
+                } else {
+                    together.push((write, stamp));
+                }
+            }
+            if is_alone {
+                self.edit_parts = EditParts::First;
             }
         }
         self.write_together(together, Removes::Nothing, created)?;

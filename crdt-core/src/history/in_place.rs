@@ -45,7 +45,10 @@ impl History<Document> {
         record.removed.insert(old);
         let mut entry = held.entry(new).expect("the new write is live");
         record.guard(old.into(), Context::default().ask(&mut entry, Some(&held.store), None));
-        self.take_in(News { step: Vec::from([record]), removed: None, written: None, undone: None, seed }, true);
+        self.take_in(
+            News { step: Vec::from([record]), removed: None, written: None, undone: None, seed },
+            super::Joins::Step,
+        );
     }
 }
 
