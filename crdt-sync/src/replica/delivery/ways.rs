@@ -4,7 +4,7 @@
 //! was first as this writer's *way*, and asks the others not to push records of that writer any more. So the ways of each
 //! writer become a tree (Leitão, Pereira, Rodrigues 2007). One tree for all writers would not do: where several of them
 //! write at once, what one asks for cuts the ways of another, and a record that is only announced takes a tenth of a
-//! second more.
+//! second more. In a large group, a link that is first with a later record takes over; see `flow/group.rs`.
 
 use crdt_core::ReplicaId;
 
@@ -53,6 +53,12 @@ impl Ways {
             self.ways.clear();
         }
         self.ways.insert(writer, by);
+    }
+
+    /// Forgets the way of a writer if it is this link. Returns whether it was.
+    #[cfg(feature = "drive")]
+    pub(crate) fn forget(&mut self, writer: ReplicaId, link: PeerId) -> bool {
+        self.get(writer) == Some(link) && self.ways.remove(&writer).is_some()
     }
 
     /// A link to `end` is down. Returns the writers that need another way. One that led to the writer itself has no substitute.

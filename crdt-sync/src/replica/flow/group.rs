@@ -9,7 +9,7 @@ use crate::replica::delivery::Outgoing;
 use crate::replica::group::{Action, Context, Group, Introduction};
 use crate::replica::links::peer::{Lane, Peer};
 use crate::replica::{Replica, Standing};
-use crate::terms::{FrameError, Mode, Now, PeerId, Role};
+use crate::terms::{FrameError, Mode, Now, Own, PeerId, Role};
 use crate::wire::group::Body;
 use crate::wire::prefix::from_the_first;
 use crate::wire::{Ask, GroupMessage, Message, Record};
@@ -154,6 +154,42 @@ impl<S: Model> Replica<S> {
                 self.push_new(to, &[(record.clone(), Some(from))]);
             }
         }
+    }
+
+    /// Makes a link the way of a writer, if it is the first to bring one of its records. Returns whether it has.
+    ///
+    /// Were that link pruned, a peer could take this replica as its way while it is this replica's. Then neither gets the next record.
+    /// In a busy group, each such wait holds back the records of all writers, and so causes further changes of ways.
+    pub(super) fn take_quicker_way(&mut self, own: Own, from: PeerId) -> bool {
+        let way = self.delivery.ways.get(own.replica).and_then(|way| self.links.get(way));
+        let is_first = !own.is_within(self.journal.received()) && !self.delivery.inbox.holds(own);
+        if !is_first || !self.is_sparse_at(from) || way.is_some_and(|peer| peer.is(own.replica)) {
+            return false;
+        }
+
+        self.delivery.ways.take_way(own.replica, from);
+        // An earlier Prune may still be on its way.
+        self.send(from, Message::Graft(Vec::from([own.replica])));
+        true
+    }
+
+    /// A peer asks for the records of some writers. Where it is their way to this replica, they have to come from elsewhere.
+    pub(super) fn leave_circular_ways(&mut self, from: PeerId, mut writers: Vec<ReplicaId>) {
+        if !self.is_sparse_at(from) {
+            return;
+        }
+        writers.retain(|writer| self.delivery.ways.forget(*writer, from));
+
+        for to in self.open_near_links().into_iter().filter(|to| *to != from) {
+            for part in writers.chunks(self.view().ids_per_frame(to)) {
+                self.send(to, Message::Graft(part.to_vec()));
+            }
+        }
+    }
+
+    /// Whether this link leads to a member of a group in which edits take several hops.
+    fn is_sparse_at(&self, link: PeerId) -> bool {
+        self.group.has_link(link) && (self.links.near().is_some() || self.group.is_sparse())
     }
 
     /// Pushes the records that a voter is about to be asked for. They would take several hops, with a flush at each.

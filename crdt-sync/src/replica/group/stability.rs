@@ -189,6 +189,10 @@ impl Group {
         self.stability.result.is_sparse() && self.stability.lists(replica)
     }
 
+    pub(crate) fn is_sparse(&self) -> bool {
+        self.stability.result.is_sparse()
+    }
+
     pub(crate) fn note_durable(&mut self, ticket: Ticket, now: Steady) {
         if core::mem::replace(&mut self.stability.durable, ticket) != ticket {
             self.stability.note_progress(now);

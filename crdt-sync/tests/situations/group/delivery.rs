@@ -119,3 +119,28 @@ fn a_mesh_whose_frames_are_slow_keeps_its_links_few() {
     network.pass(10);
     assert!(network.pushes.len() <= 10, "{:?}", network.pushes);
 }
+
+/// The links that a mesh releases while it forms have been the ways of many writers.
+#[test]
+fn a_busy_group_delivers_without_requests_soon_after_it_has_formed() {
+    const MEMBERS: usize = 36;
+    let mut network = Network::new(MEMBERS, |_| ());
+    let mut chance = Chance::new(1);
+    for one in 0..MEMBERS {
+        for other in 0..one {
+            network.lag_ms.insert((one, other), chance.below(3));
+            network.link(other, one);
+        }
+        network.pass(5);
+    }
+    (0..MEMBERS).for_each(|at| drop(network.edit(at)));
+    network.pass(4_000);
+
+    let mut edits = Vec::new();
+    for _ in 0..500 {
+        edits.push(network.edit(chance.below(MEMBERS as u64) as usize));
+        network.pass(5);
+        let late = edits.iter().rev().nth(20).filter(|_| edits.len() > 200);
+        assert!(late.is_none_or(|dots| network.have(0..MEMBERS, dots)), "after {} edits", edits.len());
+    }
+}
