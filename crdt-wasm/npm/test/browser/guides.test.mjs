@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 
 import { build } from "esbuild";
 
-import { blocks, guide } from "../manual.mjs";
+import { blockOf, blocks, guide } from "../manual.mjs";
 import { API } from "./http.mjs";
 import { POLICY } from "./recipes.mjs";
 import { startRelay } from "./relay.mjs";
@@ -14,7 +14,12 @@ import { bundledSamples, RUN_ELSEWHERE, SAMPLES } from "./samples.mjs";
 import { startBrowser, startSite } from "./site.mjs";
 
 const blocksOf = (name) => Array.from(guide(name).matchAll(/```(\w+)\n([^]*?)```/g), ([, language, code]) => ({ name, language, code }));
-const firsts = readdirSync(new URL("../../../../docs/guides/web/", import.meta.url)).flatMap((name) => blocksOf(name).slice(0, 1));
+const guides = readdirSync(new URL("../../../../docs/guides/web/", import.meta.url));
+/** The first lines of the subjects that share a page with others. */
+const SECTIONS = [
+  { name: "trees", ...blockOf("types/trees.md", "pages.trash(") },
+];
+const firsts = [...guides.flatMap((name) => blocksOf(name).slice(0, 1)), ...SECTIONS];
 
 const DOC = (body) => `import { createDoc, t } from "crdt-wasm";
   export const doc = createDoc({ schema: { body: t.${body}(), stock: t.pnCounter(), tags: t.orSet() } });`;
