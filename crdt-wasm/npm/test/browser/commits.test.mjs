@@ -96,7 +96,7 @@ test("two tabs and a Node program claim one name at once, and it has one owner",
 });
 
 test("the function of the guide gives a name once", async () => {
-  const [code] = guide("commits.md").match(/async function claim[\s\S]*?\n}\n/);
+  const [code] = guide("consistency.md").match(/async function claim[\s\S]*?\n}\n/);
   const claimAt = new Function("doc", "CrdtError", `return ${code.replace("2_000", LONG.within)}`);
   const answers = await Promise.all(three("readme").map((doc, user) => claimAt(doc, CrdtError)("ada", user)));
   assert.deepEqual(answers.sort(), ["taken", "taken", "yours"]);

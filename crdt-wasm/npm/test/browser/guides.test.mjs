@@ -18,6 +18,8 @@ const guides = readdirSync(new URL("../../../../docs/guides/web/", import.meta.u
 /** The first lines of the subjects that share a page with others. */
 const SECTIONS = [
   { name: "trees", ...blockOf("types/trees.md", "pages.trash(") },
+  { name: "commits", ...blockOf("guides/web/consistency.md", "function claim") },
+  { name: "policies", ...blockOf("guides/web/consistency.md", "doc.policy(") },
 ];
 const firsts = [...guides.flatMap((name) => blocksOf(name).slice(0, 1)), ...SECTIONS];
 
