@@ -20,6 +20,7 @@ const SECTIONS = [
   { name: "trees", ...blockOf("types/trees.md", "pages.trash(") },
   { name: "commits", ...blockOf("guides/web/consistency.md", "function claim") },
   { name: "policies", ...blockOf("guides/web/consistency.md", "doc.policy(") },
+  { name: "transport", ...blockOf("guides/web/stores.md", "laptop.version()") },
 ];
 const firsts = [...guides.flatMap((name) => blocksOf(name).slice(0, 1)), ...SECTIONS];
 
