@@ -23,7 +23,7 @@ pub(crate) fn mint(node: &Node<Shop>, seat: u64, within: Duration) -> Result<Ans
     Ok(Answer::Done)
 }
 
-/// Sells a seat with the two confirmations of `docs/concepts/rights.md`.
+/// Sells a seat with the two confirmations of `docs/concepts/commits.md`.
 pub(crate) fn sell(node: &Node<Shop>, seat: u64, within: Duration) -> Result<Answer, Box<dyn Error>> {
     let Ok(sale) = node.try_edit(|shop| shop.seats().at(seat).spend(1)) else {
         return Ok(Answer::Failed(NO_RIGHTS.into()));
