@@ -55,7 +55,7 @@ function write(slim, script) {
 const vite = (root) => ({ root, logLevel: "error", configFile: false });
 const writeForVite = () =>
   write(
-    `${blockOf("guides/web/runtimes.md", "crdt.wasm?url").code} { ${PROGRAM} }`,
+    `${blockOf("guides/installing.md", "crdt.wasm?url").code} { ${PROGRAM} }`,
     (name) => `type="module" src="/${name}.js"`,
   );
 

@@ -21,6 +21,7 @@ const SECTIONS = [
   { name: "commits", ...blockOf("guides/web/consistency.md", "function claim") },
   { name: "policies", ...blockOf("guides/web/consistency.md", "doc.policy(") },
   { name: "transport", ...blockOf("guides/web/stores.md", "laptop.version()") },
+  { name: "runtimes", ...blockOf("guides/installing.md", "visits.increment()") },
 ];
 const firsts = [...guides.flatMap((name) => blocksOf(name).slice(0, 1)), ...SECTIONS];
 
