@@ -178,3 +178,17 @@ test("a listener does not keep the rows of removed items", async () => {
   const growth = (await buffersAfter(200)) - before;
   assert.ok(growth < 5_000_000, `${growth} bytes more`);
 });
+
+test("an assignment that adds items and replaces concurrent writes is undone with the edit before it", () => {
+  const given = { schema: { cards: t.wholeList(t.struct({ rank: t.lwwRegister() })), title: t.lwwRegister() }, documentId: "d" };
+  const here = createDoc(given);
+  const there = createDoc(given);
+  const history = here.undo({ captureMs: Infinity });
+  there.root.title.set("theirs");
+  here.root.title.set("mine");
+  here.merge(there.encode());
+
+  here.assign({ cards: [{ rank: 1 }], title: "new" });
+  history.undo();
+  assert.deepEqual(here.snapshot(), { cards: [], title: "theirs" });
+});
