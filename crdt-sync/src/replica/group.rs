@@ -36,6 +36,9 @@ use crate::wire::group::Body;
 /// A review looks at all links. It may look at this many in a millisecond.
 const REVIEWED_PER_MS: usize = 8;
 
+/// New members are passed on together. One frame for each would make a large group slow to form.
+const GATHER_MEMBERS_FOR: Duration = Duration::from_millis(5);
+
 const TERM_JUMP_MAX: u64 = 1 << 32;
 
 #[derive(Default)]
@@ -50,7 +53,7 @@ pub(super) struct Group {
     stability: Stability,
     pub(super) loading: Loading,
     pub(super) patience: Patience,
-    /// The version of the roster that the near links have been told of.
+    /// The last version of the roster that has caused a review.
     roster_version: u64,
     review_due: Option<Steady>,
     review_not_before: Steady,
@@ -179,12 +182,13 @@ impl Group {
     /// Does what is due. At the end of each input, and with no look at all links unless a member or a link has changed.
     pub(super) fn look(&mut self, cx: &mut Context<'_>) {
         if self.roster_version != cx.view.roster.version() {
-            self.spread_members(cx);
-            self.plan_review(cx.now);
+            self.roster_version = cx.view.roster.version();
+            self.plan_review(cx.now + GATHER_MEMBERS_FOR);
         }
 
         if self.review_due.take_if(|due| *due <= cx.now).is_some() {
             self.review_not_before = cx.now + Duration::from_millis((self.links.len() / REVIEWED_PER_MS) as u64);
+            self.spread_members(cx);
             self.review_tree(cx);
             self.review_neighbours(cx);
             self.announce_election(cx);

@@ -465,7 +465,7 @@ impl Roster {
         if let Some(member) = self.members.remove(&temporary) {
             self.members.insert(former, member);
             #[cfg(feature = "drive")]
-            self.note_counted(former);
+            self.note_renamed(former);
         }
     }
 

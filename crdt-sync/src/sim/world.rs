@@ -506,9 +506,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             replica.act_as_page(kind == 2);
             replica.flush(now);
         }
-        // Most starts spare links, as `tcp::join` does.
+        // Where machines stop, most replicas spare links, as `tcp::join` does. The other profiles stand for links made by hand.
         #[cfg(feature = "drive")]
-        if seed[1] % 4 > 0 {
+        if self.profile.machines_stop && seed[1] % 4 > 0 {
             replica.bound_links();
         }
         if had_id {

@@ -75,7 +75,7 @@ impl<S: Model> Replica<S> {
             if self.roster.take_has_new_members() {
                 self.journal.save_meta();
             }
-            self.group.note_durable(self.journal.durable_ticket(), now.steady);
+            self.group.note_durable(self.journal.durable_ticket(), self.journal.durably_received(), now.steady);
             self.with_group(now, Group::look);
         }
     }

@@ -22,7 +22,6 @@ pub(crate) struct Introduction {
 impl Group {
     /// Tells the near links of the members that are new here.
     pub(super) fn spread_members(&mut self, cx: &mut Context<'_>) {
-        self.roster_version = cx.view.roster.version();
         // A link that has just come up hears of all members once it is chosen, or is to show something.
         let told = self.links.iter().filter(|(_, link)| link.members_told.is_some()).map(|(id, _)| *id);
         let near: Vec<PeerId> = told.filter(|link| cx.peer(*link).is_some_and(Peer::is_near)).collect();

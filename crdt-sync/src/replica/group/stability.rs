@@ -92,7 +92,8 @@ impl Stability {
     }
 
     /// This replica has entered another tree.
-    pub(super) fn start_anew(&mut self, now: Steady) {
+    pub(super) fn start_anew(&mut self, cx: &Context<'_>) {
+        let now = cx.now;
         self.children.clear();
         self.subtree_members = None;
         self.reported = Aggregate::default();
@@ -102,24 +103,25 @@ impl Stability {
 
         if self.stall_due.take().is_some() {
             self.stalls += 1;
-            self.expect_growth(now);
+            self.watch_for_stall(cx.view.on_disk, now);
         }
     }
 
-    fn expect_growth(&mut self, now: Steady) {
-        if self.result.is_sparse() && self.stalls < STALLS_MAX {
-            self.stall_due.get_or_insert(now + STALLS_AFTER * (1 << self.stalls));
+    /// Lets the time for a stall run while edits wait for the result.
+    fn watch_for_stall(&mut self, on_disk: &DotSet, now: Steady) {
+        let is_waiting = || self.result.is_sparse() && !on_disk.is_subset(&self.result.dots);
+        if self.stall_due.is_none() && self.stalls < STALLS_MAX && is_waiting() {
+            self.stall_due = Some(now + STALLS_AFTER * (1 << self.stalls));
         }
     }
 
-    /// Whether edits have waited too long for the result.
     fn has_stalled(&mut self, cx: &Context<'_>) -> bool {
         if self.stall_due.is_none_or(|due| cx.now < due) {
             return false;
         }
-        let is_waiting = self.result.is_sparse() && !cx.view.on_disk.is_subset(&self.result.dots);
-        self.stall_due = self.stall_due.filter(|_| is_waiting);
-        is_waiting
+        // Where the group has become dense, the result has no dots.
+        self.stall_due = self.stall_due.filter(|_| self.result.is_sparse());
+        self.stall_due.is_some()
     }
 
     fn note_progress(&mut self, now: Steady) {
@@ -193,10 +195,10 @@ impl Group {
         self.stability.result.is_sparse()
     }
 
-    pub(crate) fn note_durable(&mut self, ticket: Ticket, now: Steady) {
+    pub(crate) fn note_durable(&mut self, ticket: Ticket, on_disk: &DotSet, now: Steady) {
         if core::mem::replace(&mut self.stability.durable, ticket) != ticket {
             self.stability.note_progress(now);
-            self.stability.expect_growth(now);
+            self.stability.watch_for_stall(on_disk, now);
         }
     }
 
@@ -270,7 +272,7 @@ impl Group {
         if has_grown {
             stability.stalls = 0;
             stability.stall_due = None;
-            stability.expect_growth(cx.now);
+            stability.watch_for_stall(cx.view.on_disk, cx.now);
         }
 
         if !stability.result.is_sparse() {

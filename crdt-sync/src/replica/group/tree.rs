@@ -113,7 +113,7 @@ impl Group {
 
     fn enter(&mut self, cx: &mut Context<'_>, election: Election, parent: Option<Parent>) {
         self.tree = Tree { election, elected_at: cx.now, parent };
-        self.stability.start_anew(cx.now);
+        self.stability.start_anew(cx);
     }
 
     /// Tells the near links of the present election. The parent hears of it before any report.

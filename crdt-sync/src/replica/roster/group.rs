@@ -41,6 +41,14 @@ impl Roster {
         }
     }
 
+    /// A member has taken its former id back. Distant members may have that as dormant.
+    pub(super) fn note_renamed(&mut self, former: ReplicaId) {
+        self.note_counted(former);
+        if let Some(member) = self.members.get_mut(&former) {
+            member.was_dormant = true;
+        }
+    }
+
     /// Whether a member was dormant before it last began to count.
     pub(crate) fn was_dormant(&self, replica: ReplicaId) -> bool {
         self.members.get(&replica).is_some_and(|member| member.was_dormant)

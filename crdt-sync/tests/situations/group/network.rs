@@ -28,6 +28,8 @@ pub(super) struct Network {
     silent: BTreeSet<(usize, usize)>,
     /// Who has pushed records to whom.
     pub(super) pushes: BTreeSet<(usize, usize)>,
+    /// The bytes of all frames that the members of a group have sent about their tree and links.
+    pub(super) group_bytes: usize,
     answers: BTreeMap<(usize, Call), Outcome>,
     /// The stores of the first replicas, which can be restarted. The others keep nothing.
     stores: Vec<MemoryStorage>,
@@ -45,8 +47,9 @@ struct Frame {
     bytes: Vec<u8>,
 }
 
-/// The second byte of a frame with records.
+/// The second byte of a frame is its kind.
 const PUSH: u8 = 2;
+const GROUP: u8 = 50;
 
 const RESTARTABLE: usize = 1;
 
@@ -73,6 +76,7 @@ impl Network {
             hung: BTreeSet::new(),
             silent: BTreeSet::new(),
             pushes: BTreeSet::new(),
+            group_bytes: 0,
             answers: BTreeMap::new(),
             stores: Vec::from_iter((0..RESTARTABLE).map(|_| MemoryStorage::new())),
             links: BTreeMap::new(),
@@ -184,6 +188,8 @@ impl Network {
             let to = if one == at { other } else { one };
             if transmit.frame[1] == PUSH {
                 self.pushes.insert((at, to));
+            } else if transmit.frame[1] == GROUP {
+                self.group_bytes += transmit.frame.len();
             }
             let arrives = self.time + 1 + self.lag_ms.get(&(at, to)).unwrap_or(&0);
             self.frames.entry(arrives).or_default().push(Frame { to, link: transmit.peer, bytes: transmit.frame });

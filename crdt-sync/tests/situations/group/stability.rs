@@ -164,3 +164,46 @@ fn a_client_that_hangs_falls_dormant() {
     let dots = network.edit(0);
     assert!(network.is_acknowledged(0, &dots, Ack::Active, 30_000));
 }
+
+#[test]
+fn a_write_after_a_pause_is_no_stall() {
+    let mut network = ring(8, Duration::MAX);
+    let mut bytes_of_edit = |pause_ms| {
+        let before = network.group_bytes;
+        network.edit(0);
+        network.pass(pause_ms);
+        network.group_bytes - before
+    };
+    bytes_of_edit(2_000);
+    let usual = bytes_of_edit(2_000);
+
+    // An election takes several times as much. A heartbeat may fall into a pause, too.
+    for pause_ms in (3_900..4_500).step_by(50) {
+        let bytes = bytes_of_edit(pause_ms);
+        assert!(bytes <= 2 * usual + 100, "{bytes} bytes with a pause of {pause_ms} ms, and usually {usual}");
+    }
+}
+
+#[test]
+fn a_dormant_member_whose_machine_was_restarted_counts_everywhere_under_its_former_id() {
+    let mut network = ring(8, Duration::from_secs(8));
+    network.edit(0);
+    network.pass(1_000);
+    network.restart(0, true);
+    network.within(20_000, |network| network.replicas[4].standing(id(0)) == Some(Standing::Dormant));
+    network.pass(2_000);
+
+    network.link(0, 1);
+    network.link(0, 7);
+    for _ in 0..60_000 {
+        if network.replicas[1].standing(id(0)) == Some(Standing::Active) {
+            break;
+        }
+        network.pass(1);
+    }
+    assert_eq!(network.replicas[0].id(), id(0));
+    network.pass(5);
+    network.isolate(0);
+    let dots = network.edit(4);
+    assert!(!network.is_acknowledged(4, &dots, Ack::Active, 3_000));
+}
