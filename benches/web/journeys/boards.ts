@@ -108,8 +108,7 @@ export function yjs14Board(): Board {
     beginStep: () => history.stopCapturing(),
     undo: () => history.undo(),
     redo: () => history.redo(),
-    watch: (listener) =>
-      shapes.observeDeep((event) => listener(() => event.deltaDeep.attrs.size + event.deltaDeep.children.len)),
+    watch: (listener) => shapes.observeDeep((event) => listener(() => event.deltaDeep.children.len)),
     xOf: (at) => (shapes.get(at) as Y14.Node).getAttr("x"),
     shapes: () =>
       nodes().map((node) => {
