@@ -178,10 +178,12 @@ impl Relay {
         base::metrics::register();
         let Loaded { settings, tls, webhook } = Loaded::read(config)?;
         let (repository, store_id) = Repository::open(&settings.config)?;
-        let (settings, tls, closing) =
-            (watch::Sender::new(settings), watch::Sender::new(tls), watch::Sender::new(false));
+        let settings = watch::Sender::new(settings);
+        let tls = watch::Sender::new(tls);
+        let closing = watch::Sender::new(false);
         let cluster = Cluster::new(repository, store_id, settings.subscribe(), closing.subscribe())?;
-        let (documents, clients) = (Arc::clone(&cluster.documents), Clients::new());
+        let documents = Arc::clone(&cluster.documents);
+        let clients = Clients::new();
         let api = Api::new(&cluster, &clients, settings.subscribe(), closing.subscribe());
         let answering = Arc::clone(&api);
         let connections = Arc::new(Connections {
@@ -259,7 +261,8 @@ impl Relay {
             let _making_room = Service::spawn(relay.documents.open.clone().make_room(relay.documents.budget.clone()));
             let _migrating = Service::spawn(Arc::clone(&relay).migrate());
             let repository = Arc::clone(&relay.documents.repository);
-            let (warnings, receiver) = (Arc::clone(&relay.cluster.raised), relay.webhook.subscribe());
+            let warnings = Arc::clone(&relay.cluster.raised);
+            let receiver = relay.webhook.subscribe();
             let _reporting =
                 Service::spawn(webhook::deliver(repository, warnings, receiver, relay.closing.subscribe()));
             let _monitoring = Service::spawn(Arc::clone(&relay.cluster).monitor_reachability());

@@ -240,7 +240,8 @@ impl<S: Model> Repairs<S> {
     /// This link is a stream to a peer that knows transfers.
     pub(crate) fn make_paced(&mut self, peer: PeerId, is_bounded: bool, now: Steady) {
         let link = self.links.get_or_insert_with(peer, || Link::new(now));
-        (link.is_paced, link.is_bounded) = (true, is_bounded);
+        link.is_paced = true;
+        link.is_bounded = is_bounded;
     }
 
     /// Repairs with this peer spend bytes to save round trips, until one succeeds. The side that opens the first one passes the
@@ -517,7 +518,8 @@ impl<S: Model> Repairs<S> {
             return;
         }
         let Some(mut exchange) = self.open.remove(&peer) else { return };
-        (exchange.heard, exchange.brought) = (view.now.steady, exchange.brought.saturating_add(frame_bytes));
+        exchange.heard = view.now.steady;
+        exchange.brought = exchange.brought.saturating_add(frame_bytes);
         let needs_slot = !exchange.has_slot && exchange.transfer(peer).is_none();
         if needs_slot && !matches!(message, Message::Same(_) | Message::Cancel { .. }) {
             exchange.has_slot = self.takes_slot(peer, view, out);
@@ -572,14 +574,17 @@ impl<S: Model> Repairs<S> {
                 }
             }
             Step::Cancelled(reason) => {
-                let (has_slot, started, brought) = (exchange.has_slot, exchange.started, exchange.brought);
+                let has_slot = exchange.has_slot;
+                let started = exchange.started;
+                let brought = exchange.brought;
                 let kept = self.give_up(peer, exchange, view, out);
                 match reason {
                     // One large repair in several parts.
                     CancelReason::Partial if kept => {
                         self.greet(peer, has_slot, view, out);
                         if let Some(next) = self.open.get_mut(&peer) {
-                            (next.started, next.brought) = (started, brought);
+                            next.started = started;
+                            next.brought = brought;
                         }
                     }
                     // The next one would bring the same part again, and so for ever.
@@ -787,7 +792,8 @@ impl<S: Model> Work<'_, '_, S> {
 
     /// Whether the content has another hash; no, if that was looked at just now.
     fn has_other_content(&mut self, theirs: u128) -> bool {
-        let (now, sum) = (self.view.now.steady, self.view.sketch.sum());
+        let now = self.view.now.steady;
+        let sum = self.view.sketch.sum();
         let content = match *self.content {
             Some(content) if now < content.made + CONTENT_EVERY => content,
             _ => *self.content.insert(Content { digest: self.view.state.content_digest(), made: now, sum }),

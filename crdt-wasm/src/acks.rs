@@ -60,7 +60,8 @@ impl Acks {
     /// The same, as a row of the store says.
     pub(crate) fn note_stored(&mut self, id: ReplicaId, acked: u64) {
         let writer = self.writer(id);
-        (writer.acked, writer.stored) = (writer.acked.max(acked), writer.stored.max(Some(acked)));
+        writer.acked = writer.acked.max(acked);
+        writer.stored = writer.stored.max(Some(acked));
     }
 
     fn writer(&mut self, id: ReplicaId) -> &mut Writer {

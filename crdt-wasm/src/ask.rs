@@ -107,7 +107,8 @@ impl Doc {
 
     /// Asks others for rights to spend from a bounded counter, until so many are here.
     pub(crate) fn rights(&mut self, handle: u32, amount: u64, within_ms: u64) -> Result<Call, Code> {
-        let (way, by) = (self.handles.way(handle)?, self.by(within_ms));
+        let way = self.handles.way(handle)?;
+        let by = self.by(within_ms);
         let call = self.replica.gather_rights(amount, by, self.now, |root| match Place::at(root, &way)? {
             Place::Leaf(Node::BoundedCounter(counter)) => Some(counter),
             _ => None,

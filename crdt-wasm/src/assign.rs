@@ -37,7 +37,8 @@ impl Plan {
     pub(crate) fn new(patch: Patch, scope: Option<usize>, number: usize, out: &mut Out) -> Result<Option<Self>, Code> {
         let mut plan = Self { runs: Vec::new(), created: Vec::new(), has_rich_text: false };
         // How the paths of the last run begin, and whether a rich text is written after it.
-        let (mut start, mut is_followed) = (None::<Path>, false);
+        let mut start = None::<Path>;
+        let mut is_followed = false;
         // The list or tree to which the last run adds items. Their rich texts are written after all of them.
         let mut adding = None::<Path>;
         for (path, op) in patch.writes {
@@ -62,7 +63,8 @@ impl Plan {
                     out.u8(PlanOp::Run as u8);
                     out.u32(number);
                 });
-                (start, is_followed) = (Some(head.to_vec()), false);
+                start = Some(head.to_vec());
+                is_followed = false;
                 plan.runs.push(Vec::new());
             }
             plan.runs.last_mut().ok_or(Code::Schema)?.push((path, op));
@@ -95,7 +97,8 @@ pub fn write_planned(doc: u32, handle: u32, plan: u32, runs: u32) -> Vec<u8> {
             // Later plans were given up.
             doc.plans.truncate((plan as usize).saturating_add(1));
             let mut plan = doc.plans.pop().ok_or(Code::Disposed)?;
-            let (known, mut has_removed) = (plan.created.len(), false);
+            let known = plan.created.len();
+            let mut has_removed = false;
             for _ in 0..runs {
                 has_removed = doc.write_run(handle, plan.runs.pop().ok_or(Code::Disposed)?, &mut plan.created)?;
             }
@@ -185,11 +188,14 @@ impl Doc {
     }
 
     fn write_in_parts(&mut self, handle: u32, run: Vec<Write>, created: &mut Vec<Dot>) -> Result<bool, Code> {
-        let (root, above) = (self.shape.clone(), self.handles.path(handle)?);
+        let root = self.shape.clone();
+        let above = self.handles.path(handle)?;
         let (field, _) = shape_at(&root, &above)?;
 
         // Edits that take nothing away are made together.
-        let (mut together, mut bytes, mut has_removed) = (Vec::new(), 0, false);
+        let mut together = Vec::new();
+        let mut bytes = 0;
+        let mut has_removed = false;
         for mut write in run {
             let (shape, steps) = shape_at(field, &write.0)?;
             let is_in_new = write.0[..steps].iter().any(is_new);
@@ -275,7 +281,8 @@ impl Doc {
         let shape = Shape::new(root.shape.of);
         let is_there = |last| write.0.iter().chain([last]).try_fold(root, |at, step| at.below(step)).is_some();
         let removes = matches!(&write.1, plain::Op::Remove(step) if is_there(step));
-        let (writing, step) = (Writing::new(&shape, &write, stamp, Sweep::Nested), Default::default());
+        let writing = Writing::new(&shape, &write, stamp, Sweep::Nested);
+        let step = Default::default();
         self.transact(None, &mut |root, handles| apply(root, &handles.way(handle)?, &Op::Json(writing, &step)))?;
         if self.outline.is_some() {
             self.batch.add_written(path.into_iter().chain(write.0).chain(step.take()).collect());

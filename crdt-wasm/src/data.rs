@@ -48,7 +48,8 @@ impl In<'_> {
             .or(others.get(usize::from(code ^ 0x80)).copied())
             .filter(|_| levels < LEVELS_MAX)
             .ok_or(Code::Schema)?;
-        let (id_key, mut inner) = (self.value()?, Vec::new());
+        let id_key = self.value()?;
+        let mut inner = Vec::new();
         for _ in 0..self.u32()? {
             inner.push((self.text()?, self.shape(levels + 1)?));
         }
@@ -56,7 +57,8 @@ impl In<'_> {
             Type::Of(Kind::Record) => Shape::record(inner),
             _ => inner.pop().map_or(Shape::new(of), |(_, item)| Shape::around(of, item)),
         };
-        (shape.keys, shape.is_red) = (if keys == 0 { Keys::Text } else { Keys::Number }, is_red != 0);
+        shape.keys = if keys == 0 { Keys::Text } else { Keys::Number };
+        shape.is_red = is_red != 0;
         shape.id_key = if let Value::Text(key) = id_key { Some(key) } else { None };
         Ok(shape)
     }
@@ -85,7 +87,8 @@ impl In<'_> {
             }
             tag @ (Form::List | Form::Packed) => {
                 let count = self.u32()?;
-                let (mut items, mut ids) = (Vec::with_capacity(count.min(RESERVED_MAX)), Vec::new());
+                let mut items = Vec::with_capacity(count.min(RESERVED_MAX));
+                let mut ids = Vec::new();
                 for _ in 0..count {
                     items.push(self.data(levels + 1)?);
                 }

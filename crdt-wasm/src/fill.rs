@@ -99,7 +99,8 @@ impl Doc {
 
         let limits = &self.replica.config().limits;
         let is_large = rows.dots() > limits.record_dots_max || rows.text_bytes() > limits.record_bytes_max;
-        let (root, mut first) = (self.shape.clone(), None);
+        let root = self.shape.clone();
+        let mut first = None;
         self.edit_replica(if is_large { EditMode::Large } else { EditMode::Reported(None) }, &mut |edit, _| {
             first = Document::write_plain(edit, Writing::new(&root, write, stamp, Sweep::Nested))?;
             Ok(())
@@ -118,7 +119,9 @@ impl Doc {
         }
 
         if let Some(outline) = self.next_outline() {
-            let (path, rows, is_content) = (path.clone(), rows.clone(), matches!(op, Op::Fill(_)));
+            let path = path.clone();
+            let rows = rows.clone();
+            let is_content = matches!(op, Op::Fill(_));
             self.batch.add_fill(Fill { root, path, outline, is_content, index, first, rows });
         }
         Ok(true)

@@ -162,7 +162,8 @@ impl Handles {
     /// The deepest open handle on a path, and how many steps it takes. `fits` says whether a place of this kind is what
     /// the last step leads to: paths do not say so.
     pub(crate) fn resolve(&self, path: &[Step], fits: impl Fn(Kind) -> bool) -> (u32, usize) {
-        let (mut at, mut taken) = (ROOT, 0);
+        let mut at = ROOT;
+        let mut taken = 0;
         while taken < path.len() {
             let bytes = match &path[taken] {
                 Step::Field(name) => name.as_bytes().to_vec(),
@@ -181,7 +182,8 @@ impl Handles {
                 Some(Step::Item { .. }) => matches!(kind, Kind::List | Kind::Tree),
             });
             let Some((_, child)) = child else { break };
-            (at, taken) = (*child, taken + 1);
+            at = *child;
+            taken = taken + 1;
         }
         (at, taken)
     }

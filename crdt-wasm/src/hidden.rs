@@ -15,13 +15,16 @@ use crate::tables::Watch;
 pub fn conflicts(doc: u32, watch: u32, stored: &[u8]) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
-            let (mut from, mut edits, shape) = (In::new(stored), Vec::new(), (*doc.shape).clone());
+            let mut from = In::new(stored);
+            let mut edits = Vec::new();
+            let shape = (*doc.shape).clone();
             while !from.left().is_empty() {
                 edits.push(from.bytes()?.to_vec());
             }
             let conflicts = match Watch::of(watch) {
                 Some(Watch::AsBefore) => {
-                    let (mut watch, state) = (ConflictWatch::new(shape), doc.replica.state());
+                    let mut watch = ConflictWatch::new(shape);
+                    let state = doc.replica.state();
                     let mut conflicts = watch.recall(state, &edits);
                     conflicts.append(&mut watch.look(state));
                     conflicts
@@ -69,7 +72,8 @@ pub fn removed_around(doc: u32, names: &[u8]) -> Vec<u8> {
 pub fn settle_conflict(doc: u32, edit: &[u8], again: u32) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
-            let (shape, stamp) = (doc.shape.clone(), doc.replica.stamp(doc.now));
+            let shape = doc.shape.clone();
+            let stamp = doc.replica.stamp(doc.now);
             let mut settle = |root: &mut Edit<'_, Document>| {
                 if again == 0 { root.dismiss(&shape, edit) } else { root.write_again(&shape, edit, stamp) }
             };
@@ -83,7 +87,9 @@ pub fn settle_conflict(doc: u32, edit: &[u8], again: u32) -> Vec<u8> {
 pub fn erase_hidden(doc: u32, handle: u32) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
-            let (shape, place, mut kept) = (doc.shape.clone(), doc.handles.path(handle)?, Vec::new());
+            let shape = doc.shape.clone();
+            let place = doc.handles.path(handle)?;
+            let mut kept = Vec::new();
             let changes = doc.edit_root(false, &mut |root| {
                 root.sweep_hidden();
                 kept = root.erase_hidden(&shape, &|path| path.starts_with(&place));

@@ -155,7 +155,8 @@ impl Doc {
         let mut more = !self.waiting.is_empty();
         while more {
             let before = self.waiting.len();
-            let (replica, now) = (&mut self.replica, self.now);
+            let replica = &mut self.replica;
+            let now = self.now;
             self.waiting.retain(|(delta, seen)| matches!(replica.merge_outside(delta, seen, now), Ok(false)));
             more = self.waiting.len() < before && !self.waiting.is_empty();
         }

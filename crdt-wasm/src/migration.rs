@@ -19,12 +19,14 @@ fn read_migration(from: &mut In<'_>) -> Result<Migration, Code> {
 pub fn migration(doc: u32, query: u32, about: &[u8], data: &[u8], wall: f64) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
-            let (mut from, state) = (In::new(about), doc.replica.state());
+            let mut from = In::new(about);
+            let state = doc.replica.state();
             let migration = read_migration(&mut from)?;
             let migrator = Migrator::new(migration).reading(from.shape(0)?);
             let mut migrator = migrator.keeping(&from.shape(0)?).at(wall as u64);
             if let earlier @ [_, ..] = from.bytes()? {
-                let (mut earlier, own) = (dots(earlier)?, doc.replica.id());
+                let mut earlier = dots(earlier)?;
+                let own = doc.replica.id();
                 if let last @ 1.. = state.seen().last(own) {
                     earlier.insert_run(own, 1, last);
                 }
@@ -98,7 +100,8 @@ pub fn migration_drafts(doc: u32) -> Vec<u8> {
 pub fn fields_lacked(doc: u32, version: &[u8], about: &[u8]) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
-            let (mut from, mut known) = (In::new(about), Vec::new());
+            let mut from = In::new(about);
+            let mut known = Vec::new();
             let shape = from.shape(0)?;
             while !from.left().is_empty() {
                 known.push(read_migration(&mut from)?);

@@ -23,7 +23,8 @@ pub fn set_shape(doc: u32, shape: &[u8]) -> f64 {
 #[wasm_bindgen]
 pub fn read_plain(doc: u32, handle: u32, path: &[u8]) -> Vec<u8> {
     with_view(doc, handle, &mut |view, out| {
-        let (mut view, mut index) = (Some(view), None);
+        let mut view = Some(view);
+        let mut index = None;
         for step in In::new(path).path()? {
             index = if let Step::Item { id, .. } = step { view.map(|list| (list, id)) } else { None };
             view = view.and_then(|view| view.below(&step));
@@ -107,7 +108,8 @@ impl Doc {
         let now = self.view(handle)?;
         let mut from = In::new(base);
         let base = if base.is_empty() { None } else { Some(from.data(0)?) };
-        let (mut planner, next) = (Planner::new(self.trial.is_some()), In::new(next).data(0)?);
+        let mut planner = Planner::new(self.trial.is_some());
+        let next = In::new(next).data(0)?;
         planner.knows_absent = true;
         planner.writer = Some(self.replica.id());
         let now =
@@ -128,7 +130,8 @@ impl Doc {
             out.value(&Value::List(error.path));
             return Ok(());
         }
-        let (losses, patch) = (core::mem::take(&mut planner.losses), planner.finish());
+        let losses = core::mem::take(&mut planner.losses);
+        let patch = planner.finish();
         if may_write && losses.is_empty() && is_one_run(&patch) {
             return self.write_at_once(handle, patch, out);
         }
@@ -143,7 +146,9 @@ impl Doc {
 /// Returns the steps that the names, keys and ids of a report's path stand for. Its places may be gone.
 pub(crate) fn steps_of(root: View<'_>, names: &Snapshot) -> Result<Vec<Step>, Code> {
     let Value::List(names) = names.to_value() else { return Err(Code::BadBytes) };
-    let (mut at, mut is_there, mut steps) = (root, true, Vec::new());
+    let mut at = root;
+    let mut is_there = true;
+    let mut steps = Vec::new();
     for name in names {
         let step = match &name {
             // Only an object that is still there tells a key from the id of an item.
@@ -167,7 +172,8 @@ fn set_in(planner: &mut Planner, now: View<'_>, names: &[Snapshot], next: &Snaps
     let Some((name, rest)) = names.split_first().map(|(name, rest)| (name.to_value(), rest)) else {
         return Err(missing);
     };
-    let (step, removes) = (now.step(&name), *next == Snapshot::Absent);
+    let step = now.step(&name);
+    let removes = *next == Snapshot::Absent;
     match (step.as_ref().and_then(|step| now.below(step)), step, rest) {
         (Some(inner), Some(step), [_, ..]) => {
             planner.path.push(step);

@@ -53,7 +53,8 @@ pub fn rich_read(doc: u32, handle: u32, question: u32, id: &[u8], from: u32, to:
                 }
                 RichQuestion::Attrs => out.value(&flow()?.attributes().into()),
                 RichQuestion::Anchor => {
-                    let (text, side) = (flow()?.text(), if to == 0 { Side::Before } else { Side::After });
+                    let text = flow()?.text();
+                    let side = if to == 0 { Side::Before } else { Side::After };
                     out.raw(&text.anchor(index_at(Some(text), from as usize)?, side).encode());
                 }
                 RichQuestion::Resolve => {
@@ -92,7 +93,8 @@ pub(crate) fn edit(all: &mut Edit<'_, RichText>, op: &Op<'_>) -> Result<(), Code
 fn edit_flow(all: &mut Edit<'_, RichText>, op: &RichOp<'_>) -> Result<(), Code> {
     let mut flow = all.flow(flow_id(op.id)?);
     let now = Some(flow.view().text());
-    let (start, end) = (index_at(now, op.at)?, index_at(now, op.at.saturating_add(op.count))?);
+    let start = index_at(now, op.at)?;
+    let end = index_at(now, op.at.saturating_add(op.count))?;
     match op.action {
         RichAction::Splice => flow.splice(start..end, text(op.payload)?),
         RichAction::Table => {
@@ -101,9 +103,11 @@ fn edit_flow(all: &mut Edit<'_, RichText>, op: &RichOp<'_>) -> Result<(), Code> 
         }
         action => {
             let mut from = convert::In::new(op.payload);
-            let (is_text, key_bytes) = (from.u32()? != 0, from.u32()?);
+            let is_text = from.u32()? != 0;
+            let key_bytes = from.u32()?;
             let (key, value) = op.payload[8..].split_at_checked(key_bytes).ok_or(Code::BadValue)?;
-            let (key, value) = (text(key)?, if is_text { text(value)?.into() } else { convert::value(value)? });
+            let key = text(key)?;
+            let value = if is_text { text(value)?.into() } else { convert::value(value)? };
             match action {
                 RichAction::Mark | RichAction::ExpandingMark => {
                     flow.mark(

@@ -86,7 +86,8 @@ pub(crate) struct Stored {
 
 impl Stored {
     pub(crate) fn new(seed: u64) -> Self {
-        let (state, received) = (Causal::with_seed(seed), DotSet::with_seed(seed));
+        let state = Causal::with_seed(seed);
+        let received = DotSet::with_seed(seed);
         Self {
             state,
             received,
@@ -108,7 +109,8 @@ impl Stored {
         if replica.state().live_len() <= COPIED_ENTRIES_MAX {
             self.state.merge(replica.state().delta_since(&DotSet::new()));
             self.received.union_with(replica.received());
-            (self.left, self.copied_run) = (None, Some(run));
+            self.left = None;
+            self.copied_run = Some(run);
         }
     }
 
@@ -118,7 +120,8 @@ impl Stored {
         self.left = None;
         let mut from = In::new(rows);
         for _ in 0..from.u32()? {
-            let (key, value) = (from.bytes()?, from.bytes()?);
+            let key = from.bytes()?;
+            let value = from.bytes()?;
             let row = verified(value);
             let blame = if value.starts_with(&[CHECKED]) { Code::of_checked } else { Code::of_unchecked };
             match key {
@@ -147,7 +150,8 @@ impl Stored {
 
     fn take_record(&mut self, row: &[u8]) -> Result<(), Code> {
         // The limits guard against peers. A store must open with whatever it has accepted.
-        let (set_runs_max, copied_bytes_max) = (usize::MAX, 1 << 30);
+        let set_runs_max = usize::MAX;
+        let copied_bytes_max = 1 << 30;
         let record =
             Record::<Document>::decode_within(row, &Limits { set_runs_max, copied_bytes_max, ..Limits::default() })?;
         self.received.insert_run(record.own.replica, record.own.first, record.own.last);
@@ -187,7 +191,8 @@ impl Stored {
     /// Forgets what [`write_withdrawal`] names. The rows of that batch must follow.
     pub(crate) fn withdraw(&mut self, withdrawal: &[u8]) -> Result<(), Code> {
         let mut from = In::new(withdrawal);
-        let (withdrawn, replaced) = (dots(from.bytes()?)?, dots(from.rest())?);
+        let withdrawn = dots(from.bytes()?)?;
+        let replaced = dots(from.rest())?;
         let stays = self.state.seen().difference(&withdrawn).difference(&replaced);
         let live = self.state.live_within(&stays);
         let entries = self.state.restrict(&live);
@@ -205,7 +210,8 @@ impl Stored {
         let mut from = format(row)?;
         self.time_bounds.add_fixed(from.u64()?);
         for _ in 0..from.u32()? {
-            let (replica, last) = (from.id()?, from.u64()?);
+            let replica = from.id()?;
+            let last = from.u64()?;
             self.retire(replica, last);
         }
         from.end()
@@ -276,7 +282,8 @@ impl Stored {
         let state = &self.state;
         let (left, tried) = self.left.get_or_insert_with(|| (Left::of(&state.live()), PIECE_ENTRIES));
         // The first says as well what was received, and what is gone.
-        let (mut received, mut delta) = (DotSet::new(), Delta::new());
+        let mut received = DotSet::new();
+        let mut delta = Delta::new();
         if is_first {
             received.clone_from(&self.received);
             delta = Delta::retiring(state.seen().difference(&state.live()), DotSet::new());
@@ -326,7 +333,9 @@ impl Left {
 
     /// Some of the dots, counted from the end.
     fn last(&self, which: Range<usize>) -> DotSet {
-        let (start, end, mut dots) = (self.len - which.end, self.len - which.start, DotSet::new());
+        let start = self.len - which.end;
+        let end = self.len - which.start;
+        let mut dots = DotSet::new();
         for (replica, first, run) in &self.runs[self.runs.partition_point(|(.., run)| run.end <= start)..] {
             let (from, to) = (start.max(run.start), end.min(run.end));
             if from >= to {
@@ -348,14 +357,16 @@ fn last_piece(state: &Causal<Document>, left: &mut Left, tried: usize) -> Delta<
     let repeat = |parts: usize, whole: usize| 3 * parts > 4 * whole;
 
     let mut count = left.len.min(tried);
-    let (mut len, mut shared) = (len_of(0, count), false);
+    let mut len = len_of(0, count);
+    let mut shared = false;
     while count > 1 {
         let half = len_of(0, count / 2);
         shared = repeat(half + len_of(count / 2, count), len);
         if shared || len <= PIECE_BYTES {
             break;
         }
-        (count, len) = (count / 2, half);
+        count = count / 2;
+        len = half;
     }
     while shared && count < left.len {
         let more = left.len.min(2 * count);
@@ -363,7 +374,8 @@ fn last_piece(state: &Causal<Document>, left: &mut Left, tried: usize) -> Delta<
         if !repeat(len + len_of(count, more), both) {
             break;
         }
-        (count, len) = (more, both);
+        count = more;
+        len = both;
     }
     let last = piece(0, count);
     left.len -= count;
@@ -469,7 +481,8 @@ pub(crate) fn write(
     out: &mut Out,
 ) {
     let mut rows = Rows::new(out);
-    let (batch, state) = (&persist.batch, replica.state());
+    let batch = &persist.batch;
+    let state = replica.state();
     let mut recorded = DotSet::new();
     for record in &batch.log_put {
         recorded.insert_run(record.own.replica, record.own.first, record.own.last);

@@ -43,7 +43,8 @@ impl TimeBounds {
 
     /// Hands out the reservations that a fold has to keep, and returns one bound for all else.
     pub(crate) fn fold(&self, mut keep: impl FnMut(&Name, u64)) -> u64 {
-        let (mut fixed, mut room) = (self.fixed, RESERVATIONS_MAX);
+        let mut fixed = self.fixed;
+        let mut room = RESERVATIONS_MAX;
         for (name, bound) in &self.runs {
             // A reservation below a fixed bound has nothing to give back.
             if name[16] == 0 && *bound > fixed && room > 0 {

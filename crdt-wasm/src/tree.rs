@@ -28,7 +28,9 @@ pub(crate) enum TreeOp {
 #[wasm_bindgen]
 pub fn tree_edit(doc: u32, handle: u32, action: u32, node: &[u8], parent: &[u8], index: u32) -> f64 {
     number(with_draft(doc, |doc| {
-        let (node, parent, index) = (convert::dot(node), parent_of(parent), index as usize);
+        let node = convert::dot(node);
+        let parent = parent_of(parent);
+        let index = index as usize;
         let op = match TreeAction::of(action).ok_or(Code::Schema)? {
             TreeAction::Create => TreeOp::Create(parent?, index),
             TreeAction::Move => TreeOp::Move(node?, parent?, index),

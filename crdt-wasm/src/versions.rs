@@ -32,9 +32,12 @@ fn with_archive(doc: u32, stored: &[u8], f: &mut Work<'_>) -> Vec<u8> {
 
 /// Casts from floats saturate, so infinity is no limit.
 fn retention(limits: &[u8]) -> Result<Retention, Code> {
-    let (mut from, mut keep) = (In::new(limits), Retention::default());
+    let mut from = In::new(limits);
+    let mut keep = Retention::default();
     let mut next = || from.u64().map(f64::from_bits);
-    (keep.versions_max, keep.age_ms_max, keep.bytes_max) = (next()? as usize, next()? as u64, next()? as usize);
+    keep.versions_max = next()? as usize;
+    keep.age_ms_max = next()? as u64;
+    keep.bytes_max = next()? as usize;
     Ok(keep)
 }
 
@@ -109,8 +112,9 @@ pub fn archive_view(doc: u32, stored: &[u8], id: f64) -> Vec<u8> {
 pub fn successive(doc: u32, from: &[u8], to: &[u8]) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
-            let (from, mut second, mut first) =
-                (doc.decode(from)?, doc.decode(to)?, Causal::<Document>::with_seed(doc.seed));
+            let from = doc.decode(from)?;
+            let mut second = doc.decode(to)?;
+            let mut first = Causal::<Document>::with_seed(doc.seed);
             first.merge(from.restrict(from.seen()));
             let mut gone = from.live().difference(&second.live());
             // A removal takes a dot, or a replica would take it for known. No writer has this id.
@@ -153,7 +157,8 @@ pub fn authors(doc: u32, handle: u32) -> Vec<u8> {
                 _ => None,
             };
             if let Some(text) = text {
-                let (authors, mut end) = (doc.authors(), 0);
+                let authors = doc.authors();
+                let mut end = 0;
                 for run in text.origins() {
                     end += run.len() as usize;
                     out.u32(text.utf16_at(end));
@@ -179,7 +184,8 @@ impl Doc {
     }
 
     fn write_versions(&self, archive: &Archive<Document>, out: &mut Out) {
-        let (authors, mut before) = (self.authors(), &DotSet::new());
+        let authors = self.authors();
+        let mut before = &DotSet::new();
         for version in archive.versions() {
             out.count(version.id);
             out.count(version.time_ms);
@@ -214,7 +220,8 @@ impl Doc {
         if !old.seen().is_subset(self.replica.state().seen()) {
             return Err(Code::OutOfRange);
         }
-        let (shape, mut skipped) = (self.shape.clone(), Vec::new());
+        let shape = self.shape.clone();
+        let mut skipped = Vec::new();
         let changes = self.edit_root(true, &mut |root| {
             skipped = old.restore_as(root, &shape, &|_| false);
             Ok(())

@@ -31,7 +31,8 @@ pub(crate) fn id_after(dots: &DotSet, random: ReplicaId) -> Option<ReplicaId> {
 
 /// Dots that cover all of these. It is empty if the ids do not tell.
 pub(crate) fn frontier_of(dots: &DotSet) -> DotSet {
-    let (mut writers, mut frontier) = (dots.replica_count(), DotSet::new());
+    let mut writers = dots.replica_count();
+    let mut frontier = DotSet::new();
     if writers <= FEW_WRITERS {
         return frontier;
     }
@@ -44,7 +45,8 @@ pub(crate) fn frontier_of(dots: &DotSet) -> DotSet {
         let mut own = DotSet::new();
         own.insert_run(id, 1, COUNTER_MAX);
         // A digest is a sum over the runs.
-        (writers, digest) = (writers - 1, digest.wrapping_sub(own.intersection(dots).digest()));
+        writers = writers - 1;
+        digest = digest.wrapping_sub(own.intersection(dots).digest());
         frontier.extend(Dot::new(id, dots.last(id)));
         if start_in(id) == start(writers, digest) {
             return frontier;

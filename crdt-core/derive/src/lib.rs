@@ -19,7 +19,9 @@ fn expand(input: &DeriveInput) -> Result<TokenStream> {
     if !input.generics.params.is_empty() {
         return Err(Error::new_spanned(&input.generics, "`Crdt` takes no generic parameters"));
     }
-    let (mut unknown, mut names, mut known) = (None, Vec::new(), Vec::new());
+    let mut unknown = None;
+    let mut names = Vec::new();
+    let mut known = Vec::new();
     for (field, ident) in fields.named.iter().filter_map(|field| Some((field, field.ident.as_ref()?))) {
         let Some(name) = stored_name(field, ident)? else {
             if unknown.replace(ident).is_some() {
@@ -31,7 +33,8 @@ fn expand(input: &DeriveInput) -> Result<TokenStream> {
             return Err(Error::new(name.span(), format!("another field is stored as {:?}", name.value())));
         }
         names.push(name.value());
-        let (docs, store) = (field.attrs.iter().filter(|attribute| attribute.path().is_ident("doc")), &field.ty);
+        let docs = field.attrs.iter().filter(|attribute| attribute.path().is_ident("doc"));
+        let store = &field.ty;
         known.push(quote!(#(#docs)* #ident (#name): #store));
     }
     let unknown = unknown.ok_or_else(|| {
@@ -40,13 +43,15 @@ fn expand(input: &DeriveInput) -> Result<TokenStream> {
             "add `#[crdt(unknown)] unknown: Document`, which keeps the fields that newer programs write",
         )
     })?;
-    let (library, name) = (library(input)?, &input.ident);
+    let library = library(input)?;
+    let name = &input.ident;
     Ok(quote!(#library::fields!(@store #name, #unknown, #(#known),*);))
 }
 
 /// The name of a field in the encoded data. The field for unknown ones has none.
 fn stored_name(field: &syn::Field, ident: &Ident) -> Result<Option<LitStr>> {
-    let (mut name, mut is_set) = (Some(LitStr::new(&ident.unraw().to_string(), ident.span())), false);
+    let mut name = Some(LitStr::new(&ident.unraw().to_string(), ident.span()));
+    let mut is_set = false;
     for attribute in field.attrs.iter().filter(|attribute| attribute.path().is_ident("crdt")) {
         attribute.parse_nested_meta(|setting| {
             let is_first = !std::mem::replace(&mut is_set, true);

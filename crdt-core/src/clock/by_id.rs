@@ -246,7 +246,8 @@ mod tests {
 
     #[test]
     fn the_other_rows_are_found_after_each_removal() {
-        let (mut rows, mut plain) = (ById::<u128>::default(), BTreeSet::new());
+        let mut rows = ById::<u128>::default();
+        let mut plain = BTreeSet::new();
         for step in 0..600u128 {
             let n = step * step % 61;
             if step / 100 % 2 == 0 && step % 7 != 0 {

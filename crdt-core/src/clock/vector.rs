@@ -196,7 +196,8 @@ impl FromIterator<(ReplicaId, u64)> for VersionVector {
 
 impl Merge<&VersionVector> for VersionVector {
     fn merge(&mut self, other: &VersionVector) -> bool {
-        let (mut theirs, mut grew) = (other.iter().peekable(), false);
+        let mut theirs = other.iter().peekable();
+        let mut grew = false;
         // Mostly both have the same replicas. As far as they do, it takes no search.
         for (replica, mine) in self.entries.chunks_mut().flatten() {
             let Some((_, count)) = theirs.next_if(|(same, _)| same == replica) else { break };

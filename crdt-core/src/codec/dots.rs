@@ -76,7 +76,8 @@ impl Encoder<'_> {
             let dots = || stores.clone().flatten();
             let ids: Vec<u64> = dots().map(|dot| self.index_of(dot.replica())).collect();
             let counters = || dots().map(Dot::counter);
-            let (ids_frame, counters_frame) = (Frame::of(ids.iter().copied()), Frame::of(counters()));
+            let ids_frame = Frame::of(ids.iter().copied());
+            let counters_frame = Frame::of(counters());
             if ids_frame.len(ids.len()) + counters_frame.len(ids.len()) < self.out.len() - start - 1 {
                 self.out.truncate(start);
                 self.byte(PACKED);
@@ -97,11 +98,13 @@ impl Encoder<'_> {
         for dots in stores {
             let mut dots = dots.into_iter().peekable();
             while let Some(first) = dots.next() {
-                let (mut end, mut len) = (first, 1);
+                let mut end = first;
+                let mut len = 1;
                 while len < run_max
                     && let Some(next) = dots.next_if(|next| follows(end, *next))
                 {
-                    (end, len) = (next, len + 1);
+                    end = next;
+                    len = len + 1;
                 }
                 let last = if dots.peek().is_none() { LAST } else { 0 };
                 self.segment(column, first, (len - 1) as u8 | last);
@@ -111,7 +114,8 @@ impl Encoder<'_> {
     }
 
     fn segment(&mut self, column: Option<Origin>, first: Dot, low: u8) {
-        let (index, counter) = (self.index_of(first.replica()), first.counter());
+        let index = self.index_of(first.replica());
+        let counter = first.counter();
         let (same, from) = match column.or(self.origin) {
             Some(column) => (column.replica == first.replica(), column.last),
             None => (false, 0),
@@ -147,7 +151,8 @@ impl Decoder<'_> {
     /// # Errors
     /// If the bytes are damaged.
     pub fn dot_set(&mut self) -> Result<DotSet, DecodeError> {
-        let (mut before, mut runs_left) = (None, self.limits.set_runs_max);
+        let mut before = None;
+        let mut runs_left = self.limits.set_runs_max;
         let rows = self.count(3)?;
         if rows > self.limits.set_replicas_max {
             return Err(self.error(DecodeErrorKind::TooManyReplicas));

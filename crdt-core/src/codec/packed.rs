@@ -37,7 +37,8 @@ impl Encoder<'_> {
     pub(super) fn packed(&mut self, frame: &Frame, ints: impl Iterator<Item = u64>) {
         self.varint(frame.base);
         self.byte(frame.width as u8);
-        let (mut bits, mut filled) = (0u128, 0);
+        let mut bits = 0u128;
+        let mut filled = 0;
         for int in ints {
             bits |= u128::from(int - frame.base) << filled;
             filled += frame.width;
@@ -73,7 +74,8 @@ impl Decoder<'_> {
         let octets = octets(width, count).ok_or_else(|| self.error(DecodeErrorKind::TooShort))?;
         let mut octets = self.raw(octets)?.iter();
         let mask = if width == 0 { 0 } else { u64::MAX >> (64 - width) };
-        let (mut bits, mut filled) = (0u128, 0);
+        let mut bits = 0u128;
+        let mut filled = 0;
         let mut ints = Vec::with_capacity(count);
         for _ in 0..count {
             while filled < width {

@@ -14,7 +14,8 @@ const DIFFERENCES_MAX: usize = 256;
 /// Which of these numbers are in a longest rising subsequence.
 #[must_use]
 pub fn rising(numbers: &[Option<usize>]) -> Vec<bool> {
-    let (mut ends, mut before) = (Vec::<usize>::new(), vec![None; numbers.len()]);
+    let mut ends = Vec::<usize>::new();
+    let mut before = vec![None; numbers.len()];
     for (at, number) in numbers.iter().enumerate().filter(|(_, number)| number.is_some()) {
         let length = ends.partition_point(|end| numbers[*end] < *number);
         before[at] = ends[..length].last().copied();
@@ -56,7 +57,9 @@ pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
     let shared = |side: &[Token], other: &Index| {
         side.iter().copied().filter(|it| !other.get(it.0).is_empty()).collect::<Vec<_>>()
     };
-    let (old, new, mut pairs) = (shared(old, &news), shared(new, &olds), Vec::new());
+    let old = shared(old, &news);
+    let new = shared(new, &olds);
+    let mut pairs = Vec::new();
     if search(&old, &new, &mut pairs) == (old.len(), new.len()) {
         return pairs;
     }
@@ -72,9 +75,11 @@ pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
         let Some(was) = anchors[is].filter(|_| holds) else { continue };
         while x < was && y < is {
             let (right, down) = search(&old[x..was], &new[y..is], &mut pairs);
-            (x, y) = (x + right, y + down);
+            x = x + right;
+            y = y + down;
         }
-        (x, y) = (was, is);
+        x = was;
+        y = is;
     }
     pairs
 }
@@ -94,7 +99,8 @@ fn search(old: &[Token], new: &[Token], pairs: &mut Vec<(usize, usize)>) -> (usi
         End { x: x + equal, y: y + equal, equal, previous }
     };
     let progress = |end: &End| if end.x <= old.len() && end.y <= new.len() { end.x + end.y } else { 0 };
-    let (mut ends, mut best) = (Vec::from([slide(0, 0, 0)]), 0);
+    let mut ends = Vec::from([slide(0, 0, 0)]);
+    let mut best = 0;
     for differences in 1..=DIFFERENCES_MAX {
         if progress(&ends[best]) == old.len() + new.len() {
             break;

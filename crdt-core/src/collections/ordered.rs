@@ -246,7 +246,8 @@ impl<T> Ordered<T> {
         if at.item == 0 && at.chunk > 0 && self.chunk(at.chunk - 1).len() < Self::FULL {
             return self.chunk_mut(at.chunk - 1).push(item);
         }
-        let (chunk, mut earlier) = (self.chunk_mut(at.chunk), Chunk::new());
+        let chunk = self.chunk_mut(at.chunk);
+        let mut earlier = Chunk::new();
         if at.item == 0 {
             earlier.push(item);
         } else {

@@ -300,13 +300,15 @@ mod tests {
         for a in (0..1 << 13).step_by(2).step_by(37) {
             for b in (0..1 << 13).step_by(2).step_by(41) {
                 let (x, y) = (from_bits(a), from_bits(b));
-                let (p, q) = (counters(&x), counters(&y));
+                let p = counters(&x);
+                let q = counters(&y);
                 assert!(well_formed(&x));
                 let mut union = x.clone();
                 assert_eq!(union.union_with(&y), !q.is_subset(&p));
                 assert!(well_formed(&union));
                 assert_eq!(counters(&union), &p | &q);
-                let (both, rest) = (x.intersection(&y), x.difference(&y));
+                let both = x.intersection(&y);
+                let rest = x.difference(&y);
                 assert!(well_formed(&both) && well_formed(&rest));
                 assert_eq!(counters(&both), &p & &q);
                 assert_eq!(counters(&rest), &p - &q);

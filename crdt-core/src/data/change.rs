@@ -204,7 +204,8 @@ pub(crate) type Piece = (Extent, Extent, String);
 pub(crate) fn splices(mut gone: Vec<Piece>, mut new: Vec<Piece>, may_stay: bool) -> Vec<Splice> {
     gone.order_by_key(|(at, ..)| at.len);
     new.order_by_key(|(at, ..)| at.len);
-    let (mut gone, mut new) = (gone.into_iter().peekable(), new.into_iter().peekable());
+    let mut gone = gone.into_iter().peekable();
+    let mut new = new.into_iter().peekable();
     // How far both texts were compared.
     let (mut before, mut after) = (Extent::default(), Extent::default());
     let mut splices = Vec::new();

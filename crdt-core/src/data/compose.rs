@@ -43,9 +43,11 @@ fn follow(steps: &[(usize, ListStep)]) -> (Vec<Splice>, Vec<(usize, usize)>) {
         [(item, ListStep::Seen(index))] => (Vec::new(), Vec::from([(index, item)])),
         _ => {
             let (earlier, later) = steps.split_at(steps.len() / 2);
-            let ((first, mut seen), (second, mut seen_later)) = (follow(earlier), follow(later));
+            let (first, mut seen) = follow(earlier);
+            let (second, mut seen_later) = follow(later);
             seen_later.order();
-            let (mut passed, mut shift) = (first.iter().peekable(), 0usize);
+            let mut passed = first.iter().peekable();
+            let mut shift = 0usize;
             for (index, _) in &mut seen_later {
                 while let Some(splice) = passed.next_if(|splice| splice.at.len <= *index) {
                     shift = shift.wrapping_add(splice.removed.len).wrapping_sub(splice.inserted.len);
@@ -60,23 +62,33 @@ fn follow(steps: &[(usize, ListStep)]) -> (Vec<Splice>, Vec<(usize, usize)>) {
 
 /// Both lists ascend. The walk goes along the text that lies between them.
 fn both(first: Vec<Splice>, second: Vec<Splice>) -> Vec<Splice> {
-    let (mut first, mut second) = (first.into_iter().peekable(), second.into_iter().peekable());
+    let mut first = first.into_iter().peekable();
+    let mut second = second.into_iter().peekable();
     // What the second list has inserted and removed so far.
-    let (mut added, mut taken, mut all) = (NOTHING, NOTHING, Vec::new());
+    let mut added = NOTHING;
+    let mut taken = NOTHING;
+    let mut all = Vec::new();
     let least = |extents: [Option<Extent>; 2]| extents.into_iter().flatten().min_by_key(|extent| extent.len);
     while let Some(mut at) = least([first.peek().map(|it| it.at), second.peek().map(|it| it.at + taken - added)]) {
         let mut whole = Splice { at: at + added - taken, removed: NOTHING, inserted: NOTHING, text: String::new() };
         // What is left of an insertion of the first list, and of a removal of the second.
-        let (mut new, mut text, mut byte, mut going) = (NOTHING, String::new(), 0, NOTHING);
+        let mut new = NOTHING;
+        let mut text = String::new();
+        let mut byte = 0;
+        let mut going = NOTHING;
         loop {
             if let Some(splice) = first.next_if(|it| new == NOTHING && it.at.len == at.len) {
                 whole.removed += splice.removed;
-                (new, text, byte) = (splice.inserted, splice.text, 0);
+                new = splice.inserted;
+                text = splice.text;
+                byte = 0;
             } else if let Some(splice) = second.next_if(|it| going == NOTHING && (it.at + taken - added).len == at.len)
             {
                 whole.inserted += splice.inserted;
                 whole.text.push_str(&splice.text);
-                (added, taken, going) = (added + splice.inserted, taken + splice.removed, splice.removed);
+                added = added + splice.inserted;
+                taken = taken + splice.removed;
+                going = splice.removed;
             } else if new != NOTHING {
                 let ahead =
                     if going == NOTHING { second.peek().map(|it| it.at + taken - added - at) } else { Some(going) };
@@ -94,11 +106,14 @@ fn both(first: Vec<Splice>, second: Vec<Splice>) -> Vec<Splice> {
                 } else {
                     going -= part;
                 }
-                (at, new, byte) = (at + part, new - part, byte + piece.len());
+                at = at + part;
+                new = new - part;
+                byte = byte + piece.len();
             } else if going != NOTHING {
                 let part = least([Some(going), first.peek().map(|it| it.at - at)]).unwrap_or(going);
                 whole.removed += part;
-                (at, going) = (at + part, going - part);
+                at = at + part;
+                going = going - part;
             } else {
                 break;
             }

@@ -21,7 +21,8 @@ const WORD_BYTES_MAX: usize = 128;
 #[must_use]
 pub fn splices_between(before: &str, after: &str) -> Vec<Splice> {
     let extent = |text: &str| Extent { len: text.chars().count(), utf16: text.encode_utf16().count() };
-    let (mut at, mut done) = (Extent::default(), 0);
+    let mut at = Extent::default();
+    let mut done = 0;
     let splice = |[gone, come]: Hunk| {
         at += extent(&after[core::mem::replace(&mut done, come.start)..come.start]);
         Splice { at, removed: extent(&before[gone]), inserted: extent(&after[come.clone()]), text: after[come].into() }
@@ -55,7 +56,8 @@ pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> Merged {
         .any(|((start, end, _, text), (next, .., other))| next < end || (next == start && other == text));
     changes.dedup_by_key(|(start, end, _, text)| (*start, *end, *text));
 
-    let (mut merged, mut done) = (String::new(), 0);
+    let mut merged = String::new();
+    let mut done = 0;
     let mut last_side = None;
     let mut has_overlap = base.is_empty();
     // The bytes of the merged text between a change of one side and the next change of the other.
@@ -94,7 +96,8 @@ fn hunks(texts: [&str; 2]) -> Vec<Hunk> {
 
 /// Leaves out the equal ends, as far as both texts may be cut there.
 fn trimmed(texts: [&str; 2], [old, new]: &Hunk, may_cut: fn(&str, usize) -> bool) -> Hunk {
-    let (one, other) = (&texts[0].as_bytes()[old.clone()], &texts[1].as_bytes()[new.clone()]);
+    let one = &texts[0].as_bytes()[old.clone()];
+    let other = &texts[1].as_bytes()[new.clone()];
     let mut head = one.iter().zip(other).take_while(|(one, other)| one == other).count();
     while head > 0 && !(may_cut(texts[0], old.start + head) && may_cut(texts[1], new.start + head)) {
         head -= 1;
@@ -120,7 +123,9 @@ fn narrowed(texts: [&str; 2], hunk: &Hunk) -> Hunk {
 /// Cuts both sides into tokens, and returns what differs between those that stay. Blank ones say too little to count.
 fn between_equal(texts: [&str; 2], hunk: Hunk, token_end: fn(&str, usize) -> usize) -> Vec<Hunk> {
     let tokens = |side: usize| {
-        let (mut at, mut ranges, mut tokens) = (hunk[side].start, Vec::new(), Vec::new());
+        let mut at = hunk[side].start;
+        let mut ranges = Vec::new();
+        let mut tokens = Vec::new();
         while at < hunk[side].end && !hunk[1 - side].is_empty() {
             let range = at..token_end(texts[side], at).min(hunk[side].end);
             at = range.end;
@@ -135,7 +140,9 @@ fn between_equal(texts: [&str; 2], hunk: Hunk, token_end: fn(&str, usize) -> usi
     };
     let [(were, old), (are, new)] = [0, 1].map(tokens);
     let is_equal = |[old, new]: &Hunk| texts[0][old.clone()] == texts[1][new.clone()];
-    let (mut pairs, mut done, mut hunks) = (align(&old, &new), (hunk[0].start, hunk[1].start), Vec::new());
+    let mut pairs = align(&old, &new);
+    let mut done = (hunk[0].start, hunk[1].start);
+    let mut hunks = Vec::new();
     pairs.push((old.len(), new.len()));
     for [was, is] in pairs.into_iter().map(|(was, is)| [were[was].clone(), are[is].clone()]).filter(is_equal) {
         let gap = [done.0..was.start, done.1..is.start];
@@ -149,7 +156,8 @@ fn between_equal(texts: [&str; 2], hunk: Hunk, token_end: fn(&str, usize) -> usi
 
 /// Line breaks are tokens of their own, so the last line is like any other.
 fn line_end(text: &str, start: usize) -> usize {
-    let (rest, is_break) = (&text.as_bytes()[start..], |byte: &u8| matches!(byte, b'\r' | b'\n'));
+    let rest = &text.as_bytes()[start..];
+    let is_break = |byte: &u8| matches!(byte, b'\r' | b'\n');
     start + rest.iter().take_while(|byte| is_break(byte) == is_break(&rest[0])).count()
 }
 

@@ -59,8 +59,8 @@ pub(crate) fn is_grapheme_edge(text: &str, at: usize) -> bool {
     if last.is_ascii() && next.is_ascii() || last.is_ascii_control() || next.is_ascii_control() {
         return (last, next) != ('\r', '\n');
     }
-    let (earlier, is_flag) =
-        (before.chars().rev().take(CONTEXT_MAX), |half: &char| matches!(half, '\u{1f1e6}'..='\u{1f1ff}'));
+    let earlier = before.chars().rev().take(CONTEXT_MAX);
+    let is_flag = |half: &char| matches!(half, '\u{1f1e6}'..='\u{1f1ff}');
     let is_linked = !next.is_ascii()
         && earlier.clone().take_while(|mark| joins_previous(*mark)).any(|mark| is_in(JOINS_NEXT, mark));
     let is_prefixed = is_in(JOINS_NEXT, last) && !joins_previous(last);
@@ -83,7 +83,8 @@ mod tests {
     fn the_tables_are_those_of_the_library() {
         let contexts: [&[[&str; 2]]; 2] = [&[["a", ""], ["가", ""]], &[["", "가"], ["क", "क"], ["😀", "😀"]]];
         for (table, contexts) in [JOINS_PREVIOUS, JOINS_NEXT].into_iter().zip(contexts) {
-            let (mut lengths, mut start) = (Vec::new(), 0);
+            let mut lengths = Vec::new();
+            let mut start = 0;
             for character in '\0'..'\u{20000}' {
                 let joins = contexts
                     .iter()

@@ -106,7 +106,9 @@ impl<'a> Matching<'a> {
 
     fn pair(&mut self, was: usize, is: usize) {
         if self.is_done[0].get(was) == Some(&false) && !self.is_done[1][is] {
-            (self.is_done[0][was], self.is_done[1][is], self.sources[is]) = (true, true, Some(was));
+            self.is_done[0][was] = true;
+            self.is_done[1][is] = true;
+            self.sources[is] = Some(was);
         }
     }
 
@@ -160,7 +162,8 @@ impl<'a> Matching<'a> {
             let read = matches!(item, Snapshot::Same(_)).then(|| left_out(was));
             add_leaves(read.as_ref().unwrap_or(item), (0, was), &mut owners);
         }
-        let (owners, mut candidates) = (Index::new(owners), Vec::new());
+        let owners = Index::new(owners);
+        let mut candidates = Vec::new();
         for (_, is) in come {
             let mut leaves = Vec::new();
             add_leaves(&self.after[is], (0, is), &mut leaves);
@@ -188,7 +191,8 @@ impl<'a> Matching<'a> {
     fn gaps(&self) -> Vec<[Vec<usize>; 2]> {
         let mut sources = self.sources.clone();
         sources.push(Some(self.before.len()));
-        let (mut gaps, mut start) = (Vec::new(), [0, 0]);
+        let mut gaps = Vec::new();
+        let mut start = [0, 0];
         for (is, stays) in rising(&sources).into_iter().enumerate() {
             let Some(was) = sources[is].filter(|_| stays) else { continue };
             if was > start[0] && is > start[1] {

@@ -25,15 +25,19 @@ pub(crate) fn resembling(
     if gone.is_empty() || come.is_empty() {
         return Vec::new();
     }
-    let (strings, mut all) = (Strings::new(before), Vec::new());
+    let strings = Strings::new(before);
+    let mut all = Vec::new();
     for was in gone {
         all.extend(strings.trigrams(&before[*was], 1).into_iter().map(|trigram| (trigram, *was)));
     }
-    let (owners, mut sizes) = (Index::new(all), alloc::vec![0; before.len()]);
+    let owners = Index::new(all);
+    let mut sizes = alloc::vec![0; before.len()];
     owners.groups().filter(|group| group.len() <= OWNERS_MAX).through(|group| group).for_each(|it| sizes[it.1] += 1);
-    let (mut pairs, mut ranks) = (Vec::new(), Vec::new());
+    let mut pairs = Vec::new();
+    let mut ranks = Vec::new();
     for is in come {
-        let (mut size, mut votes) = (0, Vec::new());
+        let mut size = 0;
+        let mut votes = Vec::new();
         for group in strings.trigrams(&after[*is], 0).into_iter().map(|trigram| owners.get(trigram)) {
             if group.len() <= OWNERS_MAX {
                 size += 1;
@@ -75,7 +79,8 @@ impl Strings {
             for word in start.split(|byte| byte.is_ascii() && !byte.is_ascii_alphanumeric()).filter(|it| !it.is_empty())
             {
                 // A word ends with the hash of all its letters, which tells numbers apart whose trigrams are all common.
-                let (mut last, mut whole) = (0, path);
+                let mut last = 0;
+                let mut whole = path;
                 for byte in word {
                     last = (last << 8 | u64::from(byte.to_ascii_lowercase())) & 0xff_ffff;
                     whole = mix(whole, last);

@@ -12,7 +12,8 @@ impl Shape {
     #[doc(hidden)]
     #[must_use]
     pub fn resolve(&self, path: &[Value]) -> Option<Vec<Value>> {
-        let (mut around, mut resolved) = (Some(self), Vec::new());
+        let mut around = Some(self);
+        let mut resolved = Vec::new();
         for step in path {
             let shape = around?;
             let (step, below) = match (shape.of, step) {

@@ -15,7 +15,8 @@ use crate::{Dot, DotSet, DotStore, Path, ReplicaId};
 ///
 /// Entries of the `own` ids are skipped. A later undo may remove one of them, and must not remove the equal ones with it.
 pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[ReplicaId]) -> Vec<(Dot, Dot)> {
-    let (empty, mut all) = (S::with_seed(0), Vec::new());
+    let empty = S::with_seed(0);
+    let mut all = Vec::new();
     for dots in runs_among(held, dots).into_iter().filter(|dots| !own.contains(&dots.first().replica())) {
         for dot in dots.iter() {
             let mut entry = first_entry(held, dot.into());

@@ -44,7 +44,8 @@ impl<S: DotStore> Recorder<'_, S> {
         let mut going = added.clone();
         going.union_with(&restored);
         for (dots, left, tags) in &record.guards {
-            let (now, left) = (look(*dots), copies.followed(&earlier.followed(left)));
+            let now = look(*dots);
+            let left = copies.followed(&earlier.followed(left));
             let is_restored = |rivals: &DotSet| {
                 !rivals.is_disjoint(&restored) && rivals.difference(&restored) == left.difference(&gone)
             };
@@ -75,7 +76,8 @@ impl<S: DotStore> Recorder<'_, S> {
     /// Whether a removed entry is a value of which no copy will be there, once the dots of the undone edit are `going`. A move
     /// is no value: without it, an item still has a place.
     fn lacks_value(&self, dots: DotRun, removed: &Indexed<S>, going: &DotSet) -> bool {
-        let (entry, mut kinds) = (first_entry(removed, dots), Vec::new());
+        let entry = first_entry(removed, dots);
+        let mut kinds = Vec::new();
         S::kinds_of(&entry, &mut kinds);
         !matches!(kinds.pop(), Some(Kind::List | Kind::Tree))
             && copies_of(whole(self.root), removed, dots, &entry, going).is_subset(going)
@@ -94,7 +96,8 @@ impl<S: DotStore> Recorder<'_, S> {
 
     /// Those of an edit's dots that are gone, and the copies that stand for them.
     fn restored_by_others(&self, record: &Record<S>, written: &Indexed<S>, added: &DotSet) -> (DotSet, DotSet) {
-        let (held, mut known) = (whole(self.root), added.clone());
+        let held = whole(self.root);
+        let mut known = added.clone();
         let gone = added.difference(&DotSet::from_iter(runs_among(held, added)));
         if !gone.is_empty() {
             let missing = record.written.difference(&added.difference(&gone));
@@ -110,7 +113,9 @@ impl<S: DotStore> Recorder<'_, S> {
 
     /// Removes what an edit wrote. A whole item goes with what others wrote in it, so that a redo has all of it.
     fn take_out(&mut self, added: &DotSet) {
-        let (mut going, mut staying, mut dependents) = (added.clone(), DotSet::new(), DotSet::new());
+        let mut going = added.clone();
+        let mut staying = DotSet::new();
+        let mut dependents = DotSet::new();
         for dots in runs_among(whole(self.root), added) {
             let asked = Removal::of(dots).ask(&mut first_entry(whole(self.root), dots), self.store(), None);
             // What this undo has put back there was hidden before a restore brought the item back.

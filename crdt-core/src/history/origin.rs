@@ -20,7 +20,8 @@ pub(super) fn copies_of<S: DotStore>(
     entry: &S::Entry,
     known: &DotSet,
 ) -> DotSet {
-    let ((equals, asked), mut kinds) = (ask(held, Some(&written.store), dots, entry), Vec::new());
+    let (equals, asked) = ask(held, Some(&written.store), dots, entry);
+    let mut kinds = Vec::new();
     S::kinds_of(entry, &mut kinds);
     let most = match kinds.pop() {
         Some(Kind::Counter) if asked.rivals.is_none() => return asked.labelled,

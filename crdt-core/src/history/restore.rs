@@ -48,7 +48,9 @@ impl<S: DotStore> Causal<S> {
     /// # Panics
     /// As [`restore_into`](Self::restore_into).
     pub fn restore_as(&self, root: &mut Edit<'_, S>, shape: &Shape, stays: &dyn Fn(&[Step]) -> bool) -> Vec<Path> {
-        let (sides, mut common, mut skipped) = ([&self.held, root.held()], [Vec::new(), Vec::new()], Vec::new());
+        let sides = [&self.held, root.held()];
+        let mut common = [Vec::new(), Vec::new()];
+        let mut skipped = Vec::new();
         view::with(shape, Some(&sides[0].store), |old| {
             view::with(shape, root.view(), |now| add_common(old, now, &mut Path::new(), &mut common))
         });
@@ -60,7 +62,8 @@ impl<S: DotStore> Causal<S> {
         // For each side: the entries that only it has, and those of which the other side has a copy.
         let [mut only, mut copied]: [[DotSet; 2]; 2] = Default::default();
         for side in [0, 1] {
-            let (own, other) = (sides[side], sides[1 - side]);
+            let own = sides[side];
+            let other = sides[1 - side];
             Located::each(own, &own.live.to_dot_set(), shape, &mut |at| {
                 if matches!(at.path.first(), Some(Step::Field(name)) if name == Migration::FIELD) {
                     return;
@@ -127,7 +130,8 @@ impl<S: DotStore> Edit<'_, S> {
         dots: &DotSet,
         stamp: Option<Timestamp>,
     ) -> Result<DotSet, EditError> {
-        let (mut recorder, mut copies) = (Recorder::new(self.scope_mut()), Copies::default());
+        let mut recorder = Recorder::new(self.scope_mut());
+        let mut copies = Copies::default();
         recorder.stamp = stamp;
         recorder.put_back(dots, from, &mut copies)?;
         Ok(recorder.added().clone())

@@ -86,7 +86,8 @@ impl Report {
     /// Returns a warning if histories were discarded.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
-        let ((seed, broken), count) = (self.discarded.first()?, self.discarded.len());
+        let (seed, broken) = self.discarded.first()?;
+        let count = self.discarded.len();
         Some(std::format!(
             "{count} histories with many values broke a law and were discarded, the first of them {} with seed {seed}. \
              The type or its specification calls `Few::few`, so it is tested with four values only. \

@@ -120,24 +120,29 @@ impl<Op: Operation> Arbitrary for Step<Op> {
     fn shrink(&self) -> Box<dyn Iterator<Item = Self>> {
         match self {
             Self::Edit(replica, op) => {
-                let (same_replica, same_op) = (*replica, op.clone());
+                let same_replica = *replica;
+                let same_op = op.clone();
                 let nearer = nearer(*replica).map(move |replica| Self::Edit(replica, same_op.clone()));
                 Box::new(nearer.chain(op.shrink().map(move |op| Self::Edit(same_replica, op))))
             }
             Self::Deliver { back, to } => {
-                let (same_back, same_to) = (*back, *to);
+                let same_back = *back;
+                let same_to = *to;
                 let newer = nearer(same_back).map(move |back| Self::Deliver { back, to: same_to });
                 Box::new(newer.chain(nearer(same_to).map(move |to| Self::Deliver { back: same_back, to })))
             }
             Self::Resend { to } => Box::new(nearer(*to).map(|to| Self::Resend { to })),
             Self::DeliverGroup { back, count, to } => {
-                let (back, count, to) = (*back, *count, *to);
+                let back = *back;
+                let count = *count;
+                let to = *to;
                 let one = std::iter::once(Self::Deliver { back, to });
                 let fewer = (2..count).map(move |count| Self::DeliverGroup { back, count, to });
                 Box::new(one.chain(fewer).chain(nearer(back).map(move |back| Self::DeliverGroup { back, count, to })))
             }
             Self::MergeCopy { back, to } => {
-                let (same_back, same_to) = (*back, *to);
+                let same_back = *back;
+                let same_to = *to;
                 let newer = nearer(same_back).map(move |back| Self::MergeCopy { back, to: same_to });
                 Box::new(newer.chain(nearer(same_to).map(move |to| Self::MergeCopy { back: same_back, to })))
             }

@@ -12,7 +12,8 @@ pub(super) fn check_pair(a: &State, b: &State) -> Result<(), Broken> {
     Law::L1.equal("a ⊔ b and b ⊔ a", &ab, &ba)?;
     Law::L4.equal("a ⊔ (a ⊔ b) and a ⊔ b", &a.join(&ab), &ab)?;
     Law::L4.equal("b ⊔ (a ⊔ b) and a ⊔ b", &b.join(&ab), &ab)?;
-    let (below, above) = (a.is_below(b), b.is_below(a));
+    let below = a.is_below(b);
+    let above = b.is_below(a);
     Law::L4.holds((below && above) == (a == b), || {
         std::format!("each is below the other, yet they differ\n   one: {a:?}\n other: {b:?}")
     })?;

@@ -137,7 +137,8 @@ impl<T: Few, U: Few> Few for (T, U) {
 /// All rows of these signs, the short ones first. So many begin alike.
 fn digits<T: Copy>(mut number: u64, signs: &[T]) -> impl Iterator<Item = T> {
     std::iter::from_fn(move || {
-        let (rest, base) = (number.checked_sub(1)?, signs.len() as u64);
+        let rest = number.checked_sub(1)?;
+        let base = signs.len() as u64;
         number = rest / base;
         Some(signs[(rest % base) as usize])
     })
@@ -667,7 +668,8 @@ impl<K: Few, Inner: Operation> Arbitrary for AtKey<K, Inner> {
     }
 
     fn shrink(&self) -> Box<dyn Iterator<Item = Self>> {
-        let (key, inner) = (self.0.clone(), self.1.clone());
+        let key = self.0.clone();
+        let inner = self.1.clone();
         let simpler_key = simpler(&self.0).map(move |key| Self(key, inner.clone()));
         Box::new(simpler_key.chain(self.1.shrink().map(move |inner| Self(key.clone(), inner))))
     }
@@ -706,7 +708,8 @@ impl<K: Few, T: Few> Arbitrary for StampedMapOp<K, T> {
         match self.clone() {
             Self::Insert(stamp, key, value) => {
                 let earlier = (0..stamp).map({
-                    let (key, value) = (key.clone(), value.clone());
+                    let key = key.clone();
+                    let value = value.clone();
                     move |stamp| Self::Insert(stamp, key.clone(), value.clone())
                 });
                 Box::new(earlier.chain(simpler(&key).map(move |key| Self::Insert(stamp, key, value.clone()))))

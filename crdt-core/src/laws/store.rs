@@ -192,7 +192,8 @@ impl<S: Enrolled> Subject for Store<S> {
         valid(Law::L17, &failed)?;
 
         let twin = || author_of::<S>(replica_id(900), 7);
-        let (mut plain, mut trying) = (state.clone(), state.clone());
+        let mut plain = state.clone();
+        let mut trying = state.clone();
         let (delta, answer) = plain.edit(&mut twin(), |cursor| S::perform(cursor, op));
         let (next, _) = failed.edit(&mut writer, |cursor| S::perform(cursor, op));
         // A `Json` sweeps hidden entries by what it has in memory about removed containers. A restart forgets all of that, and a
@@ -203,7 +204,8 @@ impl<S: Enrolled> Subject for Store<S> {
                 let (least, _) = restarted.edit(&mut twin(), |cursor| S::perform(cursor, op));
                 least.retired().is_subset(next.retired())
             });
-        let (with, without) = (but_for_places(&next), but_for_places(&delta));
+        let with = but_for_places(&next);
+        let without = but_for_places(&delta);
         if has_swept_less {
             Law::L17.equal("the entries of an edit with and without a failure before", &with.2, &without.2)?;
         } else {
@@ -318,7 +320,8 @@ impl<S: Enrolled> Subject for Store<S> {
         let mut joined = one.clone();
         Merge::merge(&mut joined, other);
         same(Law::L1, "merging a state by value and by reference", &by_value, &joined)?;
-        let (summary, theirs) = (one.summary(), other.summary());
+        let summary = one.summary();
+        let theirs = other.summary();
         Law::L8.holds((summary == theirs) == (one == other), || {
             format!("equal dots, different states\n   one: {one:?}\n other: {other:?}")
         })?;

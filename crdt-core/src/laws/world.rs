@@ -140,7 +140,8 @@ impl World {
             Step::Meet { from, to } => {
                 let (from, to) = (replica(from), replica(to));
                 let Replica { state, known, .. } = &self.replicas[from];
-                let (state, known) = (state.clone(), known.clone());
+                let state = state.clone();
+                let known = known.clone();
                 self.merge_state(to, &state, &known)
             }
             Step::Repair { from, to } => {
@@ -414,11 +415,13 @@ impl World {
         let last = self.replicas.len() - 1;
         for from in 0..=last {
             let Replica { state, known, .. } = &self.replicas[from];
-            let (state, known) = (state.clone(), known.clone());
+            let state = state.clone();
+            let known = known.clone();
             self.replicas[last].state.merge(&state);
             self.replicas[last].known.union_with(&known);
         }
-        let (everything, all_known) = (self.replicas[last].state.clone(), self.replicas[last].known.clone());
+        let everything = self.replicas[last].state.clone();
+        let all_known = self.replicas[last].known.clone();
         let bytes = everything.encode();
         for to in 0..=last {
             self.replicas[to].state.merge(&everything);

@@ -75,9 +75,12 @@ impl Leftovers {
         losers: &[ReplicaId],
         has_result: bool,
     ) -> Self {
-        let (seen, mut leftovers) = (&state.seen, Self::default());
+        let seen = &state.seen;
+        let mut leftovers = Self::default();
         // The tags of the results and drafts that are gone, that are swept whole, and that users work with.
-        let (mut gone, mut swept, mut used) = (Vec::new(), Vec::new(), Vec::new());
+        let mut gone = Vec::new();
+        let mut swept = Vec::new();
+        let mut used = Vec::new();
         for result in migration.writers(Part::Result, seen) {
             if losers.contains(&result) {
                 swept.push(tag(result));
@@ -89,7 +92,8 @@ impl Leftovers {
         }
         let results_gone = gone.len();
         for marker in migration.writers(Part::Restore, seen) {
-            let (result, source) = (lower_half(marker) >> 40, lower_half(marker) >> 16 & TAG_MASK);
+            let result = lower_half(marker) >> 40;
+            let source = lower_half(marker) >> 16 & TAG_MASK;
             if gone[..results_gone].contains(&result) || result == 0 && has_result {
                 gone.push(source);
                 if !is_removed(marker, seen) {

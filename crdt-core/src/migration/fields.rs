@@ -15,7 +15,9 @@ const OWN_FIELDS: [&str; 3] = ["$authors", Migration::FIELD, Document::VOTERS];
 
 /// Returns the key of the field that an entry lies in, and its path.
 pub(super) fn field_of<S: DotStore>(entry: &S::Entry) -> (u64, Path) {
-    let (mut path, mut kinds, mut key) = (Path::new(), Vec::new(), Vec::new());
+    let mut path = Path::new();
+    let mut kinds = Vec::new();
+    let mut key = Vec::new();
     S::default().observe(entry, &mut path);
     S::kinds_of(entry, &mut kinds);
     path.truncate(kinds.iter().take_while(|kind| **kind == Kind::Record).count());
@@ -54,7 +56,8 @@ pub(super) fn in_field<S: DotStore>(held: &Indexed<S>, dots: &DotSet, field: u64
 
 /// Returns the keys of the fields that some migrations have filled. The records know those whose entries were all replaced.
 fn filled<S: DotStore>(held: &Indexed<S>, is_meant: &dyn Fn(Migration) -> bool) -> Vec<u64> {
-    let (live, mut results) = (held.live.to_dot_set(), DotSet::new());
+    let live = held.live.to_dot_set();
+    let mut results = DotSet::new();
     let is_result = |writer| matches!(Migration::of(writer), Some((migration, Part::Result)) if is_meant(migration));
     live.rows().filter(|row| is_result(row.0)).for_each(|(writer, _)| insert_all_of(writer, &live, &mut results));
     let mut fields = fields_of(held, &results);

@@ -216,7 +216,8 @@ impl Migrator {
     pub fn replaced<S: DotStore>(&self, state: &Causal<S>) -> Vec<Causal<S>> {
         let results = self.results(state);
         let only = |loser| {
-            let (mut copy, mut others) = (state.clone(), Causal::<S>::new());
+            let mut copy = state.clone();
+            let mut others = Causal::<S>::new();
             for other in results.live().into_iter().filter(|other| Some(*other) != loser) {
                 insert_all_of(other, &state.seen, &mut others.seen);
             }
@@ -276,9 +277,13 @@ impl Migrator {
     #[doc(hidden)]
     #[must_use]
     pub fn finish<S: DotStore>(&self, state: &Causal<S>, result: Option<(ReplicaId, Causal<S>)>) -> Causal<S> {
-        let (results, seen, mut all) = (self.results(state), &state.seen, Causal::<S>::with_seed(state.hash_seed()));
-        let (is_needed, is_restore) = (self.needs_result(state, &results), matches!(self.role, Role::Restorer(_)));
-        let (mut losers, mut stays) = (self.losers(&results, is_needed), results.winner().map(|winner| winner.writer));
+        let results = self.results(state);
+        let seen = &state.seen;
+        let mut all = Causal::<S>::with_seed(state.hash_seed());
+        let is_needed = self.needs_result(state, &results);
+        let is_restore = matches!(self.role, Role::Restorer(_));
+        let mut losers = self.losers(&results, is_needed);
+        let mut stays = results.winner().map(|winner| winner.writer);
         match result {
             Some((writer, result)) if is_needed => {
                 stays = (!result.seen.is_empty()).then_some(writer);
@@ -373,9 +378,11 @@ impl Migrator {
     /// Returns the winner, with the entries that it has missed as live dots, and the removals as dots that are only seen.
     fn missed_dots<S: DotStore>(&self, state: &Causal<S>) -> Option<(ReplicaId, Summary)> {
         let results = self.results(state);
-        let (winner, all) = (results.winner(), state.live());
+        let winner = results.winner();
+        let all = state.live();
         let old = |dots: &DotSet| old_dots(state, &all.difference(dots), self.migration, self.old.as_ref());
-        let (mut live, mut seen) = (DotSet::new(), DotSet::new());
+        let mut live = DotSet::new();
+        let mut seen = DotSet::new();
         // A result has seen the dots of hidden edits, but not their data. An empty result is no winner.
         let history = winner.map_or(&state.seen, |winner| &winner.history.seen);
         if history.rows().any(|(writer, _)| Migration::is_result(writer) && is_removed(writer, history)) {
@@ -407,7 +414,8 @@ impl Migrator {
     }
 
     fn results<S: DotStore>(&self, state: &Causal<S>) -> Results {
-        let (records, old) = (Record::all(&state.held, &state.seen), || self.present(state).live);
+        let records = Record::all(&state.held, &state.seen);
+        let old = || self.present(state).live;
         Results::new(self.migration, &state.seen, &records, &old, &|it| count_edits(state, it.writer, &it.history.live))
     }
 
@@ -460,7 +468,8 @@ impl Migrator {
         result: ReplicaId,
         holder: &Causal<S>,
     ) -> Causal<S> {
-        let (history, mut dots) = (self.present(state), DotSet::new());
+        let history = self.present(state);
+        let mut dots = DotSet::new();
         if results.get(result).is_some_and(|known| known.is_recorded && results.covers(&known.history, &history)) {
             return Causal::new();
         }

@@ -25,7 +25,8 @@ impl Migration {
         merging: &(Causal<S>, DotSet),
         sender: Option<&Sender>,
     ) -> Vec<Conflict> {
-        let (mut conflicts, (gone, fresh)) = (watch.after_from(state, merging, sender), merging);
+        let mut conflicts = watch.after_from(state, merging, sender);
+        let (gone, fresh) = merging;
         if !conflicts.is_empty() {
             let own = Self::dots_among(&state.seen);
             conflicts.retain(|Conflict { dot, winner, .. }| {
@@ -53,13 +54,18 @@ impl Migration {
         [state, gone]: [&Causal<S>; 2],
         conflicts: &mut Vec<Conflict>,
     ) {
-        let (mut before, mut own, mut others) = (state.clone(), DotSet::new(), Causal::<S>::new());
+        let mut before = state.clone();
+        let mut own = DotSet::new();
+        let mut others = Causal::<S>::new();
         add_part(&mut before, &gone.held, &gone.seen);
         for writer in self.writers(Part::Result, &state.seen) {
             insert_all_of(writer, &state.seen, if writer == result { &mut own } else { &mut others.seen });
         }
         // The other results name the fields that users have emptied.
-        let (mut keys, mut paths, mut all, mut samples) = (Vec::new(), Vec::new(), own.clone(), Vec::new());
+        let mut keys = Vec::new();
+        let mut paths = Vec::new();
+        let mut all = own.clone();
+        let mut samples = Vec::new();
         all.union_with(&others.seen);
         for run in runs_among(&before.held, &all) {
             let at = Located::<S>::new(run, first_entry(&before.held, run), &watch.shape);
@@ -73,7 +79,8 @@ impl Migration {
             }
         }
         let is_in_item = |at: &Located<S>| at.path.iter().any(|step| matches!(step, Step::Item { .. }));
-        let (live, records) = (before.live(), Record::all(&state.held, &state.seen));
+        let live = before.live();
+        let records = Record::all(&state.held, &state.seen);
         let in_others = resting(&before, &live, &|at, writer, _| others.seen.last(writer) > 0 && is_in_item(at));
         others.seen.union_with(&in_others);
         let theirs = others.seen.clone();
@@ -92,7 +99,8 @@ impl Migration {
                 None => before.live_within(&own) != own,
             };
             if has_deletions || !within(&displaced).is_empty() {
-                let (replaced, dot) = (in_field(&state.held, &theirs, key), remover_of(result, &state.seen));
+                let replaced = in_field(&state.held, &theirs, key);
+                let dot = remover_of(result, &state.seen);
                 let edit = encode_replacement(&before.held, [&within(&ours), &replaced], sample, dot);
                 conflicts.extend(watch.whole_field([&before, state], path, dot, edit));
             }

@@ -64,7 +64,8 @@ impl Results {
         let recorders = migration.writers(Part::Record, seen);
         let has_rivals = writers.len() > 1;
         let candidate = |writer| {
-            let (mut history, mut time_ms) = (Summary::default(), None);
+            let mut history = Summary::default();
+            let mut time_ms = None;
             let mut dismissed = Summary::default();
             for (recorder, record) in records.iter().filter(|(_, record)| record.result == writer) {
                 if recorders.contains(recorder) {

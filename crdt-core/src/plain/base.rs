@@ -27,7 +27,8 @@ impl Snapshot {
             seen.take_ids(self)?;
             return Ok(seen);
         }
-        let (mut known, mut seen) = (Known::default(), self.clone());
+        let mut known = Known::default();
+        let mut seen = self.clone();
         known.add(&data.serialize(Spell { marks_structs: true, ..Spell::default() })?);
         known.trim(&mut seen);
         Ok(seen.with_nulls())

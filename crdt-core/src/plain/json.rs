@@ -30,7 +30,8 @@ pub fn assign_json<'a, S: DotStore>(
     stamp: Timestamp,
     json: &Json,
 ) -> Result<(), PlainError> {
-    let (edit, shape) = (cursor.as_mut(), S::plain_shape());
+    let edit = cursor.as_mut();
+    let shape = S::plain_shape();
     let data = Snapshot::from_json(json, &shape)?;
     let patch = shape.plan(edit, &|planner, view| planner.assign(view, Some(&view.read().with_nulls()), &data))?;
     Ok(patch.apply(edit, &shape, stamp, super::Sweep::Witnessed)?)

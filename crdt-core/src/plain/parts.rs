@@ -70,6 +70,7 @@ impl Parts {
 /// Whether stored blocks differ from their base by more than deletions.
 pub(super) fn has_additions(stored: &Snapshot, base: &Snapshot) -> bool {
     let [stored, base] = [stored, base].map(|data| Parser::STORED.blocks(&data.to_value()).unwrap_or_default());
-    let (are, were) = (Parts::of(&stored), Parts::of(&base));
+    let are = Parts::of(&stored);
+    let were = Parts::of(&base);
     stored != base && (!are.is_within(&were) || were.is_within(&are))
 }

@@ -229,7 +229,8 @@ impl Planner {
     }
 
     fn map(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
-        let (base, next) = (with_stored_keys(now, base)?, with_stored_keys(now, next)?);
+        let base = with_stored_keys(now, base)?;
+        let next = with_stored_keys(now, next)?;
         for (key, data) in base.entries() {
             if !data.is_absent() && next.under(key).is_none_or(Snapshot::is_absent) {
                 #[cfg(feature = "serde")]
@@ -265,7 +266,8 @@ impl Planner {
             return Err(BadValue.because("the keys of this map have another type"));
         }
         self.check_size(now, key)?;
-        let (step, is_whole) = (Step::Key(key.clone()), now.shape.of == Type::WholeMap);
+        let step = Step::Key(key.clone());
+        let is_whole = now.shape.of == Type::WholeMap;
         let there = now.below(&step);
         // Whole maps and maps of lists both keep a list under the key.
         if let (None, Stored::Map(map)) = (there, now.stored)

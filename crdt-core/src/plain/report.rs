@@ -19,7 +19,8 @@ impl Patch {
         stamp: Timestamp,
         sweep: Sweep,
     ) -> Result<Vec<Conflict>, EditError> {
-        let (own, unknown) = (edit.next_dot(1), Dot::known(Self::NEW, 1));
+        let own = edit.next_dot(1);
+        let unknown = Dot::known(Self::NEW, 1);
         let conflict = |kind, path: Path, written, shown, dot: Option<Dot>, winner| Conflict {
             kind,
             path,
@@ -77,7 +78,8 @@ fn view_at<'a>(root: View<'a>, path: &[Step]) -> Option<View<'a>> {
 /// Reads where an item or a node stands, as `{ index }` or `{ parent, index }`.
 fn position(root: View<'_>, path: &[Step]) -> Option<Snapshot> {
     let (Step::Item { id, .. }, way) = path.split_last()? else { return None };
-    let (around, entry) = (view_at(root, way)?, |name: &str, value: Value| (name.into(), value.into()));
+    let around = view_at(root, way)?;
+    let entry = |name: &str, value: Value| (name.into(), value.into());
     let Stored::Tree(tree) = around.stored else {
         return Some(Snapshot::Map([entry("index", around.position(*id)?.into())].into()));
     };

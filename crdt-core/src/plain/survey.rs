@@ -52,7 +52,8 @@ impl<'a> View<'a> {
     /// Looks at so many keys or items of a node that is meant to have a shape, and at fewer inside those.
     #[must_use]
     pub fn survey_node(self, shape: &'a Shape, node: &'a Node, samples: usize) -> Survey {
-        let (view, mut all) = (self.inner(shape, Some(node).into()), Survey::default());
+        let view = self.inner(shape, Some(node).into());
+        let mut all = Survey::default();
         let items = match Stored::from(Some(node)) {
             _ if shape.of == Type::Any => return Survey::FITS,
             _ if shape.kind() != Some(node.kind()) => return Survey::of_other(node.kind()),
@@ -80,7 +81,8 @@ impl<'a> View<'a> {
     }
 
     fn survey_map(self, map: &'a DocumentMap, samples: usize) -> Survey {
-        let (shape, other) = (self.shape, Survey::of_other(Kind::OrMap));
+        let shape = self.shape;
+        let other = Survey::of_other(Kind::OrMap);
         let is_whole = Shown::is_whole(Some(map));
         if shape.of == Type::WholeJson {
             return Survey { other: (map.len() > usize::from(is_whole)).then_some(Kind::OrMap), fits: is_whole };

@@ -53,7 +53,8 @@ fn a_single_entry_has_the_bytes_and_the_refusals_of_the_general_codec() {
         let edits = if seed % 8 == 0 { play::<Board>(&board(), seed, 3) } else { Vec::new() };
         edits.iter().filter(|it| it.delta.entry_count() == 1).for_each(|it| assert_alike(&it.delta, seed));
     }
-    let (taken, floor) = ([ShortPath::Write, ShortPath::Read].map(ShortPath::taken), 20 * seeds.count() as u64);
+    let taken = [ShortPath::Write, ShortPath::Read].map(ShortPath::taken);
+    let floor = 20 * seeds.count() as u64;
     assert!(taken.iter().all(|taken| *taken > floor), "{taken:?} written and read");
 }
 

@@ -24,7 +24,8 @@ crate::fields! {
 }
 
 pub(super) fn board() -> Schema {
-    let (leaf, around) = (|kind| Schema::Leaf(Type::Of(kind)), |of, item| Schema::Around(of, Box::new(item)));
+    let leaf = |kind| Schema::Leaf(Type::Of(kind));
+    let around = |of, item| Schema::Around(of, Box::new(item));
     let named = |fields: [Schema; 4]| Schema::Struct(["a", "b", "c", "d"].into_iter().zip(fields).collect());
     let counters = around(Type::WholeList, leaf(Kind::Counter));
     let card = named([leaf(Kind::Text), leaf(Kind::LwwRegister), counters, Schema::Leaf(Type::Json)]);
@@ -56,16 +57,15 @@ where
 {
     fn edit(&mut self, shape: &Shape, f: &dyn Fn(&mut History<S>, &mut S::Cursor<'_>)) -> Edited<S> {
         let reporting = Some(Reporting { outline: Outline::Nothing, is_in_order: false, has_paths: false });
-        let (options, mut twin) = (
-            EditOptions { reporting, has_entries: true, has_removed: false, unchecked_max: usize::MAX },
-            self.state.clone(),
-        );
+        let options = EditOptions { reporting, has_entries: true, has_removed: false, unchecked_max: usize::MAX };
+        let mut twin = self.state.clone();
         let mut edit = |root: &mut S::Cursor<'_>| {
             f(&mut self.history, root);
             Ok::<(), EditError>(())
         };
         let (delta, report) = self.state.try_edit_with(&mut self.writer, options, &mut edit, &|_| Ok(())).unwrap();
-        let (merged, bytes) = (twin.merge_changes(&delta), self.state.encode());
+        let merged = twin.merge_changes(&delta);
+        let bytes = self.state.encode();
         assert!(twin.encode() == bytes, "the delta is not what the edit did");
         let [reported, merged] = [report.changes, merged].map(without_revisions);
         Edited { delta, reported, merged, bytes, value: shape.read(&*self.state) }
@@ -95,7 +95,9 @@ fn play_with<S: DotStore>(schema: &Schema, seed: u64, writers: usize, undoers: u
 where
     for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
 {
-    let (shape, chance, mut edits) = (schema.shape(), &mut Chance::new(seed), Vec::new());
+    let shape = schema.shape();
+    let chance = &mut Chance::new(seed);
+    let mut edits = Vec::new();
     let mut people = [1, 2, 3].map(|id| Person::<S> {
         state: Causal::new(),
         writer: Writer::new(ReplicaId::from_u128(id)),
@@ -103,8 +105,10 @@ where
         data: None,
     });
     for time in 0..40 {
-        let (own, other) = (chance.below(writers), chance.below(writers));
-        let (theirs, data) = (people[other].state.to_delta(), people[other].data.clone());
+        let own = chance.below(writers);
+        let other = chance.below(writers);
+        let theirs = people[other].state.to_delta();
+        let data = people[other].data.clone();
         let person = &mut people[own];
         match chance.below(10) {
             0 | 1 => {
@@ -138,7 +142,8 @@ fn assert_is_general<S: DotStore>(path: ShortPath, schema: &Schema, seed: u64)
 where
     for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
 {
-    let (short, general) = (play::<S>(schema, seed, 3), path.without(|| play::<S>(schema, seed, 3)));
+    let short = play::<S>(schema, seed, 3);
+    let general = path.without(|| play::<S>(schema, seed, 3));
     assert_eq!(short.len(), general.len(), "seed {seed}");
     for (nth, (short, general)) in short.iter().zip(&general).enumerate() {
         let at = format!("seed {seed}, edit {nth}, {schema:?}");
@@ -177,7 +182,8 @@ fn registers(seed: u64) -> Schema {
 
 #[test]
 fn a_register_that_knows_the_place_of_what_it_overwrites_gives_the_bytes_values_changes_and_undo_of_a_removal() {
-    let (path, seeds) = (ShortPath::KnownPlace, seeds(18));
+    let path = ShortPath::KnownPlace;
+    let seeds = seeds(18);
     for seed in seeds.clone() {
         assert_is_general::<Document>(path, &registers(seed), seed);
         match seed % 6 {
@@ -225,7 +231,8 @@ fn a_step_that_drops_its_overwrites_is_undone_and_redone_as_one_that_keeps_them(
             }
         };
         let values = || play::<Document>(&schema, seed, 1).iter().map(|it| without_ids(&it.value)).collect::<Vec<_>>();
-        let (short, general) = (values(), ShortPath::Overwrite.without(values));
+        let short = values();
+        let general = ShortPath::Overwrite.without(values);
         for nth in 0..short.len().max(general.len()) {
             assert_eq!(short.get(nth), general.get(nth), "seed {seed}, edit {nth}, {schema:?}");
         }
@@ -237,7 +244,8 @@ fn a_step_that_drops_its_overwrites_is_undone_and_redone_as_one_that_keeps_them(
 /// The second writer does not undo, as that could bring back a dropped write: see `history/overwrites.rs`.
 #[test]
 fn dropped_overwrites_change_nothing_for_writers_who_overwrite_each_other() {
-    let (register, seeds) = (Schema::Leaf(Type::Of(Kind::LwwRegister)), seeds(60));
+    let register = Schema::Leaf(Type::Of(Kind::LwwRegister));
+    let seeds = seeds(60);
     let point = Schema::Struct(Vec::from([("a", register.clone()), ("b", register.clone())]));
     let others = [
         register.clone(),
@@ -249,7 +257,8 @@ fn dropped_overwrites_change_nothing_for_writers_who_overwrite_each_other() {
         let seen = || {
             play_with::<Document>(&schema, seed, 2, 1).into_iter().map(|it| (it.value, it.reported)).collect::<Vec<_>>()
         };
-        let (short, general) = (seen(), ShortPath::Overwrite.without(seen));
+        let short = seen();
+        let general = ShortPath::Overwrite.without(seen);
         for nth in 0..short.len().max(general.len()) {
             assert_eq!(short.get(nth), general.get(nth), "seed {seed}, edit {nth}, {schema:?}");
         }
@@ -273,8 +282,9 @@ fn without_ids(snapshot: &Snapshot) -> Snapshot {
 fn an_object_comes_back_whose_replacement_was_overwritten_in_the_same_step() {
     let shape = Shape::record(Vec::from([("a".into(), Shape::new(Type::Json))]));
     let under = |name: &str, value: Value| Value::from(crate::Fields::new([(name, value)]).unwrap());
-    let (mut state, mut writer, mut history) =
-        (Causal::<Document>::new(), Writer::new(ReplicaId::from_u128(1)), History::new(9));
+    let mut state = Causal::<Document>::new();
+    let mut writer = Writer::new(ReplicaId::from_u128(1));
+    let mut history = History::new(9);
     let values =
         [under("x", true.into()), 1.into(), 2.into(), 3.into(), 4.into()].map(|value| under("a", under("k", value)));
     for (data, time) in values.iter().zip(0..) {

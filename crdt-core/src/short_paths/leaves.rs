@@ -17,7 +17,8 @@ fn long_text(chance: &mut Chance) -> String {
 
 /// Rebuilds a state as a sync does: from decoded parts, which may come in any order.
 fn synced(state: &Causal<Text>, chance: &mut Chance) -> Causal<Text> {
-    let (dots, mut stage) = (Vec::from_iter(state.live().iter()), Delta::<Text>::new());
+    let dots = Vec::from_iter(state.live().iter());
+    let mut stage = Delta::<Text>::new();
     let mut parts = Vec::from_iter(dots.chunks(9_000 + chance.below(20_000)));
     while !parts.is_empty() {
         let part = state.restrict(&parts.swap_remove(chance.below(parts.len())).iter().copied().collect());
@@ -32,7 +33,9 @@ fn synced(state: &Causal<Text>, chance: &mut Chance) -> Causal<Text> {
 }
 
 fn play(seed: u64) -> (Vec<Seen>, Vec<u8>) {
-    let (chance, mut first, mut seen) = (&mut Chance::new(seed), Causal::<Text>::new(), Vec::new());
+    let chance = &mut Chance::new(seed);
+    let mut first = Causal::<Text>::new();
+    let mut seen = Vec::new();
     let _ = first.edit(&mut Writer::new(ReplicaId::from_u128(9)), |text| text.push(&long_text(chance)));
     let loaded = |bytes: &[u8]| decode::<Causal<Text>>(bytes).unwrap();
     let mut people =
@@ -41,8 +44,10 @@ fn play(seed: u64) -> (Vec<Seen>, Vec<u8>) {
         let own = chance.below(2);
         let theirs = people[1 - own].0.diff_to(&people[own].0);
         let (state, writer, history) = &mut people[own];
-        let (mut twin, at) = (state.clone(), chance.below(state.len() + 1));
-        let (anchor, end) = (state.anchor(at, Side::Before), state.len().min(at + [0, 1, 40, 9_000][chance.below(4)]));
+        let mut twin = state.clone();
+        let at = chance.below(state.len() + 1);
+        let anchor = state.anchor(at, Side::Before);
+        let end = state.len().min(at + [0, 1, 40, 9_000][chance.below(4)]);
         let delta = match chance.below(6) {
             0 => {
                 state.merge(&theirs);

@@ -82,7 +82,9 @@ fn decode_with_root<T: Canonical, S: DotStore>(bytes: &[u8], limits: DecodeLimit
 
 /// Compares by words: in WebAssembly, `==` on slices takes a step for each byte.
 pub(crate) fn check_spelling(again: &[u8], given: &[u8]) -> Result<(), DecodeError> {
-    let (words, others, mut at) = (again.as_chunks().0, given.as_chunks().0, 0);
+    let words = again.as_chunks().0;
+    let others = given.as_chunks().0;
+    let mut at = 0;
     while at < words.len() && at < others.len() && u64::from_le_bytes(words[at]) == u64::from_le_bytes(others[at]) {
         at += 1;
     }
@@ -387,7 +389,8 @@ impl Canonical for Summary {
 
     fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
         read(bytes, limits, &[Form::Summary], |_, from| {
-            let (seen, live) = (from.dot_set()?, from.dot_set()?);
+            let seen = from.dot_set()?;
+            let live = from.dot_set()?;
             if !live.is_subset(&seen) {
                 return Err(from.error(DecodeErrorKind::NotSeen));
             }

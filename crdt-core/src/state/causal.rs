@@ -441,7 +441,8 @@ impl<S: DotStore> Causal<S> {
     #[inline(never)]
     fn merge_many(&mut self, delta: &Delta<S>, theirs: &Indexed<S>) -> bool {
         let replaced = self.outranked(delta, &self.known_in(delta));
-        let (before, held) = (self.held.len(), &mut self.held);
+        let before = self.held.len();
+        let held = &mut self.held;
         held.copy_unseen(theirs, &self.seen);
         let grew = held.len() > before || !replaced.is_empty();
         for (dot, _, entry) in replaced {

@@ -111,7 +111,8 @@ impl<S: DotStore> Delta<S> {
     /// first one and a few bytes for each other one.
     #[must_use]
     pub fn weigh(&self) -> (usize, usize) {
-        let (mut sum, mut most) = (0usize, 0);
+        let mut sum = 0usize;
+        let mut most = 0;
         self.entries.for_each_run(|dots, entry| {
             let weight = S::weigh(entry, DEPTH_MAX).unwrap_or(usize::MAX);
             sum = sum.saturating_add(weight).saturating_add((dots.len() as usize - 1) * RUN_WEIGHT);
@@ -309,7 +310,8 @@ mod tests {
 
     #[test]
     fn live_dots_are_found_inside_and_outside_a_set() {
-        let (mut a, mut b) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
+        let mut a = Writer::new(ReplicaId::from_u128(1));
+        let mut b = Writer::new(ReplicaId::from_u128(2));
         let mut state = Causal::<OrSet<u64>>::new();
         for n in 0..600u64 {
             let writer = if n % 2 == 0 { &mut a } else { &mut b };
@@ -372,7 +374,8 @@ mod tests {
     #[test]
     fn the_places_that_a_delta_touches_are_named_once() {
         let [mut a, mut b] = [1, 2].map(|id| Writer::new(ReplicaId::from_u128(id)));
-        let (mut mine, mut theirs) = (Causal::<Document>::new(), Causal::<Document>::new());
+        let mut mine = Causal::<Document>::new();
+        let mut theirs = Causal::<Document>::new();
         let fill = |doc: &mut Edit<'_, Document>| {
             for n in 0..10u64 {
                 doc.set("tags").insert(n);

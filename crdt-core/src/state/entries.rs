@@ -147,7 +147,8 @@ impl<S: DotStore> Entries<S> {
 
     /// The dots that have an entry: those that were not seen by somebody, and those that were.
     pub(crate) fn by_seen(&self, seen: &DotSet) -> [SmallVec<[DotRun; 1]>; 2] {
-        let (mut fresh, mut known) = (SmallVec::<[DotRun; 1]>::new(), SmallVec::<[DotRun; 1]>::new());
+        let mut fresh = SmallVec::<[DotRun; 1]>::new();
+        let mut known = SmallVec::<[DotRun; 1]>::new();
         match self {
             Entries::Few(row) => {
                 for (dot, _) in row {

@@ -21,7 +21,8 @@ type Mine<'m, S> = &'m dyn Fn(Dot) -> Option<<S as DotStore>::Entry>;
 
 /// The clashes among these dots.
 pub(crate) fn differing<S: DotStore>(dots: &[DotRun], mine: Mine<'_, S>, theirs: &Entries<S>) -> Vec<Clash<S>> {
-    let (mut room, mut clashes) = (COMPARED_BYTES_MAX, Vec::new());
+    let mut room = COMPARED_BYTES_MAX;
+    let mut clashes = Vec::new();
     for dot in dots.iter().through(|dots| dots.iter()) {
         let Some(mine) = mine(dot) else { continue };
         let Some(theirs) = theirs.get(dot) else { continue };

@@ -123,7 +123,8 @@ fn bit_runs(mut bits: Bits) -> impl Iterator<Item = (usize, usize)> {
         let first = word * 64 + bits[word].trailing_zeros() as usize;
         let mut end = first;
         while end < PAGE as usize {
-            let (word, at) = (end / 64, end % 64);
+            let word = end / 64;
+            let at = end % 64;
             let ones = (bits[word] >> at).trailing_ones() as usize;
             if ones > 0 {
                 bits[word] &= !(u64::MAX >> (64 - ones) << at);
@@ -450,7 +451,9 @@ impl<P: Place> Pages<P> {
 
     /// Takes out those dots of a run that are here, and visits them with their places. Returns their number and their digest.
     fn drain(&mut self, replica: ReplicaId, run: Run, visit: Visit<'_, P>) -> (usize, u64) {
-        let (mut len, mut digest, mut number) = (0, 0u64, run.first / PAGE);
+        let mut len = 0;
+        let mut digest = 0u64;
+        let mut number = run.first / PAGE;
         while number <= run.last / PAGE {
             let (Ok(position) | Err(position)) = self.position(number);
             let Some(page) = self.0.get_mut(position).filter(|page| page.number <= run.last / PAGE) else { break };
@@ -459,7 +462,8 @@ impl<P: Place> Pages<P> {
             visit_bits(replica, page, gone, visit);
             for (first, count) in bit_runs(gone) {
                 let dots = DotRun::known(Dot::known(replica, page.number * PAGE + first as u64), count as u64);
-                (len, digest) = (len + count, digest.wrapping_add(dots.digest()));
+                len = len + count;
+                digest = digest.wrapping_add(dots.digest());
             }
             match page.places {
                 Places::Each(_) => set_bits(gone).for_each(|at| drop(page.remove(at))),

@@ -241,7 +241,8 @@ impl Visibility {
     }
 
     pub(crate) fn overrule(&mut self, winner: Dot) {
-        (self.hidden, self.winner) = (Some(Hidden::Overruled), Some(winner));
+        self.hidden = Some(Hidden::Overruled);
+        self.winner = Some(winner);
         self.blockers.insert(winner);
     }
 }

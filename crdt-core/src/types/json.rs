@@ -251,7 +251,8 @@ fn find<'j>(root: View<'j>, names: &[String], path: &mut Path) -> Option<View<'j
 
 /// None if the place is not there.
 fn plan(root: View<'_>, pointer: &str, act: Act) -> Option<Result<Patch, EditError>> {
-    let (mut planner, mut names) = (Planner::new(true), names_of(pointer)?);
+    let mut planner = Planner::new(true);
+    let mut names = names_of(pointer)?;
     let last = names.pop();
     let around = find(root, &names, &mut planner.path)?;
     let planned = match (last.map(|last| (index_of(around, &last), step_of(around, &last))), act) {

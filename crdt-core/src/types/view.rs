@@ -287,7 +287,8 @@ impl<'a> View<'a> {
             (Stored::Json(Shown::Long(pieces)), _) => Snapshot::Scalar(pieces.text().into()),
             (Stored::List(_) | Stored::Json(Shown::Array(_)), _) => {
                 let items = self.items();
-                let (mut data, mut ids) = (Vec::with_capacity(items.len()), Vec::with_capacity(items.len()));
+                let mut data = Vec::with_capacity(items.len());
+                let mut ids = Vec::with_capacity(items.len());
                 for (id, item) in items {
                     data.push(item.read_fields(with_empty));
                     ids.push(id);

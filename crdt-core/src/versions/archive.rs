@@ -162,7 +162,8 @@ impl<S: DotStore> Archive<S> {
         if self.pools.last().is_none_or(|pool| !pool.entries.clashes_with(state).is_empty()) {
             self.pools.push(Pool { entries: Causal::with_seed(state.held.live.seed()), versions: Vec::new() });
         }
-        let (Pool { entries, versions }, summary) = (self.pools.last_mut()?, state.summary());
+        let Pool { entries, versions } = self.pools.last_mut()?;
+        let summary = state.summary();
         if let Some(newest) = versions.last().filter(|newest| name.is_none() && newest.summary == summary) {
             return Some(newest.id);
         }

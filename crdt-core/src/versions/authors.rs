@@ -79,7 +79,8 @@ impl<T: Element> Edit<'_, GSet<T>> {
     /// Says that the writer's edits from here on are this user's, unless that is known; see [`Authors`]. It reads the whole set,
     /// so call it only when the user or the replica id is new.
     pub fn sign_in(&mut self, user: impl Into<T>) {
-        let (user, next) = (user.into(), self.next_dot(1));
+        let user = user.into();
+        let next = self.next_dot(1);
         if self.view().zip(next).is_none_or(|(users, next)| Authors::new(users).of(next) != Some(&user)) {
             self.put(user);
         }

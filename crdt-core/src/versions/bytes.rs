@@ -81,7 +81,8 @@ impl<S: DotStore> Archive<S> {
 }
 
 fn read_version(from: &mut Decoder<'_>, limits: DecodeLimits) -> Result<Version, DecodeError> {
-    let (id, time_ms) = (from.varint()?, from.varint()?);
+    let id = from.varint()?;
+    let time_ms = from.varint()?;
     let name = match from.byte()? {
         0 => None,
         1 => Some(core::str::from_utf8(from.bytes()?).map_err(|_| from.error(DecodeErrorKind::NotText))?.into()),

@@ -27,10 +27,12 @@ impl<S: DotStore> Archive<S> {
     /// Like [`erase`](Self::erase), for the entries for whose whole paths `is_meant` returns true.
     pub fn erase_where(&mut self, state: &Causal<S>, is_meant: &dyn Fn(&[Step]) -> bool) -> u64 {
         let shape = S::plain_shape();
-        let (shown, mut count) = (state.shown(&shape, false), 0);
+        let shown = state.shown(&shape, false);
+        let mut count = 0;
         let present = Present::of(&shown);
         for pool in &mut self.pools {
-            let (store, clashes) = (&pool.entries.held.store, pool.entries.clashes_with(state));
+            let store = &pool.entries.held.store;
+            let clashes = pool.entries.clashes_with(state);
             let mut erased = DotSet::new();
             store.visit(&mut |dots, place| {
                 let first = Located::<S>::new(dots, store.entry(dots.first(), &place), &shape);
@@ -84,7 +86,8 @@ struct Present<'s, S: DotStore> {
 
 impl<'s, S: DotStore> Present<'s, S> {
     fn of(state: &'s Causal<S>) -> Self {
-        let (store, mut entries) = (&state.held.store, BTreeMap::<Path, Vec<S::Entry>>::new());
+        let store = &state.held.store;
+        let mut entries = BTreeMap::<Path, Vec<S::Entry>>::new();
         store.visit(&mut |dots, place| {
             let entry = store.entry(dots.first(), &place);
             entries.entry(place_of::<S>(&entry).0).or_default().push(entry);
@@ -109,7 +112,8 @@ impl<'s, S: DotStore> Present<'s, S> {
 }
 
 fn place_of<S: DotStore>(entry: &S::Entry) -> (Path, Kind) {
-    let (mut path, mut kinds) = (Path::new(), Vec::new());
+    let mut path = Path::new();
+    let mut kinds = Vec::new();
     S::default().observe(entry, &mut path);
     S::kinds_of(entry, &mut kinds);
     (path, kinds.pop().unwrap_or(S::KIND))

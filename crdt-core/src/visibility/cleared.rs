@@ -62,8 +62,10 @@ impl ConflictWatch {
         sender: &Sender,
         conflicts: &mut Vec<Conflict>,
     ) {
-        let (mut removals, writer) = (core::mem::take(&mut self.removals), remover.map(Dot::replica));
-        let (mut twice, mut emptied) = (sender.retired.difference(&gone.seen), DotSet::new());
+        let mut removals = core::mem::take(&mut self.removals);
+        let writer = remover.map(Dot::replica);
+        let mut twice = sender.retired.difference(&gone.seen);
+        let mut emptied = DotSet::new();
         removals.emptied.retain(|(by, dots)| {
             if Some(*by) == writer && !sender.has_causes {
                 twice.union_with(dots);
@@ -112,8 +114,10 @@ impl ConflictWatch {
         sender: &Sender,
         conflicts: &mut Vec<Conflict>,
     ) -> [DotSet; 2] {
-        let (mut all, mut outer) = (Vec::new(), None::<Path>);
-        let [mut empty, mut written] = [DotSet::new(), DotSet::new()];
+        let mut all = Vec::new();
+        let mut outer = None::<Path>;
+        let mut empty = DotSet::new();
+        let mut written = DotSet::new();
         Located::each(&removed.held, &removed.seen, &self.shape, &mut |at| all.push(at));
         all.order_by(|one, other| (&one.path, one.dots.first()).cmp(&(&other.path, other.dots.first())));
         for at in all {
@@ -131,7 +135,8 @@ impl ConflictWatch {
             if at.kind != Kind::OrMap && at.hidden(&state.held.store, Detail::Around).is_some() {
                 continue;
             }
-            let (mut there, mut shown) = (DotSet::new(), None);
+            let mut there = DotSet::new();
+            let mut shown = None;
             at_place_of(&state.held, (&removed.held, &at), &self.shape, &mut |other| {
                 there.insert_dots(other.dots);
                 if other.kind == at.kind && other.hidden(&state.held.store, Detail::Entry).is_none() {
@@ -169,7 +174,8 @@ impl ConflictWatch {
                 && at.fit.leaves_at.is_none()
                 && at.hidden(&state.held.store, Detail::Entry).is_none()
             {
-                let (mut there, winner) = (DotSet::new(), at.dots.first());
+                let mut there = DotSet::new();
+                let winner = at.dots.first();
                 at_place_of(&state.held, (&state.held, &at), &self.shape, &mut |it| _ = there.insert_dots(it.dots));
                 conflicts.push(self.lost_removal(state, at, &there, [loser, winner]));
             }

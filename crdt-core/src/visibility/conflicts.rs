@@ -217,7 +217,8 @@ impl ConflictWatch {
     ) -> Vec<Lost> {
         let mut lost = Vec::new();
         Located::each(held, dots, &self.shape, &mut |at| {
-            let ((visibility, root), dot) = (at.watch(&state.held.store, detail), at.dots.first());
+            let (visibility, root) = at.watch(&state.held.store, detail);
+            let dot = at.dots.first();
             let is_told = detail == Detail::Around || at.fit.leaves_at.is_none() && !is_of_seed(dot);
             let is_rival = |cover: &Dot| cover.replica() != dot.replica() && is_concurrent(dot, *cover);
             let winner = visibility.winner.or_else(|| visibility.covers.iter().find(is_rival));
@@ -256,7 +257,8 @@ impl ConflictWatch {
         remover: Option<Dot>,
         is_concurrent: Concurrency<'_>,
     ) -> Vec<Conflict> {
-        let (mut open, replaced) = (dots.difference(&self.told), dots.intersection(&self.replaced));
+        let mut open = dots.difference(&self.told);
+        let replaced = dots.intersection(&self.replaced);
         open.union_with(&replaced);
         let mut lost = self.lost(state, (&state.held, &open), Detail::Entry, is_concurrent);
         let found = dots_of(&lost);

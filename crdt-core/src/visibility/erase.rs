@@ -23,7 +23,8 @@ pub(crate) struct Unseen<S: DotStore> {
 
 impl<S: DotStore> Unseen<S> {
     fn new(held: &Indexed<S>, shape: &Shape, is_meant: &dyn Fn(&[Step]) -> bool) -> Self {
-        let (of_other_types, red) = (DotSet::new(), DotSet::new());
+        let of_other_types = DotSet::new();
+        let red = DotSet::new();
         let mut all = Self { entries: Vec::new(), rest: Vec::new(), of_other_types, red, kept: Vec::new() };
         Located::each(held, &held.live.to_dot_set(), shape, &mut |at| {
             if is_meant(&at.path) {
@@ -126,7 +127,8 @@ impl<S: DotStore> Causal<S> {
     }
 
     pub(crate) fn shown(&self, shape: &Shape, repacks: bool) -> Self {
-        let (mut unseen, mut copy) = (Unseen::new(&self.held, shape, &|_| true), Self::with_seed(self.hash_seed()));
+        let mut unseen = Unseen::new(&self.held, shape, &|_| true);
+        let mut copy = Self::with_seed(self.hash_seed());
         // The copy has not seen these, so merging it back takes nothing from programs with another schema.
         let own = self.seen.difference(&unseen.of_other_types).difference(&unseen.red);
         copy.merge(Delta { own: own.clone(), ..self.restrict(&own) });

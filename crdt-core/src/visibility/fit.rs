@@ -33,14 +33,16 @@ pub(crate) struct Fit {
 
 impl<S: DotStore> Located<S> {
     pub(crate) fn new(dots: DotRun, entry: S::Entry, shape: &Shape) -> Self {
-        let (mut path, mut kinds) = (Path::new(), Vec::new());
+        let mut path = Path::new();
+        let mut kinds = Vec::new();
         let observed = S::default().observe(&entry, &mut path);
         S::kinds_of(&entry, &mut kinds);
         // The key of a whole map has the kind of a flag, and is told from one by the map behind that.
         if observed == Observed::Absent && kinds.last() == Some(&Kind::EwFlag) {
             kinds.push(Kind::OrMap);
         }
-        let (fit, kind) = (Fit::new(shape, &mut path, &kinds), kinds.pop().unwrap_or(S::KIND));
+        let fit = Fit::new(shape, &mut path, &kinds);
+        let kind = kinds.pop().unwrap_or(S::KIND);
         // The last step names a flow.
         path.pop_if(|_| kind == Kind::RichText);
         Self { dots, fit: Fit { is_red: fit.is_red || S::is_red(&entry), ..fit }, entry, path, kind }
@@ -61,11 +63,13 @@ impl<S: DotStore> Located<S> {
 
 impl Fit {
     fn new(mut shape: &Shape, path: &mut Path, mut kinds: &[Kind]) -> Self {
-        let (mut fit, mut steps) = (Self { json_depth: Some(0), ..Self::default() }, 0);
+        let mut fit = Self { json_depth: Some(0), ..Self::default() };
+        let mut steps = 0;
         while let [kind, below @ ..] = kinds {
             fit.is_red |= shape.is_red;
             let other_type = Self { leaves_at: Some(steps), is_other_type: true, ..fit };
-            let (step, unknown) = (path.get(steps), Self { leaves_at: Some(steps + 1), ..fit });
+            let step = path.get(steps);
+            let unknown = Self { leaves_at: Some(steps + 1), ..fit };
             let is_marked = matches!(step, Some(Step::Key(key)) if *key == marker());
             let is_json = below.iter().all(|kind| matches!(kind, Kind::OrMap | Kind::List | Kind::LwwRegister));
             kinds = match (shape.of, step, below) {
@@ -88,7 +92,8 @@ impl Fit {
                 _ => return other_type,
             };
             let Some(inner) = step.and_then(|step| shape.below(step)) else { return unknown };
-            (shape, steps) = (inner, steps + 1);
+            shape = inner;
+            steps = steps + 1;
         }
         fit
     }

@@ -33,7 +33,8 @@ impl<S: DotStore> Causal<S> {
     /// Returns the values that reads skip. It visits all entries.
     #[must_use]
     pub fn mismatches(&self) -> Vec<Mismatch> {
-        let (held, mut all) = (&self.held, Vec::new());
+        let held = &self.held;
+        let mut all = Vec::new();
         held.live.unseen_by(&DotSet::new(), |dots, place| {
             note::<S>(dots.first(), held.store.entry(dots.first(), place), &mut all)
         });

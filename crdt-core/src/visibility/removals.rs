@@ -56,7 +56,8 @@ impl ConflictWatch {
             return;
         }
         *bytes += entries.len() + OVERHEAD_BYTES;
-        let (open, items) = (dots.difference(&self.told), Arc::default());
+        let open = dots.difference(&self.told);
+        let items = Arc::default();
         all.push_back(Removal { entries, open, by, has_several: dots.len() > 1, items });
         while *bytes > BYTES_MAX
             && let Some(oldest) = all.pop_front()
@@ -92,7 +93,8 @@ impl ConflictWatch {
             Some((lost.root, lost.origin, has_inner, is_array))
         };
         // The state with the items that were found. Each one uncovers the next, which has gone before it.
-        let (mut restored, mut root) = (None::<Causal<S>>, root_in(state));
+        let mut restored = None::<Causal<S>>;
+        let mut root = root_in(state);
         for removal in self.removals.all.iter().rev().filter(|removal| removal.has_several) {
             let Some((path, origin, has_inner, is_array)) = &root else { break };
             let Some(gone) = self.entries_of::<S>(removal, path) else { continue };
@@ -132,7 +134,8 @@ impl ConflictWatch {
         // An inner item may have gone before an outer one, so each is looked up.
         for len in (shown + 1..path.len()).filter(|len| !matches!(path[len - 1], Step::Field(_))) {
             let find = |from: &Causal<S>| {
-                let (mut inside, mut has_item) = (DotSet::new(), false);
+                let mut inside = DotSet::new();
+                let mut has_item = false;
                 Located::each(&from.held, &from.seen.difference(&self.told), &self.shape, &mut |at| {
                     if at.path.starts_with(&path[..len]) {
                         has_item |= at.path.len() == len;
@@ -183,7 +186,8 @@ impl ConflictWatch {
     /// Reports the stored [edits](Conflict::edit) of earlier conflicts again, with their whole items, even if they were swept away
     /// since. Those that show by now are left out. Call it before [`look`](Self::look), which then skips them.
     pub fn recall<S: DotStore>(&mut self, state: &Causal<S>, edits: &[Vec<u8>]) -> Vec<Conflict> {
-        let (mut unswept, mut conflicts) = (None::<Causal<S>>, Vec::new());
+        let mut unswept = None::<Causal<S>>;
+        let mut conflicts = Vec::new();
         for edit in edits {
             let Some([own, around]) = decode::<S>(edit) else { continue };
             // The store of the document may have lost its last writes.

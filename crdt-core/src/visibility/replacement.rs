@@ -64,7 +64,8 @@ impl ConflictWatch {
         (edit, around): (&[u8], &Causal<S>),
         dot: Dot,
     ) -> Option<Conflict> {
-        let ((_, path), mut again) = (field_of(around, &self.shape)?, state.clone());
+        let (_, path) = field_of(around, &self.shape)?;
+        let mut again = state.clone();
         again.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
             _ = root.write_again(&self.shape, edit, Timestamp::default());
         });
@@ -79,7 +80,9 @@ impl ConflictWatch {
         dot: Dot,
         edit: Vec<u8>,
     ) -> Option<Conflict> {
-        let (kind, written, shown) = (ConflictKind::Overruled, self.read(replaced, &path), self.read(state, &path));
+        let kind = ConflictKind::Overruled;
+        let written = self.read(replaced, &path);
+        let shown = self.read(state, &path);
         let field = path.iter().try_fold(&self.shape, Shape::below);
         let may_differ =
             written != shown || field.is_some_and(is_read_in_part) || Conflict::is_outside(&self.shape, &edit);
@@ -90,8 +93,10 @@ impl ConflictWatch {
 impl<S: DotStore> Edit<'_, S> {
     /// Writes a replacement. It also removes a result that has won since the report was made, with the edits in its items.
     pub(super) fn replace_field(&mut self, own: &Causal<S>, sample: &Causal<S>) -> Result<(), EditError> {
-        let (held, mut going) = (self.held(), own.seen.clone());
-        let (live, (result, field)) = (held.live.to_dot_set(), field_of(sample, &ANY).ok_or(EditError::NoSuchNode)?);
+        let held = self.held();
+        let mut going = own.seen.clone();
+        let live = held.live.to_dot_set();
+        let (result, field) = field_of(sample, &ANY).ok_or(EditError::NoSuchNode)?;
         // The ids of the results of one migration begin alike.
         let is_rival = |writer: ReplicaId| writer.to_bytes()[..8] == result.to_bytes()[..8] && live.last(writer) > 0;
         Located::each(held, &live, &ANY, &mut |mut at| {

@@ -78,7 +78,9 @@ impl<S: DotStore> Edit<'_, S> {
         if is_replacement(&own) {
             return self.replace_field(&own, &around);
         }
-        let (mut missing, mut cleared, mut values) = (DotSet::new(), Vec::new(), Vec::<Path>::new());
+        let mut missing = DotSet::new();
+        let mut cleared = Vec::new();
+        let mut values = Vec::<Path>::new();
         Located::each(&own.held, &own.seen, shape, &mut |at| {
             values.extend((at.kind == Kind::LwwRegister).then_some(at.path))
         });
@@ -168,7 +170,8 @@ impl<S: DotStore> Edit<'_, S> {
     ///
     /// It removes the entries that cannot show, and fails if those are all.
     pub(crate) fn bring_into_view(&mut self, shape: &Shape, dots: &DotSet) -> Result<DotSet, EditError> {
-        let (mut all, mut hopeless) = (dots.clone(), DotSet::new());
+        let mut all = dots.clone();
+        let mut hopeless = DotSet::new();
         for run in runs_among(self.held(), dots) {
             // Each round uncovers one level.
             for round in 0.. {
@@ -204,7 +207,8 @@ impl<S: DotStore> Edit<'_, S> {
 impl<S: DotStore> Causal<S> {
     /// Brings the entries of a part of a state into view. Also returns those that another one of them keeps hidden in this way.
     pub(super) fn in_view(mut self, shape: &Shape, how: Hidden) -> (Self, DotSet) {
-        let (dots, mut left) = (self.seen.clone(), DotSet::new());
+        let dots = self.seen.clone();
+        let mut left = DotSet::new();
         self.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
             _ = root.bring_into_view(shape, &dots);
             left =

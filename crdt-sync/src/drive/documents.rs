@@ -185,7 +185,8 @@ impl Documents {
     }
 
     fn remove(&self, only: Option<String>, discards: bool) -> Result<Removal, Error> {
-        let (registry, names) = (self.registry(), only.map_or_else(|| self.list(), |name| Ok(vec![name]))?);
+        let registry = self.registry();
+        let names = only.map_or_else(|| self.list(), |name| Ok(vec![name]))?;
         let refusal = || {
             let unsent = registry
                 .state

@@ -34,7 +34,8 @@ pub(crate) fn with_editor<S: DotStore, M: Holds<S>, R, E, T, X>(
     f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
     run: impl FnOnce(&mut Editor<'_, M>) -> Result<Option<T>, X>,
 ) -> Result<Result<(R, T), E>, X> {
-    let (mut f, mut answer) = (Some(f), None);
+    let mut f = Some(f);
+    let mut answer = None;
     let done = run(&mut |state, writer, effect| {
         run_edit::<S, M>(state, writer, effect, &mut |cursor| {
             answer = f.take().map(|f| f(cursor));
@@ -52,7 +53,8 @@ pub(crate) fn run_edit<S: DotStore, M: Holds<S>>(
     effect: Effect<'_>,
     f: &mut dyn FnMut(&mut S::Cursor<'_>) -> bool,
 ) -> Edited<M::Delta> {
-    let (state, mut rolled_back) = (M::as_state_mut(state), None);
+    let state = M::as_state_mut(state);
+    let mut rolled_back = None;
     let mut edit = |cursor: &mut S::Cursor<'_>| if f(cursor) { Ok(()) } else { Err(Abort(None)) };
     let (Effect::Apply { bytes_max, .. } | Effect::RollBack { bytes_max }) = effect;
     let check = |delta: &Delta<S>| if fits(delta, bytes_max) { Ok(()) } else { Err(Abort(Some(EditError::TooLarge))) };

@@ -70,7 +70,9 @@ impl Cluster {
         closing: watch::Receiver<bool>,
     ) -> Result<Arc<Self>, RelayConfigError> {
         let now = settings.borrow().clone();
-        let (config, rooms, budget) = (&now.config, Arc::default(), Budget::default());
+        let config = &now.config;
+        let rooms = Arc::default();
+        let budget = Budget::default();
         let peers = Peers::new(config.peers.clone(), Arc::clone(&rooms), budget.buffers());
         let raised = Arc::<Warnings>::default();
         let electorate = Arc::new(Electorate::new(config, shared, Arc::clone(&raised))?);

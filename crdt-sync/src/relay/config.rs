@@ -398,7 +398,8 @@ fn of_token<'d, D: serde::Deserializer<'d>>(from: D) -> Result<ClientLimits, D::
         bytes_per_second: Option<u64>,
         edits_per_second: Option<u64>,
     }
-    let (said, none) = (Said::deserialize(from)?, ClientLimits::NONE);
+    let said = Said::deserialize(from)?;
+    let none = ClientLimits::NONE;
     Ok(ClientLimits {
         sockets_max: said.sockets_max.unwrap_or(none.sockets_max),
         documents_max: said.documents_max.unwrap_or(none.documents_max),

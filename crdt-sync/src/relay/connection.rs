@@ -115,7 +115,8 @@ impl Connections {
         mut permit: ConnectionPermit,
         peer: IpAddr,
     ) -> io::Result<()> {
-        let (now, mut asked) = (self.settings.borrow().clone(), Asked::default());
+        let now = self.settings.borrow().clone();
+        let mut asked = Asked::default();
         let check =
             handshake::check(&now.config, &self.cluster.peers, self.documents.repository.secret(), peer, &mut asked);
         let bounds = Some(websocket::bounds(&Limits::default()));
@@ -129,7 +130,8 @@ impl Connections {
                 return Ok(());
             }
         };
-        let (address, deadline) = (asked.forwarded_for.unwrap_or(peer), Instant::now() + GREETING_WITHIN);
+        let address = asked.forwarded_for.unwrap_or(peer);
+        let deadline = Instant::now() + GREETING_WITHIN;
         let first = match permit.refused.map_or_else(|| permit.is_for(address, &now.config.limits), Err) {
             Ok(()) => self.hear(&mut link, &permit, deadline).await,
             Err(refused) => Err(refused),
@@ -269,8 +271,10 @@ impl Connections {
         caller: &Caller,
         settings: &Settings,
     ) -> Result<Connection, CloseReason> {
-        let (limits, rules) = (&settings.config.limits, &settings.rules);
-        let (address, asked) = (caller.address, &caller.asked);
+        let limits = &settings.config.limits;
+        let rules = &settings.rules;
+        let address = caller.address;
+        let asked = &caller.asked;
         if let Some(refused) = permit.refused {
             return Err(refused);
         }
@@ -299,7 +303,8 @@ impl Connections {
         } else {
             self.count(document, is_new, &pass, (address, token.as_ref()), permit, limits)?
         };
-        let (is_local, trusts_writers) = (asked.is_local, settings.config.trust_writers);
+        let is_local = asked.is_local;
+        let trusts_writers = settings.config.trust_writers;
         let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
         let may_rest = asked.is_channel && pass.access != Access::Serve;
         Ok(Connection {
@@ -376,10 +381,13 @@ impl Connections {
         changes: Changes,
         link: &mut Link,
     ) -> Option<CloseReason> {
-        let (core, entered, access) = (&guest.node().core.driver(), Instant::now(), connection.pass.access);
+        let core = &guest.node().core.driver();
+        let entered = Instant::now();
+        let access = connection.pass.access;
         counter!("crdt_relay_entered", "access" => access.name()).increment(1);
         info!(access = access.name(), "client entered");
-        let (place, trusts_writers) = (Arc::clone(place), connection.trusts_writers);
+        let place = Arc::clone(place);
+        let trusts_writers = connection.trusts_writers;
         let quota = self.settings.borrow().config.document_bytes_max;
         let may_rest = connection.may_rest;
         let prepare: tcp::Prepare = Box::new(move |replica, peer, now| {

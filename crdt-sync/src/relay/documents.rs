@@ -140,7 +140,8 @@ impl Documents {
         pass: Pass,
         places: usize,
     ) -> Result<Place, CloseReason> {
-        let (rooms, repository) = (Arc::clone(&self.rooms), Arc::clone(&self.repository));
+        let rooms = Arc::clone(&self.rooms);
+        let repository = Arc::clone(&self.repository);
         let enter = move || rooms.enter(&repository, document, name.iter().chain(&pass.name), &pass, places);
         self.reading.run(enter).await.unwrap_or(Err(CloseReason::STORE_FAILED))
     }
@@ -156,7 +157,9 @@ impl Documents {
     }
 
     pub(crate) async fn save_rooms(&self) {
-        let (rooms, repository, open) = (Arc::clone(&self.rooms), Arc::clone(&self.repository), self.open.clone());
+        let rooms = Arc::clone(&self.rooms);
+        let repository = Arc::clone(&self.repository);
+        let open = self.open.clone();
         let _ = spawn_blocking(move || rooms.save(&repository, |document| open.has(document))).await;
     }
 }

@@ -104,7 +104,8 @@ impl Api {
         permit: &Arc<ConnectionPermit>,
         peer: IpAddr,
     ) -> Response {
-        let (settings, origin) = (self.settings.borrow().clone(), request.headers().get(header::ORIGIN).cloned());
+        let settings = self.settings.borrow().clone();
+        let origin = request.headers().get(header::ORIGIN).cloned();
         let mut response = if origin.as_ref().is_none_or(|origin| is_allowed(origin, &settings.config.origins)) {
             let source = Source { api: Arc::clone(self), settings, permit: Arc::clone(permit), peer };
             let cors = origin.map(|origin| {

@@ -34,7 +34,8 @@ pub(super) struct Listener {
 
 impl Listener {
     pub(super) async fn accept(self: Arc<Self>, listener: TcpListener) {
-        let (mut all, mut closing) = (JoinSet::new(), self.connections.closing.clone());
+        let mut all = JoinSet::new();
+        let mut closing = self.connections.closing.clone();
         let mut short = false;
         loop {
             let accepted = tokio::select! {

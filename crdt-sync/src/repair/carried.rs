@@ -209,7 +209,8 @@ impl<S: Model> Heard<S> {
     /// Verifies the sums of release `b7c24c6`, and puts the present ones in their place.
     fn convert_sums(&mut self, view: &View<'_, S>) -> Result<(), CancelReason> {
         let finish = self.leg.finish.as_mut().ok_or(CancelReason::Incomplete)?;
-        let (key, entries) = (view.sketch.key(), self.leg.entries.own());
+        let key = view.sketch.key();
+        let entries = self.leg.entries.own();
         let mut live = self.live.clone();
         live.union_with(entries);
         for (sum, dots) in [(&mut finish.entry_hash, entries), (&mut finish.check, &live)] {
@@ -224,7 +225,8 @@ impl<S: Model> Heard<S> {
     fn conclude(self, view: &View<'_, S>) -> Result<Carried<S>, CancelReason> {
         let Self { mut leg, records, live, retirements } = self;
         let (Some(theirs), Some(_)) = (&leg.theirs, &leg.finish) else { return Err(CancelReason::Incomplete) };
-        let (received, frontier) = (theirs.received.clone(), theirs.frontier.clone());
+        let received = theirs.received.clone();
+        let frontier = theirs.frontier.clone();
         let carried = |news| Ok(Carried { received, frontier, news, retirements });
         if theirs.plan == Plan::Log {
             return carried(CarriedNews::Records(records));

@@ -51,7 +51,9 @@ impl Cutter {
             let entries = view.state.restrict(&self.first(count));
             let bytes = entries.encode().len();
             if bytes > room.max(self.stretched) && count > 1 {
-                (self.count, self.patience, is_first) = (count / 2, PATIENCE, false);
+                self.count = count / 2;
+                self.patience = PATIENCE;
+                is_first = false;
                 continue;
             }
             if is_first && count < most.min(self.left) {

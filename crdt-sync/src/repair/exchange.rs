@@ -111,7 +111,9 @@ impl<S: Model> Exchange<S> {
 
     fn new(id: RepairId, told: Told, phase: Phase<S>, work: &Work<'_, '_, S>) -> Self {
         let opened_here = matches!(phase, Phase::Asked { .. });
-        let (now, idle_max, told) = (work.view.now.steady, work.view.idle_max, Arc::new(told));
+        let now = work.view.now.steady;
+        let idle_max = work.view.idle_max;
+        let told = Arc::new(told);
         Self {
             id,
             started: now,
@@ -233,7 +235,8 @@ impl<S: Model> Exchange<S> {
             Stop::Cancel(reason) => Step::Cancels(reason),
             Stop::Transfer(dots) => {
                 // It holds no entries from now on, so a long download keeps nobody else waiting.
-                (self.phase, self.has_slot) = (Phase::Gives(Giving::begin(self.id, dots, work)), false);
+                self.phase = Phase::Gives(Giving::begin(self.id, dots, work));
+                self.has_slot = false;
                 Step::Goes
             }
         }
@@ -360,7 +363,9 @@ impl<S: Model> Exchange<S> {
     pub(super) fn committed(&mut self, work: &mut Work<'_, '_, S>) -> Step {
         match &self.phase {
             Phase::Commits { joined, check, tier } => {
-                let (joined, check, tier) = (joined.clone(), *check, *tier);
+                let joined = joined.clone();
+                let check = *check;
+                let tier = *tier;
                 self.end(&joined, check, tier, work)
             }
             _ => Step::Goes,

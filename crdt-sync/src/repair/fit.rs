@@ -24,7 +24,9 @@ impl<S: Model, C: ?Sized + StateOf<Model = S>> View<'_, S, C> {
     /// over several frames.
     pub(super) fn listed(&self, dots: &DotSet, beside: &[&DotSet]) -> DotSet {
         let varint_bytes = |number: u64| (number | 1).ilog2() as usize / 7 + 1;
-        let (mut listed, mut named, mut bytes) = (DotSet::new(), DotSet::new(), 0);
+        let mut listed = DotSet::new();
+        let mut named = DotSet::new();
+        let mut bytes = 0;
         for set in beside.iter().chain([&dots]).filter(|_| !dots.is_empty()) {
             listed = DotSet::new();
             for (replica, first, last) in set.runs().take(LISTED_RUNS_MAX) {

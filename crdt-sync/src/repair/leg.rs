@@ -297,7 +297,8 @@ impl<S: Model> Leg<S> {
         let mut cells = view.sketch.first(have, &outside, &alphabet, salted, || view.state.live().difference(&outside));
         subtract(&mut cells, &self.cells);
         if let Some((mine, other)) = peel(&cells, &alphabet, salted) {
-            let (only_mine, only_theirs): (DotSet, DotSet) = (mine.into_iter().collect(), other.into_iter().collect());
+            let only_mine: DotSet = mine.into_iter().collect();
+            let only_theirs: DotSet = other.into_iter().collect();
             if (here + only_theirs.len()).checked_sub(only_mine.len()) == Some(live_common) {
                 return Ok(Apart { only_mine, only_theirs, sum_here });
             }

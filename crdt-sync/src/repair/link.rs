@@ -82,9 +82,12 @@ impl Link {
 
     /// A repair has succeeded.
     pub(super) fn succeed(&mut self) {
-        (self.least, self.wasted) = (Plan::Ask, 0);
+        self.least = Plan::Ask;
+        self.wasted = 0;
         self.saves_trips = false;
-        (self.given, self.transfers, self.needs_stage) = (DotSet::new(), 0, false);
+        self.given = DotSet::new();
+        self.transfers = 0;
+        self.needs_stage = false;
     }
 
     pub(super) fn agree(&mut self, hash: u64, received: DotSet) {

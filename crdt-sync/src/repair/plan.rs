@@ -136,7 +136,9 @@ fn serves_log<S: Model>(theirs: &Theirs, entries: u64, retired: u64, bitmap: u64
 
 /// Whether most entries under these dots are characters, by a sample. People remove those by passages.
 fn is_mostly_text<S: Model>(dots: &DotSet, view: &View<'_, S>) -> bool {
-    let (mut probes, mut skipped, step) = (DotSet::new(), 0, dots.len() / PROBES + 1);
+    let mut probes = DotSet::new();
+    let mut skipped = 0;
+    let step = dots.len() / PROBES + 1;
     for (replica, first, last) in dots.runs() {
         let mut at = first + skipped;
         while at <= last {
@@ -145,7 +147,8 @@ fn is_mostly_text<S: Model>(dots: &DotSet, view: &View<'_, S>) -> bool {
         }
         skipped = at - last - 1;
     }
-    let (sample, mut texts) = (view.state.restrict(&probes), 0);
+    let sample = view.state.restrict(&probes);
+    let mut texts = 0;
     sample.visit_kinds(&mut |kinds| {
         texts += kinds.iter().filter(|kind| matches!(kind, Kind::Text | Kind::RichText)).count()
     });

@@ -89,7 +89,9 @@ impl<S: Model> Sender<'_, S> {
 
     /// Sends the entries under these dots. Returns false if they take more than `bytes_max`.
     pub(super) fn entries_within(&mut self, dots: &DotSet, bytes_max: usize, view: &View<'_, S>) -> bool {
-        let (mut cutter, mut index, mut bytes) = (Cutter::new(dots), 0, 0);
+        let mut cutter = Cutter::new(dots);
+        let mut index = 0;
+        let mut bytes = 0;
         while let Some((entries, len)) = cutter.next(view.room(), view) {
             bytes += len;
             if bytes > bytes_max && index > 0 {

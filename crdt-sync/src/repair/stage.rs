@@ -70,7 +70,8 @@ impl<S: Model> Staged<S> {
         if !rest.is_subset(retired) || !rest.is_disjoint(view.state.seen()) {
             return self.entries.restrict(dots);
         }
-        (self.bytes, self.unsaved) = (0, Vec::new());
+        self.bytes = 0;
+        self.unsaved = Vec::new();
         take_delta::<S>(&mut self.entries)
     }
 

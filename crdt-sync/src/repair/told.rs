@@ -42,8 +42,10 @@ impl Told {
         // Links keep copies of it.
         let received = received_of(view).clone().share();
         let received_hash = view.sketch.key().set(&received);
-        let (retired, retired_dots) = (view.retired, view.retired_dots.clone());
-        let (seen, sum) = (view.state.seen().clone(), view.sketch.sum());
+        let retired = view.retired;
+        let retired_dots = view.retired_dots.clone();
+        let seen = view.state.seen().clone();
+        let sum = view.sketch.sum();
         Self { received, seen, sum, live_count: view.state.live_len() as u64, received_hash, retired, retired_dots }
     }
 

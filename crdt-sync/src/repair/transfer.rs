@@ -47,7 +47,8 @@ pub(super) struct Giving {
 impl Giving {
     /// Offers the entries under these dots.
     pub(super) fn begin<S: Model>(repair: RepairId, dots: DotSet, work: &mut Work<'_, '_, S>) -> Self {
-        let (total, runs_left) = (dots.len(), dots.run_count().saturating_add(work.view.config.limits.set_runs_max));
+        let total = dots.len();
+        let runs_left = dots.run_count().saturating_add(work.view.config.limits.set_runs_max);
         work.send(Message::Transfer(repair, TransferMessage::Offer { done: 0, total }));
         Self { dots, kept: DotSet::new(), runs_left, cutter: None, index: 0, offered: VecDeque::new(), done: 0, total }
     }
@@ -77,7 +78,8 @@ impl Giving {
                 && let Some((entries, bytes)) = cutter.next(work.view.room().min(portion), work.view)
             {
                 work.send(Message::Entries { repair, index: self.index, entries });
-                (self.index, sent) = (self.index.wrapping_add(1), sent + bytes);
+                self.index = self.index.wrapping_add(1);
+                sent = sent + bytes;
             }
             let done = self.total - cutter.left();
             self.offered.push_back(done);
@@ -137,7 +139,8 @@ impl Taking {
                 work.staged.add(entries, bytes, work.view);
             }
             Message::Transfer(repair, TransferMessage::Offer { done, total }) => {
-                (self.done, self.total) = (done, total);
+                self.done = done;
+                self.total = total;
                 // The answer waits for the disk, so a slow one slows the sender down.
                 work.staged.save(work.out);
                 work.send(Message::Transfer(repair, TransferMessage::Pull));

@@ -192,7 +192,8 @@ impl Calls {
     /// The dots of own edits are final now, so peers can be asked for them at once.
     pub(super) fn ask_for_acknowledgements(&mut self) {
         for waiting in self.waiting.values_mut().filter(|waiting| matches!(waiting.aim, Aim::Acked { .. })) {
-            (waiting.again, self.due) = (Some(Steady(0)), Some(Steady(0)));
+            waiting.again = Some(Steady(0));
+            self.due = Some(Steady(0));
         }
     }
 
@@ -374,7 +375,9 @@ impl Calls {
     /// The store has failed: nothing will be answered any more.
     pub(super) fn close_calls(&mut self, cx: &mut Context<'_>) {
         let calls = core::mem::take(self);
-        (self.next, self.window, self.confirmation) = (calls.next, calls.window, calls.confirmation);
+        self.next = calls.next;
+        self.window = calls.window;
+        self.confirmation = calls.confirmation;
         for (call, waiting) in calls.waiting.iter() {
             self.end_call(cx, *call, &waiting.aim, Outcome::Closed);
         }

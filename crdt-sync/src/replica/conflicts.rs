@@ -68,7 +68,8 @@ impl Conflicts {
         });
         stream.rounds += u32::from(stream.losses.len() < before);
         stream.ends_at = now + if is_live && stream.rounds == 0 { START } else { QUIET };
-        let (dot, waits) = (conflict.dot, is_live || stream.rounds >= PROMPT_REPORTS);
+        let dot = conflict.dot;
+        let waits = is_live || stream.rounds >= PROMPT_REPORTS;
         let (held, told) = if waits { (Some(conflict), None) } else { (None, Some(conflict)) };
         stream.losses.push((dot, held));
         if waits {
@@ -79,7 +80,8 @@ impl Conflicts {
 
     /// Returns the reports of the streams that have ended.
     pub(super) fn release(&mut self, now: Steady) -> Vec<Conflict> {
-        let (mut ended, mut due) = (Vec::new(), None::<Steady>);
+        let mut ended = Vec::new();
+        let mut due = None::<Steady>;
         self.streams.retain_mut(|stream| {
             let is_waiting = stream.losses.iter().any(|(_, held)| held.is_some());
             if stream.ends_at > now {

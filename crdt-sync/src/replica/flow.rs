@@ -105,10 +105,13 @@ impl<S: Model> Replica<S> {
     }
 
     fn with_rescue<R>(&mut self, f: impl FnOnce(&mut Rescue<S>, &mut rescue::Context<'_, S>) -> R) -> R {
-        let (view, state, log) = (&view!(self), &*self.state, self.journal.log());
+        let view = &view!(self);
+        let state = &*self.state;
+        let log = self.journal.log();
         let mut cx =
             rescue::Context { view, state, log, draw: &mut self.draw, events: &mut self.events, actions: Vec::new() };
-        let (answer, actions) = (f(&mut self.rescue, &mut cx), cx.actions);
+        let answer = f(&mut self.rescue, &mut cx);
+        let actions = cx.actions;
         self.act_for_rescue(actions);
         answer
     }
@@ -126,10 +129,15 @@ impl<S: Model> Replica<S> {
     }
 
     fn with_order<R>(&mut self, now: Now, f: impl FnOnce(&mut Order<S>, &mut order::Context<'_, S>) -> R) -> R {
-        let (data, view, log, draw) = (self.data_type(), &view!(self), self.journal.log(), &mut self.draw);
-        let (reissuable, next_call) = (&|| self.rescue.reissuable(&self.state), &mut || self.calls.next_call());
+        let data = self.data_type();
+        let view = &view!(self);
+        let log = self.journal.log();
+        let draw = &mut self.draw;
+        let reissuable = &|| self.rescue.reissuable(&self.state);
+        let next_call = &mut || self.calls.next_call();
         let mut cx = order::Context { data, view, log, reissuable, next_call, draw, actions: Vec::new() };
-        let (answer, actions) = (f(&mut self.order, &mut cx), cx.actions);
+        let answer = f(&mut self.order, &mut cx);
+        let actions = cx.actions;
         self.act_for_order(actions, now);
         answer
     }
@@ -159,10 +167,12 @@ impl<S: Model> Replica<S> {
     }
 
     fn with_calls<R>(&mut self, f: impl FnOnce(&mut Calls, &mut calls::Context<'_>) -> R) -> R {
-        let (view, reissuable) = (&view!(self), &|| self.rescue.reissuable(&self.state));
+        let view = &view!(self);
+        let reissuable = &|| self.rescue.reissuable(&self.state);
         let mut cx =
             calls::Context { view, reissuable, draw: &mut self.draw, events: &mut self.events, actions: Vec::new() };
-        let (answer, actions) = (f(&mut self.calls, &mut cx), cx.actions);
+        let answer = f(&mut self.calls, &mut cx);
+        let actions = cx.actions;
         self.act_for_calls(actions);
         answer
     }
@@ -183,7 +193,9 @@ impl<S: Model> Replica<S> {
     }
 
     fn with_rights(&mut self, f: impl FnOnce(&mut Rights<S>, &mut rights::Context<'_, S>)) {
-        let (view, state, ways) = (&view!(self), &*self.state, &self.delivery.ways);
+        let view = &view!(self);
+        let state = &*self.state;
+        let ways = &self.delivery.ways;
         let mut cx =
             rights::Context { view, state, ways, draw: &mut self.draw, events: &mut self.events, actions: Vec::new() };
         f(&mut self.rights, &mut cx);

@@ -148,8 +148,8 @@ impl<S: Model> Replica<S> {
 impl<S: Model> Replica<S> {
     /// How many of the edits made here the active replica lacks that lags most.
     pub(crate) fn behind(&self) -> u64 {
-        let (own, others) =
-            (self.written(), self.roster.active().filter(|(id, _)| self.identity.is_another(*id, &self.roster)));
+        let own = self.written();
+        let others = self.roster.active().filter(|(id, _)| self.identity.is_another(*id, &self.roster));
         others.map(|(_, known)| known.lacking(&own).len()).max().unwrap_or(0)
     }
 

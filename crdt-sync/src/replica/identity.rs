@@ -135,7 +135,8 @@ impl Identity {
     /// Stops edits, and asks the driver for a fresh id.
     pub(super) fn give_up(&mut self, events: &mut VecDeque<Event>, dot: Option<Dot>, now: Now) {
         if !self.frozen && now.steady >= self.fresh_id_due {
-            (self.frozen, self.fresh_id_due) = (true, now.steady + FRESH_ID_EVERY);
+            self.frozen = true;
+            self.fresh_id_due = now.steady + FRESH_ID_EVERY;
             events.push_back(Event::IdentityLost { dot });
         }
     }

@@ -279,7 +279,8 @@ impl Quota {
                 |limit: &&mut Limit| hold.excess.is_some_and(|excess| excess.measure == limit.gauge.measure);
             let limit = self.memory.as_mut().filter(has_refused).unwrap_or(&mut self.encoded);
             if hold.has_news || limit.gauge.read::<S>(state, mark) < mark {
-                (hold.has_news, hold.is_trying) = (false, true);
+                hold.has_news = false;
+                hold.is_trying = true;
                 links.push(*link);
             }
         }

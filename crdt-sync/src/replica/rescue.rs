@@ -88,7 +88,8 @@ impl<S: Model> Rescue<S> {
         draw: Draw,
         now: Now,
     ) -> Self {
-        let (meta, identity) = (loaded.meta.as_ref(), view.identity);
+        let meta = loaded.meta.as_ref();
+        let identity = view.identity;
         let former = identity.former().map(|former| (former.replica, former.last));
         let ids = former.into_iter().chain([(identity.id(), identity.writer().last())]);
         let mut rescue = Self {

@@ -110,7 +110,8 @@ impl<S: Model> Wanted<S> {
         let mut spent = core::mem::replace(&mut self.here, here).saturating_sub(here);
         self.kept.retain_mut(|(until, amount)| {
             let used = spent.min(*amount);
-            (spent, *amount) = (spent - used, *amount - used);
+            spent = spent - used;
+            *amount = *amount - used;
             *amount > 0 && *until > now
         });
         self.kept.iter().fold(0, |sum, (_, amount)| sum.saturating_add(*amount))
@@ -204,16 +205,20 @@ impl<S: Model> Rights<S> {
             let freed = wanted.kept.first().map(|(until, _)| *until);
             wanted.callers.iter().map(|caller| caller.by).chain(wanted.again).chain(freed)
         });
-        (self.due, self.counters) = (due.min(), counters);
+        self.due = due.min();
+        self.counters = counters;
     }
 
     fn look_at_counter(&mut self, cx: &mut Context<'_, S>, wanted: &mut Wanted<S>, now: Now) {
         let me = cx.view.id();
         let counter = cx.state.rights_counter(&wanted.entry);
         let (here, elsewhere) = counter.map_or((0, 0), |counter| self.count_rights(cx.view, counter));
-        let (all, came) = (here.saturating_add(elsewhere), here > wanted.here);
+        let all = here.saturating_add(elsewhere);
+        let came = here > wanted.here;
         let kept = wanted.kept_of(here, now.steady);
-        let (mut left, mut missing, mut gave_up) = (here.saturating_sub(kept), 0_u64, false);
+        let mut left = here.saturating_sub(kept);
+        let mut missing = 0_u64;
+        let mut gave_up = false;
         wanted.callers.retain(|caller| {
             let outcome = Outcome::Rights { here: left, elsewhere: all - left };
             let is_here = caller.amount <= left;
@@ -231,7 +236,9 @@ impl<S: Model> Rights<S> {
         let is_due = wanted.again.is_none_or(|again| again <= now.steady);
         if came {
             // So there is a new question, and whoever they came from answers.
-            (wanted.questions, wanted.again, wanted.last) = (0, None, None);
+            wanted.questions = 0;
+            wanted.again = None;
+            wanted.last = None;
             let silent = &mut self.silent;
             wanted.asked.retain(|of, granted| {
                 let is_silent = counter.is_none_or(|counter| counter.granted_by(*of, me) <= *granted);
@@ -258,7 +265,8 @@ impl<S: Model> Rights<S> {
 
     /// How many rights are here, and how many others have. What retired replicas had is lost.
     fn count_rights(&self, view: &View<'_>, counter: &BoundedCounter) -> (u64, u64) {
-        let (here, retired) = (self.own_rights(view, counter), view.roster.retired());
+        let here = self.own_rights(view, counter);
+        let retired = view.roster.retired();
         let all = u64::try_from(counter.value()).unwrap_or(u64::MAX);
         let mut elsewhere = all.saturating_sub(here);
         if !retired.is_empty() {

@@ -172,7 +172,8 @@ impl Roster {
     pub(crate) fn heard(&mut self, replica: ReplicaId, has: &DotSet, now: Steady, limits: &Limits) -> bool {
         self.now = self.now.max(now);
         if let Some(member) = self.members.get_mut(&replica) {
-            (member.heard, member.is_hearsay) = (now, false);
+            member.heard = now;
+            member.is_hearsay = false;
             self.learn(replica, has, limits);
             return false;
         }

@@ -213,7 +213,8 @@ impl<S: Enrolled> Oracle<S> {
     pub(super) fn opened<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>, durable: &DotSet) {
         let id = replica.id();
         self.truth.entry(id).or_default().union_with(durable);
-        let (stable, may_reissue) = (replica.stable().clone(), replica.may_reissue());
+        let stable = replica.stable().clone();
+        let may_reissue = replica.may_reissue();
         let provisional = std::mem::replace(&mut self.nodes[node].provisional, reissue::Provisional::new());
         self.nodes[node] =
             Knowledge { stable, ids: vec![id], may_reissue, provisional, ..Knowledge::new(durable.clone()) };

@@ -90,7 +90,8 @@ impl Profile {
         let mut profile = Self::calm(chance.pick(&[2, 2, 3, 3, 3, 4, 5]));
         profile.topology =
             chance.pick(&[Topology::Mesh, Topology::Mesh, Topology::Line, Topology::Ring, Topology::Star]);
-        let (stream, datagram) = (LinkKind::Stream, LinkKind::Datagram);
+        let stream = LinkKind::Stream;
+        let datagram = LinkKind::Datagram;
         profile.links = chance.pick(&[vec![stream], vec![datagram], vec![stream, datagram]]);
         profile.weather = Weather {
             loss_percent: chance.pick(&[0, 0, 5, 20, 50]),

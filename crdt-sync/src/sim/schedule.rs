@@ -132,7 +132,8 @@ impl<Op: quickcheck::Arbitrary + fmt::Debug> Schedule<Op> {
         }
         // Most checks end with a rescue, so few schedules have one.
         let mut rare = Chance::new(seed ^ 0x4a4e_0000_0000_0000);
-        let (at, node) = (rare.between(steps.len() as u64 / 2, steps.len() as u64) as usize, rare.below(8) as usize);
+        let at = rare.between(steps.len() as u64 / 2, steps.len() as u64) as usize;
+        let node = rare.below(8) as usize;
         match rare.below(100) {
             0..6 => steps.insert(at, Step::Rot(node, rare.draw())),
             6..9 => steps.insert(at, Step::Crowd(node, rare.pick(&[10, 2_000]))),
@@ -229,7 +230,8 @@ pub fn survey<S: Enrolled>(plan: &Plan) -> BTreeMap<Check, (u64, Counterexample<
             *count += 1;
             continue;
         }
-        let (check, drawn) = (violation.check, schedule.steps.len());
+        let check = violation.check;
+        let drawn = schedule.steps.len();
         let (schedule, violation) = shrink::<S>(schedule, violation, plan.shrink_for);
         found.insert(check, (1, Counterexample { violation, schedule, drawn, steps_max: plan.steps, runs: index + 1 }));
     }
@@ -362,7 +364,8 @@ impl<Op: fmt::Debug> fmt::Display for Counterexample<Op> {
 /// The limits that are not as they are by default.
 fn differing(limits: &Limits) -> String {
     let fields = |limits: &Limits| format!("{limits:?}").split(", ").map(String::from).collect::<Vec<_>>();
-    let (told, usual) = (fields(limits), fields(&Limits::default()));
+    let told = fields(limits);
+    let usual = fields(&Limits::default());
     let differ = told.into_iter().zip(usual).filter(|(told, usual)| told != usual).map(|(told, _)| told);
     let differ = differ.collect::<Vec<_>>().join(", ");
     if differ.is_empty() { "the usual limits".into() } else { differ }

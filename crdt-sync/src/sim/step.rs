@@ -179,7 +179,8 @@ impl<Op: Arbitrary + Debug> Step<Op> {
 
     /// Draws what a client wishes.
     pub(super) fn draw_client(chance: &mut Chance) -> Self {
-        let (client, at) = (chance.below(5) as usize, chance.below(8) as usize);
+        let client = chance.below(5) as usize;
+        let at = chance.below(8) as usize;
         let patience = chance.pick(&[0, 100, 1_000, 4_000]);
         if chance.percent(45) {
             let op = Op::arbitrary(&mut Gen::from_size_and_seed(8, chance.draw()));
@@ -207,7 +208,8 @@ impl<Op: Arbitrary + Debug> Step<Op> {
 
     /// Draws a commit, or a read that has to see all of them.
     pub(super) fn draw_commit(chance: &mut Chance) -> Self {
-        let (at, patience) = (chance.below(8) as usize, chance.pick(&[20, 300, 1_000, 4_000]));
+        let at = chance.below(8) as usize;
+        let patience = chance.pick(&[20, 300, 1_000, 4_000]);
         if chance.percent(25) {
             return Self::ClientRead(chance.below(5) as usize, at, Level::linearizable(), patience);
         }

@@ -204,7 +204,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     pub fn run(&mut self, ms: u64) -> Result<(), Violation> {
         /// More things than this at one instant are replicas that answer each other for ever.
         const AT_ONCE_MAX: u32 = 1_000_000;
-        let (until, mut at_once) = (self.now + ms, 0);
+        let until = self.now + ms;
+        let mut at_once = 0;
         while let Some(Reverse((at, ..))) = self.queue.peek() {
             if *at > until {
                 break;
@@ -212,13 +213,15 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             let Some(Reverse((at, _, what))) = self.queue.pop() else { break };
             at_once = if at == self.now { at_once + 1 } else { 0 };
             Check::Converges.holds(at_once <= AT_ONCE_MAX, || format!("the replicas talk without end at {at} ms"))?;
-            (self.now, self.oracle.now) = (at, at);
+            self.now = at;
+            self.oracle.now = at;
             if !self.happens_in_sleep(&what)? {
                 self.happen(what)?;
             }
             self.put_some_to_sleep()?;
         }
-        (self.now, self.oracle.now) = (until, until);
+        self.now = until;
+        self.oracle.now = until;
         Ok(())
     }
 
@@ -352,7 +355,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Check::Rest.holds(place.wakes.1 < WAKES_MAX, || format!("replica {node} wants to be woken again and again"))?;
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
-        let (me, before) = (replica.id(), replica.received().clone());
+        let me = replica.id();
+        let before = replica.received().clone();
         replica.handle_timeout(now);
         // A home retires ids that vanished, by itself.
         let new = replica.received().difference(&before);

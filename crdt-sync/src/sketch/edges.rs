@@ -22,7 +22,8 @@ pub(crate) fn of(dots: &DotSet) -> DotSet {
 
 /// The set that has these edges.
 fn between(edges: &DotSet) -> DotSet {
-    let (mut dots, mut edges) = (DotSet::new(), edges.iter().peekable());
+    let mut dots = DotSet::new();
+    let mut edges = edges.iter().peekable();
     while let Some(first) = edges.next() {
         let after = edges.next_if(|after| after.replica() == first.replica());
         dots.insert_run(first.replica(), first.counter(), after.map_or(COUNTER_MAX, |after| after.counter() - 1));
@@ -73,7 +74,8 @@ mod tests {
                 common.difference(&gone)
             };
             let (mine, theirs) = (without(ids[0], 50, 250), without(ids[1], 290, 2_000));
-            let (alphabet, key) = (Alphabet::of(&common).unwrap(), SketchKey::new(1));
+            let alphabet = Alphabet::of(&common).unwrap();
+            let key = SketchKey::new(1);
             assert_eq!(alphabet.is_wide(), is_wide);
             let cells = cells_of(&of(&theirs), &alphabet, key, 0..64);
             assert_eq!(read(&cells, &mine, &alphabet.with_edges(), key), Some(theirs));

@@ -44,7 +44,8 @@ fn shortest(difference: &DotSet, alphabet: &Alphabet) -> usize {
     let decodes = |count: usize| peel(&row[..count], alphabet, KEY).is_some();
     assert!(decodes(most));
     // More cells never hide what fewer show, so halving finds the shortest.
-    let (mut fails, mut works) = (0, most);
+    let mut fails = 0;
+    let mut works = most;
     while works - fails > 1 {
         let middle = (fails + works) / 2;
         if decodes(middle) { works = middle } else { fails = middle }
@@ -94,7 +95,9 @@ fn windows_for_the_right_number_mostly_decode_at_once() {
     let mut random = Random(4);
     for (d, bar) in [(50, 25.0), (100, 25.0), (1_000, 20.0)] {
         let runs = if d < 1_000 { 500 } else { 60 };
-        let (mut cells, mut second, mut third) = (0, 0, 0);
+        let mut cells = 0;
+        let mut second = 0;
+        let mut third = 0;
         for _ in 0..runs {
             let difference = some(&mut random, d);
             let needed = shortest(&difference, &alphabet);
@@ -174,7 +177,8 @@ fn cells_are_made_when_they_are_asked_for_and_again_after_a_large_change() {
         sketch.change(&more, &DotSet::new());
         live.union_with(&more);
         let without: DotSet = live.iter().take(50).collect();
-        let (rest, mut was_asked) = (live.difference(&without), false);
+        let rest = live.difference(&without);
+        let mut was_asked = false;
         let cells = sketch.first(30, &without, &alphabet, KEY, || {
             was_asked = true;
             rest.clone()

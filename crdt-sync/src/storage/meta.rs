@@ -91,7 +91,9 @@ impl Meta {
             acked: from.list("acked", 20, |from| Ok((from.replica("acked")?, from.set("acked")?)))?,
             stable: from.set("stable")?,
             lent: from.list("lent", 25, |from| {
-                let (replica, back, last) = (from.replica("lent")?, from.take("lent")? == [1], from.number("lent")?);
+                let replica = from.replica("lent")?;
+                let back = from.take("lent")? == [1];
+                let last = from.number("lent")?;
                 Ok((replica, back.then_some(last)))
             })?,
             unshown: if version >= 4 { from.set("unshown")? } else { DotSet::new() },

@@ -130,7 +130,8 @@ impl Rows {
         bytes_max: usize,
         packing: Packing,
     ) {
-        let (dots, len) = (&all.dots, all.bytes.len());
+        let dots = &all.dots;
+        let len = all.bytes.len();
         if all.is_text || !packing.only_text && dots.len() > 1 {
             if len <= with_repeats(packing.row_bytes) {
                 return self.put_shared(all);
@@ -177,7 +178,8 @@ impl Rows {
         if dots.len().saturating_mul(ROW_BYTES_MIN) > bytes_max as u64 {
             return false;
         }
-        let (before, mut bytes) = (self.put.len(), 0);
+        let before = self.put.len();
+        let mut bytes = 0;
         for dot in dots.iter() {
             let entry = copy(&core::iter::once(dot).collect());
             if entry.is_empty() {
@@ -214,7 +216,8 @@ struct Part {
 impl Part {
     fn of<S: Model>(copy: &dyn Fn(&DotSet) -> S::Delta, dots: &DotSet) -> Self {
         let entries = copy(dots);
-        let (dots, bytes) = (entries.own().clone(), entries.encode());
+        let dots = entries.own().clone();
+        let bytes = entries.encode();
         let is_dense = dots.len() > FEW && bytes.len() as u64 <= LETTER_BYTES_MAX * dots.len();
         Self { is_text: is_dense && is_mostly_text::<S>(&entries), dots, bytes }
     }
@@ -222,7 +225,8 @@ impl Part {
 
 fn is_mostly_text<S: Model>(entries: &S::Delta) -> bool {
     let spread = pieces(entries.own(), entries.own().len().div_ceil(TEXT_PROBES));
-    let (sample, mut letters) = (entries.restrict(&spread.iter().filter_map(first_of).collect()), 0);
+    let sample = entries.restrict(&spread.iter().filter_map(first_of).collect());
+    let mut letters = 0;
     sample.visit_kinds(&mut |kinds| {
         letters += usize::from(kinds.iter().any(|kind| matches!(kind, Kind::Text | Kind::RichText)));
     });
@@ -503,7 +507,8 @@ mod tests {
             for first in (0..count).step_by(to_a_batch) {
                 kept.edit(|at| (first..count.min(first + to_a_batch as u64)).for_each(|n| edit(at, n)));
             }
-            let (state, (rows, bytes)) = (kept.replica.state().encode().len(), kept.rows());
+            let state = kept.replica.state().encode().len();
+            let (rows, bytes) = kept.rows();
             eprintln!("{count} edits, {to_a_batch} to a batch: {state} B of state, {rows} rows of {bytes} B");
             assert!(bytes <= 4 * state + 2 * LOOK_BYTES_MIN, "{rows} rows of {bytes} B for {state} B");
         }
@@ -601,7 +606,8 @@ mod tests {
     /// It stored the peer's whole version.
     #[test]
     fn a_merged_state_stores_only_its_new_dots() {
-        let (mut kept, mut state) = (Kept::<OrSet<u64>>::new(), Causal::<OrSet<u64>>::new());
+        let mut kept = Kept::<OrSet<u64>>::new();
+        let mut state = Causal::<OrSet<u64>>::new();
         let mut stored_runs = |sessions: core::ops::Range<u64>| {
             for n in sessions {
                 let mut writer = crdt_core::Writer::new(ReplicaId::from_u128(n.into()));
@@ -628,11 +634,13 @@ mod tests {
             let mut kept = Kept::<S>::new();
             for round in 0..2 {
                 (0..1_500).for_each(|n| kept.edit(|at| edit(at, 1_500 * round + n)));
-                let (old, (_, before)) = (kept.loaded().rows, kept.rows());
+                let old = kept.loaded().rows;
+                let (_, before) = kept.rows();
                 let put = repack::repack::<S>(crate::model::data_type::<S, S>(), &old, 0).unwrap();
                 let remove = old.iter().map(|(dot, _)| *dot).collect();
                 kept.store.commit(&[Batch { put, remove, ..Batch::default() }]).unwrap();
-                let (state, (_, after)) = (kept.replica.state().encode().len(), kept.rows());
+                let state = kept.replica.state().encode().len();
+                let (_, after) = kept.rows();
                 assert!(after <= state * 3 / 2 && after < before, "{before} B became {after} B, for {state} B");
                 kept.replica = open(kept.loaded());
             }

@@ -56,7 +56,8 @@ impl Sqlite {
             // Earlier releases made one there, too.
             room::spend_reserve(path);
         }
-        let (queue, tails) = (Arc::default(), Arc::default());
+        let queue = Arc::default();
+        let tails = Arc::default();
         let writer = Writer::open(path, host, Arc::clone(&queue), Arc::clone(&tails), overwrites)?;
         let thread = thread::Builder::new().name("crdt-relay store".to_owned()).spawn(|| writer.run())?;
         Ok(Self {
@@ -71,7 +72,9 @@ impl Sqlite {
 
     /// Opens a store without its writer. Every change is refused, and each document counts as a copy, which needs no lock.
     pub(crate) fn open_to_read(path: &Path) -> Stored<Self> {
-        let (path, queue, tails) = (path.to_owned(), Arc::default(), Arc::default());
+        let path = path.to_owned();
+        let queue = Arc::default();
+        let tails = Arc::default();
         let store =
             Self { path, queue, tails, readers: Watch::default(), thread: Watch::default(), is_read_only: true };
         store.queue.update(|queue| queue.is_closed = true);

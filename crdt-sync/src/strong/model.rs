@@ -115,7 +115,8 @@ impl Model for Search {
     fn actions(&self, state: &State, actions: &mut Vec<Act>) {
         let World { places, sent, shown, read, left: [campaigns, crashes, rewinds, reads], .. } = &state.world;
         for (at, place) in places.iter().enumerate() {
-            let (vote, has) = (&place.seat.vote, place.log.len());
+            let vote = &place.seat.vote;
+            let has = place.log.len();
             // Those that never lead are alike.
             let may_lead = *campaigns > 0 && at < self.bounds.campaigns && has < self.bounds.slots && !vote.is_doubted;
             let must_recover = vote.is_doubted && !place.seat.is_campaigning();
@@ -205,7 +206,8 @@ impl Bounds {
     fn hold(self) {
         let start = Instant::now();
         let checker = self.search().checker().threads(2).spawn_bfs().join();
-        let (states, depth) = (checker.unique_state_count(), checker.max_depth());
+        let states = checker.unique_state_count();
+        let depth = checker.max_depth();
         eprintln!("{self:?}: {states} states, depth {depth}, {:.1} s", start.elapsed().as_secs_f64());
         checker.assert_properties();
         let due = [self.campaigns > 1, self.slots > 1, self.rewinds > 0, self.reads > 0];
@@ -219,7 +221,8 @@ impl Bounds {
         let checker = self.search().checker().threads(2).finish_when(HasDiscoveries::AnyFailures).spawn_bfs().join();
         let found = [ONE_RECORD, SETTLES, SEEN].into_iter().find_map(|name| Some((name, checker.discovery(name)?)));
         let (name, path) = found.unwrap_or_else(|| panic!("nothing is found within {self:?}"));
-        let (acts, states) = (path.into_actions(), checker.unique_state_count());
+        let acts = path.into_actions();
+        let states = checker.unique_state_count();
         eprintln!("{self:?}: not {name:?} after {acts:?}, {states} states, {:.1} s", start.elapsed().as_secs_f64());
         name
     }

@@ -285,7 +285,8 @@ mod tests {
         let mut seat = Seat::new(Vote::default());
         seat.vote.doubt();
         seat.campaign(&here);
-        let (ballot, accepted) = (seat.newest(), (Ballot { round: 1, by: id(1) }, "ada"));
+        let ballot = seat.newest();
+        let accepted = (Ballot { round: 1, by: id(1) }, "ada");
         seat.promised(id(1), ballot, promise(0, Some(accepted)));
         seat.promised(id(3), ballot, promise(0, None));
         assert!(!seat.recover(&here, |_| false) && seat.vote.is_doubted);

@@ -60,7 +60,8 @@ impl<S: Model> Vote<Arc<Record<S>>> {
         let accepted = if rest.is_empty() {
             None
         } else {
-            let (ballot, at) = (ballot(rest)?, u64::from_le_bytes(take(rest)?));
+            let ballot = ballot(rest)?;
+            let at = u64::from_le_bytes(take(rest)?);
             let record = Record::decode_as(data, rest, limits).map_err(|error| error.kind)?;
             Some(Accepted { ballot, at, value: Arc::new(record) })
         };

@@ -122,10 +122,12 @@ mod tests {
 
     #[test]
     fn it_is_a_map_in_the_order_of_its_keys() {
-        let (mut few, mut map) = (Few::new(), BTreeMap::new());
+        let mut few = Few::new();
+        let mut map = BTreeMap::new();
         // Every residue of 97 in an order that is neither up nor down, each key met several times.
         for step in 0..1_000_u64 {
-            let (key, value) = (step * 37 % 97, step);
+            let key = step * 37 % 97;
+            let value = step;
             match step % 5 {
                 0 => assert_eq!(few.remove(&key), map.remove(&key)),
                 1 => assert_eq!(few.get_or_insert_with(key, || value), map.entry(key).or_insert(value)),

@@ -96,7 +96,8 @@ impl Token {
         }
         self.reads.union_with(&other.reads);
         self.writes.union_with(&other.writes);
-        (self.reads, self.writes) = (tops(&self.reads), tops(&self.writes));
+        self.reads = tops(&self.reads);
+        self.writes = tops(&self.writes);
         Ok(())
     }
 
@@ -105,7 +106,8 @@ impl Token {
     pub fn forget(&mut self, dot: Dot) -> bool {
         let gone: DotSet = [dot].into_iter().collect();
         let held = !self.reads.is_disjoint(&gone) || !self.writes.is_disjoint(&gone);
-        (self.reads, self.writes) = (self.reads.difference(&gone), self.writes.difference(&gone));
+        self.reads = self.reads.difference(&gone);
+        self.writes = self.writes.difference(&gone);
         held
     }
 
@@ -290,12 +292,15 @@ mod tests {
 
     #[test]
     fn text_and_bytes_lead_back_to_the_token_and_have_one_spelling() {
-        let (one, many) = (dots(1, 7), dots(9, 40_000));
+        let one = dots(1, 7);
+        let many = dots(9, 40_000);
         let tokens = [(&one, &one), (&many, &one), (&one, &DotSet::new()), (&DotSet::new(), &many)];
-        let (mut refused, mut others) = (0, 0);
+        let mut refused = 0;
+        let mut others = 0;
         for (reads, writes) in tokens {
             let token = Token::of(SCOPE, reads, writes);
-            let (bytes, text) = (token.encode(), token.to_string());
+            let bytes = token.encode();
+            let text = token.to_string();
             assert_eq!((Token::decode(&bytes).as_ref(), text.parse().as_ref()), (Ok(&token), Ok(&token)));
             assert!(text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte)), "{text}");
             (0..bytes.len()).for_each(|len| assert_eq!(Token::decode(&bytes[..len]), Err(TokenError::Format)));

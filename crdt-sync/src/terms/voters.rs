@@ -141,7 +141,8 @@ mod tests {
         let ids = |count: u128| (1..=count).map(ReplicaId::from_u128);
         assert_eq!(Voters::new([]), Err(VotersError { count: 0 }));
         assert_eq!(Voters::new(ids(16)), Err(VotersError { count: 16 }));
-        let (one, other) = (Voters::new(ids(3)).unwrap(), Voters::new(ids(3).rev().chain(ids(2))).unwrap());
+        let one = Voters::new(ids(3)).unwrap();
+        let other = Voters::new(ids(3).rev().chain(ids(2))).unwrap();
         assert_eq!((&one, one.hash()), (&other, other.hash()));
         assert_ne!(one.hash(), Voters::new(ids(4)).unwrap().hash());
     }

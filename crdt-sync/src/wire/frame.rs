@@ -93,7 +93,8 @@ pub(crate) const GOSSIP: u8 = 25;
 
 /// The bytes of a frame or record, with the version that their data needs in the first one.
 pub(crate) fn with_version(to: Encoder<'_>) -> Vec<u8> {
-    let (version, mut bytes) = (to.version(), to.into_bytes());
+    let version = to.version();
+    let mut bytes = to.into_bytes();
     bytes[0] = version;
     bytes
 }
@@ -495,7 +496,8 @@ impl FrameReader {
         if version != Open::VERSION && !(version == VERSION_MAX && may_hold_data) {
             return Err(FrameError::Version(version));
         }
-        let (kind, flags) = (from.byte()?, from.byte()?);
+        let kind = from.byte()?;
+        let flags = from.byte()?;
         if flags & !KNOWN_FLAGS != 0 {
             return Err(from.error(DecodeErrorKind::Unknown(flags)).into());
         }

@@ -320,7 +320,8 @@ mod tests {
         let logless = Limits { log_bytes_max: 0, whole_bytes_max: 0, ..Limits::default() };
         let mut refused = 0;
         for config in [config(), Config { limits: logless, ..config() }] {
-            let (mut here, mut there) = (replica(1, config.clone()), replica(2, config.clone()));
+            let mut here = replica(1, config.clone());
+            let mut there = replica(2, config.clone());
             here.edit(now, |set| (0..40_u64).map(|n| set.insert(n)).filter(|new| *new).count()).unwrap();
             let (first, _) = here.export_all(now).unwrap();
             there.import(&first, now).unwrap();

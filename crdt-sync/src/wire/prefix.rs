@@ -31,7 +31,8 @@ pub(crate) fn without_gap(dots: &DotSet, writer: ReplicaId, last: u64) -> u64 {
 /// The same dots in pieces of at most `len` dots.
 pub(crate) fn pieces(dots: &DotSet, len: u64) -> Vec<DotSet> {
     let mut pieces = Vec::new();
-    let (mut piece, mut count) = (DotSet::new(), 0);
+    let mut piece = DotSet::new();
+    let mut count = 0;
     for (replica, first, last) in dots.runs() {
         let mut first = first;
         while first <= last {

@@ -49,8 +49,11 @@ impl<S: Model, D: DeltaOf<Model = S> + DeltaOps<S>> AskRights<S, D> {
 
 impl<S: Model> AskRights<S> {
     pub(crate) fn read(data: DataType<S>, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
-        let (of, to, hops) = (from.replica()?, from.replica()?, from.byte()?);
-        let (granted, amount) = (from.varint()?, from.varint()?);
+        let of = from.replica()?;
+        let to = from.replica()?;
+        let hops = from.byte()?;
+        let granted = from.varint()?;
+        let amount = from.varint()?;
         let entry = data.read_entries_from(from)?;
         if entry.entry_count() != 1 {
             return Err(from.error(DecodeErrorKind::NotCanonical).into());

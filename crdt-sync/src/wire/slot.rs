@@ -238,19 +238,23 @@ impl<S: Model> Of<S> {
     ) -> Result<Self, FrameError> {
         Ok(match kind {
             28 => {
-                let (call, hops, within) = (from.varint()?, from.byte()?, from.varint()?);
+                let call = from.varint()?;
+                let hops = from.byte()?;
+                let within = from.varint()?;
                 let within_ms = u32::try_from(within).map_err(|_| from.error(DecodeErrorKind::TooLarge))?;
                 Self::Propose { call, hops, within_ms, value: read_record(data, scope, limits, from)? }
             }
             29 => {
-                let (call, code) = (from.varint()?, from.byte()?);
+                let call = from.varint()?;
+                let code = from.byte()?;
                 let fate = FATES.get(usize::from(code)).copied();
                 Self::Proposed { call, fate: fate.ok_or_else(|| from.error(DecodeErrorKind::Unknown(code)))? }
             }
             _ if !DECIDES => return Err(FrameError::Unsupported(kind)),
             30 => Self::Prepare { ballot: Ballot::read(from)?, voters: read_voters(from)? },
             31 => {
-                let (ballot, has) = (Ballot::read(from)?, from.byte()?);
+                let ballot = Ballot::read(from)?;
+                let has = from.byte()?;
                 if has & !(ACCEPTED | DOUBTED) != 0 {
                     return Err(from.error(DecodeErrorKind::Unknown(has)).into());
                 }
@@ -268,11 +272,13 @@ impl<S: Model> Of<S> {
                 Self::Promise { ballot, promise: Promise { at, accepted, is_doubted: has & DOUBTED != 0 } }
             }
             32 => {
-                let (ballot, voters) = (Ballot::read(from)?, read_voters(from)?);
+                let ballot = Ballot::read(from)?;
+                let voters = read_voters(from)?;
                 Self::Accept { ballot, voters, value: read_record(data, scope, limits, from)? }
             }
             33 => {
-                let (ballot, code) = (Ballot::read(from)?, from.byte()?);
+                let ballot = Ballot::read(from)?;
+                let code = from.byte()?;
                 let reply = match code {
                     0 => Reply::Accepted { at: read_last(from)? },
                     1 => Reply::Outbid(Ballot::read(from)?),

@@ -102,7 +102,8 @@ impl Batch {
 
     fn expand_fill(&mut self, number: usize) {
         let Some((turn, fill)) = self.fills.all[number].take() else { return };
-        let (known, untold) = (self.places.len(), self.untold.0.len());
+        let known = self.places.len();
+        let untold = self.untold.0.len();
         self.add_at(turn, fill.report(self.seed), Removes::Nothing, fill.outline);
 
         if number < self.fills.told {

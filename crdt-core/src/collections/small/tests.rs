@@ -20,7 +20,8 @@ fn dice() -> impl FnMut(usize) -> usize {
 fn a_map_answers_as_a_tree_does() {
     let mut roll = dice();
     for (keys, steps, compare_every) in [(4, 500, 1), (8_000, 30_000, 2_500)] {
-        let (mut map, mut tree) = (Map::new(), BTreeMap::new());
+        let mut map = Map::new();
+        let mut tree = BTreeMap::new();
         for step in 0..steps {
             let key = roll(keys);
             // It fills up, then empties.
@@ -44,9 +45,12 @@ fn a_map_answers_as_a_tree_does() {
 
 #[test]
 fn a_set_answers_as_a_tree_does() {
-    let (mut set, mut tree, mut roll) = (Set::new(), BTreeSet::new(), dice());
+    let mut set = Set::new();
+    let mut tree = BTreeSet::new();
+    let mut roll = dice();
     for _ in 0..200 {
-        let (new, old) = (roll(9), roll(9));
+        let new = roll(9);
+        let old = roll(9);
         assert_eq!((set.insert(new), set.remove(&old)), (tree.insert(new), tree.remove(&old)));
         assert!(set.range(old..).eq(tree.range(old..)) && set.contains(&4) == tree.contains(&4));
     }
@@ -85,7 +89,8 @@ fn a_hash_table_answers_as_a_set_does() {
     let mut roll = dice();
     for hashes in [1, 7, 1_000] {
         let hash = |slot: &u32| u64::MAX - u64::from(slot * 31 % hashes);
-        let (mut table, mut set) = (Table::<u32>::with_capacity(roll(3)), BTreeSet::new());
+        let mut table = Table::<u32>::with_capacity(roll(3));
+        let mut set = BTreeSet::new();
         for step in 0..3_000 {
             let slot = roll(100) as u32;
             let is_it = |other: &u32| *other == slot;

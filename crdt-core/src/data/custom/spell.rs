@@ -89,7 +89,8 @@ impl ser::Serializer for Spell {
 
     /// A [`Float`] comes this way.
     fn collect_str<T: fmt::Display + ?Sized>(self, item: &T) -> Result<Value, ConvertError> {
-        let (text, is_float) = (item.to_string(), !self.floats_as_text && type_name::<T>() == type_name::<Digits>());
+        let text = item.to_string();
+        let is_float = !self.floats_as_text && type_name::<T>() == type_name::<Digits>();
         is_float.then(|| text.parse().ok()).flatten().map_or(Ok(Value::Text(text)), |number| self.serialize_f64(number))
     }
 

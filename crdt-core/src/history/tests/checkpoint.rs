@@ -46,7 +46,8 @@ fn a_reader_sees_the_same_data_and_a_peer_gets_it_beside_the_lost_edits() {
     for seed in 0..seeds {
         let chance = &mut Chance::new(seed);
         let [_, mut person, _] = together(seed, chance);
-        let (mut old, mut peer) = (person.state.clone(), twin(&person));
+        let mut old = person.state.clone();
+        let mut peer = twin(&person);
         // The new id is smaller or greater than those of the others.
         let fresh = u128::from(seed % 2) * 9;
         let (before, again) = reissued(&mut person, fresh, |person| {
@@ -54,7 +55,8 @@ fn a_reader_sees_the_same_data_and_a_peer_gets_it_beside_the_lost_edits() {
             // Another writer goes on, with a smaller or a greater id.
             if seed % 3 > 0 {
                 let id = ReplicaId::from_u128(if fresh > 0 && seed % 3 == 1 { 0 } else { 8 });
-                (person.writer, person.history) = (Writer::new(id), History::new(100));
+                person.writer = Writer::new(id);
+                person.history = History::new(100);
                 random_edits(person, seed, chance);
             }
         });
@@ -85,7 +87,8 @@ fn text_that_both_typed_on_in_one_branch_stays_whole() {
 #[test]
 fn rights_that_the_edits_have_used_leave_the_old_id() {
     let [mut person, other] = people();
-    let (old, other) = (person.writer.id(), other.writer.id());
+    let old = person.writer.id();
+    let other = other.writer.id();
     person.edit(|all| all.seats().mint(10));
     person.edit(|all| all.seats().grant(other, 1));
     person.edit(|all| all.visits().increment(4));

@@ -61,8 +61,10 @@ impl Model {
     }
 
     fn invert(&mut self, stack: usize, turn: usize) -> Option<Step> {
-        let (step, live) = (self.stacks[stack].pop()?, self.live());
-        let (since, mut copies) = (&step.left ^ &live, Writes::new());
+        let step = self.stacks[stack].pop()?;
+        let live = self.live();
+        let since = &step.left ^ &live;
+        let mut copies = Writes::new();
         for old in step.removed.iter().filter(|old| !since.iter().any(|other| other.0.replaces(old.0))) {
             // All writes of one letter come back as one.
             let copy = (old.0, turn * 1_000 + if matches!(old.0, Fact::Letter(..)) { 0 } else { copies.len() });
@@ -78,7 +80,8 @@ impl Model {
 
     fn read(&self) -> Read {
         let mut read = Read::default();
-        let (mut letters, mut copies) = (BTreeSet::new(), BTreeSet::new());
+        let mut letters = BTreeSet::new();
+        let mut copies = BTreeSet::new();
         for (fact, number) in self.live() {
             match fact {
                 Fact::Letter(letter, _) => read.0.extend(letters.insert(fact).then_some(letter)),
@@ -106,10 +109,13 @@ fn read(all: &All) -> Read {
 fn several_writers_read_what_the_specification_says() {
     for seed in 0..100 {
         let mut chance = Chance::new(seed);
-        let (mut people, mut models, mut sent) = (people::<3>(), <[Model; 3]>::default(), Vec::new());
+        let mut people = people::<3>();
+        let mut models = <[Model; 3]>::default();
+        let mut sent = Vec::new();
         for turn in 1..60 {
             let who = chance.below(3);
-            let (person, model) = (&mut people[who], &mut models[who]);
+            let person = &mut people[who];
+            let model = &mut models[who];
             for (delta, step) in sent.iter().rev().take(8).filter(|_| chance.below(2) == 0) {
                 person.state.merge(delta);
                 model.hear(step);
@@ -121,7 +127,8 @@ fn several_writers_read_what_the_specification_says() {
                 let letter = Fact::Letter(['a', 'b'][chance.below(2)], turn);
                 let fact = [letter, Fact::Amount(turn as i64), Fact::Value(turn as u64), Fact::Tag(turn as u64 % 2)]
                     [chance.below(4)];
-                let (writes, text) = (choice < 7, person.state.text().to_string());
+                let writes = choice < 7;
+                let text = person.state.text().to_string();
                 let delta = person.record(false, &mut |all| match (fact, writes) {
                     (Fact::Letter(letter, _), true) => {
                         all.text().insert(chance.below(text.len() + 1), &letter.to_string())

@@ -44,7 +44,8 @@ impl Origins {
     /// An edit that empties an item that somebody has removed writes a copy of the item's insertion.
     pub(super) fn note_kept_items(&mut self, state: &Causal<All>, written: &DotSet) {
         for (dot, entry) in written.iter().filter_map(|dot| Some((dot, state.held.entry(dot)?))) {
-            let (mut path, mut copy) = (Path::new(), entry.clone());
+            let mut path = Path::new();
+            let mut copy = entry.clone();
             let asked = Context::default().ask::<All>(&mut copy, None, None);
             state.held.store.observe(&entry, &mut path);
             if let Some(Step::Item { id, .. }) = path.last()
@@ -77,7 +78,8 @@ fn kind_of(entry: &<All as DotStore>::Entry) -> Option<Kind> {
 
 #[test]
 fn a_restored_edit_is_a_copy_of_that_edit_alone() {
-    let ([mut alice, mut bob], mut origins) = (super::people(), Origins::default());
+    let [mut alice, mut bob] = super::people();
+    let mut origins = Origins::default();
     let [first, second] = ["a", "b"].map(|word| alice.record(false, &mut |all| all.text().push(word)));
     alice.meet(&mut bob);
     bob.edit(|all| all.text().remove(..1));

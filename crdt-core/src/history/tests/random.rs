@@ -18,7 +18,8 @@ fn type_in(text: &mut Edit<'_, Text>, chance: &mut Chance) {
 }
 
 fn arrange<V: Removable>(list: &mut Edit<'_, List<V>>, chance: &mut Chance, fill: fn(&mut V::Cursor<'_>, &mut Chance)) {
-    let (len, at) = (list.len(), chance.below(list.len().max(1)));
+    let len = list.len();
+    let at = chance.below(list.len().max(1));
     match chance.below(8) {
         0 if len > 0 => list.remove(at..=at),
         1 | 2 if len > 0 => list.move_to(at, chance.below(len)),
@@ -30,8 +31,9 @@ fn arrange<V: Removable>(list: &mut Edit<'_, List<V>>, chance: &mut Chance, fill
 /// The seed says whether a history has only text, only lists, or everything.
 pub(super) fn edit(all: &mut Cursor<'_>, seed: u64, chance: &mut Chance) {
     for _ in 0..=chance.below(2) {
-        let (key, value, stamp) =
-            (chance.below(2) as u64, chance.below(9) as u64, Timestamp::new(chance.below(3) as u64, 0));
+        let key = chance.below(2) as u64;
+        let value = chance.below(9) as u64;
+        let stamp = Timestamp::new(chance.below(3) as u64, 0);
         match if seed % 3 < 2 { seed as usize % 3 } else { chance.below(19) } {
             0 => type_in(&mut all.text(), chance),
             1 => arrange(&mut all.board(), chance, |cards, chance| arrange::<Text>(cards, chance, type_in)),
@@ -63,7 +65,8 @@ fn read(all: &All) -> String {
 /// Three edit, undo and redo. They hear of each other in any order, and in the end of everything.
 pub(super) fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
     let mut people = people::<3>();
-    let (mut deltas, mut origins) = (Vec::<Delta<All>>::new(), Origins::default());
+    let mut deltas = Vec::<Delta<All>>::new();
+    let mut origins = Origins::default();
     for _ in 0..40 {
         let person = &mut people[chance.below(3)];
         for delta in deltas.iter().rev().take(8).filter(|_| chance.below(2) == 0) {
@@ -127,7 +130,8 @@ fn a_writer_alone_gets_back_every_earlier_value() {
             });
         }
         person.history = crate::History::new(1_000);
-        let (mut values, mut at) = (vec![read(&person.state)], 0);
+        let mut values = vec![read(&person.state)];
+        let mut at = 0;
         for turn in 0..120 {
             let choice = match turn {
                 0..50 => chance.below(7),

@@ -127,7 +127,8 @@ fn copies_do_not_double_when_two_undo_again_and_again() {
         });
     }
     a.meet(&mut b);
-    let (before, mut both) = (a.state.clone(), [a, b]);
+    let before = a.state.clone();
+    let mut both = [a, b];
     let sizes = [(); 3].map(|()| {
         undo_together(&mut both, 2, |all| {
             all.counts().remove(&0);
@@ -174,7 +175,9 @@ fn an_amount_below_a_converted_key_comes_back_once_for_all_readers() {
     crate::fields! { struct Whole { counts: OrMap<u8, Counter> } }
     crate::fields! { struct Real { counts: OrMap<Float, Counter> } }
 
-    let ([mut a, mut b], mut whole, mut history) = (people(), Causal::<Whole>::new(), History::new(1));
+    let [mut a, mut b] = people();
+    let mut whole = Causal::<Whole>::new();
+    let mut history = History::new(1);
     let _ = whole.edit(&mut a.writer, |all| all.counts().entry(2).add(5));
     let mut real = Causal::<Real>::decode(&whole.encode()).unwrap();
     real.edit(&mut b.writer, |all| history.record(all, |all| all.counts().clear())).1.keep();
@@ -356,7 +359,8 @@ fn no_label_keeps_a_key_whose_increments_are_undone() {
 fn an_increment_is_undone_in_an_item_that_two_others_have_brought_back() {
     use crate::{Causal, Counter, ReplicaId, WholeList, Writer};
     let [mut a, mut b, mut c] = [1, 2, 3].map(|id| Writer::new(ReplicaId::from_u128(id)));
-    let (mut list, mut history) = (Causal::<WholeList<Counter>>::new(), History::new(9));
+    let mut list = Causal::<WholeList<Counter>>::new();
+    let mut history = History::new(9);
     let _ = list.edit(&mut b, |list| list.push().add(2));
     list.edit(&mut a, |list| history.record(list, |list| list.at(0).add(2))).1.keep();
     let version = list.clone();
@@ -374,7 +378,8 @@ fn an_undo_in_a_restored_item_brings_the_old_value_back_although_a_concurrent_wr
     use crate::{Causal, MvRegister, ReplicaId, WholeList, Writer};
     for new in [Some(2u64), None] {
         let [mut a, mut b] = [1, 2].map(|id| Writer::new(ReplicaId::from_u128(id)));
-        let (mut of_a, mut history) = (Causal::<WholeList<MvRegister<u64>>>::new(), History::new(9));
+        let mut of_a = Causal::<WholeList<MvRegister<u64>>>::new();
+        let mut history = History::new(9);
         let _ = of_a.edit(&mut a, |list| list.push().write(0u64));
         let mut of_b = of_a.clone();
         let _ = of_a.edit(&mut a, |list| list.at(0).write(1u64));

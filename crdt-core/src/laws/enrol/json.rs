@@ -39,7 +39,8 @@ fn observed(json: &impl DotStore) -> BTreeSet<(Path, Observed)> {
 }
 
 fn read(json: Reader<'_>) -> BTreeMap<Vec<u8>, JsonValue> {
-    let (mut shown, mut open) = (BTreeMap::new(), Vec::from([(Vec::new(), String::new())]));
+    let mut shown = BTreeMap::new();
+    let mut open = Vec::from([(Vec::new(), String::new())]);
     while let Some((way, pointer)) = open.pop() {
         let (value, steps) = match json(&pointer).expect("its container lists it").to_value() {
             Value::Record(fields) => (JsonValue::Object, fields.iter().flat_map(|(key, _)| key.parse()).collect()),

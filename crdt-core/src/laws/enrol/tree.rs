@@ -39,7 +39,8 @@ impl<V: Enrolled + Removable> Enrolled for Tree<V> {
             TreeOp::At(nth, inner) => V::perform(&mut tree.at(node(nth)).expect("it is listed"), inner)?,
             TreeOp::Remove(nth) => assert!(tree.remove(node(nth))),
             TreeOp::Move(nth, parent, at) => {
-                let (node, (parent, index)) = (node(nth), place(parent, at));
+                let node = node(nth);
+                let (parent, index) = place(parent, at);
                 let is_other = tree.view().and_then(|tree| tree.parent(node)) != Some(parent);
                 if is_other && tree.move_to(node, parent, index) != Err(EditError::Cycle) {
                     assert_eq!(tree.view().and_then(|tree| tree.child(parent, index)), Some(node));
@@ -53,7 +54,8 @@ impl<V: Enrolled + Removable> Enrolled for Tree<V> {
         let (nodes, parents) = counted(Some(self));
         assert_eq!((nodes.len(), nodes.is_empty()), (self.len(), self.is_empty()));
         let read = |node: Dot| {
-            let (parent, index) = (self.parent(node)?, self.position(node)?);
+            let parent = self.parent(node)?;
+            let index = self.position(node)?;
             assert_eq!([self.child(parent, index), self.children(parent).nth(index)], [Some(node); 2]);
             Some((parents.iter().position(|it| *it == parent), self.get(node)?.unwrap_or(&V::default()).read()))
         };

@@ -146,7 +146,8 @@ impl<K: Few> Arbitrary for NodesOp<K> {
     fn shrink(&self) -> Box<dyn Iterator<Item = Self>> {
         match self {
             Self::At(name, op) => {
-                let (same_name, same_op) = (name.clone(), op.clone());
+                let same_name = name.clone();
+                let same_op = op.clone();
                 let simpler_name = simpler(name).map(move |name| Self::At(name, same_op.clone()));
                 Box::new(simpler_name.chain(op.shrink().map(move |op| Self::At(same_name.clone(), op))))
             }

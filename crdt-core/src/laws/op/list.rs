@@ -23,7 +23,8 @@ pub enum ListOp<Inner> {
 
 impl<Inner: Operation> Arbitrary for ListOp<Inner> {
     fn arbitrary(g: &mut Gen) -> Self {
-        let (place, item) = (one_of(g, &[0, 0, 100, 128, 200, 255, 255]), below(g, 4) as u8);
+        let place = one_of(g, &[0, 0, 100, 128, 200, 255, 255]);
+        let item = below(g, 4) as u8;
         match below(g, 20) {
             0..8 => Self::Insert(place, Inner::arbitrary(g)),
             8..12 => Self::At(item, Inner::arbitrary(g)),

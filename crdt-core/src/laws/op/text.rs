@@ -39,7 +39,8 @@ impl Arbitrary for TextOp {
         let fewer = Some(fewer).filter(|fewer| !fewer.is_empty()).map(String::from);
         match self {
             Self::Insert(place, letters) => {
-                let (place, letters) = (*place, letters.clone());
+                let place = *place;
+                let letters = letters.clone();
                 let fewer = fewer.map(|fewer| Self::Insert(place, fewer));
                 Box::new(fewer.into_iter().chain((place > 0).then_some(Self::Insert(0, letters))))
             }

@@ -24,7 +24,9 @@ pub enum TreeOp<Inner> {
 
 impl<Inner: Operation> Arbitrary for TreeOp<Inner> {
     fn arbitrary(g: &mut Gen) -> Self {
-        let (node, parent, place) = (below(g, 4) as u8, below(g, 6) as u8, one_of(g, &[0, 128, 255]));
+        let node = below(g, 4) as u8;
+        let parent = below(g, 6) as u8;
+        let place = one_of(g, &[0, 128, 255]);
         match below(g, 20) {
             0..7 => Self::Create(parent, place, Inner::arbitrary(g)),
             7..9 => Self::At(node, Inner::arbitrary(g)),

@@ -56,7 +56,8 @@ struct Effect<'a> {
 
 impl<'a> Effect<'a> {
     fn of(event: Occurrence<'a, JsonOp>, seen: &[&Self], is_whole: bool, sweeps: Option<Sweeps<'a>>) -> Self {
-        let (mut place, mut before) = (Vec::new(), Some(ROOT));
+        let mut place = Vec::new();
+        let mut before = Some(ROOT);
         for &nth in &event.op.way {
             match before {
                 Some((JsonValue::Object, maker)) => place.push((maker, Step::Key(nth))),
@@ -153,7 +154,8 @@ fn value<'a>(view: &View<'a, JsonOp>, is_whole: bool, sweeps: Option<Sweeps<'a>>
         effects.push(Effect::of(event, &seen, is_whole, sweeps));
     }
     let effects: Vec<_> = effects.iter().collect();
-    let (mut shown, mut open) = (BTreeMap::new(), Vec::from([(Vec::new(), Vec::new())]));
+    let mut shown = BTreeMap::new();
+    let mut open = Vec::from([(Vec::new(), Vec::new())]);
     while let Some((way, place)) = open.pop() {
         let value = value_at(&place, &effects).unwrap_or(ROOT);
         for (nth, step) in (0..).zip(steps_below(&place, value, &effects)) {
@@ -216,7 +218,8 @@ impl Specification for SweptJson {
 
     /// Goes through the choices depth first: each run repeats those of the last one, up to the last "no", which becomes a "yes".
     fn value(view: &View<'_, JsonOp>) -> AnyOf {
-        let (choices, mut values) = (std::cell::RefCell::new(Vec::<(EventId, Remains, bool)>::new()), Vec::new());
+        let choices = std::cell::RefCell::new(Vec::<(EventId, Remains, bool)>::new());
+        let mut values = Vec::new();
         let sweeps = |event, remains: &Remains| {
             let mut choices = choices.borrow_mut();
             let chosen = choices.iter().find(|choice| choice.0 == event && choice.1 == *remains).map(|choice| choice.2);

@@ -111,7 +111,8 @@ impl<'a> Tree<'a> {
     fn insert(&mut self, event: Occurrence<'a, TextOp>, place: u8, typed: &str) {
         let seen: Vec<usize> = self.text().into_iter().filter(|at| event.saw(&self.letters[*at].event)).collect();
         let at = position(place, seen.len());
-        let (before, after) = (at.checked_sub(1).map(|at| seen[at]), seen.get(at).copied());
+        let before = at.checked_sub(1).map(|at| seen[at]);
+        let after = seen.get(at).copied();
         let branch = |letter: usize| self.letters[letter].branch;
         let is_own = |letter: usize| self.branches[branch(letter)].first.0 == event.writer;
         let below = |before: usize, after: usize| self.way_up(branch(after)).contains(&branch(before));

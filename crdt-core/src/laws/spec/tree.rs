@@ -92,7 +92,8 @@ impl Scene {
                 Deed { dropped, ..Deed::default() }
             }
             TreeOp::Move(node, parent, _) => {
-                let (node, parent) = (pick(&self.nodes, node)?, pick(&self.parents(), parent)?);
+                let node = pick(&self.nodes, node)?;
+                let parent = pick(&self.parents(), parent)?;
                 let before = self.in_force(node);
                 if parent == node || self.is_below(parent, node) || before.is_some_and(|edge| edge.parent == parent) {
                     return None;

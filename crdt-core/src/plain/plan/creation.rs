@@ -41,7 +41,8 @@ pub(super) struct Creation<'a> {
 
 impl<'a> Creation<'a> {
     pub(super) fn new(list: View<'_>, (id, row): (Dot, View<'a>), base: &'a Snapshot) -> Self {
-        let (dots, mut gapless_end) = (dots_below(list, &item(id)), id.counter());
+        let dots = dots_below(list, &item(id));
+        let mut gapless_end = id.counter();
         while Dot::new(id.replica(), gapless_end + 1).is_some_and(|next| dots.contains(next)) {
             gapless_end += 1;
         }
@@ -58,7 +59,8 @@ impl<'a> Creation<'a> {
             |dot: Dot| dot.replica() == self.id.replica() && (self.id.counter()..=end).contains(&dot.counter());
         self.changed.iter().any(|(there, base, dots)| match (there.stored, base) {
             (Stored::Leaf(Node::Text(text)), Snapshot::Scalar(Value::Text(base))) => {
-                let (mut letters, mut rest) = (text.chunks().through(str::chars), base.chars());
+                let mut letters = text.chunks().through(str::chars);
+                let mut rest = base.chars();
                 text.origins().any(|run| {
                     run.iter().zip(&mut letters).any(|(dot, letter)| is_initial(dot) && !rest.any(|old| old == letter))
                 })

@@ -29,7 +29,8 @@ impl Planner {
         base: &Snapshot,
         next: &Snapshot,
     ) -> Planned {
-        let (kind, stays) = (container_of(next), container_of(base) == container_of(next));
+        let kind = container_of(next);
+        let stays = container_of(base) == container_of(next);
         match (kind, there.filter(|there| there.kind() == kind)) {
             _ if self.is_unchanged(base, next) => Ok(()),
             // So JSON shows a large integer.

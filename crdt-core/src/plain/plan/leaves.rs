@@ -24,7 +24,8 @@ impl Planner {
         };
         let empty = crate::RichText::default();
         let text = if let Stored::Leaf(crate::Node::RichText(text)) = now.stored { text } else { &empty };
-        let ([base, next], shape) = (text.parsed([base, next])?, Shape { format: None, ..now.shape.clone() });
+        let [base, next] = text.parsed([base, next])?;
+        let shape = Shape { format: None, ..now.shape.clone() };
         self.leaf(View { shape: &shape, ..now }, Kind::RichText, &base.into(), &next.into())
     }
 
@@ -32,7 +33,8 @@ impl Planner {
         let empty = View { stored: Stored::Empty, ..now }.read();
         let [base, next] = [base, next].map(|data| if data.is_absent() { &empty } else { data });
         let spelled = [base, next].map(|data| now.shape.values.spelled_in(kind, data));
-        let (base, next) = (&*spelled[0], &*spelled[1]);
+        let base = &*spelled[0];
+        let next = &*spelled[1];
         let op = match (kind, base, next) {
             _ if base == next => return Ok(()),
             (Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter | Kind::Counter, ..) => {
@@ -109,7 +111,9 @@ impl Planner {
 
     fn elements(&mut self, now: View<'_>, kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned {
         let stored = now.read();
-        let (base, stored, next) = (items_of(base)?, items_of(&stored)?, items_of(next)?);
+        let base = items_of(base)?;
+        let stored = items_of(&stored)?;
+        let next = items_of(next)?;
         let [were, are, wanted] = [base, stored, next].map(Members::new);
         for gone in stored.iter().filter(|element| were.has(element) && !wanted.has(element)) {
             if kind == Kind::GSet {

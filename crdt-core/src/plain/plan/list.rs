@@ -16,7 +16,10 @@ use crate::{ConflictKind, Dot, Kind, Parent};
 impl Planner {
     pub(super) fn list(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
         let now = View { is_complete: true, ..now };
-        let (old, new, items, id_key) = (items_of(base)?, items_of(next)?, now.items(), now.shape.id_key.as_deref());
+        let old = items_of(base)?;
+        let new = items_of(next)?;
+        let items = now.items();
+        let id_key = now.shape.id_key.as_deref();
         let has_parts =
             |item: &Snapshot| !matches!(item, Snapshot::Scalar(_)) || now.shape.item().kind() == Some(Kind::Text);
         let present = present(now, &items, base);
@@ -36,7 +39,8 @@ impl Planner {
         #[cfg(not(feature = "serde"))]
         let sources = by_position(by_content());
 
-        let (mut row, mut is_kept) = (Row::new(items.len()), vec![false; old.len()]);
+        let mut row = Row::new(items.len());
+        let mut is_kept = vec![false; old.len()];
         sources.iter().flatten().for_each(|was| is_kept[*was] = true);
         for was in (0..old.len()).filter(|was| !is_kept[*was]) {
             if let Some(is) = present[was].filter(|is| !now.is_foreign(items[*is].0)) {
@@ -48,7 +52,8 @@ impl Planner {
                 self.push(now, Op::Remove(item(items[is].0)))?;
             }
         }
-        let (takes_siblings, mut members) = (self.takes_siblings, None);
+        let takes_siblings = self.takes_siblings;
+        let mut members = None;
         for (index, stays) in rising(&sources).into_iter().enumerate() {
             let planned = match sources[index].map(|was| (was, &old[was], present[was])) {
                 None => {
@@ -125,7 +130,8 @@ impl Row {
 
     /// Returns the index of the item.
     pub(super) fn put_in(&mut self) -> usize {
-        let (mut index, mut at) = (self.passed, self.passed + 1);
+        let mut index = self.passed;
+        let mut at = self.passed + 1;
         while at > 0 {
             index = index.wrapping_add(self.changes[at]);
             at &= at - 1;

@@ -25,14 +25,16 @@ pub(super) fn present(now: View<'_>, items: &[(Dot, View<'_>)], base: &Snapshot)
 
 /// Returns whether each item may have been moved. Of two neighbours that have changed places, that can be either.
 pub(super) fn displaced(present: &[Option<usize>]) -> Vec<bool> {
-    let (mut is_moved, mut last) = (rising(present), None);
+    let mut is_moved = rising(present);
+    let mut last = None;
     for (was, is) in present.iter().enumerate() {
         is_moved[was] = is.is_some() && !is_moved[was];
         if let Some(is) = is
             && let Some(before) = last.replace(was)
             && present[before] == Some(is + 1)
         {
-            (is_moved[before], is_moved[was]) = (true, true);
+            is_moved[before] = true;
+            is_moved[was] = true;
         }
     }
     is_moved
@@ -42,7 +44,8 @@ impl Planner {
     /// Whether the item that was recognised as a row of a base without ids may be somebody else's new row instead. A row that was
     /// edited, and a similar one that took its place and was then edited, can leave the same entries.
     pub(super) fn is_guess(&self, now: View<'_>, (id, row): (Dot, View<'_>), base: &Snapshot) -> bool {
-        let (stored, step) = (row.read(), item(id));
+        let stored = row.read();
+        let step = item(id);
         // Only the numbers of a tuple are paired although they differ.
         if matches!(base, Snapshot::Scalar(_)) || is_certain(now, base, &stored) {
             return false;
@@ -70,7 +73,8 @@ fn leaves(list: View<'_>, row: &Snapshot, index: usize) -> Vec<Token> {
 /// Pairs the rows of a base without ids. A wrong pair would edit somebody else's row, and a missing one only causes a report. So
 /// [`Matching`] merely proposes pairs, and each needs evidence.
 fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<Option<usize>> {
-    let (stored, id_key) = (items.iter().map(|(_, item)| item.read()).collect::<Vec<_>>(), now.shape.id_key.as_deref());
+    let stored = items.iter().map(|(_, item)| item.read()).collect::<Vec<_>>();
+    let id_key = now.shape.id_key.as_deref();
     let matching = Matching::by_content(&stored, old, id_key, &|_| Snapshot::Absent);
     let [by_content, by_position] = [matching.sources.clone(), matching.by_position(&|_| true, now.shape.is_json())];
     let is_number = |it: &Snapshot| matches!(it, Snapshot::Scalar(_)) && is_numeric(it);
@@ -79,7 +83,9 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
         return by_position;
     }
     let leaves = |row: &Snapshot, index: usize| leaves(now, row, index);
-    let (mut owners, mut present, mut is_taken) = (None, vec![None; old.len()], vec![false; stored.len()]);
+    let mut owners = None;
+    let mut present = vec![None; old.len()];
+    let mut is_taken = vec![false; stored.len()];
     let is_certain = |was: usize, is: usize| is_certain(now, &old[was], &stored[is]);
     let mut is_same_row = |was: usize, is: usize| {
         if is_certain(was, is) {
@@ -88,7 +94,9 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
         let [were, are] = owners.get_or_insert_with(|| {
             [old, &stored].map(|rows| Index::new((0..rows.len()).through(|at| leaves(&rows[at], at)).collect()))
         });
-        let (mine, mut kept, mut lost) = (leaves(&old[was], was), 0, 0);
+        let mine = leaves(&old[was], was);
+        let mut kept = 0;
+        let mut lost = 0;
         for (leaf, _) in &mine {
             let is_in_one_row = |owners: &Index| owners.get(*leaf).first() == owners.get(*leaf).last();
             if are.get(*leaf).binary_search(&(*leaf, is)).is_err() {
@@ -107,7 +115,8 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
     for proposed in [by_content, by_position] {
         for (was, is) in proposed.into_iter().enumerate() {
             if let Some(is) = is.filter(|is| present[was].is_none() && !is_taken[*is] && is_same_row(was, *is)) {
-                (present[was], is_taken[is]) = (Some(is), true);
+                present[was] = Some(is);
+                is_taken[is] = true;
             }
         }
     }

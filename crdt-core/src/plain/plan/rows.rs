@@ -80,7 +80,8 @@ pub(super) fn sources<'m>(
     }
     let matching = by_content();
     let [gone, come] = matching.unpaired();
-    let (sources, mut is_kept) = (by_position(matching), vec![false; old.len()]);
+    let sources = by_position(matching);
+    let mut is_kept = vec![false; old.len()];
     sources.iter().flatten().for_each(|was| is_kept[*was] = true);
     let strings = Strings::new(if come.is_empty() { &[] } else { old });
     let all_have_ids = come.iter().all(|is| id_of(&new[*is], "id").is_some());
@@ -103,11 +104,13 @@ pub(super) fn sources<'m>(
 
 /// Of several rows with one id, the first that is unchanged is the item, or else the first.
 fn by_ids(old: &[Snapshot], new: &[Snapshot], claims: &[Option<usize>]) -> Sources {
-    let (mut sources, mut is_taken) = (vec![None; new.len()], vec![false; old.len()]);
+    let mut sources = vec![None; new.len()];
+    let mut is_taken = vec![false; old.len()];
     for must_be_equal in [true, false] {
         for (is, was) in claims.iter().enumerate().filter_map(|(is, was)| Some((is, (*was)?))) {
             if !is_taken[was] && (!must_be_equal || old[was] == new[is]) {
-                (sources[is], is_taken[was]) = (Some(was), true);
+                sources[is] = Some(was);
+                is_taken[was] = true;
             }
         }
     }

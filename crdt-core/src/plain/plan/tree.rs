@@ -38,8 +38,8 @@ pub(super) fn listed(data: &Snapshot) -> Planned<Vec<Listed<'_>>> {
         return Err(BadValue.because("a tree has only root, bin and strays"));
     }
     let new = |id, parent, data, top, row| Listed { id, parent, children: Vec::new(), data, top, row };
-    let (mut all, mut ids) =
-        ((0..3).map(|top| new(Some(TOPS[top].1), top, None, top, 0)).collect::<Vec<_>>(), DotSet::new());
+    let mut all = (0..3).map(|top| new(Some(TOPS[top].1), top, None, top, 0)).collect::<Vec<_>>();
+    let mut ids = DotSet::new();
     for (top, (name, _)) in TOPS.into_iter().enumerate() {
         let mut way = vec![top];
         for (row, node) in items_of(data.get(name).unwrap_or(&ABSENT))?.iter().enumerate() {
@@ -134,14 +134,17 @@ impl Draft<'_> {
 
 impl Planner {
     pub(super) fn tree(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
-        let (old, mut new, empty) = (listed(base)?, listed(next)?, DocumentTree::default());
+        let old = listed(base)?;
+        let mut new = listed(next)?;
+        let empty = DocumentTree::default();
         // Each node would be there twice afterwards. A page's base is a snapshot.
         if !cfg!(crdt_small) && old[TOPS.len()..].iter().any(|node| node.id.is_none()) {
             return Err(BadValue.because("the nodes of the base need their ids"));
         }
         let tree = if let Stored::Tree(tree) = now.stored { tree } else { &empty };
         let mut draft = Draft { tree, parents: BTreeMap::new() };
-        let (old_ids, new_ids) = (ids(&old), ids(&new));
+        let old_ids = ids(&old);
+        let new_ids = ids(&new);
         let sources = indexes_of(&new_ids, &old_ids);
         let source = |node: usize| sources[node].filter(|was| old[*was].node().is_some());
         let mut removed = DotSet::new();
@@ -162,13 +165,12 @@ impl Planner {
         }
 
         for at in 0..new.len() {
-            let (parent, children) = (new[at].id.unwrap_or(Parent::Strays), core::mem::take(&mut new[at].children));
+            let parent = new[at].id.unwrap_or(Parent::Strays);
+            let children = core::mem::take(&mut new[at].children);
             let takes_nodes = new[at].node().map_or(parent != Parent::Strays, |id| draft.parent(id).is_some());
             let siblings = draft.children(parent);
-            let (present, mut row) = (
-                indexes_of(&children.iter().map(|it| new_ids[*it]).collect::<Vec<_>>(), &siblings),
-                Row::new(siblings.len()),
-            );
+            let present = indexes_of(&children.iter().map(|it| new_ids[*it]).collect::<Vec<_>>(), &siblings);
+            let mut row = Row::new(siblings.len());
             let staying = rising(
                 &children
                     .iter()
@@ -177,7 +179,8 @@ impl Planner {
             );
             for (nth, child) in children.into_iter().enumerate() {
                 let Listed { data, top, row: line, .. } = new[child];
-                let (id, base) = (new_ids[child], source(child).map(|was| old[was].data.unwrap_or(&ABSENT)));
+                let id = new_ids[child];
+                let base = source(child).map(|was| old[was].data.unwrap_or(&ABSENT));
                 let planned = match (base, now.below(&item(id))) {
                     (Some(base), None) => self.check(now, item(id), base, data.unwrap_or(base)),
                     (None, None) => {

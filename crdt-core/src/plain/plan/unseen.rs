@@ -48,7 +48,8 @@ impl Planner {
 
     /// Notes a loss at this place, or one step below it.
     pub(super) fn lose(&mut self, kind: ConflictKind, step: Option<&Step>, dot: Option<Dot>) -> &mut Loss {
-        let (mut path, at) = (self.path.clone(), self.losses.len());
+        let mut path = self.path.clone();
+        let at = self.losses.len();
         path.extend(step.cloned());
         self.losses.push(Loss {
             kind,
@@ -86,7 +87,8 @@ impl Planner {
         if !self.is_save {
             return;
         }
-        let (stored, mut search) = (now.read(), self.search());
+        let stored = now.read();
+        let mut search = self.search();
         if now.kind() == Some(Kind::LwwRegister) {
             let is_cleared = stored.is_absent() && self.was_stored(base) && *base != Value::Null.into();
             if search.leaf(now, base) || is_cleared {
@@ -94,7 +96,8 @@ impl Planner {
             }
             return;
         }
-        let (were, are) = (items_of(base).unwrap_or_default(), items_of(&stored).unwrap_or_default());
+        let were = items_of(base).unwrap_or_default();
+        let are = items_of(&stored).unwrap_or_default();
         for value in are.iter().filter(|value| !were.contains(value)) {
             let written = Snapshot::List(vec![value.clone()], Vec::new());
             self.lose(ConflictKind::Overruled, None, sole_writer(now, &|it| it == value)).written = Some(written);
@@ -138,7 +141,8 @@ impl Planner {
 
     /// Turns a place that the base does not have into the data. That is a loss unless the data holds all that was there.
     pub(super) fn overwrite(&mut self, now: View<'_>, step: Step, there: View<'_>, next: &Snapshot) -> Planned {
-        let (mut search, before) = (self.search(), self.count_edits());
+        let mut search = self.search();
+        let before = self.count_edits();
         let is_save = core::mem::take(&mut self.is_save);
         self.below(now, step.clone(), Some(there), &there.read(), next)?;
         self.is_save = is_save;
@@ -254,8 +258,10 @@ impl Search {
                 there.steps().iter().fold(false, |is_found, step| is_found | self.below(there, step, seen(step)))
             }
             Some(Kind::List) => {
-                let (items, old) = (there.items(), items_of(base).unwrap_or_default());
-                let (present, mut seen) = (present(there, &items, base), vec![None; items.len()]);
+                let items = there.items();
+                let old = items_of(base).unwrap_or_default();
+                let present = present(there, &items, base);
+                let mut seen = vec![None; items.len()];
                 for (is, data) in present.iter().zip(old) {
                     is.iter().for_each(|is| seen[*is] = Some(data));
                 }
@@ -294,7 +300,8 @@ impl Search {
             }
             return false;
         }
-        let (stored, empty) = (there.read(), View { stored: Stored::Empty, ..there }.read());
+        let stored = there.read();
+        let empty = View { stored: Stored::Empty, ..there }.read();
         // An empty item reads as null where its type is not known.
         let is_empty = base.is_absent() || kind != Kind::LwwRegister && *base == Value::Null.into();
         let base = there.shape.values.spelled_in(kind, if is_empty { &empty } else { base });
@@ -341,7 +348,9 @@ fn sole_writer(leaf: View<'_>, is_meant: &dyn Fn(&Snapshot) -> bool) -> Option<D
 /// Returns a dot of the insertions that a text has beyond its base, if one replica has typed them all.
 fn typist(leaf: View<'_>, base: &str, text: &str) -> Option<Dot> {
     let Stored::Leaf(Node::Text(stored)) = leaf.stored else { return None };
-    let (splices, mut next, mut at) = (splices_between(base, text), 0, 0);
+    let splices = splices_between(base, text);
+    let mut next = 0;
+    let mut at = 0;
     let within = stored.origins().filter(|run| {
         while splices.get(next).is_some_and(|it| it.inserted.len == 0 || it.at.len + it.inserted.len <= at) {
             next += 1;

@@ -19,10 +19,12 @@ pub(crate) fn root<S: DotStore>(from: &mut Decoder<'_>) -> Option<S> {
     from.is_flagged = true;
     let store = read_root(from);
     from.is_flagged = false;
-    let (store, given): (S, _) = (store.ok()?, from.between(start, from.position()));
+    let store: S = store.ok()?;
+    let given = from.between(start, from.position());
     let mut again = Encoder::new(from.table());
     // Without a bound, structs that came one by one would take the square of their length.
-    (again.origin, again.flags_left) = (from.origin, given.len());
+    again.origin = from.origin;
+    again.flags_left = given.len();
     write_root(&store, &mut again);
     (again.into_bytes() == given).then_some(store)
 }

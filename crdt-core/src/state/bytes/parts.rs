@@ -119,11 +119,13 @@ impl<S: DotStore> Entries<S> {
 
     /// The entries of a store that was just read, and their dots.
     fn of(store: S, from: &Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
-        let (mut len, mut last) = (0, None);
+        let mut len = 0;
+        let mut last = None;
         store.visit(&mut |dots, place| (len, last) = (len + dots.len(), Some((dots.first(), place))));
         // Most deltas have one entry. An index would cost them more than the entry.
         if len < 2 {
-            let (mut entries, mut dots) = (Self::new(), DotSet::with_seed(from.seed()));
+            let mut entries = Self::new();
+            let mut dots = DotSet::with_seed(from.seed());
             if let Some((dot, place)) = last {
                 entries.put(dot, store.entry(dot, &place), from.seed());
                 dots.insert(dot);

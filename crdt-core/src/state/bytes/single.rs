@@ -28,7 +28,9 @@ impl<S: DotStore> Entries<S> {
     pub(crate) fn read_single(from: &mut Decoder<'_>) -> Option<(Self, DotSet)> {
         #[cfg(test)]
         crate::short_paths::ShortPath::Read.is_open().then_some(())?;
-        let (mut entries, mut dots, mut ahead) = (Self::new(), DotSet::with_seed(from.seed()), from.fork());
+        let mut entries = Self::new();
+        let mut dots = DotSet::with_seed(from.seed());
+        let mut ahead = from.fork();
         if ahead.peek() == Some(0) {
             ahead.byte().ok()?;
         } else {

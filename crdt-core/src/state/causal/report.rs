@@ -152,7 +152,9 @@ impl<S: DotStore> Reporter<S> {
     }
 
     fn add(&mut self, path: Path, kinds: Vec<Kind>, entry: usize, before: Observed) -> usize {
-        let (is_item, is_arranged, is_displaced) = (false, false, false);
+        let is_item = false;
+        let is_arranged = false;
+        let is_displaced = false;
         self.places.push(Touched {
             path,
             kinds,
@@ -205,12 +207,16 @@ impl<S: DotStore> Reporter<S> {
 
     /// Notes the place of an entry and the items around it. Returns that place and its kind, unless it is left out of an outline.
     fn note(&mut self, state: &Causal<S>, turn: Turn, entry: &S::Entry, going: usize) -> Option<(usize, Kind)> {
-        let (mut path, mut kinds) = (Path::with_capacity(4), Vec::with_capacity(8));
+        let mut path = Path::with_capacity(4);
+        let mut kinds = Vec::with_capacity(8);
         let observed = if self.is_edit { &state.held.store } else { &self.nothing }.observe(entry, &mut path);
         S::kinds_of(entry, &mut kinds);
-        let (number, known, outline) = (self.entries.len(), self.places.len(), self.wanted.outline);
+        let number = self.entries.len();
+        let known = self.places.len();
+        let outline = self.wanted.outline;
         let kind = kinds.last().copied().unwrap_or(S::KIND);
-        let (mut innermost, mut is_outlined) = (None, false);
+        let mut innermost = None;
+        let mut is_outlined = false;
         // A merge reads the way only for a new place, and once for the items on it and for its end.
         let mut looked = None;
         let mut lists = (0..kinds.len()).filter(|store| matches!(kinds[*store], Kind::List | Kind::Tree));
@@ -221,9 +227,11 @@ impl<S: DotStore> Reporter<S> {
             };
             is_outlined = match &mut path[at] {
                 Step::Item { id, index } => {
-                    let (list, index) = (lists.next().unwrap_or(0), index.take());
+                    let list = lists.next().unwrap_or(0);
+                    let index = index.take();
                     let is_new = outline != Outline::Nothing && is_around(list) && !state.seen.contains(*id);
-                    let (path, kinds) = (&path[..=at], &kinds[..=list]);
+                    let path = &path[..=at];
+                    let kinds = &kinds[..=list];
                     if kinds[list] == Kind::Tree {
                         is_new && {
                             let node = self.find(path, kinds);
@@ -276,7 +284,8 @@ impl<S: DotStore> Reporter<S> {
         if self.places.len() > known {
             self.entries.push(entry.clone());
         }
-        let (place, item) = (place?, &mut self.places[place?]);
+        let place = place?;
+        let item = &mut self.places[place];
         match kind {
             Kind::List if !matches!(turn, Turn::Stays(_)) => {
                 item.is_arranged = true;
@@ -368,7 +377,8 @@ impl<S: DotStore> Reporter<S> {
         for (.., edge) in mem::take(&mut self.trees) {
             for (dot, before) in state.overruled(&edge) {
                 let Some(edge) = state.held.entry(dot) else { continue };
-                let (mut path, mut kinds) = (Path::new(), Vec::new());
+                let mut path = Path::new();
+                let mut kinds = Vec::new();
                 self.nothing.observe(&edge, &mut path);
                 S::kinds_of(&edge, &mut kinds);
                 if self.find(&path, &kinds).is_none() && state.look(&edge).1 != Observed::Absent {
@@ -419,11 +429,13 @@ impl<S: DotStore> Reporter<S> {
         let mut read = (usize::MAX, Path::new(), Observed::Absent);
         for at in order {
             let Touched { path, kinds, entry, before, is_item, is_arranged, splices, .. } = &mut self.places[at];
-            let (mut path, before) = (mem::take(path), mem::replace(before, Observed::Absent));
+            let mut path = mem::take(path);
+            let before = mem::replace(before, Observed::Absent);
             let is_item = *is_item;
             if read.0 != *entry {
                 read.1.clear();
-                (read.0, read.2) = (*entry, state.held.store.observe(&self.entries[*entry], &mut read.1));
+                read.0 = *entry;
+                read.2 = state.held.store.observe(&self.entries[*entry], &mut read.1);
             }
             if has_paths && (!is_item || *is_arranged) {
                 let is_shape = is_item || kinds.last() == Some(&Kind::Tree);

@@ -58,8 +58,10 @@ fn an_empty_state_takes_over_a_whole_one_only_under_its_own_seed() {
         let _ = whole.edit(&mut writer, |set| (0..50).for_each(|element| _ = set.insert(element)));
         let _ = whole.edit(&mut writer, |set| set.remove(&3));
         let address = |state: &Causal<OrSet<u8>>| state.iter().next().map(core::ptr::from_ref);
-        let (copy, before) = (whole.clone(), address(&whole));
-        let (mut empty, delta) = (Causal::<OrSet<u8>>::with_seed(seed), whole.into_delta());
+        let copy = whole.clone();
+        let before = address(&whole);
+        let mut empty = Causal::<OrSet<u8>>::with_seed(seed);
+        let delta = whole.into_delta();
         assert_eq!(delta, copy.to_delta());
         assert!(empty.merge(delta));
         assert_eq!((&empty, empty.validate(), empty.held.live.seed()), (&copy, Ok(()), seed));

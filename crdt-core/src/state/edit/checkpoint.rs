@@ -94,7 +94,9 @@ impl<S: DotStore> Checkpoint<S> {
 
     /// Looks for running totals under these dots, and under the writer's dots after `since`.
     fn among(mut own: DotSet, since: u64, state: &Causal<S>, writer: &Writer) -> Self {
-        let (replica, last, held) = (writer.id(), writer.last(), &state.held);
+        let replica = writer.id();
+        let last = writer.last();
+        let held = &state.held;
         if last > since {
             own.insert_run(replica, since + 1, last);
         }
@@ -160,7 +162,8 @@ impl<S: DotStore> Checkpoint<S> {
         let seed = state.held.live.seed();
         let mut delta = Delta::with_seed(seed);
         let Some(dots) = self.dots(state) else { return Some(delta) };
-        let (old, first) = (self.all_dots(state), dots.first());
+        let old = self.all_dots(state);
+        let first = dots.first();
         let renaming = Renaming { first, len: dots.len(), to: fresh, later: self.later.clone() };
         for (dot, mut entry) in state.restrict(&old).entries() {
             let moves = rename::<S>(&mut entry, dot, &renaming, [Some(&self.totals), Some(state)]);

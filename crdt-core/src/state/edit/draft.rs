@@ -92,10 +92,12 @@ impl<S: DotStore> Draft<S> {
         transaction.observer = observer.map(|observer| observer as &mut dyn Observer<S>);
         let answer = f(&mut transaction.cursor());
         transaction.take_replaced();
-        let (taken, refused) = (transaction.taken.take(), transaction.refused);
+        let taken = transaction.taken.take();
+        let refused = transaction.refused;
         // To drop it would end the edit. It owns nothing any more.
         mem::forget(transaction);
-        (self.taken, self.refused) = (taken.unwrap_or_else(Entries::new), refused);
+        self.taken = taken.unwrap_or_else(Entries::new);
+        self.refused = refused;
         refused.map_or(Ok((answer, mark(self) != before)), Err)
     }
 
@@ -110,7 +112,8 @@ impl<S: DotStore> Draft<S> {
     fn resume(&mut self) -> Transaction<'_, S> {
         let Self { state, writer, started_at, delta, taken, refused } = self;
         let taken = Some(mem::replace(taken, Entries::new()));
-        let (started_at, refused) = (*started_at, *refused);
+        let started_at = *started_at;
+        let refused = *refused;
         Transaction {
             state,
             writer,

@@ -7,7 +7,8 @@ impl<S: DotStore> Edit<'_, S> {
     /// Returns how many it removed.
     #[doc(hidden)]
     pub fn retire_expired(&mut self, now: Timestamp, keys_max: usize) -> usize {
-        let (mut keys_left, mut dots) = (keys_max, DotSet::new());
+        let mut keys_left = keys_max;
+        let mut dots = DotSet::new();
         if let Some(store) = self.view() {
             store.find_expired(now, &mut keys_left, &mut dots);
         }

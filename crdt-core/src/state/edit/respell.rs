@@ -21,7 +21,8 @@ pub(super) fn put<S: DotStore, K: 'static>(scope: &mut dyn Scope<S>, entry: &S::
 #[cold]
 fn put_respelled<S: DotStore>(scope: &mut dyn Scope<S>, entry: &S::Entry) -> Option<()> {
     let len = S::span(entry);
-    let (first, mut new) = (scope.ledger().next_dot(len)?, S::default());
+    let first = scope.ledger().next_dot(len)?;
+    let mut new = S::default();
     // The bytes of what is too large or too deep cannot be read. The edit refuses it.
     S::weigh(entry, crate::codec::DEPTH_MAX)?;
     new.graft(first, entry.clone());

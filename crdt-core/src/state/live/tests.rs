@@ -95,7 +95,8 @@ fn a_page_that_is_missing_between_others_is_not_found() {
 #[test]
 fn few_of_many_are_sparse() {
     let mut live = Live::<u32>::with_seed(0);
-    let (all, few) = (SPARSE_PEAK_MIN as u64 + 1, (SPARSE_PEAK_MIN / SPARSE_FACTOR) as u64);
+    let all = SPARSE_PEAK_MIN as u64 + 1;
+    let few = (SPARSE_PEAK_MIN / SPARSE_FACTOR) as u64;
     (1..=all).for_each(|n| assert!(live.insert(dot(n), 0)));
     for left in (few..all).rev() {
         assert!(!live.is_sparse(), "{left}");
@@ -137,7 +138,8 @@ fn a_place_beside_the_line_keeps_its_own() {
 /// As somebody types here and there: whatever the order of inserts and removals, by run and by dot.
 #[test]
 fn places_that_change_now_and_then_are_kept_by_stretches() {
-    let (mut live, mut plain) = (Live::<u32>::with_seed(0), BTreeMap::new());
+    let mut live = Live::<u32>::with_seed(0);
+    let mut plain = BTreeMap::new();
     let mut state = 1u64;
     for step in 0..6_000u64 {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
@@ -166,7 +168,8 @@ fn places_that_change_now_and_then_are_kept_by_stretches() {
 #[test]
 fn runs_of_one_place_are_kept_as_single_dots_are() {
     let run = |first, last| DotRun::known(dot(first), last - first + 1);
-    let (mut by_run, mut by_dot) = (Live::<u32>::with_seed(0), Live::<u32>::with_seed(0));
+    let mut by_run = Live::<u32>::with_seed(0);
+    let mut by_dot = Live::<u32>::with_seed(0);
     let mut put = |dots: DotRun, place| {
         assert!(by_run.insert_run(dots, place));
         dots.iter().for_each(|dot| assert!(by_dot.insert(dot, place)));

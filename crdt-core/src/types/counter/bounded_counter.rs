@@ -194,7 +194,8 @@ impl Total for Rights {
         let spent = from.column::<u64>(count)?;
         let mut rows = Vec::new();
         for (minted, spent) in minted.into_iter().zip(spent) {
-            let (mut rights, mut before) = (Self { minted, spent, ..Self::default() }, None);
+            let mut rights = Self { minted, spent, ..Self::default() };
+            let mut before = None;
             for _ in 0..from.count(17)? {
                 let replica = ReplicaId::from_bytes(from.raw(16)?.try_into().expect("16 bytes"));
                 let (is_reclaimed, amount) = match from.varint()? {
@@ -375,7 +376,8 @@ impl Edit<'_, BoundedCounter> {
         &mut self,
         patch: &dyn Fn(&BoundedCounter, ReplicaId) -> Result<Rights, EditError>,
     ) -> Result<(), EditError> {
-        let (me, empty) = (self.replica(), BoundedCounter::new());
+        let me = self.replica();
+        let empty = BoundedCounter::new();
         let counter = self.view().unwrap_or(&empty);
         let mut row = patch(counter, me)?;
         if let Some(observed) = counter.complete(me, &mut row) {

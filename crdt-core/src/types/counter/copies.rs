@@ -41,7 +41,8 @@ fn label_of(dot: Dot) -> i64 {
 impl Counter {
     /// The copies that have an entry among these dots.
     fn copies_among(&self, dots: DotRun) -> Vec<(i64, i64, Dot)> {
-        let (replica, mut copies) = (dots.first().replica(), Vec::new());
+        let replica = dots.first().replica();
+        let mut copies = Vec::new();
         let Some(runs) = self.runs_of(replica) else { return copies };
         for zeros in runs.iter_from(runs.find(|run| run.last + LABEL_LEN < dots.first().counter())) {
             if zeros.last > dots.last().counter() {
@@ -128,7 +129,8 @@ mod tests {
             |id| (1..).zip([0, 77, -77, 5]).map(move |(at, part)| (Dot::known(ReplicaId::from_u128(id), at), part));
         let entries: Vec<(Dot, i64)> = copy(1).chain(copy(2)).chain(copy(3)).collect();
         for stride in [1, 5, 7, 11] {
-            let (mut counter, order) = (Counter::default(), (0..12).map(|nth| entries[nth * stride % 12]));
+            let mut counter = Counter::default();
+            let order = (0..12).map(|nth| entries[nth * stride % 12]);
             order.clone().for_each(|(dot, part)| counter.graft(dot, part));
             assert_eq!(counter.value(), 5);
             order.for_each(|(dot, _)| counter.prune(dot, &()));

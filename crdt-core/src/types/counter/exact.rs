@@ -129,7 +129,9 @@ impl Counter {
     }
 
     fn take_entries(&mut self, dots: DotRun) {
-        let (replica, first, last) = (dots.first().replica(), dots.first().counter(), dots.last().counter());
+        let replica = dots.first().replica();
+        let first = dots.first().counter();
+        let last = dots.last().counter();
         let row = self.rows.find(|row| row.replica < replica);
         let Some(runs) = self.rows.get_mut(row).filter(|row| row.replica == replica).map(|row| &mut row.runs) else {
             return;
@@ -252,7 +254,9 @@ impl DotStore for Counter {
     }
 
     fn graft_from(&mut self, dots: DotRun, from: &Self, (): &()) {
-        let (replica, first, last) = (dots.first().replica(), dots.first().counter(), dots.last().counter());
+        let replica = dots.first().replica();
+        let first = dots.first().counter();
+        let last = dots.last().counter();
         let Some(runs) = from.runs_of(replica) else { return };
         for run in runs.iter_from(runs.find(|run| run.last < first)).take_while(|run| run.first <= last) {
             self.put(replica, run.within(first, last));
@@ -317,12 +321,14 @@ impl DotStore for Counter {
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let stretches = from.dot_runs(count, ENTRIES_PER_BYTE)?;
         let mut stores = Vec::new();
-        let (mut amount, mut left) = (0, 0u64);
+        let mut amount = 0;
+        let mut left = 0u64;
         for stretch in stretches {
             let mut store = Self::default();
             for dots in stretch {
-                let (replica, mut first, last) =
-                    (dots.first().replica(), dots.first().counter(), dots.last().counter());
+                let replica = dots.first().replica();
+                let mut first = dots.first().counter();
+                let last = dots.last().counter();
                 while first <= last {
                     if left == 0 {
                         amount = from.zigzag()?;

@@ -328,7 +328,8 @@ impl<T: Total> Totals<T> {
                 if matched == 0 {
                     unmatched.push(next);
                 }
-                (mine, theirs) = (&mut mine[from + matched..], &theirs[matched.max(1)..]);
+                mine = &mut mine[from + matched..];
+                theirs = &theirs[matched.max(1)..];
             }
         }
         drop(chunks);

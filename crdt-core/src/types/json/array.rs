@@ -36,7 +36,8 @@ type Exception = (usize, Option<Dot>);
 
 impl<'j> Container<'j> {
     pub(super) fn packed_item(self, index: usize) -> Option<Shown<'j>> {
-        let (key, packed) = (Value::from(index), self.packed.get(index)?);
+        let key = Value::from(index);
+        let packed = self.packed.get(index)?;
         let slot = Slot::under(self.map, &key);
         self.value(slot, Some(packed)).filter(|_| slot.get(Kind::EwFlag).is_none())
     }
@@ -78,7 +79,8 @@ impl<'j> Container<'j> {
             (0..self.packed.len()).for_each(|index| add(packed_id(index), None));
             return items;
         };
-        let (mut listed, mut done) = (list.ids().zip(list.data()), 0);
+        let mut listed = list.ids().zip(list.data());
+        let mut done = 0;
         for (at, packed) in self.exceptions().into_iter().chain([(list.len(), None)]) {
             listed.by_ref().take(at - core::mem::replace(&mut done, at)).for_each(|(id, item)| add(id, Some(item)));
             packed.into_iter().for_each(|id| add(id, None));
@@ -104,7 +106,8 @@ impl<'j> Container<'j> {
     }
 
     pub(crate) fn position(self, id: Dot) -> Option<usize> {
-        let (listed, mut shift) = (self.list.and_then(|list| list.position(id)), 0);
+        let listed = self.list.and_then(|list| list.position(id));
+        let mut shift = 0;
         for (at, packed) in self.exceptions().into_iter().take_while(|(at, _)| listed.is_none_or(|own| *at <= own)) {
             match packed {
                 Some(packed) if packed == id => return at.checked_add_signed(shift),

@@ -49,7 +49,8 @@ pub(super) fn remains_in(around: Container<'_>, sweep: Sweep, turn: u64, remains
         if !matches!((key, node.kind()), (Value::Text(_), Kind::OrMap | Kind::List)) {
             continue;
         }
-        let (register, mut is_json) = (Slot::Key(map, key).register(), None);
+        let register = Slot::Key(map, key).register();
+        let mut is_json = None;
         let mut look = |inner: Option<&Value>, content: &Node| {
             if register.is_some_and(|it| it.writes().any(|(_, (_, tag))| owns(tag, inner))) {
                 return;

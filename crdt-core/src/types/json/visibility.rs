@@ -69,7 +69,8 @@ fn judge(slot: Slot<'_, '_>, is_packed: bool, entry: &mut NodeEntry, visibility:
     let detail = visibility.detail;
     if let Some(removal) = slot.get(Kind::EwFlag).filter(|_| is_packed) {
         add(Some(removal), &mut visibility.blockers);
-        (visibility.hidden, visibility.winner) = (Some(Hidden::Removed), visibility.blockers.iter().next());
+        visibility.hidden = Some(Hidden::Removed);
+        visibility.winner = visibility.blockers.iter().next();
         *entry = NodeEntry::EwFlag(());
         return;
     }
@@ -97,7 +98,8 @@ fn judge(slot: Slot<'_, '_>, is_packed: bool, entry: &mut NodeEntry, visibility:
             }
         }
     };
-    (visibility.hidden, visibility.winner) = (Some(hidden), winner.map(|(dot, _)| dot));
+    visibility.hidden = Some(hidden);
+    visibility.winner = winner.map(|(dot, _)| dot);
     if let Some((dot, (_, tag))) = winner.filter(|_| detail == Detail::All && hidden != Hidden::InPart) {
         visibility.blockers.insert(dot);
         add(slot.get(Kind::List).filter(|_| owns(tag, None)), &mut visibility.blockers);

@@ -94,8 +94,10 @@ impl<'c, 'e> Cursor<'c, 'e> {
     }
 
     fn write(mut self) -> Option<Wrote> {
-        let (turn, mut remains) = (self.edit.next_dot(1).map_or(0, Dot::counter), Vec::new());
-        let (mut shown, mut steps) = (Shown::root(self.edit.view(), self.is_whole), self.at.path.iter());
+        let turn = self.edit.next_dot(1).map_or(0, Dot::counter);
+        let mut remains = Vec::new();
+        let mut shown = Shown::root(self.edit.view(), self.is_whole);
+        let mut steps = self.at.path.iter();
         let around = loop {
             let (Shown::Object(around) | Shown::Array(around)) = shown else { return None };
             remains_in(around, self.at.sweep, turn, &mut remains);
@@ -134,7 +136,8 @@ impl<'c, 'e> Cursor<'c, 'e> {
             &Op::Move(id, _, to) if is_array => {
                 let between = neighbours(to + usize::from(around.position(id)? < to));
                 self.keep(id);
-                let (gap, from) = (self.gap(between)?, self.position(id)?);
+                let gap = self.gap(between)?;
+                let from = self.position(id)?;
                 self.list().move_to(from, gap - usize::from(from < gap));
                 Wrote::At(Step::Item { id, index: None })
             }
@@ -236,7 +239,8 @@ impl<'c, 'e> Cursor<'c, 'e> {
 
     /// Removes all JSON at this place, also what is left of earlier values, but for what `write` writes.
     fn replace(&mut self, write: &mut dyn FnMut(&mut Self)) {
-        let (slot, mut old) = (slot_at(self.edit.view(), &self.route), [Vec::new(), Vec::new()]);
+        let slot = slot_at(self.edit.view(), &self.route);
+        let mut old = [Vec::new(), Vec::new()];
         for node in [Kind::OrMap, Kind::List, Kind::LwwRegister].into_iter().filter_map(|kind| slot.get(kind)) {
             let is_register = node.kind() == Kind::LwwRegister;
             if self.is_whole || is_register || could_be_json(node, usize::MAX) {

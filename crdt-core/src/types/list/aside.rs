@@ -51,7 +51,9 @@ mod tests {
             let mut lists = [(); 2].map(|()| Causal::<List<EwFlag>>::new());
             steps.into_iter().all(|(who, what, from, to)| {
                 let who = usize::from(who);
-                let (other, list, writer) = (lists[1 - who].clone(), &mut lists[who], &mut writers[who]);
+                let other = lists[1 - who].clone();
+                let list = &mut lists[who];
+                let writer = &mut writers[who];
                 match (what % 8, list.len()) {
                     (0, _) => _ = list.merge(other),
                     (1, _) => *list = Causal::decode(&list.encode()).unwrap(),

@@ -59,7 +59,8 @@ fn check(state: &Causal<Counts>) {
 
 fn edit(state: &mut Causal<Counts>, writer: &mut Writer, chance: &mut Chance) -> Delta<Counts> {
     let len = state.len();
-    let (index, to) = (chance.below(len + 1), chance.below(len.max(1)));
+    let index = chance.below(len + 1);
+    let to = chance.below(len.max(1));
     let mut expected: Vec<Dot> = state.ids().collect();
     let choice = chance.below(12);
     let (delta, ()) = state.edit(writer, |list| match choice {
@@ -234,7 +235,8 @@ fn an_id_used_twice_does_not_tear_lists_apart() {
         let (first, ()) = base.edit(&mut writer, |list| (0..3).for_each(|n| list.push().add(n)));
         let mut deltas = vec![first];
         for _ in 0..2 {
-            let (mut state, mut twin) = (base.clone(), Writer::resume(writer.id(), writer.last()));
+            let mut state = base.clone();
+            let mut twin = Writer::resume(writer.id(), writer.last());
             (0..6).for_each(|_| deltas.push(edit(&mut state, &mut twin, &mut chance)));
         }
         let merged = |deltas: &mut dyn Iterator<Item = &Delta<Counts>>| {
@@ -248,7 +250,8 @@ fn an_id_used_twice_does_not_tear_lists_apart() {
             assert!(read.ids().eq(state.ids()));
             state
         };
-        let (one, other) = (merged(&mut deltas.iter()), merged(&mut deltas.iter().rev()));
+        let one = merged(&mut deltas.iter());
+        let other = merged(&mut deltas.iter().rev());
         assert_eq!((one.encode(), one.ids().collect::<Vec<_>>()), (other.encode(), other.ids().collect()));
     }
 }
@@ -359,7 +362,8 @@ fn a_retyped_word_keeps_its_place_at_every_depth() {
 /// The steps of each operation on a list that others have edited, too.
 fn steps_at(len: usize) -> Vec<(&'static str, u64)> {
     let [mut me, mut peer, mut late] = writers();
-    let (mut state, mut chance) = (Causal::<Counts>::new(), Chance::new(1));
+    let mut state = Causal::<Counts>::new();
+    let mut chance = Chance::new(1);
     let _ = state.edit(&mut peer, |list| (0..len).for_each(|len| drop(list.insert(chance.below(len + 1)))));
     let mut other = Causal::<Counts>::decode(&state.encode()).unwrap();
     // Removed items stand before the first one, and a move has arrived before its item.
@@ -426,6 +430,7 @@ fn whole_steps_at(len: u32) -> u64 {
 
 #[test]
 fn whole_items_take_few_more_steps_among_thirty_times_as_many() {
-    let (few, many) = (whole_steps_at(100), whole_steps_at(3_000));
+    let few = whole_steps_at(100);
+    let many = whole_steps_at(3_000);
     assert!(many <= 2 * few, "{few} and {many}");
 }

@@ -31,8 +31,10 @@ impl<M: Removable> Items<M> {
         what: &mut What<M::Entry>,
         visibility: &mut Visibility,
     ) -> bool {
-        let (dot, detail) = (visibility.dot, visibility.detail);
-        let (rule, is_there) = (Rule::of(&item.branch), Self::has(list, item));
+        let dot = visibility.dot;
+        let detail = visibility.detail;
+        let rule = Rule::of(&item.branch);
+        let is_there = Self::has(list, item);
         let winner = list.filter(|_| rule == Rule::Value).and_then(|list| Some((list, list.winner()?)));
         if let Some((list, winner)) = winner.filter(|(list, winner)| list.find(item) != Some(*winner)) {
             // An undo brings back all values of a key. Its writer's own copy is then the winner.
@@ -47,7 +49,8 @@ impl<M: Removable> Items<M> {
         }
         let is_move = matches!(what, What::Moved(_)) && detail > Detail::Around;
         if !is_there && (rule.is_whole() || is_move) && packed_index(item.id()).is_none() {
-            (visibility.hidden, visibility.origin) = (Some(Hidden::Removed), Some(item.id()));
+            visibility.hidden = Some(Hidden::Removed);
+            visibility.origin = Some(item.id());
         }
         if visibility.hidden.is_some() {
             *what = What::Kept;

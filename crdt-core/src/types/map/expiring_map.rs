@@ -212,7 +212,8 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
 
     /// Runs `prune`, which takes entries out of one slot, and updates the index.
     fn index_prune(&mut self, slot: u32, prune: impl FnOnce(&mut GMap<K, Dated<V>>)) {
-        let (len, before) = (self.values.len(), self.at(slot).deadline_ms());
+        let len = self.values.len();
+        let before = self.at(slot).deadline_ms();
         prune(&mut self.values);
         let after = (self.values.len() == len).then(|| self.at(slot).deadline_ms());
         if after != Some(before) {
@@ -288,7 +289,9 @@ impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
         if dated.deadlines_ms().next() >= Some(wanted_ms) {
             return true;
         }
-        let (key, deadline_ms, dots) = (key.clone(), wanted_ms.max(dated.deadline_ms()), dots_of(&dated.value));
+        let key = key.clone();
+        let deadline_ms = wanted_ms.max(dated.deadline_ms());
+        let dots = dots_of(&dated.value);
         let value = Indexed::of(dated.value.clone(), map.values.values.seed()).expect("a state has no dot twice");
         self.retire_runs(&dots);
         self.value_until(key, deadline_ms).put_value_back(&value);

@@ -122,7 +122,8 @@ fn read_flagged(count: usize, from: &mut Decoder<'_>) -> Result<Vec<usize>, Deco
 }
 
 fn read_listed(count: usize, from: &mut Decoder<'_>) -> Result<Vec<usize>, DecodeError> {
-    let (mut present, mut next) = (Vec::new(), 0);
+    let mut present = Vec::new();
+    let mut next = 0;
     for _ in 0..from.count(1)? {
         let skipped = from.varint()?;
         if skipped >= (count - next) as u64 {

@@ -492,7 +492,8 @@ macro_rules! fields {
                     count: usize,
                     from: &mut $crate::codec::Decoder<'_>,
                 ) -> ::core::result::Result<$crate::codec::StoreVec<Self>, $crate::DecodeError> {
-                    let (seed, mut stores) = (from.seed(), $crate::codec::StoreVec::new());
+                    let seed = from.seed();
+                    let mut stores = $crate::codec::StoreVec::new();
                     stores.resize_with(count, || <Self as $crate::DotStore>::with_seed(seed));
                     $crate::types::record::read(count, from, &mut |name, kind, present, from| {
                         $(if name == $stored && kind == <$store as $crate::DotStore>::KIND {

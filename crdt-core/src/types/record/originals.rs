@@ -196,7 +196,9 @@ impl Document {
 
     /// Returns new entries of this struct with their keys as those are stored, if any key is shown in another spelling.
     pub(crate) fn with_stored_keys(&self, new: &Node) -> Option<Node> {
-        let (all, mut stored, mut differs) = (self.originals()?, Node::empty(Kind::Record, 0), false);
+        let all = self.originals()?;
+        let mut stored = Node::empty(Kind::Record, 0);
+        let mut differs = false;
         new.visit(&mut |dots, place| {
             for dot in dots.iter() {
                 let mut entry = new.entry(dot, &place);
@@ -206,7 +208,8 @@ impl Document {
                 entry.visit_keys(&mut |key| {
                     let at = if *key == Value::Null { None } else { keys.next() };
                     if let Some(spelling) = at.and_then(|at| all.stored_key(&path[..=at])) {
-                        (*key, differs) = (spelling, true);
+                        *key = spelling;
+                        differs = true;
                     }
                 });
                 stored.graft(dot, entry);
@@ -298,7 +301,8 @@ fn sort_out(
     from: &mut Decoder<'_>,
     offer: &mut Offer<'_>,
 ) -> Result<Vec<(usize, Dot, Original)>, DecodeError> {
-    let (mut originals, mut seen) = (Vec::new(), DotSet::with_seed(from.seed()));
+    let mut originals = Vec::new();
+    let mut seen = DotSet::with_seed(from.seed());
     for (at, node) in Node::decode_many(kind, count, from)?.iter().enumerate() {
         let mut runs = Vec::new();
         node.visit(&mut |dots, place| runs.push((dots, place)));
@@ -328,7 +332,8 @@ fn sort_out(
                 for dot in dots.iter() {
                     let entry = node.entry(dot, &place);
                     // The first step is the field.
-                    let (path, mut around) = (path_of(&(field.into(), entry.clone())), Some(shape));
+                    let path = path_of(&(field.into(), entry.clone()));
+                    let mut around = Some(shape);
                     let shown = |(index, step): (usize, &Step)| {
                         let inner = around?.below(step);
                         Some((index, core::mem::replace(&mut around, inner)?.respelled_key(step)?))
@@ -363,7 +368,8 @@ impl<'s> Columns<'s> {
 
     fn with_originals(&mut self, name: &'static str, kind: Kind, typed: Vec<Option<Node>>, unknown: &[&Document]) {
         let restored = typed.into_iter().zip(unknown).map(|(node, unknown)| {
-            let (mut node, mut converted) = (node.unwrap_or_else(|| Node::empty(kind, 0)), Vec::new());
+            let mut node = node.unwrap_or_else(|| Node::empty(kind, 0));
+            let mut converted = Vec::new();
             node.visit(&mut |dots, place| {
                 converted.extend(unknown.originals_in(dots).map(|(dot, _)| (*dot, place.clone())))
             });

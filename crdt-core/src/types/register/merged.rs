@@ -115,7 +115,8 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> Edit<'_, Merged<T>> {
         let merged = match self.get() {
             None => encode(&value),
             Some(mut present) => {
-                let (before, grew) = (encode(&present), present.merge(value));
+                let before = encode(&present);
+                let grew = present.merge(value);
                 let after = encode(&present);
                 // A mistake in the flag of the user's `merge` must not drop a write.
                 if !grew && before == after {

@@ -103,8 +103,9 @@ impl Edit<'_, RichText> {
     /// Removes and inserts rows or columns. Returns those of the data, unless others have removed them.
     fn assign_tracks(&mut self, id: &str, axis: Axis, sides: Sides<'_, Row>) -> Vec<Option<Track>> {
         let [now, base, next] = sides.map(|rows| tracks_of(rows, axis));
-        let (present, kept, ids) =
-            (kept_tracks(&now, &base), kept_tracks(&base, &next), self.table(id).tracks(axis).to_vec());
+        let present = kept_tracks(&now, &base);
+        let kept = kept_tracks(&base, &next);
+        let ids = self.table(id).tracks(axis).to_vec();
         let staying = BTreeSet::from_iter(kept.iter().flatten());
         let gone = Vec::from_iter((0..base.len()).filter(|was| !staying.contains(was)).filter_map(|was| present[was]));
         for run in gone.chunk_by(|one, other| one + 1 == *other).rev() {
@@ -142,7 +143,8 @@ fn tracks_of(rows: &[Row], axis: Axis) -> Vec<Snapshot> {
 fn kept_tracks(old: &[Snapshot], new: &[Snapshot]) -> Vec<Option<usize>> {
     let found = sources(old, new);
     let mut kept = Vec::from_iter(found.iter().zip(rising(&found)).map(|(was, stays)| was.filter(|_| stays)));
-    let (taken, mut free) = (BTreeSet::from_iter(kept.iter().flatten().copied()), 0);
+    let taken = BTreeSet::from_iter(kept.iter().flatten().copied());
+    let mut free = 0;
     for was in &mut kept {
         *was = was.or(Some(free).filter(|free| *free < old.len() && !taken.contains(free)));
         free = was.map_or(free, |was| was + 1);
@@ -165,7 +167,8 @@ impl FlowEdit<'_, '_> {
         // Nothing can be put before the start of the first block, so that takes part.
         let tail = (1..=least - head.max(1)).take_while(|back| is_shared(sides.map(|side| side.len() - back))).count();
         let [now, base, next] = sides.map(|side| tokens(&side[head..side.len() - tail]));
-        let (mut present, mut kept) = (linked(&now, &base), linked(&base, &next));
+        let mut present = linked(&now, &base);
+        let mut kept = linked(&base, &next);
         let mut blocks = block_attributes([&now, &base, &next], &present, &kept);
         if head == 0 && (skipped == 0 || present[0].is_none()) {
             if present[0].is_none() {
@@ -231,8 +234,12 @@ impl FlowEdit<'_, '_> {
         [now, base, next]: Sides<'_, Token<'a>>,
         [present, kept]: [&Links; 2],
     ) -> Vec<Placed<'a>> {
-        let ((mut behind, ends), mut placed) = (ends_of(self.view(), head, now), Vec::new());
-        let (mut first_gone, mut first_new, mut added, mut removed) = (0, 0, 0, 0);
+        let (mut behind, ends) = ends_of(self.view(), head, now);
+        let mut placed = Vec::new();
+        let mut first_gone = 0;
+        let mut first_new = 0;
+        let mut added = 0;
+        let mut removed = 0;
         let pairs = kept.iter().enumerate().filter_map(|(at, was)| Some(((*was)?, at)));
         for (was, at) in pairs.chain([(base.len(), next.len())]) {
             let gone = Vec::from_iter(present[first_gone..was].iter().flatten().map(|is| ends[*is]));
@@ -243,7 +250,8 @@ impl FlowEdit<'_, '_> {
                 ranges.push(behind..behind);
             }
             for range in ranges {
-                let (start, new) = (range.start + added - removed, core::mem::take(&mut new));
+                let start = range.start + added - removed;
+                let new = core::mem::take(&mut new);
                 self.splice(start..start + range.len(), &String::from_iter(new.iter().map(|token| token.character)));
                 placed.extend(new.iter().zip((first_new..).zip(start + 1..)).map(|(next, (at, end))| Placed {
                     at,
@@ -251,7 +259,9 @@ impl FlowEdit<'_, '_> {
                     next: *next,
                     from: None,
                 }));
-                (added, removed, behind) = (added + new.len(), removed + range.len(), range.end);
+                added = added + new.len();
+                removed = removed + range.len();
+                behind = range.end;
             }
             if let Some(&Some(is)) = present.get(was) {
                 behind = ends[is];
@@ -262,7 +272,8 @@ impl FlowEdit<'_, '_> {
                     from: Some([now[is], base[was]]),
                 });
             }
-            (first_gone, first_new) = (was + 1, at + 1);
+            first_gone = was + 1;
+            first_new = at + 1;
         }
         placed
     }
@@ -287,8 +298,8 @@ impl FlowEdit<'_, '_> {
         let completions = completed_marks(placed);
 
         // For each key, its last stroke and the number of the letter that would continue it.
-        let (mut strokes, mut open) =
-            (Vec::<(Range<usize>, &str, Value)>::new(), BTreeMap::<&str, (usize, usize)>::new());
+        let mut strokes = Vec::<(Range<usize>, &str, Value)>::new();
+        let mut open = BTreeMap::<&str, (usize, usize)>::new();
         for (nth, Placed { end, next, from, .. }) in
             placed.iter().filter(|token| token.next.character != '\n').enumerate()
         {
@@ -326,7 +337,9 @@ impl FlowEdit<'_, '_> {
         let all = window.range.clone();
         // Of rivals, the winner comes last.
         let ranks = window.marks.iter().map(|mark| (mark.held.style.key.clone(), mark.held.style.rank.checked_add(1)));
-        let (mut ranks, shown, mut new) = (BTreeMap::from_iter(ranks), window.shown_marks(), Vec::new());
+        let mut ranks = BTreeMap::from_iter(ranks);
+        let shown = window.shown_marks();
+        let mut new = Vec::new();
         for (range, key, value) in strokes {
             let range = window.trimmed(range.clone());
             let next = shown.partition_point(|mark| (mark.key, mark.range.end) <= (key, range.start));
@@ -336,7 +349,8 @@ impl FlowEdit<'_, '_> {
         }
         let has_any = !new.is_empty();
         for (range, key, value) in new {
-            let (expand, next) = (Expand::of_page(key, &value), ranks.entry(key.into()).or_insert(Some(0)));
+            let expand = Expand::of_page(key, &value);
+            let next = ranks.entry(key.into()).or_insert(Some(0));
             match *next {
                 Some(rank) => self.put_ranked(range, key, value, expand, rank),
                 None => self.mark(range, key, value, expand),
@@ -374,8 +388,8 @@ fn ends_of(flow: &Flow, block: usize, tokens: &[Token<'_>]) -> (usize, Vec<usize
         Some(Value::Text(id)) => Some((at + 1, id.as_str())),
         _ => None,
     });
-    let (tables, start) =
-        (BTreeMap::from_iter(tables), passage.blocks.get(block).map_or(passage.range.end + 1, |block| block.0));
+    let tables = BTreeMap::from_iter(tables);
+    let start = passage.blocks.get(block).map_or(passage.range.end + 1, |block| block.0);
     let mut ends = start..;
     let ends =
         tokens.iter().filter_map(|token| ends.find(|end| tables.get(end).is_none_or(|id| token.table() == Some(id))));

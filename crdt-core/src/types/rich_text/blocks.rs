@@ -96,10 +96,8 @@ impl Parser {
     fn inline(self, data: &Value) -> Checked<Inline> {
         const EXPECTED: &str = "expected { text, marks } or { embed, marks, rows }";
         let [text, marks, embed, rows] = parts(data, ["text", "marks", "embed", "rows"], EXPECTED)?;
-        let (marks, mut embed) = (
-            under("marks", Self { is_marks: true, ..self }.attrs(marks, None))?,
-            under("embed", self.attrs(embed, Some(TABLE)))?,
-        );
+        let marks = under("marks", Self { is_marks: true, ..self }.attrs(marks, None))?;
+        let mut embed = under("embed", self.attrs(embed, Some(TABLE)))?;
         let rows = if *rows == Value::Null { Vec::new() } else { under("rows", self.rows(rows))? };
         if !rows.is_empty() {
             embed.entry("type".into()).or_insert(TABLE.into());

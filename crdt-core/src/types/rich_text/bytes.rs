@@ -56,7 +56,8 @@ impl<'s> Listed<'s> {
     }
 
     fn write(&self, to: &mut Encoder<'_>) {
-        let (mut named, mut before) = (self.named.iter(), 0);
+        let mut named = self.named.iter();
+        let mut before = 0;
         for Style { key, rank, value, shape } in self.styles.iter().map(|held| &*held.style) {
             to.byte(*shape as u8);
             to.varint(*rank);
@@ -71,7 +72,8 @@ impl<'s> Listed<'s> {
 }
 
 pub(super) fn write(stores: &[&RichText], to: &mut Encoder<'_>) {
-    let (mut texts, mut styled) = (Vec::new(), Vec::new());
+    let mut texts = Vec::new();
+    let mut styled = Vec::new();
     for store in stores {
         to.varint(store.flows().count() as u64);
         let mut before = "";
@@ -118,7 +120,8 @@ pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<RichText>
             text.visit(&mut |dots, _| store.journal.count(dots));
             store.at_mut(slot).text = text;
         }
-        let (places, mut before) = ((parts & PLACES != 0).then(|| places.next()).flatten(), 0);
+        let places = (parts & PLACES != 0).then(|| places.next()).flatten();
+        let mut before = 0;
         for dot in (parts & STYLES != 0).then(|| dots.next()).flatten().unwrap_or_default() {
             let (style, names) = read_style(places.as_ref(), &mut before, from)?;
             store.journal.count(dot.into());
@@ -137,7 +140,8 @@ fn read_flows(count: usize, from: &mut Decoder<'_>) -> Result<Vec<(usize, FlowId
     for store in 0..count {
         let mut before = None::<FlowId>;
         for _ in 0..from.count(FLOW_BYTES_MIN)? {
-            let (shared, rest) = (usize::try_from(from.varint()?).unwrap_or(usize::MAX), read_text(from)?);
+            let shared = usize::try_from(from.varint()?).unwrap_or(usize::MAX);
+            let rest = read_text(from)?;
             let id = before
                 .as_ref()
                 .map_or("", FlowId::as_str)

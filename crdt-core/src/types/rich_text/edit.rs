@@ -112,7 +112,8 @@ impl FlowEdit<'_, '_> {
     }
 
     fn checked(&mut self, range: &impl RangeBounds<usize>) -> Option<Range<usize>> {
-        let (text, counts_utf16) = (&self.view().text, self.counts_utf16 && !cfg!(crdt_small));
+        let text = &self.view().text;
+        let counts_utf16 = self.counts_utf16 && !cfg!(crdt_small);
         let len = if counts_utf16 { text.len_utf16() } else { text.len() };
         let (start, end) = bounds(range, len);
         if start > end || end > len {
@@ -140,7 +141,8 @@ impl FlowEdit<'_, '_> {
         let moved = |at: usize| at + len - old.len();
         let copied = self.text().copied_by(old.start, len);
         let end = copied.end.max(old.end);
-        let (mut before, splits) = (Window::new(self.view(), copied.start..end, 1), text.contains('\n'));
+        let mut before = Window::new(self.view(), copied.start..end, 1);
+        let splits = text.contains('\n');
         let strays = before.strays(&old);
         let overhang = if splits || !before.breaks.is_empty() { before.overhang } else { 0 };
         let margin = if strays.is_empty() { 1 + overhang } else { WHOLE };
@@ -148,7 +150,8 @@ impl FlowEdit<'_, '_> {
             before = Window::new(self.view(), copied.start..end, margin);
         }
         let wanted = wanted(&before, &old, text);
-        let (mut tables, mut carried) = (Vec::<String>::new(), Vec::new());
+        let mut tables = Vec::<String>::new();
+        let mut carried = Vec::new();
         for &(behind, held) in &before.attributes {
             if old.start < behind && behind <= old.end {
                 tables.extend(held.style.table().cloned());
@@ -156,7 +159,8 @@ impl FlowEdit<'_, '_> {
                 carried.push((if behind > old.start { moved(behind) } else { behind } - 1, held.style.clone()));
             }
         }
-        let (start, affected) = (before.blocks.start, before.affected_by(&old));
+        let start = before.blocks.start;
+        let affected = before.affected_by(&old);
         let has_embeds = before.attributes.last().is_some_and(|(behind, _)| *behind > start);
         let is_plain = before.marks.is_empty() && before.loose.is_empty() && before.breaks.is_empty() && !has_embeds;
 
@@ -187,7 +191,8 @@ impl FlowEdit<'_, '_> {
 
     fn paint(&mut self, range: Range<usize>, key: &str, value: Value, expand: Expand) {
         let window = Window::new(self.view(), range.clone(), 1);
-        let (range, marks) = (window.trimmed(range), window.shown_marks());
+        let range = window.trimmed(range);
+        let marks = window.shown_marks();
         let next = marks.iter().find(|mark| mark.key == key && range.start < mark.range.end);
         if !is_shown(next, &range, key, &value) && !range.is_empty() {
             let affected = window.affected_by(&range);
@@ -305,10 +310,13 @@ fn rank_above(rivals: &[&Held]) -> u64 {
 
 /// The strokes that some blocks should have once a range in them is replaced.
 fn wanted(window: &Window<'_>, old: &Range<usize>, text: &str) -> Vec<Stroke> {
-    let (strokes, at) = (window.strokes(), old.start);
-    let (len, first_line) = (text.chars().count(), text.chars().take_while(|character| *character != '\n').count());
+    let strokes = window.strokes();
+    let at = old.start;
+    let len = text.chars().count();
+    let first_line = text.chars().take_while(|character| *character != '\n').count();
     let is_letter = |at: &usize| window.range.contains(at) && window.breaks.binary_search(at).is_err();
-    let (before, after) = (at.checked_sub(1).filter(is_letter), Some(at).filter(is_letter));
+    let before = at.checked_sub(1).filter(is_letter);
+    let after = Some(at).filter(is_letter);
     let mut wanted = Vec::new();
     for strokes in strokes.chunk_by(|one, other| one.1.key == other.1.key) {
         let [left, right] = [before, after].map(|at| style_at(strokes, &strokes[0].1.key, at?));

@@ -94,8 +94,9 @@ impl<'a> Window<'a> {
             if block.len() > ATTRIBUTES_MAX || !block.iter().any(|(_, held)| is_copy(held.style.rank)) {
                 continue;
             }
-            let (order, start, own) =
-                (flow.order(), block[0].0, block.iter().map(|(_, held)| *held).collect::<Vec<_>>());
+            let order = flow.order();
+            let start = block[0].0;
+            let own = block.iter().map(|(_, held)| *held).collect::<Vec<_>>();
             let range = start..=self.end_of_block(start);
             let markers = self.loose.iter().filter(|held| held.style.key.is_empty()).filter_map(|held| held.first());
             let markers = markers.filter(|place| range.contains(&order.index_of(*place)));
@@ -157,7 +158,8 @@ impl Flow {
             let mut own = window.attributes_at(behind);
             own.find(|held| held.style.is_from_first() && held.style.key == GONE).map(|held| held.style.rank)
         };
-        let (own, mut behind) = (epoch_at(index + 1), index);
+        let own = epoch_at(index + 1);
+        let mut behind = index;
         for run in self.origin_runs(0..own.map_or(0, |_| index)).iter().rev() {
             if run.first().replica() != writer {
                 // The block can go back to a `\n` that a concurrent edit has given it.

@@ -151,14 +151,16 @@ impl Flow {
     }
 
     pub(super) fn put_style(&mut self, dot: Dot, style: Arc<Style>, names: &[Name]) -> u32 {
-        let (order, mut places) = (self.text.places_mut(), [None; 3]);
+        let order = self.text.places_mut();
+        let mut places = [None; 3];
         for (place, name) in places.iter_mut().zip(names) {
             let branch = order.enter(&name.branch);
             order.hold(branch);
             *place = Some(Point { branch, index: name.index });
         }
         let last = places[1].or(places[0]);
-        let (bound, class) = (if compare(order, last, places[2]).is_lt() { places[2] } else { last }, style.class());
+        let bound = if compare(order, last, places[2]).is_lt() { places[2] } else { last };
+        let class = style.class();
         let slot = self.styles.insert(Held { dot, style, places, bound });
         self.index[class as usize].insert(&Styles { order, all: &self.styles }, slot);
         if self.styles.get(slot).style.is_from_first() {
@@ -168,7 +170,8 @@ impl Flow {
     }
 
     pub(super) fn remove_style(&mut self, slot: u32) -> Arc<Style> {
-        let (order, class) = (self.text.places_mut(), self.styles.get(slot).style.class());
+        let order = self.text.places_mut();
+        let class = self.styles.get(slot).style.class();
         self.index[class as usize].remove(&Styles { order, all: &self.styles }, slot);
         self.copies_of_first.remove(&slot);
         let held = self.styles.remove(slot);

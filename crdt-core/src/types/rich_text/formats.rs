@@ -60,7 +60,8 @@ impl RichText {
     /// The plain blocks of two texts in Markdown, with the names that this rich text uses.
     pub(crate) fn parsed(&self, texts: [&str; 2]) -> Result<[Value; 2], PlainError> {
         let stored = self.blocks()?;
-        let (names, is_blocknote) = (names::Names::of(&stored), stored.iter().any(blocknote::wrote));
+        let names = names::Names::of(&stored);
+        let is_blocknote = stored.iter().any(blocknote::wrote);
         let [base, next] = texts.map(|text| parse::blocks(text, &names));
         Ok([base?, next?].map(|mut blocks| {
             blocks.iter_mut().filter(|_| is_blocknote).for_each(blocknote::convert);

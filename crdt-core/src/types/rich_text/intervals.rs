@@ -96,7 +96,8 @@ struct Node {
 
 impl Node {
     fn update(&mut self, styles: &Styles<'_>) {
-        (self.height, self.limits) = (1, Limits::of(styles.all.get(self.slot)));
+        self.height = 1;
+        self.limits = Limits::of(styles.all.get(self.slot));
         for child in self.children.iter().filter_map(|child| child.0.as_ref()) {
             self.height = self.height.max(child.height + 1);
             self.limits.rank = self.limits.rank.max(child.limits.rank);

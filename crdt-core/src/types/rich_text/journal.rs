@@ -79,11 +79,14 @@ impl RichText {
         let first =
             if revision == *now { notes.len() } else { notes.iter().rposition(|note| note.before == revision)? };
         let range = |note: &Note| {
-            let (text, first) = (self.flow(&note.flow)?.text(), note.places.first()?);
+            let text = self.flow(&note.flow)?.text();
+            let first = note.places.first()?;
             let end = text.resolve(&Anchor::behind(note.places.get(1).unwrap_or(first)));
             Some(text.resolve(&Anchor::before(first)).min(end)..end)
         };
-        let (mut ranges, mut searched, mut far) = (Vec::new(), None, 0);
+        let mut ranges = Vec::new();
+        let mut searched = None;
+        let mut far = 0;
         notes.iter().skip(first).for_each(|note| far = range(note).map_or(far, |range| range.end.max(far)));
         for note in notes.iter().skip(first) {
             let Range { start, mut end } = range(note).unwrap_or(0..0);

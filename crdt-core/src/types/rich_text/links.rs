@@ -50,10 +50,14 @@ pub(super) fn tokens(blocks: &[Block]) -> Vec<Token<'_>> {
 pub(super) fn linked(old: &[Token<'_>], new: &[Token<'_>]) -> Links {
     let [before, after] = [old, new].map(|tokens| String::from_iter(tokens.iter().map(|token| token.character)));
     let splices = splices_between(&before, &after).into_iter().map(|it| (it.at.len, it.removed.len, it.inserted.len));
-    let (mut pairs, mut links, mut was, mut is) = (Vec::new(), vec![None; new.len()], 0, 0);
+    let mut pairs = Vec::new();
+    let mut links = vec![None; new.len()];
+    let mut was = 0;
+    let mut is = 0;
     for (at, removed, inserted) in splices.chain([(new.len(), 0, 0)]) {
         pairs.extend((was..).zip(is..at).map(<[usize; 2]>::from));
-        (was, is) = (was + (at - is) + removed, at + inserted);
+        was = was + (at - is) + removed;
+        is = at + inserted;
     }
     keep_blocks_whole([old, new], &mut pairs);
     pairs.into_iter().for_each(|[was, is]| links[is] = old[was].may_become(new[is]).then_some(was));
@@ -98,15 +102,20 @@ pub(super) fn block_attributes(
     let starts = |tokens: &[Token<'_>]| Vec::from_iter((0..tokens.len()).filter(|at| tokens[*at].character == '\n'));
     let stored = |was: usize| present[was].map_or(base[was].attrs, |is| now[is].attrs);
     let outer_of = |was: usize| {
-        let (mut outer, known) = (path_of(stored(was)), path_of(base[was].attrs));
+        let mut outer = path_of(stored(was));
+        let known = path_of(base[was].attrs);
         outer.truncate(outer.len().saturating_sub(known.len()));
         Vec::from_iter(outer.into_iter().take_while(|step| known.iter().all(|other| other[0] != step[0])))
     };
-    let (mut olds, mut all, mut above) = (starts(base).into_iter().peekable(), BTreeMap::new(), Vec::new());
+    let mut olds = starts(base).into_iter().peekable();
+    let mut all = BTreeMap::new();
+    let mut above = Vec::new();
     for at in starts(next) {
-        let (mut attrs, mut outer) = (next[at].attrs.clone(), above.clone());
+        let mut attrs = next[at].attrs.clone();
+        let mut outer = above.clone();
         if let Some(was) = kept[at] {
-            (attrs, outer) = (stored(was).clone(), outer_of(was));
+            attrs = stored(was).clone();
+            outer = outer_of(was);
             attrs.extend(changes(base[was].attrs, next[at].attrs).map(|(key, value)| (key.into(), value)));
             for gone in Vec::from_iter(olds.by_ref().take_while(|old| *old < was)).into_iter().rev() {
                 for (own, lost) in outer.iter_mut().zip(outer_of(gone)).filter(|(own, lost)| **own == [lost[0], "more"])

@@ -55,7 +55,9 @@ impl<'a> Window<'a> {
         }
         ends.order();
         // Inverted, so that the winner comes first.
-        let (mut open, mut winners, mut from) = (BTreeSet::<u32>::new(), Vec::new(), 0);
+        let mut open = BTreeSet::<u32>::new();
+        let mut winners = Vec::new();
+        let mut from = 0;
         for (_, at, index) in ends {
             let top = open.iter().next().map(|top| (self.trimmed(from..at), !*top as usize));
             winners.extend(top.filter(|(range, _)| !range.is_empty()));
@@ -90,8 +92,9 @@ impl<'a> Window<'a> {
         cuts.order();
         let mut corrections = Vec::<(Stroke, bool)>::new();
         for (&(key, from), &(_, to)) in cuts.iter().zip(cuts.iter().skip(1)) {
-            let (has, wants, range) =
-                (style_at(&shown, key, from), style_at(wanted, key, from), self.trimmed(from..to));
+            let has = style_at(&shown, key, from);
+            let wants = style_at(wanted, key, from);
+            let range = self.trimmed(from..to);
             let differs = !range.is_empty() && has.map(|style| &style.value) != wants.map(|style| &style.value);
             let Some(style) = wants.or(has).filter(|_| differs) else { continue };
             match corrections.last_mut() {
@@ -156,7 +159,8 @@ impl<'a> Window<'a> {
         let at = |behind: usize| fields(self.shown_at(behind));
         let starts = core::iter::once(self.blocks.start).chain(self.breaks.iter().map(|at| at + 1));
         let blocks: Vec<_> = starts.map(|start| (start, at(start))).collect();
-        let (mut embeds, mut done) = (Vec::new(), self.range.start);
+        let mut embeds = Vec::new();
+        let mut done = self.range.start;
         for &(behind, _) in &self.attributes {
             if done < behind && behind <= self.range.end && text.slice(behind - 1..behind).starts_with(EMBED) {
                 let fields = at(behind);

@@ -35,7 +35,8 @@ pub(super) fn split(name: &str, mut value: Value) -> Vec<(String, Value)> {
     if let Value::Text(text) = &value
         && (PART_BYTES + 1..=ATTRIBUTE_BYTES_MAX).contains(&text.len())
     {
-        let (mut head, mut rest) = (String::from(TAG), text.as_str());
+        let mut head = String::from(TAG);
+        let mut rest = text.as_str();
         hash::of(0, &value).to_le_bytes().into_iter().for_each(|byte| head.push(byte.into()));
         while !rest.is_empty() {
             let end = (0..=PART_BYTES.min(rest.len())).rfind(|end| rest.is_char_boundary(*end)).unwrap_or(rest.len());
@@ -52,7 +53,8 @@ pub(super) fn split(name: &str, mut value: Value) -> Vec<(String, Value)> {
 
 /// The value of an attribute, from the winning styles that have its name, by key.
 pub(super) fn joined(styles: &[&Style]) -> Value {
-    let (head, mut text) = (styles[0], String::new());
+    let head = styles[0];
+    let mut text = String::new();
     for part in styles.iter().filter(|part| part.is_part_of(&head.value)) {
         if let Value::Text(more) = &part.value {
             text.push_str(more);

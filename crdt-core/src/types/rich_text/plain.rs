@@ -56,7 +56,8 @@ impl RichText {
 
     /// All text, and a hash of all that shows.
     pub(crate) fn digest(&self) -> Value {
-        let (mut text, mut sum) = (String::new(), 0);
+        let mut text = String::new();
+        let mut sum = 0;
         for (_, flow) in self.flows() {
             let passage = flow.passage(..);
             let mut add = |at: usize, value: &Value| sum = hash::of(0, &(sum, at, value));
@@ -118,12 +119,15 @@ impl Export<'_> {
             .iter()
             .flat_map(|mark| [(mark.range.end, mark.key, None), (mark.range.start, mark.key, Some(mark.value))]);
         let mut ends = ends.collect::<BTreeSet<_>>().into_iter().peekable();
-        let (mut embeds, mut open, mut blocks) = (passage.embeds.iter().peekable(), BTreeMap::new(), Vec::new());
+        let mut embeds = passage.embeds.iter().peekable();
+        let mut open = BTreeMap::new();
+        let mut blocks = Vec::new();
         for ((mut at, attributes), line) in passage.blocks.into_iter().zip(passage.text.split('\n')) {
             if is_gone(&attributes, line) {
                 continue;
             }
-            let (mut characters, mut content) = (line.chars(), Vec::new());
+            let mut characters = line.chars();
+            let mut content = Vec::new();
             while !characters.as_str().is_empty() {
                 while let Some((_, key, value)) = ends.next_if(|(end, ..)| *end <= at) {
                     match value {
@@ -168,7 +172,9 @@ impl Export<'_> {
     }
 
     fn rows(&mut self, id: &str, depth: usize) -> Option<Vec<Value>> {
-        let (all, empty, mut rows) = (self.all, Flow::default(), Vec::new());
+        let all = self.all;
+        let empty = Flow::default();
+        let mut rows = Vec::new();
         let table = all.table(id);
         let [height, width] = [Axis::Rows, Axis::Columns].map(|axis| table.tracks(axis).len());
         for row in (0..height).filter(|_| width > 0) {

@@ -111,7 +111,8 @@ impl DotStore for RichText {
     }
 
     fn graft(&mut self, dot: Dot, entry: RichTextEntry) -> Self::Place {
-        let (slot, dots) = (self.enter(&entry.flow), DotRun::known(dot, Self::span(&entry)));
+        let slot = self.enter(&entry.flow);
+        let dots = DotRun::known(dot, Self::span(&entry));
         // An edit that was rolled back may have had other entries under these dots.
         let content = hash::of(0, &entry);
         let place = match entry.part {

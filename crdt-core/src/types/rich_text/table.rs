@@ -95,13 +95,15 @@ impl Table {
         // Spans that fail may overlap. Without a limit, a peer could make each cell search the whole table.
         let mut steps_left = 8 * self.spans.len();
         for ((row, column), flow) in cells {
-            let (attributes, first) = (flow.attributes(), row * width + column);
+            let attributes = flow.attributes();
+            let first = row * width + column;
             let (Some(Value::List(span)), Some(_)) = (attributes.get(SPAN), self.spans[first]) else { continue };
             let [Value::Text(last_row), Value::Text(last_column)] = span.as_slice() else { continue };
             let count = |axis: usize, from: usize, last| {
                 self.tracks[axis][from..].partition_point(|track| track <= last).max(1)
             };
-            let (down, across) = (count(0, row, last_row), count(1, column, last_column));
+            let down = count(0, row, last_row);
+            let across = count(1, column, last_column);
             let Some(left) = steps_left.checked_sub(down * across) else { continue };
             steps_left = left;
             let covered = (1..down * across).map(|nth| first + nth / across * width + nth % across);
@@ -121,7 +123,8 @@ impl RichText {
     /// Returns the table with this id. One that is not there has no rows. It costs a step for each cell.
     #[must_use]
     pub fn table(&self, id: &str) -> Table {
-        let (flows, mut table) = (self.flows_of(id), Table { id: id.into(), ..Table::default() });
+        let flows = self.flows_of(id);
+        let mut table = Table { id: id.into(), ..Table::default() };
         for axis in [1, 0] {
             let most = if axis == 1 { Table::COLUMNS_MAX } else { Table::CELLS_MAX / table.tracks[1].len().max(1) };
             let tracks = &mut table.tracks[axis];
@@ -186,7 +189,8 @@ impl Edit<'_, RichText> {
     /// Inserts so many empty rows or columns before the one at an index. Beyond the limits of a [`Table`], that is too large.
     pub fn insert_tracks(&mut self, table: &str, axis: Axis, index: usize, count: usize) {
         let now = self.table(table);
-        let (tracks, mut size) = (now.tracks(axis), now.tracks.each_ref().map(Vec::len));
+        let tracks = now.tracks(axis);
+        let mut size = now.tracks.each_ref().map(Vec::len);
         size[axis as usize] = tracks.len().saturating_add(count);
         if index > tracks.len() {
             return self.refuse(EditError::OutOfBounds { at: index, len: tracks.len() });
@@ -237,7 +241,8 @@ impl Edit<'_, RichText> {
 
     /// Returns the tables whose embeds were there.
     fn remove_flows(&mut self, table: &str, goes: &dyn Fn(&FlowId) -> bool) -> Vec<String> {
-        let (mut dots, mut inner) = (Vec::new(), Vec::new());
+        let mut dots = Vec::new();
+        let mut inner = Vec::new();
         for flow in
             self.view().map(|all| all.flows_of(table)).unwrap_or_default().into_iter().filter(|flow| goes(&flow.id))
         {

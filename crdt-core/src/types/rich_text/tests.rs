@@ -134,7 +134,8 @@ fn text_that_is_too_deep_keeps_its_styles_when_it_is_copied() {
 #[test]
 fn tables_stay_rectangles_and_keep_what_is_typed() {
     let (base, table) = with_table();
-    let (id, cell) = (table.id(), |row, column| table.cell(row, column).unwrap());
+    let id = table.id();
+    let cell = |row, column| table.cell(row, column).unwrap();
     let typed: Change<'_> = &|text| text.flow(cell(1, 1)).insert(1, "X");
     let add_row: Change<'_> = &|text| text.insert_tracks(id, Axis::Rows, 1, 1);
     let merge: Change<'_> = &|text| {
@@ -173,7 +174,8 @@ fn a_table_goes_with_its_last_embed_and_takes_the_tables_in_it_along() {
 #[test]
 fn a_wrong_edit_is_refused_and_changes_nothing() {
     let (mut state, table) = with_table();
-    let (before, beyond) = (state.clone(), |at, len| EditError::OutOfBounds { at, len });
+    let before = state.clone();
+    let beyond = |at, len| EditError::OutOfBounds { at, len };
     let wrong: [(Change<'_>, EditError); 8] = [
         (&|text| text.main().insert(2, "x"), beyond(2, 1)),
         (&|text| text.main().set_embed(1, "a", 1), beyond(1, 1)),
@@ -208,7 +210,9 @@ fn an_export_ends_at_its_limit_and_at_a_table_inside_itself() {
 
 /// A store and its older copy make these edits under the same dots. Then those of the copy move to another id.
 fn after_a_clash(base: &Causal<RichText>, edit: impl Fn(&mut Edit<'_, RichText>, &str)) -> Causal<RichText> {
-    let (mut state, mut copy, id) = (base.clone(), base.clone(), ReplicaId::from_u128(2));
+    let mut state = base.clone();
+    let mut copy = base.clone();
+    let id = ReplicaId::from_u128(2);
     let checkpoint = Checkpoint::new(base, &Writer::resume(id, base.seen().last(id)));
     let _ = state.edit(&mut writer(2), |text| edit(text, "X"));
     let _ = copy.edit(&mut writer(2), |text| edit(text, "Y"));

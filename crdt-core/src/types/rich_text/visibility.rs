@@ -37,7 +37,8 @@ impl Flow {
 
     /// The styles of the blocks at some places, and those of the whole flow.
     pub(super) fn styles_near(&self, names: &[Name]) -> Vec<&Held> {
-        let (mut styles, window) = (self.own_styles(), self.window_at(names, WHOLE));
+        let mut styles = self.own_styles();
+        let window = self.window_at(names, WHOLE);
         window.marks.iter().for_each(|mark| styles.push(mark.held));
         window.attributes.iter().for_each(|(_, held)| styles.push(held));
         window.originals.iter().for_each(|(_, held)| styles.push(held));
@@ -84,7 +85,8 @@ impl Flow {
         visibility: &mut Visibility,
     ) {
         let Some(own) = window.marks.iter().find(|mark| mark.held.dot == visibility.dot) else { return };
-        let (mut chosen, own_winners) = (None, window.own_winners(&style.key, visibility));
+        let mut chosen = None;
+        let own_winners = window.own_winners(&style.key, visibility);
         for (range, index) in window.winners(&|index| window.marks[index].held.style.key == style.key) {
             let rival = window.marks[index].held;
             let lost = window.trimmed(range.start.max(own.range.start)..range.end.min(own.range.end));
@@ -176,7 +178,8 @@ impl RichText {
 
     /// Answers [`Covered`](crate::state::query::Covered). Most marks win somewhere, which the characters below them tell.
     pub(super) fn is_covered(&self, flow: &Flow, dot: Dot, mark: (&mut Arc<Style>, &mut Vec<Name>)) -> bool {
-        let (window, mut visibility) = (flow.window_at(mark.1, 1), Visibility::of(dot, Detail::Entry, None));
+        let window = flow.window_at(mark.1, 1);
+        let mut visibility = Visibility::of(dot, Detail::Entry, None);
         if !window.winners(&|_| true).iter().any(|(_, index)| window.marks[*index].held.dot == dot) {
             self.judge(flow, dot, mark, &mut visibility);
         }

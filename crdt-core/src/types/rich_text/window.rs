@@ -47,7 +47,8 @@ pub(super) struct Placed<'a> {
 impl<'a> Window<'a> {
     /// A range, and on each side up to so many more characters of its blocks.
     pub(super) fn new(flow: &'a Flow, range: Range<usize>, margin: usize) -> Self {
-        let (text, mut breaks) = (flow.text.slice(range.clone()), Vec::new());
+        let text = flow.text.slice(range.clone());
+        let mut breaks = Vec::new();
         // A search for bytes is far quicker than a walk over the characters of a long block.
         for (at, character) in (range.start..).zip(if text.as_bytes().contains(&b'\n') { &text } else { "" }.chars()) {
             if character == '\n' {
@@ -85,7 +86,8 @@ impl<'a> Window<'a> {
     }
 
     fn place(&mut self, flow: &Flow, held: &'a Held) {
-        let (order, shape) = (flow.order(), held.style.shape);
+        let order = flow.order();
+        let shape = held.style.shape;
         let Some((first, last)) = held.first().zip(held.last()) else {
             return self.attributes.extend((shape == Shape::FirstBlock).then_some((0, held)));
         };
@@ -134,7 +136,8 @@ impl<'a> Window<'a> {
         let are_breaks = |from: usize, to: usize| self.breaks_before(to) - self.breaks_before(from) == to - from;
         // In doubling steps, or many marks on many empty blocks would cost their product.
         let count = |most: usize, fits: &dyn Fn(usize) -> bool| {
-            let (mut count, mut step) = (0, 1);
+            let mut count = 0;
+            let mut step = 1;
             while step > 0 {
                 (count, step) = if count + step <= most && fits(count + step) {
                     (count + step, 2 * step)
@@ -169,7 +172,8 @@ impl Flow {
         if !index.is_empty() {
             let order = self.order();
             let before = |at: usize| order.point_at(at.checked_sub(1)?);
-            let (styles, until) = (Styles { order, all: &self.styles }, order.point_at(range.end));
+            let styles = Styles { order, all: &self.styles };
+            let until = order.point_at(range.end);
             index.search(
                 &mut Search { styles, floor: before(floor), from: before(range.start), until, top: None, found },
                 None,

@@ -57,7 +57,8 @@ pub struct Anchor {
 impl Sequence {
     /// An anchor after so many elements, or at the end if there are fewer.
     pub(crate) fn anchor(&self, index: usize, side: Side) -> Anchor {
-        let (index, len) = (index.min(self.len().len), self.len().len);
+        let index = index.min(self.len().len);
+        let len = self.len().len;
         let beside = match side {
             Side::Before => index.checked_sub(1),
             Side::After => Some(index).filter(|index| *index < len),

@@ -41,7 +41,8 @@ struct Listed<'s> {
 impl<'s> Listed<'s> {
     fn of(sequence: &'s Sequence) -> Self {
         let order = &sequence.order;
-        let (mut slots, mut numbers) = (Vec::with_capacity(order.len()), Vec::new());
+        let mut slots = Vec::with_capacity(order.len());
+        let mut numbers = Vec::new();
         numbers.resize(order.slots(), 0);
         let mut spans = sequence.all_owned();
         for span in &spans {
@@ -69,7 +70,8 @@ impl<'s> Listed<'s> {
 
     fn write(&self, replicas: &[ReplicaId], to: &mut Encoder<'_>) {
         to.varint(self.slots.len() as u64);
-        let (mut replica, mut counter) = (0, 0);
+        let mut replica = 0;
+        let mut counter = 0;
         for head in self.heads() {
             let further = replicas[replica..].partition_point(|replica| *replica < head.replica());
             if further == 0 {
@@ -78,7 +80,8 @@ impl<'s> Listed<'s> {
                 to.varint((further as u64) << 1 | 1);
                 to.varint(head.counter());
             }
-            (replica, counter) = (replica + further, head.counter());
+            replica = replica + further;
+            counter = head.counter();
         }
         let mut spans = self.spans.as_slice();
         for (slot, number) in self.slots.iter().zip(1..) {
@@ -120,7 +123,8 @@ pub(super) fn write_hook(hook: &Hook, to: &mut Encoder<'_>) {
     let flags = u64::from(hook.side != Side::Left) << 1 | u64::from(is_ranked);
     to.varint(u64::from(hook.index) << 2 | flags);
     if is_ranked {
-        let (steps, fraction) = (hook.rank.div_euclid(STEP), hook.rank.rem_euclid(STEP));
+        let steps = hook.rank.div_euclid(STEP);
+        let fraction = hook.rank.rem_euclid(STEP);
         to.zigzag(steps << 1 | i64::from(fraction != 0));
         if fraction != 0 {
             // Halves and quarters have few leading bits. Written backwards they are small numbers.
@@ -164,7 +168,8 @@ pub(crate) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Sequence>
 }
 
 fn read_heads(replicas: &[ReplicaId], from: &mut Decoder<'_>) -> Result<Vec<Dot>, DecodeError> {
-    let (mut replica, mut counter) = (0u64, 0u64);
+    let mut replica = 0u64;
+    let mut counter = 0u64;
     let count = from.count(BRANCH_BYTES_MIN)?;
     // An empty sequence is never written, and would take a hundred times as much memory as bytes.
     if count == 0 {
@@ -192,7 +197,8 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
     for (number, head) in (1..).zip(heads) {
         let above = i64::checked_sub(number, from.zigzag()?).and_then(|above| usize::try_from(above).ok());
         let above = above.filter(|above| *above <= heads.len());
-        let (above, hook) = (above.ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?, read_hook(from)?);
+        let above = above.ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?;
+        let hook = read_hook(from)?;
         rows.push((above, hook));
         // The numbers of restored text must also fit the branch of its original. The root has no text.
         let (shift, original) = match (hook.side, above) {
@@ -245,7 +251,8 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
             if order.branch(slot).is_some_and(Branch::is_restored) {
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }
-            let (known, branch) = (order.len(), Branch::new(order.branch(slot), rows[next - 1].1, heads[next - 1]));
+            let known = order.len();
+            let branch = Branch::new(order.branch(slot), rows[next - 1].1, heads[next - 1]);
             slot = order.child(slot, &branch);
             if order.len() == known {
                 return Err(from.error(DecodeErrorKind::KeyTwice));

@@ -24,11 +24,13 @@ impl Sequence {
 impl Name {
     /// The id of the element that this is a copy of, or its own.
     pub(crate) fn original(&self) -> Dot {
-        let (mut branch, mut index) = (&self.branch, self.index);
+        let mut branch = &self.branch;
+        let mut index = self.index;
         while let (Some(above), 0, &Hook { index: behind, side: Side::Right, rank: RANK }) =
             (branch.above(), index, branch.hook())
         {
-            (branch, index) = (above, behind);
+            branch = above;
+            index = behind;
         }
         branch.dot(index)
     }
@@ -42,7 +44,8 @@ impl Name {
             return Branch::new(Some(&self.branch), Hook { index: self.index, side: Side::Right, rank: RANK }, head);
         }
         let mut order = Order::with_seed(0);
-        let (before, mut after) = (enter(&mut order, self), None);
+        let before = enter(&mut order, self);
+        let mut after = None;
         for next in next().iter().flatten() {
             let next = enter(&mut order, next);
             if after.is_none_or(|after| order.compare(next, after) == Ordering::Less) {

@@ -11,7 +11,8 @@ pub(super) struct Grouped<T> {
 
 impl<T: Copy> Grouped<T> {
     pub(super) fn new(given: &[T], slots: usize, slot_of: impl Fn(&T) -> u32) -> Self {
-        let (mut items, mut starts) = (given.to_vec(), alloc::vec![0; slots + 1]);
+        let mut items = given.to_vec();
+        let mut starts = alloc::vec![0; slots + 1];
         given.iter().for_each(|item| starts[slot_of(item) as usize] += 1);
         (0..slots).for_each(|slot| starts[slot + 1] += starts[slot]);
         // Each group is filled from its end.

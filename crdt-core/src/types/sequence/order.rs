@@ -87,7 +87,8 @@ struct Node {
 /// A branch is found by what it hangs on and how. Replicas may write under one id by mistake, so its head alone is not
 /// enough. The id in it is hashed on its own, as somebody may have chosen it; see `by_id.rs`.
 fn hash(seed: u64, above: u32, branch: &Branch) -> u64 {
-    let (hook, head) = (branch.hook(), branch.head());
+    let hook = branch.hook();
+    let head = branch.head();
     let writer = by_id::hash(head.replica(), seed);
     crate::collections::hash::of(
         writer,
@@ -105,7 +106,8 @@ fn way_down(depth: u32, branch: &Branch) -> SmallVec<[&Branch; 16]> {
 impl Order {
     pub(crate) fn with_seed(seed: u64) -> Self {
         let root = Node { branch: None, above: ROOT, jump: ROOT, depth: 0, uses: 0 };
-        let (free, table) = (Vec::new(), HashTable::new());
+        let free = Vec::new();
+        let table = HashTable::new();
         Self { nodes: Vec::from([root]), free, table, recent: ROOT, landmarks: None, seed }
     }
 

@@ -232,7 +232,8 @@ fn plain_place(order: &Order, before: Point, after: Option<Point>, head: Dot) ->
 /// The element nearest to the root that stands between two neighbours, or else the second one. It is gone, or it would be a
 /// neighbour itself.
 fn topmost(order: &Order, before: Point, after: Point) -> Point {
-    let (mut found, mut branch) = (after, after.branch);
+    let mut found = after;
+    let mut branch = after.branch;
     while branch != before.branch {
         let (above, hook) = order.hook(branch);
         if hook.side == Side::Right && hook.index != END && (above != before.branch || hook.index > before.index) {
@@ -257,7 +258,8 @@ fn is_between(order: &Order, place: &Place, head: Dot, before: Point, after: Opt
 /// This keeps names short. Others can go there, too, so it is only for the first element of a passage.
 fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head: Dot, middle: Option<Middle>) -> Place {
     let is_too_deep = order.depth(place.0) >= 2 * DEEP;
-    let (mut found, mut branch) = (None, place.0);
+    let mut found = None;
+    let mut branch = place.0;
     // Nothing beside a branch that holds both neighbours lies between them.
     let holds_both = |branch| {
         order.is_within(before.branch, branch) && after.is_some_and(|after| order.is_within(after.branch, branch))

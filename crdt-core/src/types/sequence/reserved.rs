@@ -58,7 +58,8 @@ impl Edge {
         }
         let mut step = STEP;
         if let Some(limit) = self.limit_at(order, above, hook) {
-            let (own, limit) = (order.known(self.element.branch).head(), order.known(limit));
+            let own = order.known(self.element.branch).head();
+            let limit = order.known(limit);
             // Halving would use up a bit for each letter. Who has typed towards a limit for long will likely go on as long.
             let is_own = own.replica() == limit.head().replica();
             let so_far = if is_own { own.counter().abs_diff(limit.head().counter()) } else { 3 };

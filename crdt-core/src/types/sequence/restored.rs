@@ -40,10 +40,12 @@ impl Name {
 impl Branch {
     /// Adds the writers of the characters that this branch restores, or hangs on.
     pub(crate) fn add_basis(&self, basis: &mut Basis) {
-        let (mut branch, mut bond) = (self, if self.hook().side == Side::Same { Bond::Keeps } else { Bond::Refers });
+        let mut branch = self;
+        let mut bond = if self.hook().side == Side::Same { Bond::Keeps } else { Bond::Refers };
         while let Some(above) = branch.above() {
             basis.0.push((above.head().replica(), bond));
-            (branch, bond) = (above, Bond::Refers);
+            branch = above;
+            bond = Bond::Refers;
         }
     }
 }

@@ -176,7 +176,8 @@ impl Rope {
         let leaf = leaves.partition_point(|leaf| begins(&leaf.spans[0])).saturating_sub(1);
         let spans = &leaves[leaf].spans;
         let span = spans.partition_point(begins).saturating_sub(1);
-        let (mut offset, mut end) = (0, spans[span].len);
+        let mut offset = 0;
+        let mut end = spans[span].len;
         while offset < end {
             let middle = offset + (end - offset) / 2;
             if is_before(spans[span].skip(middle).first()) {
@@ -206,13 +207,17 @@ impl Rope {
         }
         let Recent { block, leaf, span, before_leaf, before_span, .. } = self.recent;
         if elements > before_leaf && elements - before_leaf <= self.blocks[block].leaves[leaf].len.len {
-            (gap.block, gap.leaf, elements) = (block, leaf, elements - before_leaf);
+            gap.block = block;
+            gap.leaf = leaf;
+            elements = elements - before_leaf;
             if elements > before_span {
-                (gap.span, elements) = (span, elements - before_span);
+                gap.span = span;
+                elements = elements - before_span;
             }
         } else {
             let (block, start) = self.sums.find(|start| start.len < elements);
-            (gap.block, elements) = (block, elements - start.len);
+            gap.block = block;
+            elements = elements - start.len;
             let leaves = &self.blocks[gap.block].leaves;
             while elements > leaves[gap.leaf].len.len {
                 elements -= leaves[gap.leaf].len.len;
@@ -325,7 +330,8 @@ impl Rope {
     #[cfg_attr(not(crdt_small), inline(always))]
     fn approach(&mut self, gap: Gap) -> usize {
         self.finger.set(gap);
-        let (recent, leaves) = (&mut self.recent, &self.blocks[gap.block].leaves);
+        let recent = &mut self.recent;
+        let leaves = &self.blocks[gap.block].leaves;
         if (recent.block, recent.leaf) != (gap.block, gap.leaf) {
             let blocks = self.sums.before(gap.block).len;
             let before_leaf = leaves[..gap.leaf].iter().fold(blocks, |sum, leaf| sum + leaf.len.len);
@@ -333,7 +339,8 @@ impl Rope {
         }
         recent.tail = None;
         // It points one span earlier: the change may join the two, and then only the earlier one still starts where it did.
-        let (spans, to) = (&leaves[gap.leaf].spans, gap.span.saturating_sub(1));
+        let spans = &leaves[gap.leaf].spans;
+        let to = gap.span.saturating_sub(1);
         while recent.span > to {
             recent.span -= 1;
             recent.before_span -= spans[recent.span].shown();
@@ -393,9 +400,11 @@ impl Rope {
         last.len += span.len;
         leaf.text.to_mut().insert_str(tail.byte, text);
         if has_break(text) {
-            (leaf.has_break, block.has_break) = (true, true);
+            leaf.has_break = true;
+            block.has_break = true;
         }
-        (tail.byte, tail.elements) = (tail.byte + text.len(), tail.elements + len.len);
+        tail.byte = tail.byte + text.len();
+        tail.elements = tail.elements + len.len;
         leaf.len += len;
         block.len += len;
         self.len += len;
@@ -405,7 +414,8 @@ impl Rope {
 
     /// Puts a span into a gap. `is_last` says that nothing of its branch, and nothing that hangs on that, stands behind the gap.
     pub(crate) fn insert(&mut self, gap: Gap, span: Span, text: &str, is_last: bool) {
-        let (len, has_break) = (extent(span.shown(), text), has_break(text));
+        let len = extent(span.shown(), text);
+        let has_break = has_break(text);
         if self.leaf(gap).is_none_or(Leaf::is_shared) && self.is_end_of_leaf(gap) {
             let gap =
                 self.add_leaf(gap, Leaf { spans: Vec::from([span]), text: Letters::Own(text.into()), len, has_break });
@@ -422,7 +432,8 @@ impl Rope {
         leaf.has_break |= has_break;
         block.has_break |= has_break;
         leaf.len += len;
-        let (whole, mut at) = (leaf.spans[gap.span], gap.span);
+        let whole = leaf.spans[gap.span];
+        let mut at = gap.span;
         if gap.offset == whole.len && whole.goes_on_in(&span) {
             leaf.spans[at].len += span.len;
         } else {
@@ -459,7 +470,8 @@ impl Rope {
 
     /// Puts a leaf into a gap at the [end of one](Self::is_end_of_leaf). Returns the gap at its start.
     pub(crate) fn add_leaf(&mut self, gap: Gap, leaf: Leaf) -> Gap {
-        let (len, has_break) = (leaf.len, leaf.has_break);
+        let len = leaf.len;
+        let has_break = leaf.has_break;
         self.len += len;
         self.recent = Recent::default();
         let Some(block) = self.blocks.get_mut(gap.block) else {
@@ -489,7 +501,8 @@ impl Rope {
         let leaf = &mut block.leaves[gap.leaf];
         let whole = leaf.spans[gap.span];
         if !whole.is_dead() {
-            let (start, end) = (leaf.byte_at(first), leaf.byte_at(first + elements as usize));
+            let start = leaf.byte_at(first);
+            let end = leaf.byte_at(first + elements as usize);
             let len = extent(elements as usize, &leaf.text[start..end]);
             let had_break = has_break(&leaf.text[start..end]);
             leaf.text.to_mut().drain(start..end);
@@ -502,8 +515,10 @@ impl Rope {
             self.sums.change(gap.block, |sum| *sum -= len);
         }
         let gone = Span { age: 1, restored: ROOT, ..whole.skip(gap.offset).take(elements) };
-        let (before, after) = (whole.take(gap.offset), whole.skip(gap.offset + elements));
-        let (spans, at) = (&mut leaf.spans, gap.span);
+        let before = whole.take(gap.offset);
+        let after = whole.skip(gap.offset + elements);
+        let spans = &mut leaf.spans;
+        let at = gap.span;
         let mut is_new = false;
         if remember && before.len > 0 && after.len == 0 && spans.get(at + 1).is_some_and(|next| gone.goes_on_in(next)) {
             // The backspace key.

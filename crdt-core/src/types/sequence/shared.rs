@@ -21,12 +21,14 @@ impl Sequence {
     #[inline(never)]
     fn copy_long(&mut self, mut rest: Span, source: &Self, theirs: Span) {
         // The text since the last shared leaf, and its elements.
-        let (mut text, mut len) = (String::new(), 0);
+        let mut text = String::new();
+        let mut len = 0;
         source.visit_pieces(theirs, &mut |piece, meeting| {
             if let Some(leaf) = source.rope.shared_leaf(meeting.gap, piece.len) {
                 if len > 0 {
                     self.put(rest.take(len), &text);
-                    (rest, len) = (rest.skip(len), 0);
+                    rest = rest.skip(len);
+                    len = 0;
                     text.clear();
                 }
                 if self.share(rest.take(piece.len), leaf) {

@@ -38,7 +38,8 @@ pub(crate) fn seeds(full: u64) -> Range<u64> {
 /// Whether one order of all elements, removed ones too, has each pair as it was seen. That is the strong list specification
 /// (Attiya et al., *Specification and Complexity of Collaborative Text Editing*, 2016).
 pub(crate) fn fit_one_order(pairs: &BTreeSet<(Dot, Dot)>) -> bool {
-    let (mut after, mut waits_for) = (BTreeMap::<Dot, Vec<Dot>>::new(), BTreeMap::<Dot, usize>::new());
+    let mut after = BTreeMap::<Dot, Vec<Dot>>::new();
+    let mut waits_for = BTreeMap::<Dot, usize>::new();
     for (left, right) in pairs {
         after.entry(*left).or_default().push(*right);
         *waits_for.entry(*right).or_default() += 1;
@@ -173,11 +174,13 @@ fn mixed(manner: Manner) -> usize {
         let mut so_far = Vec::new();
         // Half of the texts are deep already, as two have appended or prepended by turns.
         for turn in 0..if seed % 2 == 0 { 0 } else { 50 } {
-            (base.id, base.last) = (40 + turn % 2, 1_000 + turn as u64);
+            base.id = 40 + turn % 2;
+            base.last = 1_000 + turn as u64;
             let end = if seed % 4 == 1 { base.sequence.len().len } else { 0 };
             so_far.push(base.type_at(end, "."));
         }
-        (base.id, base.last) = (1, 0);
+        base.id = 1;
+        base.last = 0;
         for at in 0..40 {
             let at = if chance.below(3) == 0 { chance.below(at + 1) } else { at };
             so_far.push(base.type_at(at, "."));
@@ -192,10 +195,12 @@ fn mixed(manner: Manner) -> usize {
             let mut author = Author::new(ids[writer * 3]);
             so_far.iter().for_each(|typed| author.hear(typed));
             author.hear_removal(&gone);
-            let (mut first, mut end) = (place, place);
+            let mut first = place;
+            let mut end = place;
             for letter in 0..12 {
                 if manner == Manner::InTwoSessions && letter == 6 {
-                    (author.id, author.last) = (ids[writer * 3 + 1], 0);
+                    author.id = ids[writer * 3 + 1];
+                    author.last = 0;
                 }
                 let at = match manner {
                     Manner::Forwards | Manner::InTwoSessions => end,
@@ -203,7 +208,8 @@ fn mixed(manner: Manner) -> usize {
                     Manner::Anywhere => first + chance.below(end - first + 1),
                 };
                 typed.push(author.type_at(at, &char::from(b'a' + writer as u8).to_string()));
-                (first, end) = (first.min(at), end + 1);
+                first = first.min(at);
+                end = end + 1;
             }
         }
         typed.iter().for_each(|typed| base.hear(typed));
@@ -380,9 +386,12 @@ fn leaves_are_joined_when_little_is_left_in_them() {
 #[test]
 fn pastes_of_any_length_leave_short_leaves_and_the_right_text() {
     for seed in seeds(6) {
-        let (mut chance, mut author, mut model) = (Chance::new(seed), Author::new(1), Vec::<char>::new());
+        let mut chance = Chance::new(seed);
+        let mut author = Author::new(1);
+        let mut model = Vec::<char>::new();
         for _ in 0..30 {
-            let (at, len) = (chance.below(model.len() + 1), [1, 300, 700, 3_000, 70_000][chance.below(5)]);
+            let at = chance.below(model.len() + 1);
+            let len = [1, 300, 700, 3_000, 70_000][chance.below(5)];
             let paste = Vec::from_iter((0..=chance.below(len)).map(|_| ['a', 'ö', '😀', '\n'][chance.below(4)]));
             author.type_at(at, &String::from_iter(&paste));
             model.splice(at..at, paste);
@@ -399,7 +408,8 @@ fn pastes_of_any_length_leave_short_leaves_and_the_right_text() {
 
 #[test]
 fn a_long_paste_lies_in_large_leaves_where_it_is_ascii_and_nobody_has_typed() {
-    let (mut chance, mut author) = (Chance::new(1), Author::new(1));
+    let mut chance = Chance::new(1);
+    let mut author = Author::new(1);
     let mut model: Vec<char> = (0..900_000).map(|at| if at > 300_000 && at % 999 == 0 { 'ö' } else { 'a' }).collect();
     author.type_at(0, &String::from_iter(&model));
     assert!(author.sequence.texts().filter(|leaf| leaf.len() > 768).count() > 30);

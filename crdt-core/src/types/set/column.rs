@@ -194,14 +194,18 @@ pub(super) fn read<T: Element>(
     if from.peek() == Some(REPEATS) {
         from.byte()?;
         // The set that a repeat stands in: the places of its first entry and of the next set's.
-        let (mut sizes, mut start, mut end) = (dots.iter().map(|dots| dots.len()), 0, 0);
+        let mut sizes = dots.iter().map(|dots| dots.len());
+        let mut start = 0;
+        let mut end = 0;
         for _ in 0..from.count(2)? {
-            let (at, back) = (from.varint()?, from.varint()?);
+            let at = from.varint()?;
+            let back = from.varint()?;
             let place =
                 usize::try_from(at).ok().filter(|at| *at < total && repeats.last().is_none_or(|last| last.0 < *at));
             let at = place.ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?;
             while at >= end {
-                (start, end) = (end, end + sizes.next().unwrap_or(total));
+                start = end;
+                end = end + sizes.next().unwrap_or(total);
             }
             let first = usize::try_from(back).ok().and_then(|back| at.checked_sub(back));
             match first.filter(|first| (start..at).contains(first)) {

@@ -52,7 +52,8 @@ impl Replica {
     /// The characters stand in the order of their names, written out.
     fn check(&mut self) {
         self.state.validate().unwrap();
-        let (mut dots, mut before) = (Vec::with_capacity(self.state.len()), Vec::new());
+        let mut dots = Vec::with_capacity(self.state.len());
+        let mut before = Vec::new();
         for (run, slot) in self.state.sequence.iter().flat_map(|sequence| sequence.shown()) {
             let branch = self.state.known().branch(slot);
             let mut name = place_of(branch, run.first());
@@ -67,7 +68,8 @@ impl Replica {
             );
         }
         // Pairs before and behind the change were noted at an earlier check.
-        let (now, then) = (dots.windows(2), self.dots.windows(2));
+        let now = dots.windows(2);
+        let then = self.dots.windows(2);
         let start = now.clone().zip(then.clone()).take_while(|(now, then)| now == then).count();
         let end = now.clone().rev().zip(then.rev()).take_while(|(now, then)| now == then).count();
         self.neighbours.extend(now.clone().take(now.len() - end).skip(start).map(|pair| (pair[0], pair[1])));
@@ -137,7 +139,8 @@ fn base(chance: &mut Chance) -> Delta<Text> {
 
 fn history(seed: u64) {
     let mut chance = Chance::new(seed);
-    let (count, base) = (2 + chance.below(3), base(&mut chance));
+    let count = 2 + chance.below(3);
+    let base = base(&mut chance);
     let mut replicas: Vec<Replica> = (1..=count as u128)
         .map(|id| Replica {
             state: Causal::with_seed(seed),
@@ -233,7 +236,8 @@ fn a_long_paste_is_one_entry_in_the_bytes_and_splits_anywhere() {
     let chars = long.chars().count();
     assert_eq!((state.len(), state.len_utf16()), (chars + 2, long.encode_utf16().count() + 2));
     assert!(delta.encode().len() < long.len() + 60);
-    let (mut first, mut parts) = (delta.clone(), Vec::new());
+    let mut first = delta.clone();
+    let mut parts = Vec::new();
     while first.entry_count() > 1_000 {
         parts.push(first.split_off(first.entry_count() * 2 / 3));
     }
@@ -326,7 +330,8 @@ fn steps_after_a_refused_one_do_nothing() {
 fn two_can_type_in_the_middle_by_turns_for_long() {
     let mut writers = [1, 2].map(|id| Writer::new(ReplicaId::from_u128(id)));
     let mut state = Causal::<Text>::new();
-    let (mut expected, mut most) = (String::new(), 0);
+    let mut expected = String::new();
+    let mut most = 0;
     for turn in 0..2_000 {
         let middle = expected.len() / 2;
         expected.insert_str(middle, "words");
@@ -346,7 +351,8 @@ fn there_is_room_at_the_deepest_place() {
         let _ = state.edit(&mut peer, |text| text.push("<>"));
         let branch = nested(DEPTH_MAX - 1, rank, Dot::known(peer.id(), 3));
         let _ = state.edit(&mut peer, |text| text.put(TextEntry { branch, text: Piece::of("abcdef") }));
-        let (mut other, mut expected) = (state.clone(), state.to_string());
+        let mut other = state.clone();
+        let mut expected = state.to_string();
         let mut chance = Chance::new(9);
         for turn in 0..200 {
             // First between two letters, then anywhere.
@@ -449,7 +455,8 @@ fn forgetting_what_was_removed_frees_memory_and_changes_no_byte() {
     ];
     for pair in edits.chunks(2) {
         (0..200).flat_map(|_| pair).for_each(|edit| drop(state.edit(&mut writer, edit)));
-        let (bytes, heap) = (state.encode(), state.heap_bytes());
+        let bytes = state.encode();
+        let heap = state.heap_bytes();
         state.forget_removed();
         assert!(state.heap_bytes() + 200 * 60 < heap, "{} of {heap}", state.heap_bytes());
         assert_eq!(state.encode(), bytes);
@@ -464,7 +471,8 @@ fn many_dots_can_share_places() {
     let original = Name::new(&nested(1, 0, dot(1)), dot(1));
     for (copies, len) in [(20_000, 1), (2, 20_000)] {
         let mut writer = Writer::resume(ReplicaId::from_u128(1), 100_000);
-        let (mut state, mut other) = (Causal::<Text>::new(), Causal::<Text>::new());
+        let mut state = Causal::<Text>::new();
+        let mut other = Causal::<Text>::new();
         let (delta, ()) = state.edit(&mut writer, |text| {
             for head in (0..copies).map(|copy| dot(100_001 + copy * len)) {
                 text.put(TextEntry { branch: original.restoring(head), text: Piece::of(&"é".repeat(len as usize)) });
@@ -557,7 +565,9 @@ fn passages_in_the_middle_of_each_other_copy_nothing() {
 #[test]
 fn positions_in_a_long_text_are_those_of_a_string() {
     let mut writer = Writer::new(ReplicaId::from_u128(1));
-    let (mut state, mut expected, mut chance) = (Causal::<Text>::new(), Vec::<char>::new(), Chance::new(4));
+    let mut state = Causal::<Text>::new();
+    let mut expected = Vec::<char>::new();
+    let mut chance = Chance::new(4);
     for turn in 1..=24 {
         let start = chance.below(expected.len() + 1);
         let end = expected.len().min(start + if turn % 5 == 0 { 30_000 } else { 3 });
@@ -580,7 +590,8 @@ fn positions_in_a_long_text_are_those_of_a_string() {
 /// Each insert halved the room between two ranks, so every fortieth took a level.
 #[test]
 fn names_stop_growing_where_each_letter_goes_into_the_middle() {
-    let (mut text, mut writer) = (Causal::<Text>::new(), Writer::new(ReplicaId::from_u128(1)));
+    let mut text = Causal::<Text>::new();
+    let mut writer = Writer::new(ReplicaId::from_u128(1));
     let mut plain = String::new();
     let mut bytes_after = |inserts| {
         let deltas = ('a'..='z').cycle().take(inserts).map(|letter| {
@@ -589,7 +600,8 @@ fn names_stop_growing_where_each_letter_goes_into_the_middle() {
         });
         deltas.last().unwrap().encode().len()
     };
-    let (early, late) = (bytes_after(1_000), bytes_after(9_000));
+    let early = bytes_after(1_000);
+    let late = bytes_after(9_000);
     assert!(late <= early + 16, "{early} B, then {late} B");
     assert!(*text == *plain);
 }

@@ -30,13 +30,15 @@ impl<M: Removable> Forest<M> {
     pub(super) fn write(trees: &[&Self], to: &mut Encoder<'_>) {
         to.has_sequence = true;
         let mut writing = Writing(Ids::with_seed(trees.first().map_or(0, |tree| tree.graph.nodes.seed())));
-        let (mut full, mut before) = (Vec::new(), None);
+        let mut full = Vec::new();
+        let mut before = None;
         for Self { graph, data, .. } in trees {
             let mut nodes: Vec<_> = graph.nodes.slots().map(|(node, _)| node).collect();
             nodes.order_by_key(|node| graph.id(*node));
             to.varint(nodes.len() as u64);
             for node in nodes {
-                let (id, data) = (graph.id(node), Some(&data[node as usize]).filter(|data| !data.is_bottom()));
+                let id = graph.id(node);
+                let data = Some(&data[node as usize]).filter(|data| !data.is_bottom());
                 writing.dot(id, before.replace(id), to);
                 to.varint((graph.edges_of(node).count() as u64) << 1 | u64::from(data.is_some()));
                 graph.edges_of(node).for_each(|edge| writing.edge(id, graph.dot(edge), graph.edge(edge), to));
@@ -49,7 +51,9 @@ impl<M: Removable> Forest<M> {
     }
 
     pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        let (mut reading, mut trees, mut full) = (Reading::default(), Vec::new(), Vec::new());
+        let mut reading = Reading::default();
+        let mut trees = Vec::new();
+        let mut full = Vec::new();
         for at in 0..count {
             trees.push(Self::read_nodes(&mut reading, from, &mut |node| full.push((at, node)))?);
         }
@@ -71,7 +75,8 @@ impl<M: Removable> Forest<M> {
         from: &mut Decoder<'_>,
         is_full: &mut dyn FnMut(u32),
     ) -> Result<Self, DecodeError> {
-        let (mut tree, nodes) = (Self::with_seed(from.seed()), from.count(2)?);
+        let mut tree = Self::with_seed(from.seed());
+        let nodes = from.count(2)?;
         if nodes == 0 {
             return Err(from.error(DecodeErrorKind::NotCanonical));
         }
@@ -80,12 +85,14 @@ impl<M: Removable> Forest<M> {
         tree.graph.nodes.reserve(nodes);
         tree.data.reserve_exact(nodes);
         for nth in 0..nodes {
-            let (id, head) = (reading.dot(reading.id_before, from)?, from.varint()?);
+            let id = reading.dot(reading.id_before, from)?;
+            let head = from.varint()?;
             if head == 0 || reading.id_before.replace(id) >= Some(id) && nth > 0 {
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }
             from.charge(head >> 1)?;
-            let (node, mut weight) = (tree.enter(id), None);
+            let node = tree.enter(id);
+            let mut weight = None;
             for _ in 0..head >> 1 {
                 let (dot, edge) = reading.edge(id, from)?;
                 let edge = tree.add_edge(node, dot, edge);

@@ -87,7 +87,8 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         let Some(Edge { parent, position, .. }) = tree.edge_before_bin(slot).cloned() else {
             return self.move_to(node, Parent::Root, tree.child_count(Parent::Root));
         };
-        let (rank, index) = (tree.rank_of_move(slot, parent)?, tree.count_before(parent, &position));
+        let rank = tree.rank_of_move(slot, parent)?;
+        let index = tree.count_before(parent, &position);
         self.sweep(Forest::add_remains);
         // An index would forget its order to the siblings that are still in the bin.
         match position.renewed(self.next_dot(1).ok_or(EditError::Exhausted)?) {
@@ -157,7 +158,8 @@ impl<M: Removable> Edit<'_, Forest<M>> {
 
     /// A position for the next dot, behind the children before `start` and before those from `end` on.
     pub(super) fn position(&mut self, parent: Parent, [start, end]: [usize; 2], digits_max: usize) -> Option<Position> {
-        let (dot, tree) = (self.next_dot(1)?, self.view());
+        let dot = self.next_dot(1)?;
+        let tree = self.view();
         let at = |index| Some(&tree?.edge_of(tree?.child_slot(parent, index)?)?.position);
         Position::between(start.checked_sub(1).and_then(at), at(end), dot, digits_max)
     }
@@ -211,7 +213,8 @@ impl<M: Removable> Forest<M> {
     /// What is left of removed nodes, and the moves that are passed over. Those would come into force when the shape changes,
     /// and make a node jump that the writer has not touched.
     pub(super) fn add_remains(&self, remains: &mut Remains) {
-        let (graph, shape) = (&self.graph, self.shape());
+        let graph = &self.graph;
+        let shape = self.shape();
         for node in self.lone.iter() {
             self.visit_node(*node, &mut |dots, _| remains.push((graph.id(*node), dots)));
         }

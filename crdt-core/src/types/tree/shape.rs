@@ -221,12 +221,14 @@ impl Shape {
     /// Rule 1, for the edges below an overruled one, or for all.
     fn choose(&mut self, graph: &Graph, node: u32, overruled: Option<u32>) {
         let seat = &mut self.seats[row(node)];
-        (seat.edge, seat.parent) = (None, STRAYS);
+        seat.edge = None;
+        seat.parent = STRAYS;
         for edge in graph.edges_below(node, overruled) {
             self.steps += 1;
             let parent = graph.edge(edge).parent;
             if let Some(parent) = slot_of(graph, parent) {
-                (seat.edge, seat.parent) = (Some(edge), parent);
+                seat.edge = Some(edge);
+                seat.parent = parent;
                 break;
             } else if let Parent::Node(parent) = parent {
                 self.waiting.insert((parent, node));

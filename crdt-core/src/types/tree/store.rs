@@ -38,7 +38,8 @@ impl<M: Removable> Forest<M> {
 
     /// The slot of a node, which is made if it is new. It has to be [settled](Self::settle) once it has an entry.
     pub(super) fn enter(&mut self, id: Dot) -> u32 {
-        let (node, seed) = (self.graph.nodes.slot_or_insert_with(id, Ordered::default), self.graph.nodes.seed());
+        let node = self.graph.nodes.slot_or_insert_with(id, Ordered::default);
+        let seed = self.graph.nodes.seed();
         self.data.resize_with(self.data.len().max(node as usize + 1), || M::with_seed(seed));
         node
     }
@@ -64,7 +65,9 @@ impl<M: Removable> Forest<M> {
     }
 
     pub(super) fn add_edge(&mut self, node: u32, dot: Dot, edge: Edge) -> u32 {
-        let (rank, mut edge, mut slot) = (edge.rank, Some(edge), 0);
+        let rank = edge.rank;
+        let mut edge = Some(edge);
+        let mut slot = 0;
         self.change_edges(node, rank, &mut |graph| slot = graph.insert(node, dot, edge.take().expect("called once")));
         slot
     }
@@ -82,8 +85,10 @@ impl<M: Removable> Forest<M> {
 
     /// Answers a query for an edge of a node.
     fn answer(&self, id: Dot, edge: &Edge, query: &mut Query) {
-        let (graph, is_birth) = (&self.graph, edge.is_birth());
-        let (node, edges) = (graph.nodes.slot(&id), |node: u32| graph.edges_of(node).map(|edge| graph.dot(edge)));
+        let graph = &self.graph;
+        let is_birth = edge.is_birth();
+        let node = graph.nodes.slot(&id);
+        let edges = |node: u32| graph.edges_of(node).map(|edge| graph.dot(edge));
         let has_birth =
             |nth| node.and_then(|node| graph.edges_of(node).nth(nth)).is_some_and(|it| graph.edge(it).is_birth());
         let add_entries = |found: &mut DotSet| {
@@ -131,7 +136,8 @@ impl<M: Removable> DotStore for Forest<M> {
     crate::types::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
-        let (graph, shape) = (Graph::with_seed(seed), LazyShape::default());
+        let graph = Graph::with_seed(seed);
+        let shape = LazyShape::default();
         Self { graph, shape, data: Vec::new(), len: 0, lone: BTreeSet::new() }
     }
 
@@ -280,7 +286,8 @@ impl<M: Removable> DotStore for Forest<M> {
                 context.is_restored |= graph.edges_of(slot).next().is_some_and(|birth| graph.dot(birth) != *node);
             }
             (Query::Context(context), None) => {
-                (context.lacks_item, context.is_hidden) = (true, true);
+                context.lacks_item = true;
+                context.is_hidden = true;
                 // As for a whole item: all entries have this rival while the node is gone, so all come back or none.
                 context.rivals.insert(DotSet::new()).insert(Dot::known(node.replica(), COUNTER_MAX));
                 return;
@@ -290,8 +297,9 @@ impl<M: Removable> DotStore for Forest<M> {
                 copies.restorers.extend(births.map(|birth| graph.dot(birth)).filter(|birth| birth != node));
             }
             (Query::Visibility(visibility), None) => {
-                (visibility.hidden, visibility.origin, visibility.lacks_item) =
-                    (Some(Hidden::Removed), Some(*node), true);
+                visibility.hidden = Some(Hidden::Removed);
+                visibility.origin = Some(*node);
+                visibility.lacks_item = true;
                 if let Some(birth) = Self::new_birth(now.filter(|_| visibility.detail == Detail::All), *node) {
                     *what = What::Edge(birth);
                 }

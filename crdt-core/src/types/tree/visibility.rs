@@ -22,7 +22,8 @@ impl<M: Removable> Forest<M> {
 
     /// A move keeps up to two earlier ones of its node. So only the ranks tell which of those its writer had seen.
     pub(super) fn judge(&self, node: u32, own: &Edge, visibility: &mut Visibility) {
-        let (graph, shown) = (&self.graph, self.edge_of(node));
+        let graph = &self.graph;
+        let shown = self.edge_of(node);
         let weight = |edge: &Edge| (edge.rank, edge.position.origin());
         let writer = |edge: &Edge| edge.position.origin().replica();
         let others = || graph.edges_of(node).map(|edge| graph.edge(edge)).filter(|edge| *edge != own);

@@ -65,7 +65,9 @@ pub(crate) fn delete(config: &RelayConfig, called: &str) -> Outcome {
 pub(crate) fn check(config: &RelayConfig, called: Option<&str>) -> Outcome {
     let documents =
         called.map_or_else(|| kept(config), |called| find(config, called).map(|document| vec![document]))?;
-    let (mut good, mut damaged, mut unread) = (0, 0, 0);
+    let mut good = 0;
+    let mut damaged = 0;
+    let mut unread = 0;
     for (document, checked) in documents.iter().zip(config.check_documents(&documents)?) {
         match checked {
             Ok(()) => good += 1,

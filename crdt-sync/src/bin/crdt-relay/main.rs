@@ -116,7 +116,9 @@ async fn run(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
     // Before the first replica, as each registers its numbers when it is opened.
     let metrics = status::record()?;
     let mut signals = Signals::new()?;
-    let (address, status, secure) = (config.address, config.status, config.tls.is_some());
+    let address = config.address;
+    let status = config.status;
+    let secure = config.tls.is_some();
     let files = config.sockets_max + 128;
     let relay = Relay::new(config)?;
     wait_for_store(&relay).await?;

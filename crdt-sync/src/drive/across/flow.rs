@@ -89,7 +89,8 @@ impl Flow {
         self.next = match step {
             // Only the coordinator commits, so the abort is certain before the home has stored it.
             Step::Prepare => {
-                (self.commits, self.scopes) = (Some(false), at + 1);
+                self.commits = Some(false);
+                self.scopes = at + 1;
                 Some((HOME, Step::Abort))
             }
             Step::Forget => None,

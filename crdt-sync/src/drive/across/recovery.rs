@@ -57,7 +57,8 @@ impl Recovery {
     /// Costs one linearizable read in each scope if there is nothing to do.
     pub fn run(&mut self, step_within: Duration) -> Later<'_, Recovered> {
         Later::new(async move {
-            let (mut report, mut found) = (Recovered::default(), Vec::new());
+            let mut report = Recovered::default();
+            let mut found = Vec::new();
             for (id, scope) in &self.scopes {
                 match scope.unfinished(step_within).await {
                     Ok(labels) => found.extend(labels),

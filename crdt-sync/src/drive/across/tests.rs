@@ -124,7 +124,8 @@ fn a_recovery_is_patient_and_never_guesses_without_the_home() {
 #[test]
 fn a_hasty_recovery_aborts_transactions_and_breaks_none() {
     let banks = banks();
-    let (mut committed, mut overtaken) = (0, 0);
+    let mut committed = 0;
+    let mut overtaken = 0;
     for round in 0.. {
         assert!(round < 5_000, "{committed} committed, {overtaken} overtaken");
         let sign = if committed % 2 == 0 { 1 } else { -1 };

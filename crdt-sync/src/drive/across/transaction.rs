@@ -78,12 +78,15 @@ impl Transaction {
     /// # Errors
     /// If the transaction is aborted, or its decision is not known in time.
     pub fn commit(self, within: Duration) -> Later<'static, Result<Committed, AcrossError>> {
-        let (start, ids) = (Instant::now(), &self.label.scopes);
+        let start = Instant::now();
+        let ids = &self.label.scopes;
         if let Some(at) = (1..ids.len()).find(|at| ids[..*at].contains(&ids[*at])) {
             return Later::ready(Err(AcrossError::SameScope(ids[at])));
         }
         Later::new(async move {
-            let (mut flow, mut failure, mut unfinished) = (Flow::begin(self.scopes.len()), None, Vec::new());
+            let mut flow = Flow::begin(self.scopes.len());
+            let mut failure = None;
+            let mut unfinished = Vec::new();
             while let Some((at, step)) = flow.next {
                 let left = if step == Step::Prepare { within / 2 } else { within }.saturating_sub(start.elapsed());
                 let scope = self.label.scopes[at];

@@ -20,7 +20,8 @@ impl Driver {
             return;
         }
         let new = due.and_then(|due| {
-            let (at, core) = (self.started.checked_add(Duration::from_millis(due.0))?, self.this.clone());
+            let at = self.started.checked_add(Duration::from_millis(due.0))?;
+            let core = self.this.clone();
             let wake = move || {
                 if let Some(core) = core.upgrade() {
                     core.post_and_work(|core| core.wake());

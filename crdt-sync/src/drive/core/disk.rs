@@ -99,7 +99,8 @@ impl Disk {
 
     /// Queues a task. After [`stop`](Self::stop), it is dropped.
     pub(super) fn push(&self, task: Task) {
-        let (bytes, is_commit) = (task.len(), matches!(task, Task::Commit(_)));
+        let bytes = task.len();
+        let is_commit = matches!(task, Task::Commit(_));
         // Nothing waits while the store is idle, so this overtakes nothing.
         let ready = self.waiting.update(|waiting| {
             waiting.bytes_written += bytes as u64;
@@ -212,7 +213,8 @@ impl Disk {
     fn release(&self, storage: Box<dyn Store>) {
         let _ = catch_unwind(AssertUnwindSafe(|| drop(storage)));
         let _undone = self.waiting.update(|waiting| {
-            (waiting.stopped, waiting.is_released) = (true, true);
+            waiting.stopped = true;
+            waiting.is_released = true;
             waiting.take()
         });
     }

@@ -22,7 +22,8 @@ impl Driver {
             return None;
         }
         machine.next_peer += 1;
-        let (peer, link) = (PeerId(machine.next_peer), Outgoing::new());
+        let peer = PeerId(machine.next_peer);
+        let link = Outgoing::new();
         machine.links.insert(peer, link.clone());
         Some((peer, link))
     }

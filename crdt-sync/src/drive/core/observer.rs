@@ -111,7 +111,8 @@ impl Machine {
 
     pub(super) fn hear_gossip(&mut self, from: PeerId, bytes: &[u8], now: Steady) {
         let mut opinions = self.observers.iter_mut().filter_map(|observer| observer.hear(from, bytes, now));
-        let (first, further) = (opinions.next(), opinions.count());
+        let first = opinions.next();
+        let further = opinions.count();
         if first == Some(true) {
             self.tell_links(bytes, Some(from));
         }

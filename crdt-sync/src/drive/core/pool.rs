@@ -106,7 +106,8 @@ impl Jobs {
     fn next(&self) -> Option<Job> {
         let me = thread::current();
         loop {
-            let (mut state, now) = (self.lock(), Instant::now());
+            let mut state = self.lock();
+            let now = Instant::now();
             if state.is_stopped {
                 return state.ready.pop_front();
             }

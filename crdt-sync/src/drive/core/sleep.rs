@@ -97,7 +97,8 @@ impl Driver {
     /// Lets the replica sleep from now on.
     pub(crate) fn allow_sleep(&self, after: IdleTime, on_need: OnNeed) {
         self.input(|machine, now| {
-            let (since, retry_at) = (now.steady, now.steady);
+            let since = now.steady;
+            let retry_at = now.steady;
             machine.idle = Some(Idle { after, on_need, sleeps: 0, is_asked: false, since, changes: 0, retry_at });
         });
     }
@@ -227,7 +228,8 @@ impl Driver {
             } else if let Some(event) = sleeping.poll_event() {
                 self.hear(machine, event);
             } else {
-                let (needs_data, due) = (sleeping.needs_data(), sleeping.poll_timeout());
+                let needs_data = sleeping.needs_data();
+                let due = sleeping.poll_timeout();
                 machine.meter.tell_stats(sleeping.stats(), machine.links.len());
                 let beat = machine.observers.iter_mut().filter_map(|observer| observer.settled_asleep()).min();
                 let gossip_due = self.end_turn(machine);
@@ -263,7 +265,10 @@ impl Driver {
             }
         };
         let _turns = self.sleep.update(|status| {
-            (status.is_asleep, status.is_needed, status.is_loading, status.loaded) = (false, false, false, None);
+            status.is_asleep = false;
+            status.is_needed = false;
+            status.is_loading = false;
+            status.loaded = None;
             std::mem::take(&mut status.turns)
         });
         self.disk.pause_links(false);
@@ -323,7 +328,8 @@ impl Driver {
         machine.idle.iter_mut().for_each(|idle| (idle.is_asked, idle.sleeps) = (false, idle.sleeps + 1));
         machine.links.values().for_each(super::link::Outgoing::shrink);
         self.disk.push(Task::CompactIdle);
-        let (core, sleep) = (self.this.clone(), machine.sleeps());
+        let core = self.this.clone();
+        let sleep = machine.sleeps();
         self.disk.run(Box::new(move |_| {
             if let Some(core) = core.upgrade() {
                 core.post(move |core| core.lock_as_it_is().tell_asleep(sleep));

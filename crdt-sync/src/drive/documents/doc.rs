@@ -256,7 +256,8 @@ impl<S: Schema> Doc<S> {
         step: Step,
         f: impl FnOnce(&mut S::Cursor<'_>, Timestamp) -> Result<R, Error>,
     ) -> Promise<R> {
-        let (mut f, mut answer) = (Some(f), None);
+        let mut f = Some(f);
+        let mut answer = None;
         let stored =
             self.change(step, &mut |root, now| f.take().map(|f| f(root, now)).transpose().map(|given| answer = given));
         Later::new(async { stored.await.map(|_| answer.expect("the closure of a stored edit has run")) })
@@ -267,7 +268,8 @@ impl<S: Schema> Doc<S> {
         let origin = if matches!(step, Step::Undo | Step::Redo) { Origin::Undo } else { Origin::Local };
         let returned = &Cell::new(false);
         let edited = self.node().core.edit(returned, |replica, now| {
-            let (stamp, history) = (replica.stamp(now), &mut *self.history());
+            let stamp = replica.stamp(now);
+            let history = &mut *self.history();
             let edit = move |root: &mut S::Cursor<'_>| {
                 let noted = match (step, history) {
                     (Step::Undo, history) => Ok(history.undo(root)),
@@ -289,7 +291,8 @@ impl<S: Schema> Doc<S> {
 /// Merges a whole state into a replica that has nothing yet.
 fn plant(core: &Driver, seed: &dyn Fn() -> ErasedDelta) -> Result<(bool, Ticket), NodeError> {
     core.change(|replica, now| {
-        let (seed, none) = (replica.received().is_empty().then(seed).filter(|seed| !seed.is_empty()), DotSet::new());
+        let seed = replica.received().is_empty().then(seed).filter(|seed| !seed.is_empty());
+        let none = DotSet::new();
         let is_planted =
             seed.is_some_and(|seed| replica.merge_foreign(Cow::Owned(seed), &none, &none, now) == Ok(true));
         Ok((is_planted, replica.ticket()?))

@@ -57,7 +57,8 @@ pub(super) struct Tracker {
 impl Running {
     /// Call [`register`](Self::register) next.
     pub(super) fn start(claim: Claim, data: DataType<Erased>) -> Result<(Arc<Self>, AnyNode), Error> {
-        let (registry, name) = (Arc::clone(&claim.registry), claim.name.clone());
+        let registry = Arc::clone(&claim.registry);
+        let name = claim.name.clone();
         let storage = MarkingStorage::open(claim)?;
         let mut tracker = Arc::new(Watch::new(Tracker {
             registry: Arc::clone(&registry),
@@ -108,7 +109,8 @@ impl Running {
     pub(super) fn register(self: &Arc<Self>, doc: Option<Weak<AnyDoc>>) {
         self.registry.state.update(|state| {
             if let Some(slot) = state.open.get_mut(&self.name) {
-                (slot.running, slot.doc) = (Some(Arc::clone(self)), doc);
+                slot.running = Some(Arc::clone(self));
+                slot.doc = doc;
             }
         });
         self.relink();
@@ -125,7 +127,8 @@ impl Running {
             *link = None;
             self.tracker
                 .update(|tracker| tracker.unlink(if server.is_some() { Status::Connecting } else { Status::Offline }));
-            let (tracker, _runtime) = (Arc::clone(&self.tracker), self.registry.runtime.enter());
+            let tracker = Arc::clone(&self.tracker);
+            let _runtime = self.registry.runtime.enter();
             *link = server.map(|server| {
                 let mut endpoint = server.document(&self.name).on_error(move |error| {
                     tracker.update(|tracker| tracker.unlink(Status::of_link(kind_of_link(error))));

@@ -21,7 +21,8 @@ const KEYS_MAX: usize = 64;
 /// # Errors
 /// If the data does not fit the type.
 pub fn seed<S: Schema>(data: &impl Serialize) -> Result<Causal<S>, Error> {
-    let (shape, data) = (S::plain_shape(), Snapshot::of(data)?);
+    let shape = S::plain_shape();
+    let data = Snapshot::of(data)?;
     // As a whole first, so that an error has its path.
     Planner::new(false).assign(View::new(&shape, Stored::Empty), None, &data)?;
     let mut seed = Seed { root: &shape, all: Causal::new() };
@@ -44,7 +45,8 @@ impl Seed<'_> {
         data: &Snapshot,
         room: usize,
     ) -> Result<(), PlainError> {
-        let (empty, is_map) = (View::new(shape, Stored::Empty), shape.of == Type::WholeMap);
+        let empty = View::new(shape, Stored::Empty);
+        let is_map = shape.of == Type::WholeMap;
         let entries = match data {
             Snapshot::Map(entries)
                 if is_map && entries.len() <= room && entries.iter().all(|(key, _)| empty.step(key).is_some()) =>

@@ -23,7 +23,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(60);
 const ATTEMPT_MAX: Duration = Duration::from_secs(600);
 
 pub(super) async fn run(registry: Arc<Registry>) {
-    let (mut pause, mut retry_at) = (PAUSE, Instant::now());
+    let mut pause = PAUSE;
+    let mut retry_at = Instant::now();
     loop {
         let retries = retry_at <= Instant::now();
         let (wakes, names) = registry.state.read(|state| (state.wakes, waiting(state, retries)));
@@ -40,11 +41,13 @@ pub(super) async fn run(registry: Arc<Registry>) {
         let woken = registry.state.when(|state| (state.wakes != wakes).then_some(()));
         if registry.state.read(|state| waiting(state, true).is_empty()) {
             woken.await;
-            (pause, retry_at) = (PAUSE, Instant::now());
+            pause = PAUSE;
+            retry_at = Instant::now();
             continue;
         }
         if retries {
-            (retry_at, pause) = (Instant::now() + pause, (2 * pause).min(PAUSE_MAX));
+            retry_at = Instant::now() + pause;
+            pause = (2 * pause).min(PAUSE_MAX);
         }
         let _ = timeout_at(retry_at.into(), woken).await;
     }
@@ -61,7 +64,8 @@ fn waiting(state: &State, retries: bool) -> Vec<String> {
 /// Syncs until the server has all edits, or will not get them now. It also takes what the server has, so it finds the conflicts
 /// of these edits before others sweep them away.
 async fn send(registry: &Arc<Registry>, name: String) -> Option<Status> {
-    let (all, named) = (Arc::clone(registry), name.clone());
+    let all = Arc::clone(registry);
+    let named = name.clone();
     let opening = spawn_blocking(move || {
         let claim =
             all.state.update(|state| state.unsent.contains_key(&named).then(|| state.try_claim(&all, &named))?)?;

@@ -103,8 +103,8 @@ pub(super) struct MarkingStorage {
 
 impl MarkingStorage {
     pub(super) fn open(claim: Claim) -> Result<Self, Error> {
-        let (id, is_marked) =
-            (ScopeId::named(&claim.name), claim.registry.state.read(|state| state.unsent.contains_key(&claim.name)));
+        let id = ScopeId::named(&claim.name);
+        let is_marked = claim.registry.state.read(|state| state.unsent.contains_key(&claim.name));
         let (storage, sqlite) = claim.registry.store.ask(|sqlite| {
             let mut storage = DocumentStorage::lock(sqlite.clone(), id)?;
             if storage.is_none() {

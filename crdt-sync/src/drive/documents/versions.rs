@@ -68,7 +68,8 @@ impl<S: Schema> Versions<S> {
             });
         }
         // A version must not hold edits that a crash can take from the document.
-        let (state, stored) = (self.doc.node().read_causal(Causal::clone), self.doc.node().edit(|_| ()));
+        let state = self.doc.node().read_causal(Causal::clone);
+        let stored = self.doc.node().edit(|_| ());
         self.locally(true, move |archive| {
             stored.wait()?;
             let now_ms = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
@@ -153,9 +154,11 @@ impl<S: Schema> Versions<S> {
         writes: bool,
         work: impl FnOnce(&mut Archive<S>) -> Result<T, Error> + Send + 'static,
     ) -> Promise<T> {
-        let (doc, id) = (self.doc.clone(), ScopeId::named(self.doc.name()));
+        let doc = self.doc.clone();
+        let id = ScopeId::named(self.doc.name());
         self.doc.0.documents.spawn(move |documents| {
-            let (store, _turn) = (&documents.registry().store, doc.0.versions.lock());
+            let store = &documents.registry().store;
+            let _turn = doc.0.versions.lock();
             if doc.status() == super::Status::Closed {
                 return Err(NodeError::Closed.into());
             }

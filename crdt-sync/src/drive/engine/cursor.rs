@@ -33,7 +33,8 @@ impl Cursor {
     /// Writes the cursor after all edits that the node has now. So the store never has a cursor without its edits.
     pub(super) fn save(&self, core: &Arc<Driver>) {
         core.flush();
-        let (bytes, weak) = (self.encode(), Arc::downgrade(core));
+        let bytes = self.encode();
+        let weak = Arc::downgrade(core);
         core.disk.run(Box::new(move |store| {
             let Some(core) = weak.upgrade() else { return };
             if core.durable.read(|durable| durable.failed.is_none())

@@ -104,7 +104,9 @@ impl Ledger {
 
     /// The log has a request whose answer will fill all gaps of this node.
     pub(super) fn forget_gaps(&mut self) {
-        (self.wanted, self.missed, self.waiting) = (DotSet::new(), None, Inbox::new());
+        self.wanted = DotSet::new();
+        self.missed = None;
+        self.waiting = Inbox::new();
     }
 
     pub(super) fn want(&mut self, dots: &DotSet) {

@@ -74,7 +74,8 @@ impl Nats {
 
     fn of(servers: Vec<ServerAddr>, client: Option<Client>) -> Self {
         let options = Arc::new(credentials::of_address(servers.first()).name("crdt-sync").ping_interval(ANSWER_WITHIN));
-        let (client, api) = (Arc::new(OnceCell::new_with(client)), "$JS.API".to_owned());
+        let client = Arc::new(OnceCell::new_with(client));
+        let api = "$JS.API".to_owned();
         Self {
             servers,
             client,
@@ -151,7 +152,8 @@ impl Nats {
         });
         if let Some(bytes) = self.max_bytes {
             // By default, a full stream drops its oldest messages, and the snapshot is the oldest.
-            (stream["max_bytes"], stream["discard"]) = (bytes.into(), "new".into());
+            stream["max_bytes"] = bytes.into();
+            stream["discard"] = "new".into();
         }
         let answer = self.call("STREAM.CREATE", scope, &stream).await?;
         if answer["error"]["err_code"] != STREAM_EXISTS {
@@ -168,7 +170,8 @@ impl Engine for Nats {
 
     fn append(&self, scope: ScopeId, message: Vec<u8>) -> Reply<'_> {
         Box::pin(async move {
-            let (client, message) = (self.client().await?, Bytes::from(message));
+            let client = self.client().await?;
+            let message = Bytes::from(message);
             let publish = || self.request(format!("crdt.{scope}.log"), message.clone());
             if let Ok(answer) = publish().await {
                 return accepted(answer).map(drop);

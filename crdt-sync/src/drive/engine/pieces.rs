@@ -38,7 +38,8 @@ impl Pieces {
     }
 
     pub(super) fn add(&mut self, piece: &Piece<'_>) -> Joined {
-        let (name, grew) = ((piece.note, piece.count), Instant::now());
+        let name = (piece.note, piece.count);
+        let grew = Instant::now();
         let at = self.notes.iter().position(|note| note.name == name).unwrap_or_else(|| {
             self.notes.push(Partial { name, pieces: BTreeMap::new(), bytes: 0, grew });
             self.notes.len() - 1
@@ -110,7 +111,8 @@ mod tests {
 
     #[test]
     fn of_too_many_notes_at_once_one_gets_through_within_the_bound() {
-        let (mut pieces, mut whole) = (Pieces::new(200 * PIECE_OVERHEAD), 0);
+        let mut pieces = Pieces::new(200 * PIECE_OVERHEAD);
+        let mut whole = 0;
         for index in 0..100 {
             for writer in 0..100 {
                 whole += usize::from(matches!(pieces.add(&piece(&[writer; 100], index)), Joined::Whole(_)));

@@ -25,7 +25,8 @@ impl Rider {
         let mut messages = messages.iter();
         while messages.len() > 0 {
             self.hint.room().await;
-            let (mut bytes, mut refused) = (0, 0);
+            let mut bytes = 0;
+            let mut refused = 0;
             let turn = aside(|| {
                 self.hint.core.ask(|replica, _, now| {
                     while bytes < TURN_BYTES

@@ -31,7 +31,8 @@ pub(super) struct Repair {
 
 impl Repair {
     pub(super) fn new() -> Self {
-        let (now, none) = (Instant::now(), Overdue::default);
+        let now = Instant::now();
+        let none = Overdue::default;
         Self {
             unsent: none(),
             wanted: none(),
@@ -81,7 +82,8 @@ impl Rider {
     /// Appends at most one note.
     pub(super) async fn repair(&self, progress: &mut Progress) -> Result<(), EngineError> {
         self.compare(progress);
-        let (Progress { ledger, repair, .. }, patience) = (progress, self.ride.patience);
+        let Progress { ledger, repair, .. } = progress;
+        let patience = self.ride.patience;
         if let Some(through) = repair.replaced.take() {
             in_time(self.engine.trim(self.report.scope, through)).await?;
             self.report.count(Count::Snapshots, 1);

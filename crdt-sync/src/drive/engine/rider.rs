@@ -72,7 +72,9 @@ impl Rider {
     /// Appends the frames that have gathered during the last append. It drops those that fail: a parcel will carry their edits.
     async fn publish(&self) {
         while let Some(first) = self.hint.next().await {
-            let (room, mut bytes, mut frames) = (self.room(), first.len(), vec![first]);
+            let room = self.room();
+            let mut bytes = first.len();
+            let mut frames = vec![first];
             while bytes < room.min(self.config.limits.link_bytes_max)
                 && let Some(frame) = self.hint.wait(Duration::ZERO)
             {
@@ -100,7 +102,8 @@ impl Rider {
     }
 
     async fn follow_always(&self) {
-        let (mut progress, mut backoff) = (self.start_at(Cursor::load(&self.hint.core).await), Backoff::new());
+        let mut progress = self.start_at(Cursor::load(&self.hint.core).await);
+        let mut backoff = Backoff::new();
         loop {
             backoff.begin();
             let ended = self.follow(&mut progress).await;
@@ -120,7 +123,8 @@ impl Rider {
     }
 
     fn start_at(&self, cursor: Cursor) -> Progress {
-        let (saved, saved_at) = ((cursor.number, cursor.hash), Instant::now());
+        let saved = (cursor.number, cursor.hash);
+        let saved_at = Instant::now();
         Progress {
             ledger: Ledger::new(cursor, &self.config),
             repair: Repair::new(),
@@ -134,8 +138,10 @@ impl Rider {
     async fn follow(&self, progress: &mut Progress) -> Result<Gone, EngineError> {
         let Cursor { number, hash, .. } = progress.ledger.cursor;
         let mut pages = self.engine.follow(self.report.scope, number.max(1));
-        let (mut is_same_log, mut is_at_end) = (number == 0, false);
-        let (mut heard, mut look_at) = (Instant::now(), self.next_look());
+        let mut is_same_log = number == 0;
+        let mut is_at_end = false;
+        let mut heard = Instant::now();
+        let mut look_at = self.next_look();
         loop {
             let wake = if is_at_end { look_at.min(heard + ANSWER_WITHIN) } else { heard + ANSWER_WITHIN };
             if let Ok(page) = tokio::time::timeout_at(wake.into(), pages.next()).await {
@@ -155,7 +161,9 @@ impl Rider {
                 if page.is_end && !is_at_end {
                     self.hint.core.ask(|replica, _, _| replica.log_read(self.hint.peer)).map_err(EngineError::new)?;
                 }
-                (is_same_log, is_at_end, heard) = (true, page.is_end, Instant::now());
+                is_same_log = true;
+                is_at_end = page.is_end;
+                heard = Instant::now();
                 self.report.read(&progress.ledger.cursor.logged, is_at_end);
             } else if heard.elapsed() >= ANSWER_WITHIN {
                 return Err(silent());
@@ -164,7 +172,8 @@ impl Rider {
             if is_at_end && Instant::now() >= look_at {
                 let began = Instant::now();
                 self.repair(progress).await.unwrap_or_else(|error| self.report.failed(error));
-                (heard, look_at) = (heard + began.elapsed(), self.next_look());
+                heard = heard + began.elapsed();
+                look_at = self.next_look();
             }
             self.save(progress);
         }
@@ -180,7 +189,8 @@ impl Rider {
         let is_due = *saved != place && saved_at.elapsed() >= self.ride.cursor_every;
         if is_due && ledger.is_settled() && self.config.durability != Durability::Memory {
             ledger.cursor.save(&self.hint.core.driver());
-            (*saved, *saved_at) = (place, Instant::now());
+            *saved = place;
+            *saved_at = Instant::now();
         }
     }
 }

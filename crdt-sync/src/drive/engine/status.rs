@@ -100,7 +100,8 @@ impl Report {
             state.logged.clone_from(logged);
             state.status.has_read_log |= is_at_end;
             state.has_recovered |= !state.status.is_connected;
-            (state.status.is_connected, state.is_at_end) = (true, is_at_end);
+            state.status.is_connected = true;
+            state.is_at_end = is_at_end;
         });
     }
 

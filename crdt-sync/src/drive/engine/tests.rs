@@ -45,7 +45,9 @@ impl Engine for Log {
 #[tokio::test]
 async fn a_parcel_whose_pieces_find_no_memory_is_read_again_without_its_writer() {
     let open = || Node::<OrSet<u64>>::open(MemoryStorage::new(), Config::new(ScopeId::named("a"))).unwrap();
-    let (writer, reader, log) = (open(), open(), Log::default());
+    let writer = open();
+    let reader = open();
+    let log = Log::default();
     let settings = Ride { patience: Duration::from_millis(10), ..Ride::default() };
     for number in 0..4_000_u64 {
         writer.edit(|set| set.insert(xxh3_64(&number.to_le_bytes()))).await.unwrap();

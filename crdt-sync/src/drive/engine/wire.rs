@@ -46,7 +46,8 @@ impl<'b> Message<'b> {
             }
             [VERSION, PIECE] => {
                 let note = u128::from_be_bytes(from.take()?);
-                let (index, count) = (u32::from_be_bytes(from.take()?), u32::from_be_bytes(from.take()?));
+                let index = u32::from_be_bytes(from.take()?);
+                let count = u32::from_be_bytes(from.take()?);
                 (index < count).then_some(Self::Piece(Piece { note, index, count, bytes: from.0 }))
             }
             // No check covers this byte. So versions leave out the numbers that one turned bit makes of 1.
@@ -102,7 +103,8 @@ pub(super) fn pack(frames: &[Vec<u8>], room: usize) -> Vec<Vec<u8>> {
 
 /// Cuts a note into messages.
 pub(super) fn cut(note: &[u8], room: usize) -> Vec<Vec<u8>> {
-    let (hash, count) = (xxh3_128(note).to_be_bytes(), length(note.len().div_ceil(room)));
+    let hash = xxh3_128(note).to_be_bytes();
+    let count = length(note.len().div_ceil(room));
     let piece = |(index, bytes)| [&[VERSION, PIECE][..], &hash, &length(index), &count, bytes].concat();
     note.chunks(room).enumerate().map(piece).collect()
 }
@@ -154,7 +156,8 @@ mod tests {
         assert_eq!(pack(&[vec![7], vec![8, 9]], 100), [[1, 0, 0, 0, 0, 1, 7, 0, 0, 0, 2, 8, 9]]);
         let second = [&[1, 1][..], &xxh3_128(b"abc").to_be_bytes(), &[0, 0, 0, 1, 0, 0, 0, 2, b'c']].concat();
         assert_eq!(cut(b"abc", 2)[1], second);
-        let (empty, set) = (DotSet::new, DotSet::new().encode());
+        let empty = DotSet::new;
+        let set = DotSet::new().encode();
         assert_eq!(Note::Request(empty()).write(), [&[0][..], &set].concat());
         let sized = [&[0, 0, 0, set.len() as u8][..], &set].concat();
         let note = Note::Parcel { replaces: 5, base: empty(), dots: empty(), parcel: b"p" };

@@ -91,7 +91,8 @@ mod tests {
         for case in cases {
             let ends: Vec<(String, usize)> = serde_json::from_value(case["ends"].clone()).unwrap();
             let last_pause = |_| {
-                let (mut backoff, mut pause) = (Backoff { is_renewing: true, ..Backoff::new() }, Duration::ZERO);
+                let mut backoff = Backoff { is_renewing: true, ..Backoff::new() };
+                let mut pause = Duration::ZERO;
                 for end in ends.iter().flat_map(|(end, times)| std::iter::repeat_n(end.as_str(), *times)) {
                     backoff.attempt = Instant::now() - GOOD_AFTER * u32::from(end == "lived");
                     pause = backoff.ended(&match end {

@@ -179,7 +179,8 @@ impl Swim {
         }
         let mut admitted = Admitted { from: header.src.addr, bytes: bytes.to_vec(), is_farewell: false };
         let Some((count, mut members)) = rest.split_first_chunk() else { return Some(admitted) };
-        let (kept, place) = (&mut admitted.bytes, bytes.len() - rest.len());
+        let kept = &mut admitted.bytes;
+        let place = bytes.len() - rest.len();
         kept.truncate(place + 2);
         let mut kept_count = 0_u16;
         for _ in 0..u16::from_be_bytes(*count) {
@@ -234,11 +235,13 @@ impl Swim {
     fn feel(&mut self, strained: bool) {
         let before = self.strain;
         if strained {
-            (self.strain, self.calm) = ((2 * self.strain).min(STRAIN_MAX), 0);
+            self.strain = (2 * self.strain).min(STRAIN_MAX);
+            self.calm = 0;
         } else {
             self.calm += 1;
             if self.calm >= CALM_AFTER {
-                (self.strain, self.calm) = ((self.strain / 2).max(1), 0);
+                self.strain = (self.strain / 2).max(1);
+                self.calm = 0;
             }
         }
         if self.strain != before {

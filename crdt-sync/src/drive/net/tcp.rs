@@ -81,7 +81,8 @@ pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener, security: Security
 
 fn keep_listening(core: Arc<Driver>, listener: TcpListener, security: Security) -> Service {
     Service::spawn(accept(listener, sockets_max(&core.limits), move |stream| {
-        let (core, security) = (Arc::clone(&core), security.clone());
+        let core = Arc::clone(&core);
+        let security = security.clone();
         async move { serve(&core, stream, &security, Side::Server, drop).await }
     }))
 }
@@ -291,10 +292,13 @@ pub(crate) async fn run<T: Throttle>(
     throttle.link_up(&link);
     let read = async {
         let mut next = timeout(GREETING_WITHIN, incoming.next()).await.map_err(io::Error::from)?;
-        let (mut counted, mut brought, mut turn) = (0, 0_u64, Turn::new(core.shares_workers));
+        let mut counted = 0;
+        let mut brought = 0_u64;
+        let mut turn = Turn::new(core.shares_workers);
         while let Some(frame) = next.transpose()? {
             let permit = throttle.admit(&frame, brought.saturating_sub(counted)).await;
-            let (began, is_cheap) = (Instant::now(), throttle.is_cheap(&frame));
+            let began = Instant::now();
+            let is_cheap = throttle.is_cheap(&frame);
             if is_cheap && frame.get(1) == Some(&PUSH) {
                 core.expect_answer_here();
             }

@@ -191,7 +191,8 @@ impl<S: Data> Node<S> {
         within: Duration,
         f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send + 'a,
     ) -> Later<'a, Result<R, CommitError<E>>> {
-        let (core, by) = (Arc::clone(&self.core), self.core.now().steady + within);
+        let core = Arc::clone(&self.core);
+        let by = self.core.now().steady + within;
         later_in_span!("commit", [], async move {
             commit::<S, _, _>(&core, by, Rank::Usual, f).await.map(|(value, _)| value)
         })
@@ -220,7 +221,8 @@ impl<S: Data> Session<S> {
     ) -> Later<'a, Result<R, CommitError<E>>> {
         let by = self.node.core.now().steady + within;
         later_in_span!("commit", [], async move {
-            let (core, inner) = (&self.node.core, &mut self.inner);
+            let core = &self.node.core;
+            let inner = &mut self.inner;
             core.before_commit(inner, by).await.map_err(CommitError::without_refusal)?;
             let committed = commit::<S, _, _>(core, by, Rank::Usual, f).await;
             core.after_commit(inner, committed.as_ref().ok().map(|(_, own)| *own)).map_err(CommitError::Node)?;
@@ -238,7 +240,8 @@ impl<S: Data> Session<S> {
         Later::new(async move {
             let is_made = outcome.await?;
             if is_made {
-                let (core, inner) = (&self.node.core, &mut self.inner);
+                let core = &self.node.core;
+                let inner = &mut self.inner;
                 core.note_all_written(inner).map_err(CommitError::Node)?;
             }
             Ok(is_made)
@@ -321,7 +324,8 @@ impl Shared {
         commit: Call,
         within: Duration,
     ) -> Later<'static, Result<bool, CommitError<Infallible>>> {
-        let (core, by) = (Arc::clone(self), self.now().steady + within);
+        let core = Arc::clone(self);
+        let by = self.now().steady + within;
         Later::new(async move {
             let followed = core.ask(|replica, calls, now| {
                 let call = replica.follow(commit, by, now);
@@ -434,7 +438,8 @@ async fn decide(
             CommitError::NoMajority
         });
     }
-    let (mut times, mut is_up_to_date) = (0, false);
+    let mut times = 0;
+    let mut is_up_to_date = false;
     loop {
         closure.discard();
         let proposed = core.ask(|replica, calls, now| {
@@ -469,7 +474,8 @@ async fn decide(
                 return Ok(Some(own));
             }
             Outcome::Passed => {
-                (times, is_up_to_date) = (times + 1, false);
+                times = times + 1;
+                is_up_to_date = false;
                 // A proposal can't be sent before the disk has its causes. Until then it could only lose, without getting a turn.
                 core.show().await.map_err(CommitError::Node)?;
             }

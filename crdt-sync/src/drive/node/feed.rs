@@ -101,7 +101,8 @@ impl Shared {
         count_max: usize,
         within: Duration,
     ) -> Later<'_, Result<Vec<FeedEntry>, FeedError>> {
-        let (core, by) = (self, self.now().steady + within);
+        let core = self;
+        let by = self.now().steady + within;
         let has_news = move |replica: &AnyReplica| !replica.feed().is_ok_and(|feed| feed.end() == cursor);
         Later::new(async move {
             match look_until(core, &core.changes, by, |replica| has_news(replica).then_some(())).await {

@@ -90,7 +90,8 @@ impl<R: Send> Follower<'_, R> {
     /// # Errors
     /// If the node is closed, or its store has failed. After [`NodeError::StoreStalled`], you can call it again.
     pub async fn next(&mut self) -> Result<R, NodeError> {
-        let (writes, given) = (&self.signal.writes, self.given);
+        let writes = &self.signal.writes;
+        let given = self.given;
         writes.when(|count| (Some(*count) != given).then_some(())).await;
         let (value, count, ticket) =
             self.core.ask(|replica, _, _| ((self.read)(replica), writes.read(|count| *count), replica.shown_with()))?;

@@ -228,7 +228,9 @@ impl<S: Data> Node<S> {
     where
         F: for<'a, 'c> Fn(&'a mut S::Cursor<'c>) -> RedCursor<'a, Leases> + Send + Sync + 'static,
     {
-        let (core, by, name) = (Arc::clone(&self.core), self.core.now().steady + within, name.into());
+        let core = Arc::clone(&self.core);
+        let by = self.core.now().steady + within;
+        let name = name.into();
         let lasts_ms = u32::try_from(lasts.as_millis()).unwrap_or(u32::MAX);
         Later::new(async move { take::<S, F>(&core, Place { leases, name }, lasts_ms, by).await })
     }
@@ -292,7 +294,8 @@ where
                 continue;
             }
         }
-        let (mut asked, replica) = (Moment::now(), core.read(AnyReplica::id));
+        let mut asked = Moment::now();
+        let replica = core.read(AnyReplica::id);
         let claim = |cursor: &mut S::Cursor<'_>| {
             asked = Moment::now();
             let holder = place.holder::<S>(cursor);
@@ -316,7 +319,8 @@ where
                     term: Arc::clone(&term),
                     data: PhantomData,
                 };
-                let (keeper, fence) = (Arc::new(keeper), before.saturating_add(own.map_or(0, |own| own.last)));
+                let keeper = Arc::new(keeper);
+                let fence = before.saturating_add(own.map_or(0, |own| own.last));
                 let thread = thread::Builder::new().name("crdt-sync lease".to_owned());
                 let kept = Arc::clone(&keeper);
                 thread.spawn(move || kept.keep()).map_err(|error| LeaseError::Node(NodeError::Store(error.into())))?;

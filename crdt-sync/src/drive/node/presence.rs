@@ -131,7 +131,8 @@ impl<P: Element> Presence<P> {
         within: Duration,
         mut f: impl FnMut(&[(ReplicaId, P)]) -> Option<R> + Send + 'a,
     ) -> Later<'a, Result<Option<R>, ReadError<()>>> {
-        let (by, changes) = (self.host.now().steady + within, &self.shared.changes);
+        let by = self.host.now().steady + within;
+        let changes = &self.shared.changes;
         Later::new(async move {
             loop {
                 let seen = changes.read(|count| *count);

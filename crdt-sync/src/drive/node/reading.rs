@@ -270,7 +270,8 @@ pub(crate) fn read<'a, S: Data, R: Send + 'a>(
     mut session: Option<&'a mut Session>,
     f: impl FnOnce(&S) -> R + Send + 'a,
 ) -> Later<'a, Result<Answer<R>, ReadError<R>>> {
-    let (mut f, mut value) = (Some(f), None);
+    let mut f = Some(f);
+    let mut value = None;
     let mut look = move |state: &AnyState| f.take().map(|f| f(typed::<S>(state)));
     if let Some(achieved) = core.read_at_once(&level, session.as_deref_mut(), &mut |state| value = look(state)) {
         return Later::ready(Ok(Answer::new(value.expect(WAS_READ), achieved)));

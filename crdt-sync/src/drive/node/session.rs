@@ -122,7 +122,8 @@ impl<S: Data> Session<S> {
         &mut self,
         f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
     ) -> Result<Result<R, E>, NodeError> {
-        let (core, inner) = (&self.node.core, &mut self.inner);
+        let core = &self.node.core;
+        let inner = &mut self.inner;
         let edited = guarded::<S, _, _>(f, |editor, returned| core.edit_in(inner, editor, returned));
         match edited? {
             Ok((answer, ticket)) => core.reach(ticket).await.map(|()| Ok(answer)),

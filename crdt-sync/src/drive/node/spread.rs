@@ -24,7 +24,8 @@ impl<S: Data> Node<S> {
 
 impl Shared {
     pub(super) fn spread(self: &Arc<Self>, peers: usize, within: Duration) -> Later<'static, bool> {
-        let (core, by) = (Arc::clone(self), self.now().steady + within);
+        let core = Arc::clone(self);
+        let by = self.now().steady + within;
         let dots = core.read(|replica| replica.written());
         core.urge();
         Later::new(async move {

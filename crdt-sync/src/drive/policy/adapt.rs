@@ -47,14 +47,19 @@ mod tests {
 
     #[test]
     fn under_any_load_reads_keep_to_their_levels_and_their_dwell_and_return_to_the_top() {
-        let (mut chance, mut bottoms) = (Chance::new(1), 0);
+        let mut chance = Chance::new(1);
+        let mut bottoms = 0;
         for _ in 0..100_000 {
-            let (levels, dwell) = (2 + (chance.draw() % 3) as usize, Duration::from_secs(1 + chance.draw() % 4));
+            let levels = 2 + (chance.draw() % 3) as usize;
+            let dwell = Duration::from_secs(1 + chance.draw() % 4);
             let adapt = Adapt { above: 0.8, below: 0.5, dwell };
-            let (mut step, mut now, mut changed) = (Step::default(), Instant::now(), None);
+            let mut step = Step::default();
+            let mut now = Instant::now();
+            let mut changed = None;
             for _ in 0..12 {
                 now += Duration::from_secs(chance.draw() % 3);
-                let (load, before) = (chance.pick(&[0.0, 0.5, 0.8, 0.9, 1.0, f64::INFINITY, f64::NAN]), step.at);
+                let load = chance.pick(&[0.0, 0.5, 0.8, 0.9, 1.0, f64::INFINITY, f64::NAN]);
+                let before = step.at;
                 step.follow(&adapt, levels, load, now);
                 assert!(step.at < levels, "the last level is the last one above the floor");
                 if step.at != before {

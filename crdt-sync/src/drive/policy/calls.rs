@@ -55,7 +55,8 @@ impl<'a, S: Data> Governed<'a, S> {
         within: Duration,
         f: impl FnMut(&S) -> R + Send + 'a,
     ) -> Later<'a, Result<Answer<R>, ReadError<R>>> {
-        let (rule, time) = (self.choice.rule(Operation::Reads), Time::from_now(within));
+        let rule = self.choice.rule(Operation::Reads);
+        let time = Time::from_now(within);
         Later::new(async move {
             let read = self.try_levels(rule.levels(), self.branch(rule.policy), time, f).await;
             let is_full = read.as_ref().ok().map(|answer| answer.achieved.meets(&rule.policy.levels[0]));
@@ -74,7 +75,8 @@ impl<'a, S: Data> Governed<'a, S> {
         within: Duration,
         f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send + 'a,
     ) -> Later<'a, Result<Written<R>, PolicyWriteError<E>>> {
-        let (rule, time) = (self.choice.rule(Operation::Writes), Time::from_now(within));
+        let rule = self.choice.rule(Operation::Writes);
+        let time = Time::from_now(within);
         Later::new(async move {
             let written = match self.branch(rule.policy) {
                 CutOff::Refuse => Err(PolicyWriteError::CutOff),

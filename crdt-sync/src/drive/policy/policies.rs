@@ -114,7 +114,8 @@ impl<'a> Rule<'a> {
         }
         #[cfg(feature = "metrics")]
         {
-            let (rule, outcome) = (self.pattern.to_string(), ["met", "late", "weaker", "failed"][verdict as usize]);
+            let rule = self.pattern.to_string();
+            let outcome = ["met", "late", "weaker", "failed"][verdict as usize];
             metrics::counter!("crdt_sync_policy_calls", "rule" => rule.clone(), "outcome" => outcome).increment(1);
             metrics::histogram!("crdt_sync_policy_seconds", "rule" => rule).record(took);
         }

@@ -104,8 +104,11 @@ mod tests {
     #[test]
     fn the_counters_equal_a_naive_count() {
         let sla = Some(Sla { within: Duration::from_millis(10), percent: 90.0 });
-        let (mut chance, mut counts, mut calls) = (Chance::new(2), Counts::default(), Vec::new());
-        let (mut was_kept, mut breaks) = (true, 0);
+        let mut chance = Chance::new(2);
+        let mut counts = Counts::default();
+        let mut calls = Vec::new();
+        let mut was_kept = true;
+        let mut breaks = 0;
         for number in 0..2_500 {
             let is_bad_hour = number % 1_500 >= 400 && number % 1_500 < 600;
             let any = (chance.pick(&[Some(true), Some(false), None]), chance.pick(&[10, 11]));
@@ -115,7 +118,8 @@ mod tests {
             let recent = &calls[calls.len().saturating_sub(1_000)..];
             let is_kept = recent.iter().filter(|call| **call == (Some(true), 10)).count() * 10 >= recent.len() * 9;
             assert_eq!((counts.keeps(sla), has_broken), (is_kept, was_kept && !is_kept), "call {number}");
-            (was_kept, breaks) = (is_kept, breaks + u32::from(has_broken));
+            was_kept = is_kept;
+            breaks = breaks + u32::from(has_broken);
         }
         let count =
             |is_full, ms: &[u64]| calls.iter().filter(|call| call.0 == is_full && ms.contains(&call.1)).count() as u64;

@@ -157,7 +157,9 @@ impl Sequencer for Postgres {
         let sql = format!(
             "with moved as ({moves} returning 1) insert into crdt_entries select $1, $3, $4 from moved returning 1"
         );
-        let (name, old, new) = (scope.to_string(), bigint(at), bigint(to));
+        let name = scope.to_string();
+        let old = bigint(at);
+        let new = bigint(to);
         let rows = self.query(
             &sql,
             &[(&name, Type::TEXT), (&old, Type::INT8), (&new, Type::INT8), (&entry, Type::BYTEA)],
@@ -170,7 +172,10 @@ impl Sequencer for Postgres {
     }
 
     fn read(&mut self, scope: ScopeId, from: u64, count: u32, within: Duration) -> Result<Page, SequencerError> {
-        let (start, name, from, count) = (Instant::now(), scope.to_string(), bigint(from), i64::from(count));
+        let start = Instant::now();
+        let name = scope.to_string();
+        let from = bigint(from);
+        let count = i64::from(count);
         let rows = self.query(READ, &[(&name, Type::TEXT), (&from, Type::INT8), (&count, Type::INT8)], within)?;
         let Some(row) = rows.first() else { return Ok(Page::default()) };
         let head: i64 = row.try_get(0).map_err(SequencerError::damaged)?;

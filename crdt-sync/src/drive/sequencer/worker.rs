@@ -75,7 +75,8 @@ struct Worker {
 
 impl Worker {
     fn run(mut self) {
-        let (mut pause, mut must_read) = (PAUSE_MIN, true);
+        let mut pause = PAUSE_MIN;
+        let mut must_read = true;
         loop {
             let went = self.work(must_read);
             #[cfg(feature = "tracing")]
@@ -87,12 +88,13 @@ impl Worker {
             }
             if went.is_ok() {
                 let is_wanted = |wishes: &mut Wishes| (wishes.append || wishes.asked > wishes.answered).then_some(());
-                (pause, must_read) =
-                    (PAUSE_MIN, self.core.wishes.wait(Some(Instant::now() + READ_EVERY), is_wanted).is_none());
+                pause = PAUSE_MIN;
+                must_read = self.core.wishes.wait(Some(Instant::now() + READ_EVERY), is_wanted).is_none();
             } else {
                 thread::sleep(pause);
                 // A read settles an append whose answer was lost. And while reads fail, no commit is sent and becomes unknown.
-                (pause, must_read) = (PAUSE_MAX.min(2 * pause), true);
+                pause = PAUSE_MAX.min(2 * pause);
+                must_read = true;
             }
         }
     }
@@ -117,7 +119,8 @@ impl Worker {
 
     /// Takes in all entries up to the present head, and tells that head to the readers that wait.
     fn catch_up(&mut self) -> Result<(), SequencerError> {
-        let (asked, mut here) = (self.core.wishes.read(|wishes| wishes.asked), self.core.read(AnyReplica::head));
+        let asked = self.core.wishes.read(|wishes| wishes.asked);
+        let mut here = self.core.read(AnyReplica::head);
         // The first page is small, so that a slow line makes progress even if full pages take too long.
         let head = self.read(here + 1, 2)?;
         if head < here {
@@ -140,7 +143,8 @@ impl Worker {
     }
 
     fn append(&mut self, mut entry: Entry<Erased>) -> Result<(), SequencerError> {
-        let (at, to) = (entry.record.own.first - 1, entry.record.own.last);
+        let at = entry.record.own.first - 1;
+        let to = entry.record.own.last;
         thread::sleep(self.yields_until.saturating_duration_since(Instant::now()));
         if !entry.record.after.is_empty() {
             if self.newest.0 < at {

@@ -82,7 +82,8 @@ impl Hook {
 
     pub(crate) async fn ask(&self, question: Question) -> Result<Pass, CloseReason> {
         let _place = self.questions.acquire().await;
-        let (agent, url) = (self.agent.clone(), Arc::clone(&self.url));
+        let agent = self.agent.clone();
+        let url = Arc::clone(&self.url);
         let answer = spawn_blocking(move || ask(&agent, &url, &question)).await;
         match answer.unwrap_or_else(|panic| Err(panic.to_string())) {
             Ok(Ok(pass)) if pass.until.is_some_and(|end| end <= SystemTime::now()) => Err(CloseReason::EXPIRED),

@@ -108,7 +108,8 @@ impl Signed {
         let claims = self.verify(token)?;
         let exact = claims.documents.find(document);
         let name = exact.or(name.filter(|name| claims.documents.have_prefix_of(name))).ok_or(Unfit::OtherDocument)?;
-        let (name, by_prefix) = ((name != "*").then(|| name.to_owned()), exact.is_none());
+        let name = (name != "*").then(|| name.to_owned());
+        let by_prefix = exact.is_none();
         let until = moment(claims.exp).and_then(|end| end.checked_add(LEEWAY));
         Ok(Pass {
             access: claims.access,
@@ -266,14 +267,16 @@ gwIDAQAB
     #[test]
     fn every_algorithm_opens_the_documents_that_the_token_names() {
         let key = |algorithm: &'static SignatureAlgorithm| KeyPair::generate_for(algorithm).unwrap();
-        let (edwards, p256) = (key(&PKCS_ED25519), key(&PKCS_ECDSA_P256_SHA256));
+        let edwards = key(&PKCS_ED25519);
+        let p256 = key(&PKCS_ECDSA_P256_SHA256);
         let claims = r#"{"exp":253402300799,"sub":"alice","documents":["board","list"],"access":"read"}"#;
         let by_edwards = |message: &[u8]| {
             let pair = Ed25519KeyPair::from_pkcs8_maybe_unchecked(&edwards.serialize_der()).unwrap();
             pair.sign(message).as_ref().to_vec()
         };
         let by_p256 = |message: &[u8]| {
-            let (random, der) = (SystemRandom::new(), p256.serialize_der());
+            let random = SystemRandom::new();
+            let der = p256.serialize_der();
             let pair = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &der, &random).unwrap();
             pair.sign(&random, message).unwrap().as_ref().to_vec()
         };

@@ -130,7 +130,8 @@ impl Bytes {
         if amount.work > 0 && !self.has_room(amount.work, self.work) {
             return None;
         }
-        (self.work, self.requests) = (self.work + amount.work, requests);
+        self.work = self.work + amount.work;
+        self.requests = requests;
         Some(amount)
     }
 
@@ -202,7 +203,8 @@ impl Budget {
 
     /// Fails unless an empty account could hold a document of this size, and so much work on it.
     pub(crate) fn check(&self, size: usize, work: usize) -> Result<(), Shortage> {
-        let (max, kept) = (self.max(), size.saturating_mul(1 + HEADROOM_COPIES));
+        let max = self.max();
+        let kept = size.saturating_mul(1 + HEADROOM_COPIES);
         if kept.saturating_add(work.max(max / FOR_WORK)) <= max { Ok(()) } else { Err(Shortage::Limit) }
     }
 
@@ -367,7 +369,8 @@ impl Reservation {
         let before = std::mem::replace(&mut self.amount, Amount { work: bytes, requests: bytes });
         if before != self.amount {
             self.budget.0.bytes.update(|all| {
-                (all.work, all.requests) = (all.work - before.work + bytes, all.requests - before.requests + bytes);
+                all.work = all.work - before.work + bytes;
+                all.requests = all.requests - before.requests + bytes;
             });
         }
     }

@@ -95,7 +95,8 @@ mod tests {
 
     #[test]
     fn a_key_waits_for_its_edit_and_displaces_the_oldest() {
-        let (mut keys, dot) = (IdempotencyKeys::default(), Dot::new(ReplicaId::from_u128(1), 1).unwrap());
+        let mut keys = IdempotencyKeys::default();
+        let dot = Dot::new(ReplicaId::from_u128(1), 1).unwrap();
         let mut dropped_by = |number: usize, seconds| {
             let mut batch = Batch::default();
             keys.add(Some(dot), IdempotencyKey { key: (number as u128).to_le_bytes(), patch: [0; 16], seconds });

@@ -30,7 +30,8 @@ impl Lag {
 
     /// Times a write to the store.
     pub(crate) fn of(&self, done: Done<()>) -> Done<()> {
-        let (timer, start) = (self.start(), Instant::now());
+        let timer = self.start();
+        let start = Instant::now();
         Box::new(move |outcome| {
             super::metrics::record_store(start.elapsed());
             drop(timer);

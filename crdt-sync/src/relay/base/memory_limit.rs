@@ -63,8 +63,10 @@ fn cgroup_files(own: &str, mounts: &str) -> Vec<std::path::PathBuf> {
     let usual = [(true, "/", "/sys/fs/cgroup"), (false, "/", "/sys/fs/cgroup/memory")];
     let listed = mounts.lines().filter_map(|line| {
         let (mount, filesystem) = line.split_once(" - ")?;
-        let (mut mount, mut filesystem) = (mount.split(' ').skip(3), filesystem.split(' '));
-        let (kind, options) = (filesystem.next()?, filesystem.nth(1)?);
+        let mut mount = mount.split(' ').skip(3);
+        let mut filesystem = filesystem.split(' ');
+        let kind = filesystem.next()?;
+        let options = filesystem.nth(1)?;
         let mount = (kind == "cgroup2", mount.next()?, mount.next()?);
         (mount.0 || kind == "cgroup" && has_memory(options)).then_some(mount)
     });

@@ -28,7 +28,8 @@ pub(super) struct AbstentionWarner(pub(super) Option<Arc<Warnings>>);
 
 impl Observer for AbstentionWarner {
     fn settled(&mut self, replica: &AnyReplica) -> Option<Steady> {
-        let (mandate, warnings) = (replica.abstention()?, self.0.take()?);
+        let mandate = replica.abstention()?;
+        let warnings = self.0.take()?;
         let text = format!("commits fail in the document {}: {}", replica.config().scope, reason(Some(mandate)));
         warnings.set(Topic::Commits, Some(text));
         None

@@ -91,7 +91,8 @@ impl Cluster {
         let admit = || self.settings.borrow().rules.admit_relay(token.to_text().ok());
         permit.share.delay_refusal(admit()).await?;
         permit.keep();
-        let (progress, unlisted) = (&self.peers.progress, Arc::<Watch<BTreeSet<_>>>::default());
+        let progress = &self.peers.progress;
+        let unlisted = Arc::<Watch<BTreeSet<_>>>::default();
         progress.peer_connected.notify_waiters();
         progress.unlisted.update(|all| {
             all.retain(|one| one.strong_count() > 0);
@@ -148,7 +149,8 @@ fn next_page(repository: &Repository, unlisted: &Watch<BTreeSet<ScopeId>>) -> Re
     }
     let unreadable: Vec<_> = next.iter().copied().filter(|document| repository.migrate(*document).is_err()).collect();
     repository.catalog(|store| {
-        let (start, mut page) = (Instant::now(), Vec::new());
+        let start = Instant::now();
+        let mut page = Vec::new();
         while let Some(document) = next.pop_if(|_| start.elapsed() < PAGE_TIME) {
             let found = store.peek(document)?.or_else(|| unreadable.contains(&document).then(Default::default));
             let newest = found.map(|(received, frontier)| Newest {

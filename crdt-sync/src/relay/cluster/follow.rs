@@ -31,7 +31,8 @@ impl Cluster {
     pub(crate) fn join(self: &Arc<Self>) -> impl Future<Output = bool> + use<> {
         // Before the first client can come.
         self.count_peers();
-        let (cluster, mut closing) = (Arc::clone(self), self.closing.clone());
+        let cluster = Arc::clone(self);
+        let mut closing = self.closing.clone();
         async move {
             tokio::select! {
                 _ = closing.wait_for(|closing| *closing) => false,
@@ -58,7 +59,8 @@ impl Cluster {
 
     /// Returns when this voter was replaced.
     async fn stay_in_cluster(self: &Arc<Self>) {
-        let (state, mut settings) = (&self.peers.progress.state, self.settings.clone());
+        let state = &self.peers.progress.state;
+        let mut settings = self.settings.clone();
         while self.count_peers().is_empty() {
             let _ = settings.changed().await;
         }
@@ -67,7 +69,8 @@ impl Cluster {
             sleep(SILENCE).await;
         }
         let _copying = Service::spawn(Arc::clone(self).run_tasks());
-        let (mut followed, mut told) = (BTreeMap::new(), None);
+        let mut followed = BTreeMap::new();
+        let mut told = None;
         loop {
             let addresses = self.count_peers();
             followed.retain(|address, _| addresses.contains(address));
@@ -158,7 +161,8 @@ impl Cluster {
         let state = &self.peers.progress.state;
         let mut link =
             self.wait_for_peer(address, Box::pin(self.peers.open(address, FOR_CATALOG, &Limits::default()))).await?;
-        let (mut is_first, mut is_listed) = (true, false);
+        let mut is_first = true;
+        let mut is_listed = false;
         loop {
             // If that fails, the answer says why.
             let _ = link.send(json(&state.read(State::status))).await;
@@ -200,7 +204,9 @@ impl Cluster {
                 let id = status.id.filter(|_| is_listed && state.is(|store| store.lists == status.lists));
                 if let Some(peer) = state.peers.get_mut(address) {
                     peer.contact = if is_listed { Contact::Listed } else { Contact::Listing };
-                    (peer.status, peer.listed_as, peer.is_current) = (status, id, true);
+                    peer.status = status;
+                    peer.listed_as = id;
+                    peer.is_current = true;
                 }
                 let has_met = |voter: &u128| {
                     state.me == Some(*voter) || state.peers.values().any(|peer| peer.listed_as == Some(*voter))

@@ -101,7 +101,8 @@ impl Cluster {
         gauge!("crdt_relay_documents_missing").set(health.documents_missing as f64);
         health.quorum.iter().for_each(|quorum| gauge!("crdt_relay_voters_voting").set(quorum.voting as f64));
         if told.replace(health.is_complete) != Some(health.is_complete) {
-            let (documents, peers) = (health.documents_missing, health.peers_unknown.join(" "));
+            let documents = health.documents_missing;
+            let peers = health.peers_unknown.join(" ");
             info!(documents, peers, "this relay is {}", if health.is_complete { "complete" } else { "catching up" });
         }
     }

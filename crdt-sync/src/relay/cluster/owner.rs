@@ -72,7 +72,8 @@ impl Cluster {
     pub(crate) async fn way_to(&self, document: ScopeId, purpose: &str) -> Result<Way, CloseReason> {
         let Some(lease) = self.documents.repository.lease() else { return Ok(Way::Here { _tenure: None }) };
         let patience = lease + GREETING_WITHIN;
-        let (end, mut closing) = (Instant::now() + patience, self.closing.clone());
+        let end = Instant::now() + patience;
+        let mut closing = self.closing.clone();
         let mut late = CloseReason::MOVED;
         let search = async {
             loop {
@@ -112,8 +113,8 @@ impl Cluster {
     }
 
     pub(super) async fn dial(&self, member: &Member, purpose: &str) -> std::io::Result<ToOwner> {
-        let (socket, mut route) =
-            (self.to_owners.to(member, &self.documents.budget.buffers()), Route::from(member.address.clone()));
+        let socket = self.to_owners.to(member, &self.documents.budget.buffers());
+        let mut route = Route::from(member.address.clone());
         route.authority =
             self.settings.borrow().config.postgres.as_ref().and_then(|postgres| postgres.authority.clone());
         let mut headers = HeaderMap::new();

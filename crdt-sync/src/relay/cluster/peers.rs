@@ -81,7 +81,9 @@ impl Peers {
     /// Links a document with each peer, which is told why.
     pub(crate) fn link(self: &Arc<Self>, document: ScopeId, node: &RelayNode, why: &'static str) -> Vec<Service> {
         let link = |peer: &RelayPeer| {
-            let (peers, peer, core) = (Arc::clone(self), peer.clone(), node.core.driver());
+            let peers = Arc::clone(self);
+            let peer = peer.clone();
+            let core = node.core.driver();
             let mut told = self.progress.seats_told.subscribe();
             Service::spawn(async move {
                 while peers.addresses().contains(&peer.address) {

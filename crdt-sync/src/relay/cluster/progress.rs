@@ -118,7 +118,8 @@ impl State {
         if self.tasks.get(&document).is_some_and(|task| !task.lacks.is_empty() || task.needs_deletion) {
             return true;
         }
-        let (heard, all) = (self.count(&[Contact::Listed, Contact::Earlier]), self.peers.len());
+        let heard = self.count(&[Contact::Listed, Contact::Earlier]);
+        let all = self.peers.len();
         if !self.copies || heard == all || self.is(|store| store.was_complete) {
             return false;
         }

@@ -136,7 +136,8 @@ impl Cluster {
 
 impl Monitor {
     async fn look(&mut self, cluster: &Cluster, me: &str, lease: Duration) -> Result<(), StorageError> {
-        let (repository, reachability) = (&cluster.documents.repository, &cluster.reachability);
+        let repository = &cluster.documents.repository;
+        let reachability = &cluster.reachability;
         // A failure, and then a verdict, must last so long before it counts.
         let grace = lease / 3;
         let members = repository.run(|repository| Ok(repository.others())).await?;

@@ -84,7 +84,8 @@ impl Electorate {
         let known = shared.or(new_id.as_ref().map(|new| new.id));
         let mandate = if config.vote_alone == Some(true) { Mandate::All } else { Mandate::Free };
         let alone = (config.vote_alone != Some(false)).then(|| Alone { store: known.unwrap_or_else(own), mandate });
-        let (has_peers, is_fenced) = (AtomicBool::new(!config.is_lone()), shared.is_some());
+        let has_peers = AtomicBool::new(!config.is_lone());
+        let is_fenced = shared.is_some();
         let folder = config.data.clone();
         if voters.is_empty() {
             return Ok(Self { me: None, voters, later: None, alone, new_id, folder, has_peers, is_fenced, warnings });

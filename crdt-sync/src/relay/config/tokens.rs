@@ -70,7 +70,8 @@ impl Tokens {
     /// Takes as long for a token that is wrong early as for one that is wrong late.
     pub(crate) fn contain(&self, shown: &str) -> bool {
         let same = |ours: &str| {
-            let (ours, shown) = (ours.as_bytes(), shown.as_bytes());
+            let ours = ours.as_bytes();
+            let shown = shown.as_bytes();
             let differing = ours.iter().zip(shown).fold(0, |differing, (left, right)| differing | (left ^ right));
             ours.len() == shown.len() && differing == 0
         };

@@ -136,7 +136,9 @@ pub(crate) fn warnings(config: &RelayConfig) -> Vec<String> {
 
 /// Names the setting whose file is missing, and not its value: somebody may have put the secret itself there.
 pub(crate) fn check_key_files(config: &RelayConfig) -> Result<(), RelayConfigError> {
-    let (signed, tls, engine) = (config.signed_tokens.as_ref(), config.tls.as_ref(), config.engine.as_ref());
+    let signed = config.signed_tokens.as_ref();
+    let tls = config.tls.as_ref();
+    let engine = config.engine.as_ref();
     let signed = signed.filter(|signed| signed.secret.is_empty());
     let files = [
         ("signed_tokens.key", signed.map(|signed| &signed.key), "; the key itself belongs in `signed_tokens.secret`"),

@@ -65,7 +65,8 @@ impl RelayVersions {
 
     pub(crate) fn retention(&self) -> Retention {
         let mut keep = Retention::default();
-        (keep.versions_max, keep.bytes_max) = (self.count_max, self.bytes_max);
+        keep.versions_max = self.count_max;
+        keep.bytes_max = self.bytes_max;
         keep.age_ms_max = self.days_max.map_or(u64::MAX, |days| (days * 86_400_000.0) as u64);
         keep
     }

@@ -33,11 +33,13 @@ impl Connections {
         permit: ConnectionPermit,
         caller: Caller,
     ) {
-        let (mux, mut connections) = (Mux::server(self.documents.budget.buffers()), FuturesUnordered::new());
+        let mux = Mux::server(self.documents.budget.buffers());
+        let mut connections = FuturesUnordered::new();
         let running = pin!(Arc::clone(&mux).run(socket, Some(first)));
         let mut running = when_woken(running);
         // Without channels, the socket has the permit of the last one, until the client has read why that has ended.
-        let (mut first_permit, mut spare) = (Some(permit), None::<ConnectionPermit>);
+        let mut first_permit = Some(permit);
+        let mut spare = None::<ConnectionPermit>;
         loop {
             let (channel, label) = tokio::select! {
                 biased;
@@ -52,7 +54,8 @@ impl Connections {
             };
             drop(spare.take());
             let settings = self.settings.borrow().clone();
-            let (limits, most) = (&settings.config.limits, settings.config.sockets_max);
+            let limits = &settings.config.limits;
+            let most = settings.config.sockets_max;
             let is_relay = caller.asked.is_forwarded
                 || caller.asked.relay.is_some() && settings.rules.admit_relay(caller.asked.bearer.as_deref()).is_ok();
             let permit = if first_permit.is_some() {

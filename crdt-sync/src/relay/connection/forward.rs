@@ -74,14 +74,16 @@ impl Connections {
             user,
             token,
         } = said;
-        let (document, limits) = (ScopeId::from_bytes(document), &settings.config.limits);
+        let document = ScopeId::from_bytes(document);
+        let limits = &settings.config.limits;
         let pass = Pass { user, name: in_token, by_prefix, by_token, ..Pass::listed(access) };
         let called = name.clone().unwrap_or_else(|| document.to_string());
         tracing::Span::current().record("document", called).record("user", pass.user.as_deref());
         permit.is_for(address, limits)?;
         permit.keep();
         let by_token = self.count(document, false, &pass, (address, token.as_ref()), permit, limits)?;
-        let (who, open) = (Who::Client, open.into());
+        let who = Who::Client;
+        let open = open.into();
         Ok(Connection {
             document,
             name,
@@ -129,7 +131,8 @@ pub(super) async fn carry(
     metrics::counter!("crdt_relay_forwarded").increment(1);
     info!(owner = owner.member.address, "client forwarded");
     send_json(&mut owner.channel, &introduction).await;
-    let ((mut to_client, mut from_client), (mut to_owner, mut from_owner)) = (client.split(), owner.channel.split());
+    let (mut to_client, mut from_client) = client.split();
+    let (mut to_owner, mut from_owner) = owner.channel.split();
     let up = async {
         while let Some(Ok(message)) = from_client.next().await {
             let message = match message {

@@ -88,7 +88,8 @@ pub(crate) fn check<'a>(
     asked: &'a mut Asked,
 ) -> impl FnOnce(&Request, Response) -> Result<Response, ErrorResponse> + Unpin + 'a {
     move |request, response| {
-        let (headers, origins) = (request.headers(), &config.origins);
+        let headers = request.headers();
+        let origins = &config.origins;
         if let Some(refusal) = relays.refuse_own(headers) {
             return Err(refusal);
         }

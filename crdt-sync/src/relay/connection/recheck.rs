@@ -65,7 +65,8 @@ impl Changes {
 impl Connections {
     /// Resolves when the client may no longer stay.
     pub(super) async fn over(&self, connection: &Connection, mut changes: Changes) -> CloseReason {
-        let (mut closing, mut until) = (self.closing.clone(), connection.pass.until);
+        let mut closing = self.closing.clone();
+        let mut until = connection.pass.until;
         let mut due = changes.age_max().filter(|_| connection.pass.asked);
         let mut not_found = 0;
         loop {
@@ -78,7 +79,8 @@ impl Connections {
                 if verdict.is_ok() { 0 } else { not_found + u8::from(verdict == Err(CloseReason::HOOK_NOT_FOUND)) };
             match verdict {
                 Ok(pass) if pass.continues(&connection.pass) => {
-                    (until, due) = (pass.until, changes.age_max().filter(|_| pass.asked));
+                    until = pass.until;
+                    due = changes.age_max().filter(|_| pass.asked);
                 }
                 Err(CloseReason::UNCHECKED | CloseReason::HOOK_NOT_FOUND)
                     if connection.pass.asked && not_found <= NOT_FOUND_MAX =>

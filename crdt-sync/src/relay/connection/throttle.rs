@@ -163,7 +163,8 @@ impl Throttle for ClientThrottle<'_> {
     }
 
     async fn admit(&self, frame: &[u8], edits: u64) -> Self::Permit {
-        let (backlog, bytes) = (self.backlog.as_ref()?, plain_len(frame));
+        let backlog = self.backlog.as_ref()?;
+        let bytes = plain_len(frame);
         let delay = self.delay(bytes, edits);
         if !delay.is_zero() {
             Box::pin(sleep(delay)).await;

@@ -123,7 +123,8 @@ impl Admission {
         size: &mut Option<usize>,
         mut since: Instant,
     ) -> Result<Result<(Reservation, Holding), Shortage>, StorageError> {
-        let (budget, load) = (&self.budget, stored.saturating_mul(LOAD_COPIES));
+        let budget = &self.budget;
+        let load = stored.saturating_mul(LOAD_COPIES);
         let deadline = |since: Instant| (since + WAIT_MAX).max(Instant::now() + WAIT_MIN);
         let check = |size: usize| budget.check(size, 0).and(budget.check(0, load.saturating_add(size)));
         let known = if let Some(known) = *size {
@@ -215,7 +216,8 @@ impl Admission {
 
 /// Estimates the memory of a stored document's state, from a few of its rows at a time.
 fn survey(repository: &Repository, document: ScopeId) -> Result<usize, StorageError> {
-    let (mut state, mut staged) = (Rows::default(), Rows::default());
+    let mut state = Rows::default();
+    let mut staged = Rows::default();
     let mut take = |_: u64, bytes: &[u8]| -> Stored<()> {
         let batch = Entry::decode(bytes)?.batch;
         batch.remove.iter().for_each(|dot| state.remove(*dot));
@@ -256,7 +258,8 @@ impl Rows {
 
     /// Passes over rows that can't be read, as the load reports those.
     fn weigh_sample(&mut self) {
-        let (seed, data) = (own_limits().seed, data_type::<Document, Document>());
+        let seed = own_limits().seed;
+        let data = data_type::<Document, Document>();
         let mut state = State::with_seed(seed);
         for (dot, row) in &self.sample {
             let entries = rows::read::<Document>(data, *dot, row, seed).ok();

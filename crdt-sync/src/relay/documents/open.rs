@@ -246,7 +246,8 @@ impl Opened {
             return true;
         }
         if !self.is_left() {
-            (self.left, self.awake_while_left) = (None, None);
+            self.left = None;
+            self.awake_while_left = None;
             return false;
         }
         self.awake_while_left.get_or_insert_with(|| self.node.core.hold_awake());
@@ -319,14 +320,17 @@ pub(super) fn opener(
     replication: &Arc<dyn Replication>,
     workers: Workers,
 ) -> Arc<Opener> {
-    let (repository, rooms) = (Arc::clone(repository), Arc::clone(rooms));
-    let (versions, replication) = (Arc::clone(versions), Arc::clone(replication));
+    let repository = Arc::clone(repository);
+    let rooms = Arc::clone(rooms);
+    let versions = Arc::clone(versions);
+    let replication = Arc::clone(replication);
     Arc::new(move |document| {
         let rooms = Arc::clone(&rooms);
         let Some(store) = repository.take(document, Box::new(move || rooms.name_of(document)))? else {
             return Ok(None);
         };
-        let (tenure, read_only) = (store.tenure.clone(), store.read_only.clone());
+        let tenure = store.tenure.clone();
+        let read_only = store.read_only.clone();
         let start = |mut config: Config| {
             // `Rooms` limits them, and tells the client.
             config.limits.links_max = usize::MAX;
@@ -456,7 +460,8 @@ impl OpenDocuments {
     /// so long. While the rest takes too much memory, it also closes the one that was left first, and then lets others
     /// sleep. Returns that memory.
     pub(crate) async fn close_idle(&self, idle: Duration, bytes_max: u64) -> u64 {
-        let (mut over, mut left) = (Vec::new(), Vec::new());
+        let mut over = Vec::new();
+        let mut left = Vec::new();
         for document in self.0.dirty.take() {
             let Some(place) = self.0.places(|places| places.as_ref()?.get(&document).cloned()) else { continue };
             // One that is locked is being entered, or left.
@@ -525,7 +530,8 @@ impl OpenDocuments {
     pub(crate) async fn each(&self, f: impl FnOnce(&RelayNode) + Clone + Send + 'static) {
         for (_, place) in self.0.all() {
             if let Some(opened) = &*place.0.lock().await {
-                let (node, f) = (Arc::clone(&opened.node), f.clone());
+                let node = Arc::clone(&opened.node);
+                let f = f.clone();
                 let awake = opened.loader.wake_or_give_up().await;
                 if awake.is_some() {
                     opened.node.core.driver().post(move |_| {
@@ -621,7 +627,8 @@ impl Table {
             },
             None => None,
         };
-        let (opener, marker) = (Arc::clone(&self.opener), self.dirty.marker(scope));
+        let opener = Arc::clone(&self.opener);
+        let marker = self.dirty.marker(scope);
         let open =
             move || opener(scope)?.map(|new| Statistics::of(&new.0, marker).map(|known| (new, known))).transpose();
         let opened = self.opening.run(open).await.map_err(|panic| NodeError::StoreFailed(panic.to_string()))??;

@@ -101,7 +101,8 @@ impl Presence {
     }
 
     fn hear_newer(&mut self, from: PeerId, note: &Note, bytes: &[u8], now: Steady) -> bool {
-        let (known, is_direct) = (self.runs.get(&note.run), self.is_direct(from, note));
+        let known = self.runs.get(&note.run);
+        let is_direct = self.is_direct(from, note);
         let content = self.hashes.hash_one((note.replica, &note.state, note.silent));
         let is_repeated = known.is_some_and(|run| run.message.is_some() && run.content == content);
         let is_answer = is_repeated && note.is_answer == Some(true);
@@ -180,7 +181,8 @@ impl Presence {
     /// Sends a link the states of the other links. If one is left out, the link waits for answers.
     fn send_snapshot(&mut self, to: PeerId, now: Steady) {
         let end = self.links.get(&to).and_then(|link| link.end);
-        let (mut room, mut is_complete) = (SNAPSHOT_BYTES_MAX, true);
+        let mut room = SNAPSHOT_BYTES_MAX;
+        let mut is_complete = true;
         for run in self.runs.all().filter(|run| run.link != Some(to) && Some(run.replica) != end) {
             let Some(message) = &run.message else { continue };
             if run.is_fresh(now) && message.len() <= room {

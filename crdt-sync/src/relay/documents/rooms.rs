@@ -72,8 +72,8 @@ impl Rooms {
             return Ok(Arc::clone(room));
         }
         let failed = |error| store_refusal(document, error);
-        let (tenure, claims) =
-            (repository.own(document).map_err(failed)?, repository.claims(document).map_err(failed)?);
+        let tenure = repository.own(document).map_err(failed)?;
+        let claims = repository.claims(document).map_err(failed)?;
         let new = || Arc::new(Mutex::new(Room { claims, tenure, ..Room::default() }));
         let mut rooms = lock(&self.rooms);
         let room = rooms.remove(&document).filter(|room| !lock(room).is_stale()).unwrap_or_else(new);
@@ -114,7 +114,8 @@ impl Rooms {
             Access::Read => room.readers += 1,
             Access::Write => room.writers += 1,
         }
-        let (user, marker) = (pass.user.as_deref().map(User::named), self.dirty.marker(document));
+        let user = pass.user.as_deref().map(User::named);
+        let marker = self.dirty.marker(document);
         Ok(Place { room: Arc::clone(&shared), access: pass.access, user, marker })
     }
 
@@ -129,7 +130,8 @@ impl Rooms {
     /// Writes new claims of the documents that have a store, and forgets the rooms that are not in use. It reads the disk.
     pub(crate) fn save(&self, repository: &Repository, is_open: impl Fn(ScopeId) -> bool) {
         let _alone = lock(&self.saving);
-        let (dirty, mut never_stored) = (self.dirty.take(), HashSet::new());
+        let dirty = self.dirty.take();
+        let mut never_stored = HashSet::new();
         for &document in &dirty {
             let is_due = |room: &Room| room.claims.is_unsaved && !room.is_stale();
             let Some(room) = lock(&self.rooms).get(&document).filter(|room| is_due(&lock(room))).cloned() else {

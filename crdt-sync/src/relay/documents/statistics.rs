@@ -79,7 +79,8 @@ impl Statistics {
             return true;
         }
         let changes = node.core.changes.read(|count| *count);
-        let (known, written) = (self.known(), node.core.disk.bytes_written());
+        let known = self.known();
+        let written = node.core.disk.bytes_written();
         let has_drifted = written.saturating_sub(known.written) > known.bytes as u64 / DRIFT_PART;
         let is_provisional = self.charge.is_provisional();
         let pause = if has_drifted || is_provisional { Duration::ZERO } else { PAUSE_MAX };
@@ -112,7 +113,8 @@ impl Statistics {
     }
 
     fn weigh(&self, replica: &AnyReplica, changes: u64) {
-        let (start, stats) = (Instant::now(), replica.stats());
+        let start = Instant::now();
+        let stats = replica.stats();
         let log = stats.log_bytes.min(replica.config().limits.log_memory_bytes_max);
         let footprint = Footprint::of(replica.data::<Document>());
         let bytes = EMPTY_BYTES + footprint.allocated + log + stats.parked_bytes;
@@ -147,7 +149,8 @@ impl Observer for Observing {
 
     fn settled(&mut self, replica: &AnyReplica) -> Option<Steady> {
         let has_woken = self.statistics.known.update(|known| {
-            (known.is_empty, known.stands) = (replica.received().is_empty(), replica.stands());
+            known.is_empty = replica.received().is_empty();
+            known.stands = replica.stands();
             known.asleep_bytes.take().is_some()
         });
         if has_woken {

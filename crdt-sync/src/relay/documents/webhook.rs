@@ -75,7 +75,8 @@ impl Throttle {
 
     /// Judges the receiver by the failure of a first attempt. A 502 or 504 may be about that one document, so it holds back only retries.
     fn heed(&mut self, answer: &Answer, interval: Duration) {
-        let (now, status) = (Instant::now(), answer.status.as_u16());
+        let now = Instant::now();
+        let status = answer.status.as_u16();
         // Reports that were under way do not double a pause.
         if matches!(status, 429 | 502 | 504) && self.retries_until <= Some(now) {
             self.backoff = (2 * self.backoff).max(interval).min(PAUSE_MAX);
@@ -182,7 +183,8 @@ impl Deliveries {
         while let Some(ended) = self.posts.try_join_next() {
             self.end(ended.ok());
         }
-        let (start, only_counts) = (Instant::now(), webhook.throttle().pauses_all());
+        let start = Instant::now();
+        let only_counts = webhook.throttle().pauses_all();
         if only_counts && self.recount_at > Some(start) {
             return Ok(());
         }
@@ -209,7 +211,10 @@ impl Deliveries {
         repository: &Arc<Repository>,
         webhook: &Arc<Webhook>,
     ) -> Result<Vec<(Instant, Report)>, StorageError> {
-        let (start, mut after, mut seen, mut retries) = (Instant::now(), None, HashSet::new(), Vec::new());
+        let start = Instant::now();
+        let mut after = None;
+        let mut seen = HashSet::new();
+        let mut retries = Vec::new();
         loop {
             let page = repository.run(move |repository| repository.ask(|backend| backend.due(after, PAGE))).await?;
             after = page.get(PAGE - 1).map(|(document, _)| *document);
@@ -245,7 +250,8 @@ impl Deliveries {
 
     fn begin(&mut self, repository: &Arc<Repository>, webhook: &Arc<Webhook>, report: Report) {
         self.posting.insert(report.document);
-        let (webhook, repository) = (Arc::clone(webhook), Arc::clone(repository));
+        let webhook = Arc::clone(webhook);
+        let repository = Arc::clone(repository);
         self.posts.spawn_blocking(move || (report.document, attempt(&webhook, &repository, report)));
     }
 
@@ -276,7 +282,8 @@ impl Deliveries {
 
 /// Returns the next pause: none, or about twice the last one, or as long as the receiver has asked.
 fn attempt(webhook: &Webhook, repository: &Repository, report: Report) -> Duration {
-    let (document, pause) = (report.document, report.pause);
+    let document = report.document;
+    let pause = report.pause;
     let outcome = webhook.deliver(repository, report);
     metrics::counter!("crdt_relay_webhooks", "outcome" => if outcome.is_ok() { "delivered" } else { "failed" })
         .increment(1);
@@ -294,7 +301,8 @@ pub(crate) async fn deliver(
     mut receiver: watch::Receiver<Option<Arc<Webhook>>>,
     closing: watch::Receiver<bool>,
 ) {
-    let (mut deliveries, mut last) = (Deliveries::default(), None::<Arc<Webhook>>);
+    let mut deliveries = Deliveries::default();
+    let mut last = None::<Arc<Webhook>>;
     while !*closing.borrow() {
         let webhook = receiver.borrow_and_update().clone();
         // New settings may have mended what failed.

@@ -35,7 +35,8 @@ pub(super) async fn read(call: &Call, caller: &Caller<'_>, body: Body) -> Result
 }
 
 async fn text(body: Body, bytes_max: usize, memory: &mut Reservation) -> Result<String, Reply> {
-    let (announced, mut bytes) = (body.size_hint().lower(), Vec::new());
+    let announced = body.size_hint().lower();
+    let mut bytes = Vec::new();
     let mut pieces = body.into_data_stream();
     while announced <= bytes_max as u64 && bytes.len() <= bytes_max {
         let Some(piece) = pieces.next().await else {

@@ -87,7 +87,9 @@ impl<'r> Caller<'r> {
     }
 
     pub(super) async fn for_document(&self, scope: ScopeId, name: Option<&str>) -> Result<Pass, Reply> {
-        let (rules, address, is_local) = (&self.settings.rules, self.address, self.is_local);
+        let rules = &self.settings.rules;
+        let address = self.address;
+        let is_local = self.is_local;
         let verdict = async {
             match name {
                 Some(name) if rules.name_of(scope).is_some_and(|listed| listed != name) => {
@@ -113,7 +115,8 @@ impl<'r> Caller<'r> {
 
     /// Counts the request like a connection to the document.
     pub(super) async fn count(&mut self, document: ScopeId, pass: &Pass, is_patch: bool) -> Result<(), Reply> {
-        let (relay, limits) = (self.relay, &self.settings.config.limits);
+        let relay = self.relay;
+        let limits = &self.settings.config.limits;
         if let Some(account) = relay.clients.account(pass, self.token, self.address) {
             self.shares[0] = relay.clients.share(account, limits)?;
         }

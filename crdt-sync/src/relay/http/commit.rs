@@ -60,7 +60,8 @@ impl Write {
         // A trial checks the quota, and lets a patch fail before it has written anything.
         let (stamp, has_existed) = core.change(|replica, now| {
             replica.set_quota(self.quota);
-            let (stamp, current) = (replica.stamp(now), Current::of(replica.data::<Document>()));
+            let stamp = replica.stamp(now);
+            let current = Current::of(replica.data::<Document>());
             let trial = replica.draft_as_guest(fresh_id(), now, |root| {
                 self.condition.check_write(&current)?;
                 patch.apply(root, stamp).map(drop)

@@ -28,7 +28,8 @@ impl Current {
 
     /// For a caller that sees only the data, which does not tell an emptied document from a new one.
     pub(super) fn of_data(data: Option<&Document>, has_existed: bool) -> Self {
-        let (mut live, voters) = (DotSet::new(), data.map(dots_of_voters).unwrap_or_default());
+        let mut live = DotSet::new();
+        let voters = data.map(dots_of_voters).unwrap_or_default();
         if let Some(data) = data {
             data.visit(&mut |dots, _| _ = live.insert_dots(dots));
         }

@@ -54,7 +54,8 @@ impl Api {
     ) -> io::Result<Option<Vec<u8>>> {
         let (upgrade, mut upgrades) = mpsc::channel(1);
         let idle = self.settings.borrow().config.api.as_ref().map(|api| Duration::from_secs(api.idle_seconds.into()));
-        let (has_asked, head) = (AtomicBool::new(false), &Head::new(self.documents.budget.buffers().empty()));
+        let has_asked = AtomicBool::new(false);
+        let head = &Head::new(self.documents.budget.buffers().empty());
         let mut stays_silent = pin!(async {
             sleep(GREETING_WITHIN).await;
             if has_asked.load(Ordering::Relaxed) {
@@ -86,7 +87,8 @@ impl Api {
             .max_buf_size(HEAD_BYTES_MAX)
             .max_headers(HEADERS_MAX)
             .serve_connection(TokioIo::new(Impatient::new(stream, head)), service);
-        let (mut closing, mut is_closing) = (self.closing.clone(), false);
+        let mut closing = self.closing.clone();
+        let mut is_closing = false;
         let ended = loop {
             tokio::select! {
                 ended = &mut connection => break ended,

@@ -83,7 +83,8 @@ impl Api {
 
     async fn carry_out(&self, request: DocumentRequest) -> Outcome {
         let level = level(request.level.as_deref(), request.age_ms)?;
-        let (id, DocumentRequest { name, by_prefix, session, within_ms, action, .. }) = (request.document(), request);
+        let id = request.document();
+        let DocumentRequest { name, by_prefix, session, within_ms, action, .. } = request;
         let token = session.map_or(Ok(Token::new(id)), |token| token.parse()).map_err(bad_session)?;
         let within = Duration::from_millis(within_ms.into());
         let place = self.documents.claim(id, name.clone(), by_prefix).await;
@@ -117,7 +118,8 @@ impl Api {
                 in_session(guest, token, move |session| read(session, level, within, schema, reserve).boxed()).await
             }
             Action::Patch { body, key, majority } => {
-                let (_place, (patch, memory)) = (place?, self.parse(&body).await?);
+                let _place = place?;
+                let (patch, memory) = self.parse(&body).await?;
                 let is_conditional = !condition.is_empty() || patch.has_test();
                 let need = if is_conditional { LogNeed::End } else { LogNeed::ReadOnce };
                 let guest = self.guest(id, need, within).await?;
@@ -157,7 +159,8 @@ impl Api {
 
     /// Parses a patch, and reserves the memory to apply it. It holds none while it waits, or two could wait for each other.
     async fn parse(&self, text: &str) -> Result<(Patch, Reservation), Reply> {
-        let (budget, parsed) = (&self.documents.budget, body::parsed_bytes(text));
+        let budget = &self.documents.budget;
+        let parsed = body::parsed_bytes(text);
         let applied = {
             let _memory = budget.reserve(parsed).await?;
             Patch::parse(text)?.memory_bytes() + text.len() * BYTES_PER_BODY_BYTE
@@ -388,7 +391,8 @@ pub(super) async fn in_session(
             self.0.notify_one();
         }
     }
-    let (driver, woken) = (guest.node().core.driver(), Arc::new(Woken(Notify::new())));
+    let driver = guest.node().core.driver();
+    let woken = Arc::new(Woken(Notify::new()));
     let mut work = async move { work(guest.node().resume(token).map_err(bad_session)?).await }.boxed();
     loop {
         let waker = Waker::from(Arc::clone(&woken));

@@ -118,7 +118,8 @@ fn has_other_keys(data: &Snapshot) -> bool {
 
 fn below(planner: &mut Planner, now: View<'_>, step: Step, rest: &[Json], act: Act<'_>) -> Done {
     check_type(now, &step)?;
-    let (there, empty) = (now.below(&step), now.empty_below(&step).ok_or(UNFIT)?);
+    let there = now.below(&step);
+    let empty = now.empty_below(&step).ok_or(UNFIT)?;
     // In these, a place without data is like an empty one.
     let place = there.or(matches!(now.shape.of, Type::Of(Kind::Record | Kind::OrMap | Kind::GMap)).then_some(empty));
     match (rest, act) {

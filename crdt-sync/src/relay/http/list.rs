@@ -40,7 +40,8 @@ impl Api {
         let found = self.listing.run(list).await.map_err(Reply::unavailable)??;
         let next = (found.len() > limit).then(|| cursor(&found[limit - 1]));
         let documents = found.iter().take(limit).map(|Listed { id, name, size_and_time }| {
-            let (name, (bytes, changed)) = (Some(name).filter(|name| !name.is_empty()), size_and_time.unzip());
+            let name = Some(name).filter(|name| !name.is_empty());
+            let (bytes, changed) = size_and_time.unzip();
             json!({ "id": id.to_string(), "name": name, "bytes": bytes, "changed": changed.map(timestamp) })
         });
         Ok(Reply::ok(&json!({ "documents": Vec::from_iter(documents), "next": next })))

@@ -185,7 +185,8 @@ impl Patch {
     }
 
     pub(super) fn apply(&self, root: &mut Edit<'_, Document>, stamp: Timestamp) -> Result<Results, Reply> {
-        let (shape, mut results) = (schema::shape_of(&self.schema)?, Results::default());
+        let shape = schema::shape_of(&self.schema)?;
+        let mut results = Results::default();
         for (number, (path, act)) in self.ops.iter().map(Op::parts).enumerate() {
             let mut planner = Planner::default();
             let planned =

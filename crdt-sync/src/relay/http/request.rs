@@ -55,13 +55,15 @@ pub(super) enum Action {
 
 impl DocumentRequest {
     pub(super) fn new(id: ScopeId, name: Option<String>, pass: &Pass, action: Action) -> Self {
-        let (id, by_prefix) = (id.to_bytes(), pass.by_prefix);
+        let id = id.to_bytes();
+        let by_prefix = pass.by_prefix;
         Self { id, name, by_prefix, session: None, level: None, age_ms: None, within_ms: 0, action }
     }
 
     /// Takes the parameters that say what to wait for.
     pub(super) fn read_waits(&mut self, query: &mut Query) -> Result<(), Reply> {
-        (self.session, self.level) = (query.text("session"), query.text("level"));
+        self.session = query.text("session");
+        self.level = query.text("level");
         self.age_ms = query.number("age_ms", 0..=u32::MAX)?;
         self.within_ms = query.number("within_ms", 0..=60_000)?.unwrap_or(5_000);
         Ok(())
@@ -130,7 +132,8 @@ pub(super) async fn patch(
     if pass.access == Access::Read {
         return Err(Reply::problem(403, "forbidden", "this token may only read"));
     }
-    let (majority, key) = (query.is("ack", "majority")?, key(&call.head, pass.user.as_deref())?);
+    let majority = query.is("ack", "majority")?;
+    let key = key(&call.head, pass.user.as_deref())?;
     query.end()?;
     let condition = Condition::parse(&call.head.headers)?;
     caller.count(request.document(), &pass, true).await?;

@@ -53,7 +53,8 @@ impl Results {
 
 /// Spells the path as an operation does, which has `"data"` between a node and its content.
 fn path_of(conflict: &Conflict, root: &Shape) -> Vec<Json> {
-    let (mut path, mut shape) = (Vec::new(), Some(root));
+    let mut path = Vec::new();
+    let mut shape = Some(root);
     for (nth, step) in conflict.path.iter().enumerate() {
         let is_unknown = matches!(step, Step::Item { id, .. } if id.replica() == Patch::NEW);
         path.push(if is_unknown { Json::Null } else { step.clone().into_value().to_json() });

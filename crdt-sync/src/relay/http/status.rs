@@ -41,7 +41,8 @@ struct Sample {
 
 impl Api {
     pub(crate) async fn take_samples(self: Arc<Self>) {
-        let (mut settings, worker_lag) = (self.settings.clone(), Lag::default());
+        let mut settings = self.settings.clone();
+        let worker_lag = Lag::default();
         while settings.wait_for(|now| now.config.api.as_ref().is_some_and(|api| !api.admins.is_empty())).await.is_ok() {
             for node in self.documents.open.sample(ScopeId::from_bytes(random()), PROBES) {
                 let timer = worker_lag.start();
@@ -50,8 +51,8 @@ impl Api {
             sleep(SAMPLE_EVERY).await;
             let [store_lag_ms, worker_lag_ms] = [&self.documents.repository.metadata.store_lag, &worker_lag]
                 .map(|lag| lag.take().as_micros() as f64 / 1e3);
-            let (time, connections) =
-                (timestamp(SystemTime::now()), self.cluster.clients_among(self.clients.connections()));
+            let time = timestamp(SystemTime::now());
+            let connections = self.cluster.clients_among(self.clients.connections());
             self.history.0.update(|samples| {
                 samples.push_back(Sample { time, connections, store_lag_ms, worker_lag_ms });
                 samples.drain(..samples.len().saturating_sub(SAMPLES_MAX));

@@ -73,8 +73,8 @@ impl Api {
             }
             Wish::DeleteAll => history.with_archive(|store| Ok(store.delete_all().map(|()| Reply::DONE)?)).await,
             Wish::Erase { path, force, schema } => {
-                let (shape, kept) =
-                    (schema.as_ref().map_or(Ok(Shape::new(Type::Any)), schema::shape_of)?, Arc::new(OnceLock::new()));
+                let shape = schema.as_ref().map_or(Ok(Shape::new(Type::Any)), schema::shape_of)?;
+                let kept = Arc::new(OnceLock::new());
                 let _memory = history.with_memory(TO_COMPARE, |_, memory| Ok::<_, Reply>(memory)).await?;
                 sweep(
                     guest,
@@ -151,7 +151,8 @@ fn view(saved: &Saved, id: u64) -> Result<State, Reply> {
 }
 
 fn show(store: &VersionStore, id: u64, schema: Option<&str>) -> Outcome {
-    let (schema, state) = (schema.map(schema::parse).transpose()?, view(&store.read()?, id)?);
+    let schema = schema.map(schema::parse).transpose()?;
+    let state = view(&store.read()?, id)?;
     let lacked = fields_lacked(&state, &store.present()?, schema.as_ref());
     Ok(with_skipped(("data", read::document(&state, schema.as_ref())), &lacked))
 }
@@ -168,7 +169,8 @@ fn with_skipped(answer: (&str, Json), skipped: &[Path]) -> Reply {
 
 fn diff(store: &VersionStore, from: u64, to: Option<u64>) -> Outcome {
     let saved = store.read()?;
-    let (from, to) = (view(&saved, from)?, to.map_or_else(|| Ok(store.present()?), |to| view(&saved, to))?);
+    let from = view(&saved, from)?;
+    let to = to.map_or_else(|| Ok(store.present()?), |to| view(&saved, to))?;
     check_difference(&from, &to)?;
     let lacked = [fields_lacked(&from, &to, None), fields_lacked(&to, &from, None)].concat();
     let mut changes = from.changes_to(&to);
@@ -178,7 +180,8 @@ fn diff(store: &VersionStore, from: u64, to: Option<u64>) -> Outcome {
 
 /// Saves the present first, as a relay has no undo.
 fn restorable(store: &mut VersionStore, id: u64) -> Result<State, Reply> {
-    let (old, present) = (view(&store.read()?, id)?, store.present()?);
+    let old = view(&store.read()?, id)?;
+    let present = store.present()?;
     // As after a rescue. They may still arrive, and would then be there twice.
     if !old.seen().is_subset(present.seen()) {
         return Err(Reply::problem(409, "conflict", "the version has edits that the document lacks; fork it instead"));
@@ -191,7 +194,8 @@ fn restorable(store: &mut VersionStore, id: u64) -> Result<State, Reply> {
 async fn restore(guest: Guest, token: Token, write: Write, old: Option<State>, except: Vec<Vec<String>>) -> Outcome {
     in_session(guest, token, move |session| {
         let restore = async move {
-            let (stays, mut skipped) = (|path: &[Step]| except.iter().any(|field| lies_in(field, path)), Vec::new());
+            let stays = |path: &[Step]| except.iter().any(|field| lies_in(field, path));
+            let mut skipped = Vec::new();
             let written = write.run(session, Level::eventual(), |root, _| {
                 let old = old.ok_or_else(|| Reply::unavailable("the `Idempotency-Key` has just expired"))?;
                 skipped = old.restore_except(root, &stays);

@@ -47,12 +47,14 @@ impl RelayConfig {
     /// # Errors
     /// If the data folder can't be read.
     pub fn kept(&self) -> io::Result<Vec<KeptDocument>> {
-        let (store, mut kept) = (self.store(), BTreeMap::new());
+        let store = self.store();
+        let mut kept = BTreeMap::new();
         let named: BTreeMap<_, _> = self.documents.keys().map(|name| (ScopeId::named(name), name)).collect();
         let mut add = |Listed { id, name, size_and_time }| {
             let name = named.get(&id).map(|name| (*name).clone()).or((!name.is_empty()).then_some(name));
             let (bytes, changed) = size_and_time.unzip();
-            let (folder, postgres) = (self.data.clone(), self.postgres.clone());
+            let folder = self.data.clone();
+            let postgres = self.postgres.clone();
             kept.insert(id, KeptDocument { id, name, bytes: bytes.unwrap_or(0), changed, folder, postgres });
         };
         for id in store.folder().map(files::list).transpose()?.unwrap_or_default() {
@@ -182,7 +184,8 @@ impl KeptDocument {
         if let Some(file) = self.own_file() {
             return RedbStorage::salvage::<Document>(file, damaged);
         }
-        let (found, mut added) = (self.intact(damaged).map_err(at(damaged))?, 0);
+        let found = self.intact(damaged).map_err(at(damaged))?;
+        let mut added = 0;
         self.store().change_with(self.id, &mut |store| {
             let mut entries = store.replay(self.id)?.content().encode();
             let Some((batch, count)) = salvaged(&found, &replayed(&entries)?.loaded()) else { return Ok(()) };
@@ -229,8 +232,8 @@ impl KeptDocument {
 /// Writes what is left of a document to a new file.
 fn set_aside(folder: &Path, document: ScopeId, remains: &[Vec<u8>]) -> Stored<Rescued> {
     create_folder(folder)?;
-    let (entries, set_aside) =
-        (replayed(remains)?.loaded().live().len() as usize, free_name(&folder.join(document.to_string()))?);
+    let entries = replayed(remains)?.loaded().live().len() as usize;
+    let set_aside = free_name(&folder.join(document.to_string()))?;
     let (new, ()) = file::make(&set_aside, folder, |connection| {
         let mut aside = Tables::write(connection)?;
         aside.create(document, remains, Trust::COPIED)?;

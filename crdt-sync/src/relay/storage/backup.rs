@@ -95,7 +95,8 @@ fn copy(from: &dyn Reading, to: &mut Tables<'_>, document: ScopeId) -> Stored<St
             Err(fault) => Ok(Err(fault)),
         };
     }
-    let (mut versions, mut claims) = (None, None);
+    let mut versions = None;
+    let mut claims = None;
     let read = to.create_from(document, |each| {
         (versions, claims) = (or_damage(from.versions(document))?, from.claims(document)?);
         from.scan(document, each)
@@ -143,8 +144,9 @@ impl RelayConfig {
         }
 
         let made = file::make(to, &self.data, |connection| {
-            let (mut backup, mut unread, mut damaged_versions) =
-                (Tables::write(connection)?, BTreeMap::new(), Vec::new());
+            let mut backup = Tables::write(connection)?;
+            let mut unread = BTreeMap::new();
+            let mut damaged_versions = Vec::new();
             if let Some(folder) = store.folder() {
                 // These first: one that the relay migrates meanwhile is in the store by then.
                 for document in files::list(folder).map_err(at(folder))? {
@@ -196,7 +198,8 @@ impl RelayConfig {
             if let Some(called) = only {
                 return self.add_documents(&[find(backup, called)?], &[], read);
             }
-            let (documents, origins) = (backup.documents()?, backup.tables.origins());
+            let documents = backup.documents()?;
+            let origins = backup.tables.origins();
             if let (Ok(origins), Some(folder)) = (&origins, self.store().folder()) {
                 add_former_stores(folder, origins.clone()).map_err(at(folder))?;
             }
@@ -238,7 +241,8 @@ impl RelayConfig {
     pub fn restore_as(&self, from: impl AsRef<Path>, document: &str, name: &str) -> Result<Restored, StorageError> {
         let refuse = |why: &str| Err(io::Error::new(io::ErrorKind::InvalidInput, why).into());
         read_backup(from.as_ref(), |backup| {
-            let (original, copy) = (find(backup, document)?, ScopeId::named(name));
+            let original = find(backup, document)?;
+            let copy = ScopeId::named(name);
             if name.is_empty() || copy == original {
                 return refuse("the copy needs a name of its own");
             }
@@ -261,7 +265,9 @@ impl RelayConfig {
         tombstones: &[ScopeId],
         read: impl Fn(ScopeId) -> Stored<Moved>,
     ) -> Result<Restored, StorageError> {
-        let (store, mut restored, mut problem) = (self.store().open_to_add()?, Restored::default(), None);
+        let store = self.store().open_to_add()?;
+        let mut restored = Restored::default();
+        let mut problem = None;
         // The trouble of one document does not stop the others.
         let go_on = |error: StorageError| match error.fault() {
             StorageFault::Damaged(_) | StorageFault::InUse => Ok(Some(error)),

@@ -84,7 +84,8 @@ mod tests {
 
     #[test]
     fn a_user_with_many_ids_frees_only_ids_of_their_own() {
-        let (mut claims, id) = (Claims::default(), ReplicaId::from_u128);
+        let mut claims = Claims::default();
+        let id = ReplicaId::from_u128;
         let [alice, bob] = ["alice", "bob"].map(|name| Some(User::named(name)));
         claims.set_owner(id(0), alice);
         (1..=5_000).for_each(|number| claims.set_owner(id(number), bob));

@@ -39,7 +39,8 @@ pub(crate) fn list(folder: &Path) -> io::Result<Vec<ScopeId>> {
 
 impl Files {
     pub(crate) fn of(folder: &Path, id: ScopeId) -> Self {
-        let (name, claims) = (format!("{id}.redb"), folder.join(format!("{id}.claims")));
+        let name = format!("{id}.redb");
+        let claims = folder.join(format!("{id}.claims"));
         Self { id, store: folder.join(&name), claims, migrated: folder.join(MIGRATED).join(name) }
     }
 
@@ -72,7 +73,8 @@ impl Files {
         if !backend.has(self.id)? {
             wait(|done| backend.create(self.id, entries.clone(), trust, WriteMetadata::default(), done))?;
         }
-        let (locked, mut copy) = (wait(|done| backend.lock(self.id, done))?, Replay::default());
+        let locked = wait(|done| backend.lock(self.id, done))?;
+        let mut copy = Replay::default();
         let read =
             backend.read(self.id, locked.map_or(0..0, |locked| locked.numbers), &mut |_, bytes| copy.take(bytes));
         backend.release(self.id);

@@ -222,7 +222,8 @@ impl Adding for Opened {
     }
 
     fn add(&self, document: ScopeId, copy: Moved) -> Outcome<Added> {
-        let (Self(Folder { folder, path }, connection), start) = (self, Instant::now());
+        let Self(Folder { folder, path }, connection) = self;
+        let start = Instant::now();
         let add = || -> Stored<Added> {
             let mut store = Tables::write(connection)?;
             if Files::of(folder, document).is_unmigrated() || store.head(document)?.is_some() {

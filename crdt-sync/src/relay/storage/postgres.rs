@@ -148,10 +148,12 @@ impl Drop for Tenure {
 
 impl Postgres {
     pub(crate) fn open(database: &Arc<Database>) -> Stored<Arc<Self>> {
-        let (tables, lease) = (database.tables()?, Arc::new(Lease::begin(Arc::clone(database))?));
+        let tables = database.tables()?;
+        let lease = Arc::new(Lease::begin(Arc::clone(database))?);
         let backend = Self { tables, lease, queue: Arc::default(), writer: Watch::default() };
         let start = |name: &str, run: fn(&Watch<Queue>, &Lease)| {
-            let (queue, lease) = (Arc::clone(&backend.queue), Arc::clone(&backend.lease));
+            let queue = Arc::clone(&backend.queue);
+            let lease = Arc::clone(&backend.lease);
             thread::Builder::new().name(name.to_owned()).spawn(move || run(&queue, &lease))
         };
         let writer = start("crdt-relay store", writer::run)?;
@@ -219,7 +221,9 @@ fn locked(outcome: Stored<Outcome>) -> Stored<Option<Locked>> {
 
 fn keep_lease(queue: &Watch<Queue>, lease: &Lease) {
     let every = RENEW_EVERY_MAX.min(lease.database.lease / 5);
-    let (mut address, mut renewed, mut has_missed) = (None, Instant::now(), false);
+    let mut address = None;
+    let mut renewed = Instant::now();
+    let mut has_missed = false;
     loop {
         // Others can't forward to this relay before they have its address.
         let has_moved =
@@ -230,7 +234,8 @@ fn keep_lease(queue: &Watch<Queue>, lease: &Lease) {
         // A connection that has gone silent must leave time for another one. That one gets the usual time.
         let fault = match lease.renew(owned, (!has_missed).then_some(lease.database.lease / 3)) {
             Ok(None) => {
-                (renewed, has_missed) = (Instant::now(), false);
+                renewed = Instant::now();
+                has_missed = false;
                 continue;
             }
             Ok(Some(why)) => io::Error::other(why).into(),
@@ -285,8 +290,8 @@ impl EntryLog for Postgres {
             Write::Opening { epoch } => (Kind::Append, Some(epoch.cast_signed())),
             Write::Compact => (Kind::Compact, None),
         };
-        let (bytes, change) =
-            (entries.iter().map(Vec::len).sum::<usize>(), Change { kind, first, entries, epoch, metadata });
+        let bytes = entries.iter().map(Vec::len).sum::<usize>();
+        let change = Change { kind, first, entries, epoch, metadata };
         if kind == Kind::Compact && bytes > super::COMPACTION_BYTES_MAX {
             // No earlier write of this document is under way, so another connection will do.
             let job = Job { document, change, done: Box::new(|outcome| done(locked(outcome).map(drop))) };

@@ -281,7 +281,8 @@ impl Repository {
     }
 
     fn write_tombstone(&self, document: ScopeId, due: Option<Vec<u8>>) -> Result<(), StorageError> {
-        let (files, backend) = (Files::of(&self.folder, document), self.named(self.backend_to_delete())?);
+        let files = Files::of(&self.folder, document);
+        let backend = self.named(self.backend_to_delete())?;
         let alone = self.migrating.lock().unwrap_or_else(PoisonError::into_inner);
         if files.is_unmigrated() {
             RedbStorage::delete(&files.store)?;
@@ -434,7 +435,8 @@ impl Store {
         batches.insert(0, Batch { meta: self.said.take(), ..Batch::default() });
         if !batches.iter().any(is_worth_keeping) {
             // The newest says all.
-            (self.said, self.room) = (batches.into_iter().rev().find_map(|batch| batch.meta), Some(room));
+            self.said = batches.into_iter().rev().find_map(|batch| batch.meta);
+            self.room = Some(room);
             return self.confirm(done);
         }
         let done: Done<()> = Box::new(move |created| {

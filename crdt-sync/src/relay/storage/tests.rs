@@ -67,8 +67,8 @@ fn id(number: u64) -> ScopeId {
 }
 
 fn edit(counter: u64, bytes: usize) -> Batch {
-    let (own, bytes) =
-        (Own { replica: ReplicaId::from_u128(9), first: counter, last: counter }, vec![counter as u8; bytes]);
+    let own = Own { replica: ReplicaId::from_u128(9), first: counter, last: counter };
+    let bytes = vec![counter as u8; bytes];
     let put = vec![(Dot::new(own.replica, counter).unwrap(), bytes.clone())];
     let log_put = vec![LogRecord { own, logged_ms: counter, bytes }];
     Batch { put, log_put, seen: own.to_dot_set(), meta: Some(meta(counter)), ..Batch::default() }
@@ -103,17 +103,21 @@ fn three(repository: &Arc<Repository>) -> [Store; 3] {
 
 #[test]
 fn documents_agree_with_memory_over_random_batches_folds_sweeps_and_restarts() {
-    let (folder, g) = (Folder::new(), &mut Gen::from_size_and_seed(6, 1));
+    let folder = Folder::new();
+    let g = &mut Gen::from_size_and_seed(6, 1);
     let mut models = [(); 3].map(|()| MemoryStorage::new());
-    let (mut counter, mut swept) = (0, 0);
+    let mut counter = 0;
+    let mut swept = 0;
     for _ in 0..3 {
         let repository = folder.repository();
         let mut stores = [0, 1, 2].map(|number| Some(open(&repository, number).0));
         for _ in 0..60 {
-            let (at, bytes) = (usize::arbitrary(g) % 3, *g.choose(&[0, 9, 70_000]).unwrap());
+            let at = usize::arbitrary(g) % 3;
+            let bytes = *g.choose(&[0, 9, 70_000]).unwrap();
             counter = counter % 7 + 1;
             let batches = [AnyBatch::arbitrary(g).0, edit(counter, bytes), AnyBatch::arbitrary(g).0];
-            let (store, model) = (stores[at].get_or_insert_with(|| open(&repository, at as u64).0), &mut models[at]);
+            let store = stores[at].get_or_insert_with(|| open(&repository, at as u64).0);
+            let model = &mut models[at];
             assert_eq!(store.engine_cursor().unwrap(), model.engine_cursor().unwrap());
             for store in [store as &mut dyn Storage, model] {
                 store.commit(&batches).unwrap();
@@ -153,10 +157,12 @@ fn the_bytes_of_an_entry_stay_as_they_are() {
 fn what_waits_shares_one_flush_and_is_not_acknowledged_before() {
     let folder = Folder::new();
     let repository = folder.repository();
-    let (_open, (tell, told)) = (three(&repository), std::sync::mpsc::channel());
+    let _open = three(&repository);
+    let (tell, told) = std::sync::mpsc::channel();
     let commits = || Tables::read(&folder.sql("")).unwrap().state.commits;
     let mut stores: Vec<_> = (3..103).map(|number| open(&repository, number).0).collect();
-    let (before, busy) = (commits(), folder.sql("BEGIN IMMEDIATE"));
+    let before = commits();
+    let busy = folder.sql("BEGIN IMMEDIATE");
     for (store, tell) in stores.iter_mut().zip(std::iter::repeat(tell)) {
         store.start_commit(vec![edit(1, 9)], Box::new(move |outcome| tell.send(outcome).unwrap()));
     }
@@ -169,7 +175,8 @@ fn what_waits_shares_one_flush_and_is_not_acknowledged_before() {
 #[test]
 fn a_log_that_is_cut_anywhere_keeps_what_was_acknowledged_by_then() {
     let folder = Folder::new();
-    let ((mut store, _), mut ends) = (open(&folder.repository(), 0), Vec::new());
+    let (mut store, _) = open(&folder.repository(), 0);
+    let mut ends = Vec::new();
     for counter in 1..=4 {
         store.commit(&[edit(2 * counter - 1, 900), edit(2 * counter, 900)]).unwrap();
         ends.push(fs::metadata(folder.log()).unwrap().len());
@@ -234,8 +241,10 @@ fn a_turned_bit_is_refused_or_changes_nothing() {
     let _open = three(&folder.repository());
     let image = folder.image();
     image.sql("PRAGMA journal_mode = DELETE");
-    let (path, mut refused) = (image.file(), 0);
-    let (bytes, whole) = (fs::read(&path).unwrap(), read(&path, 1).unwrap());
+    let path = image.file();
+    let mut refused = 0;
+    let bytes = fs::read(&path).unwrap();
+    let whole = read(&path, 1).unwrap();
     let mut file = fs::File::options().write(true).open(&path).unwrap();
     let mut put = |at: usize, byte| {
         std::io::Seek::seek(&mut file, std::io::SeekFrom::Start(at as u64)).unwrap();
@@ -341,7 +350,8 @@ fn each_document_hears_that_the_store_was_put_back_however_late_it_is_opened() {
 
 #[test]
 fn a_file_is_migrated_with_all_its_fields_and_its_verdict_also_at_the_second_attempt() {
-    let (folder, g) = (Folder::new(), &mut Gen::from_size_and_seed(6, 2));
+    let folder = Folder::new();
+    let g = &mut Gen::from_size_and_seed(6, 2);
     for number in 0..3 {
         let files = Files::of(folder.0.path(), id(number));
         let mut old = RedbStorage::open(&files.store).unwrap();
@@ -382,12 +392,14 @@ fn a_file_is_migrated_with_all_its_fields_and_its_verdict_also_at_the_second_att
 fn a_log_of_another_copy_is_refused_and_a_damaged_one_is_reported_and_kept() {
     let folder = Folder::new();
     drop(three(&folder.repository()));
-    let (saved, _open) = (fs::read(folder.file()).unwrap(), three(&folder.repository()));
+    let saved = fs::read(folder.file()).unwrap();
+    let _open = three(&folder.repository());
     let mixed = folder.image();
     fs::write(mixed.file(), saved).unwrap();
     assert!(try_open(&mixed.repository(), 0).is_err_and(|error| error.to_string().contains("another copy")));
 
-    let (image, mut log) = (folder.image(), fs::read(folder.log()).unwrap());
+    let image = folder.image();
+    let mut log = fs::read(folder.log()).unwrap();
     let [from, to] = [&folder, &image].map(|folder| folder.file().with_extension("sqlite.marker"));
     fs::copy(from, to).unwrap();
     log[100] ^= 1;
@@ -416,8 +428,10 @@ fn a_deleted_document_leaves_the_disk() {
 
 #[test]
 fn a_restore_overwrites_nothing_and_is_not_overwritten() {
-    let (folder, other) = (Folder::new(), Folder::new());
-    let (repository, backup) = (folder.repository(), folder.0.path().join("backup"));
+    let folder = Folder::new();
+    let other = Folder::new();
+    let repository = folder.repository();
+    let backup = folder.0.path().join("backup");
     let [mut first, _second, _third] = three(&repository);
     wait(|done| repository.set_claims(id(1), br#"{"name":"board"}"#.to_vec(), done)).unwrap();
     assert_eq!(folder.config().backup(&backup).unwrap(), 3);

@@ -85,7 +85,8 @@ impl<S: Model> Exchange<S> {
     }
 
     fn read_leg(&mut self, work: &mut Work<'_, '_, S>) -> Step {
-        let (id, told) = (self.id, self.told.clone());
+        let id = self.id;
+        let told = self.told.clone();
         let opened = matches!(self.phase, Phase::Asked { .. });
         let Some(leg) = self.leg() else { return Step::Goes };
         match leg.read(&told, work.staged, work.view) {
@@ -94,7 +95,8 @@ impl<S: Model> Exchange<S> {
             Outcome::Mismatch => Step::Diverges,
             Outcome::More { from, count } => {
                 leg.asked_up_to(from + count);
-                let (from, count) = (u32::try_from(from), u32::try_from(count));
+                let from = u32::try_from(from);
+                let count = u32::try_from(count);
                 let (Ok(from), Ok(count)) = (from, count) else { return Step::Cancels(CancelReason::TooLarge) };
                 work.send(Message::More { repair: id, from, count });
                 Step::Goes
@@ -109,7 +111,8 @@ impl<S: Model> Exchange<S> {
     /// Both parts are here and right at the opener: commit, and tell the other's part.
     fn reply(&mut self, theirs: Theirs, verdict: Verdict<S>, work: &mut Work<'_, '_, S>) -> Step {
         let view = work.view;
-        let (state, key) = (view.state, view.sketch.key());
+        let state = view.state;
+        let key = view.sketch.key();
         let tier = tier_of(theirs.plan);
         let (joined, frontier) = theirs.joined_with(received_of(view), view.frontier);
 
@@ -177,7 +180,8 @@ impl<S: Model> Exchange<S> {
         let mut seen = theirs.seen.clone();
         seen.union_with(&finish.since);
         seen.union_with(&finish.since_ahead);
-        let (check, frontier) = (finish.check, finish.frontier.clone());
+        let check = finish.check;
+        let frontier = finish.frontier.clone();
         let whole = *plan == Plan::Whole;
         let mut joined = theirs.received.clone();
         joined.union_with(&finish.since);
@@ -220,7 +224,8 @@ impl<S: Model> Exchange<S> {
         tier: RepairTier,
         work: &mut Work<'_, '_, S>,
     ) -> Step {
-        let (peer, repair) = (work.peer, self.id);
+        let peer = work.peer;
+        let repair = self.id;
         work.out.push(RepairAction::Commit { peer, repair, delta, received, frontier, tier });
         self.phase = Phase::Commits { joined, check, tier };
         Step::Goes

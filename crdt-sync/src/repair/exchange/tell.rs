@@ -125,7 +125,9 @@ impl<S: Model> Exchange<S> {
         // The other side expects records. Should the finish overtake its summary, it must not pass for the end of them.
         let is_opener = matches!(self.phase, Phase::Asked { .. });
         let since = if is_opener { self.told.received.difference(&theirs.received) } else { DotSet::new() };
-        let (salt, peer, repair) = (work.link.salt, work.peer, self.id);
+        let salt = work.link.salt;
+        let peer = work.peer;
+        let repair = self.id;
         let mut to = Sender { peer, repair, out: &mut *work.out };
         let kept = to.entries(&all, &theirs.staged, &[&since], work.link, view)?;
         let mut sketched = None;

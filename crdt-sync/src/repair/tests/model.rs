@@ -271,7 +271,8 @@ fn exhausted(bounds: Bounds) -> usize {
     let start = Instant::now();
     let checker = bounds.checker().threads(2).spawn_bfs().join();
     checker.assert_properties();
-    let (states, depth) = (checker.unique_state_count(), checker.max_depth());
+    let states = checker.unique_state_count();
+    let depth = checker.max_depth();
     eprintln!("{bounds:?}: {states} states, depth {depth}, {:.1} s", start.elapsed().as_secs_f64());
     states
 }

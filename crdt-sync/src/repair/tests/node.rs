@@ -167,7 +167,8 @@ impl<S: DotStore> World<S> {
 
     /// A record arrives; out of order it is dropped, as a full inbox would.
     pub(super) fn receive(&mut self, at: usize, index: usize) {
-        let (node, record) = (&mut self.nodes[at], &self.records[index]);
+        let node = &mut self.nodes[at];
+        let record = &self.records[index];
         if record.own.is_subset(&node.received) {
             return;
         }
@@ -295,7 +296,9 @@ impl<S: DotStore> World<S> {
 
     /// What a node's received records do, one by one, without a store: `(live, seen)`.
     pub(super) fn effect(&self, received: &DotSet) -> (DotSet, DotSet) {
-        let (mut added, mut seen, mut retired) = (DotSet::new(), DotSet::new(), DotSet::new());
+        let mut added = DotSet::new();
+        let mut seen = DotSet::new();
+        let mut retired = DotSet::new();
         for record in &self.records {
             if record.own.intersection(received).is_empty() {
                 continue;

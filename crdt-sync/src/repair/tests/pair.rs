@@ -101,7 +101,8 @@ fn repairs_are_merges<S: Edited>(count: u64, salt: u64) {
             config.plan = plan;
             config.limits.whole_bytes_max = whole_bytes_max;
         });
-        let (mine, theirs) = (world.nodes[0].state.clone(), world.nodes[1].state.clone());
+        let mine = world.nodes[0].state.clone();
+        let theirs = world.nodes[1].state.clone();
         let mut received = world.nodes[0].received.clone();
         apart_both_ways +=
             u64::from(!received.is_subset(&world.nodes[1].received) && !world.nodes[1].received.is_subset(&received));

@@ -25,7 +25,8 @@ impl Calls {
             let inclusion = view.config.mode == Mode::Causal && dots.is_none_or(|dots| dots.is_subset(view.received));
             inclusion || faulty!(view.config, AchievedIsAsked)
         };
-        let (reads, writes) = (is_here(token.map(Token::reads)), is_here(token.map(Token::writes)));
+        let reads = is_here(token.map(Token::reads));
+        let writes = is_here(token.map(Token::writes));
         let is_closed = view.is_closed && view.config.mode == Mode::Causal;
         let evidence =
             if is_closed && view.config.voters.is_some() { self.evidence_of_commit(view) } else { Evidence::None };
@@ -52,7 +53,8 @@ impl Calls {
         // A voter with later commits may have lost its vote by them.
         let counts = |known: &Known| known.has(view.frontier) && known.last(view.voting.group()) <= view.slot();
         let me = usize::from(view.votes() && view.frontier.is_subset(view.on_disk));
-        let (mut announced, mut vouched) = (me, me);
+        let mut announced = me;
+        let mut vouched = me;
         for (id, known) in view.roster.active() {
             if voters.contains(id) && !view.is_me(id) && counts(known) {
                 announced += 1;

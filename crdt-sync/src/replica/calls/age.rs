@@ -101,7 +101,9 @@ impl Calls {
         self.wall_ahead = Some(before.map_or(wall_ahead(now), |before| before.min(wall_ahead(now))));
         if slept {
             self.ages.clear();
-            (self.round, self.fresh_due, self.covered) = (None, None, None);
+            self.round = None;
+            self.fresh_due = None;
+            self.covered = None;
             self.waiting.retain(|_, waiting| !matches!(waiting.aim, Aim::Fresh { .. }));
             self.waiting.values_mut().for_each(|waiting| waiting.asked = None);
             self.wake_at(now.steady);

@@ -28,7 +28,8 @@ impl Calls {
 
     /// Lets a question wait, if there is room.
     pub(crate) fn keep_question(&mut self, cx: &mut Context<'_>, from: PeerId, ask: Ask, now: Now) {
-        let (all, of_link) = (&self.asked, |key: &(PeerId, u64)| key.0 == from);
+        let all = &self.asked;
+        let of_link = |key: &(PeerId, u64)| key.0 == from;
         let is_full = all.len() >= cx.view.calls_max_for(from)
             || all.iter().filter(|(key, _)| of_link(key)).count() >= ASKED_PER_LINK_MAX;
         if is_full && !all.contains_key(&(from, ask.call)) {

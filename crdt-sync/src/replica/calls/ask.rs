@@ -123,7 +123,8 @@ impl Calls {
     ///
     /// This replica `counts` for a quorum if it has the `open` slot. What it has said before does not if it `is_doubted`.
     pub(crate) fn ask_anew(&mut self, view: &View<'_>, counts: bool, open: Option<Dot>, is_doubted: bool, now: Now) {
-        let (me, doubted) = (counts.then(|| view.id()), is_doubted.then(|| view.id()));
+        let me = counts.then(|| view.id());
+        let doubted = is_doubted.then(|| view.id());
         let Some(voters) = &view.config.voters else { return };
         for waiting in self.waiting.values_mut() {
             if let (Aim::Read { heard, level, .. }, Some(me)) = (&mut waiting.aim, me)
@@ -178,7 +179,8 @@ impl Calls {
         let Some(replica) = speaker else { return false };
         let is_voter = cx.view.config.voters.as_ref().is_some_and(|voters| voters.contains(replica));
         let counts = is_voter || faulty!(cx.view.config, NonVoterCounted);
-        let (call, majority) = (Call(answer.call), cx.view.majority());
+        let call = Call(answer.call);
+        let majority = cx.view.majority();
         let first_only = faulty!(cx.view.config, FirstAnswerOnly);
         let from_arrival = faulty!(cx.view.config, AgeFromAnswer);
         let Some(waiting) = self.waiting.get_mut(&call) else { return false };
@@ -193,7 +195,8 @@ impl Calls {
             *helped = true;
         }
         let asked = if from_arrival { Some(now.steady) } else { waiting.asked };
-        let (mut is_told, mut passed_on) = (!matches!(waiting.aim, Aim::Acked { .. }), None);
+        let mut is_told = !matches!(waiting.aim, Aim::Acked { .. });
+        let mut passed_on = None;
         match &mut waiting.aim {
             Aim::Acked { ack, by } => {
                 if !by.contains(&replica) && (counts || matches!(ack, Ack::Peers(_))) {

@@ -50,7 +50,8 @@ impl Calls {
     pub(crate) fn begin_confirmation(&mut self, cx: &mut Context<'_>, now: Now) -> Option<Call> {
         self.confirmation_due().filter(|due| *due <= now.steady)?;
         *self.confirmation.is_requested.get_mut() = false;
-        let (frontier, config) = (cx.view.frontier, cx.view.config);
+        let frontier = cx.view.frontier;
+        let config = cx.view.config;
         let is_asked_already = self.waiting.values().any(|waiting| {
             matches!(waiting.aim, Aim::Acked { ack: Ack::Majority, .. }) && frontier.is_subset(&waiting.need)
         });

@@ -31,7 +31,8 @@ impl<S: Model> Fetches<S> {
     /// Has records read from the disk, to push them to a peer; `then` follows them.
     pub(crate) fn fetch_for(&mut self, config: &Config, peer: PeerId, dots: DotSet, then: Option<Message<S>>) {
         // Each that waits costs memory: one question per link, which is asked again, and its newest repair.
-        let (is_question, wanted) = (then.is_none(), &mut self.wanted);
+        let is_question = then.is_none();
+        let wanted = &mut self.wanted;
         if is_question && wanted.values().any(|wanted| wanted.peer == peer && wanted.then.is_none()) {
             return;
         }

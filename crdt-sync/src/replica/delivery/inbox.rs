@@ -226,7 +226,8 @@ mod tests {
 
     #[test]
     fn a_record_waits_for_each_of_its_causes_in_turn() {
-        let (mut inbox, mut received) = (Inbox::new(), DotSet::new());
+        let mut inbox = Inbox::new();
+        let mut received = DotSet::new();
         assert!(park(&mut inbox, record(A, 3, 4, &[(B, 2)]), &received));
         received.insert_run(A, 1, 2);
         assert!(inbox.ready(&received.clone(), &received, Mode::Causal).is_empty());
@@ -266,7 +267,8 @@ mod tests {
 
     #[test]
     fn a_writer_that_floods_fills_its_own_share_and_no_others() {
-        let (mut inbox, received) = (Inbox::new(), DotSet::new());
+        let mut inbox = Inbox::new();
+        let received = DotSet::new();
         assert!(park(&mut inbox, record(A, 3, 3, &[]), &received));
         assert!(park(&mut inbox, record(A, 5, 5, &[]), &received));
         assert!(!park(&mut inbox, record(A, 7, 7, &[]), &received));
@@ -276,7 +278,8 @@ mod tests {
 
     #[test]
     fn nothing_is_kept_of_what_was_dropped_whoever_wrote_it() {
-        let (mut inbox, received) = (Inbox::new(), DotSet::new());
+        let mut inbox = Inbox::new();
+        let received = DotSet::new();
         let limits = Limits { inbox_bytes_max: 100, ..Limits::default() };
         for id in 1..100 {
             let record = record(ReplicaId::from_u128(id), 3, 3, &[]);

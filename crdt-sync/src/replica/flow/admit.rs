@@ -183,7 +183,8 @@ impl<S: Model> Replica<S> {
         if !self.voting.has_order() {
             return Some(records);
         }
-        let (mut unvouched, mut tampers) = (DotSet::new(), false);
+        let mut unvouched = DotSet::new();
+        let mut tampers = false;
         records.retain(|record| {
             if self.view().is_reserved(record.own.replica) {
                 unvouched.union_with(&self.view().unvouched([&record.own.to_dot_set()]));

@@ -208,7 +208,8 @@ impl<S: Model> Replica<S> {
     }
 
     fn answer_peer(&mut self, to: PeerId, asked: &Ask, now: Now) {
-        let (call, mut frontier) = (asked.call, DotSet::new());
+        let call = asked.call;
+        let mut frontier = DotSet::new();
         // The voters may have changed while the question waited.
         if self.view().is_for_others(asked.voters) {
             return self.send(to, Message::Answer(Answer { call, of: None, verdict: Verdict::OtherVoters, frontier }));
@@ -355,7 +356,8 @@ impl<S: Model> Replica<S> {
     /// # Errors
     /// If it is about another scope, or names what cannot exist.
     pub fn check_token(&self, token: &Token) -> Result<(), TokenError> {
-        let (expected, found) = (self.config.scope, token.scope());
+        let expected = self.config.scope;
+        let found = token.scope();
         if expected != found {
             return Err(TokenError::OtherScope { expected, found });
         }
@@ -364,7 +366,8 @@ impl<S: Model> Replica<S> {
 
     /// One dot instead of these, if they are many and all of them are here.
     pub(crate) fn in_few_dots(&mut self, dots: DotSet, now: Now) -> DotSet {
-        let (count, limits) = (dots.run_count(), &self.config.limits);
+        let count = dots.run_count();
+        let limits = &self.config.limits;
         // Where many replicas fold at once, their dots are many again: not at once.
         let may = self.journal.may_fold(now) || count > limits.ask_dots_max;
         if count <= limits.token_dots_max || !may || !dots.is_subset(self.journal.received()) {

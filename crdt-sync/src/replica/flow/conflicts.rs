@@ -82,7 +82,8 @@ impl<S: Model> Replica<S> {
 
     pub(super) fn before_watched_merge(&self, delta: &S::Delta, arrival: Arrival<'_, S>) -> Merging {
         let sender = |seen: Option<&DotSet>, frontier: Option<&DotSet>, has_causes| {
-            let (retired, frontier) = (delta.retired().clone(), frontier.cloned().unwrap_or_default());
+            let retired = delta.retired().clone();
+            let frontier = frontier.cloned().unwrap_or_default();
             (self.config.mode == Mode::Causal).then(|| Sender { retired, seen: seen.cloned(), frontier, has_causes })
         };
         let is_live = |peer: PeerId| {

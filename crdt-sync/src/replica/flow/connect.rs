@@ -163,11 +163,13 @@ impl<S: Model> Replica<S> {
             self.delivery.repairs.make_paced(from, is_bounded, now.steady);
         }
         let goes_on = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
-        let (replica, former) = (open.replica, open.former.filter(|_| !in_use && !peer.only_reads()));
+        let replica = open.replica;
+        let former = open.former.filter(|_| !in_use && !peer.only_reads());
         let is_back =
             goes_on && !peer.only_reads() && peer.open.as_ref().is_some_and(|before| before.former == Some(replica));
         let before = self.links.note_open(from, open).map(|before| before.replica);
-        let (first, same) = (before.is_none(), before == Some(replica));
+        let first = before.is_none();
+        let same = before == Some(replica);
         if !(same && goes_on) {
             self.with_rescue(|rescue, cx| rescue.meet_opening(cx, from, replica));
         }

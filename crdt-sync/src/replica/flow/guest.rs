@@ -97,8 +97,8 @@ impl Replica<Erased> {
         let spare = self.identity.spare_ids(self.state.seen(), self.journal.received()).find(is_usable);
         let (replica, last) = spare.unwrap_or((fresh, 0));
         // The edit is tried out and taken back. Then it arrives like that of a peer.
-        let (mut writer, effect) =
-            (Writer::resume(replica, last), Effect::RollBack { bytes_max: self.entry_bytes_max() });
+        let mut writer = Writer::resume(replica, last);
+        let effect = Effect::RollBack { bytes_max: self.entry_bytes_max() };
         let delta = match with_editor::<Document, Erased, _, _, _, _>(f, |editor| {
             editor(&mut *self.state, &mut writer, effect)
         })? {

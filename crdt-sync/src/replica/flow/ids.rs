@@ -100,7 +100,8 @@ impl<S: Model> Replica<S> {
 
     /// A peer says all that it has, before a repair brings it more.
     pub(super) fn check_home(&mut self, peer: PeerId, has: &DotSet) {
-        let (home, here) = (self.links.get(peer).filter(|peer| peer.is_home), self.journal.received());
+        let home = self.links.get(peer).filter(|peer| peer.is_home);
+        let here = self.journal.received();
         if let Some(open) = home.and_then(|home| home.open.as_ref())
             && !here.is_empty()
             && has.is_disjoint(here)
@@ -164,7 +165,8 @@ impl<S: Model> Replica<S> {
         #[cfg(feature = "relay")]
         if let Some(skipped) = self.identity.skip_inherited(self.state.seen()) {
             // They count as removed. So nobody waits for them, and none gets a second meaning.
-            let (dots, newest) = (skipped.to_dot_set(), [skipped.last_dot()].into_iter().collect());
+            let dots = skipped.to_dot_set();
+            let newest = [skipped.last_dot()].into_iter().collect();
             let mut received = self.journal.received().clone();
             received.union_with(&dots);
             let delta = self.data_type().retiring(dots, DotSet::new());
@@ -281,7 +283,8 @@ impl<S: Model> Replica<S> {
     /// That id then counts against [`lent_ids_max`](crate::Limits::lent_ids_max) until the server retires it, after
     /// [`dormant_after`](crate::Timing::dormant_after).
     pub fn give_back(&mut self, home: PeerId, now: Now) {
-        let (replica, last) = (self.id(), self.identity.writer().last());
+        let replica = self.id();
+        let last = self.identity.writer().last();
         if !self.identity.note_returned(replica, last) {
             return;
         }
@@ -331,7 +334,8 @@ mod tests {
 
     #[test]
     fn a_relay_that_is_made_a_voter_in_a_new_container_stands_for_the_documents_that_it_has() {
-        let (config, id) = (Config::new(ScopeId::named("old")), ReplicaId::from_u128);
+        let config = Config::new(ScopeId::named("old"));
+        let id = ReplicaId::from_u128;
         let open = |loaded, config, fresh| {
             Replica::<crdt_core::OrSet<u8>>::open(loaded, config, id(fresh), [0; 32], Now::default()).unwrap()
         };

@@ -108,7 +108,8 @@ impl<S: Model> Replica<S> {
         let voting = Voting::open(state.untyped(), &mut config);
         // Not of the seed alone: a copy of this store may be opened with the same one.
         let mut unlike = Draw::new(seed_with(seed, fresh));
-        let (instance, marker) = (unlike.next(), unlike.next());
+        let instance = unlike.next();
+        let marker = unlike.next();
         let identity = Identity::open(loaded, &config, fresh, instance, now);
         if identity.stands(&config) && !may_vote(&config) {
             return Err(OpenError::MayNotVote);

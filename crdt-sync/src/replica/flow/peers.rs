@@ -28,7 +28,8 @@ pub struct ReplicaStatus {
 
 impl<S: Model> Replica<S> {
     pub(crate) fn replicas(&self, now: Now) -> Vec<ReplicaStatus> {
-        let (view, own) = (self.view(), self.written());
+        let view = self.view();
+        let own = self.written();
         let linked = Vec::from_iter(view.linked_replicas());
         let others = self.roster.known().filter(|(id, _)| self.identity.is_another(*id, &self.roster));
         let status = |id, lacking: DotSet| {

@@ -306,13 +306,10 @@ impl<S: Model> Replica<S> {
     }
 
     pub(super) fn ask_present_voters(&mut self, now: Now) {
-        let (counts, open, is_doubted) = (
-            DECIDES
-                && (self.order.knows_order(&self.view())
-                    || self.is_sequenced() && self.order.knows_edits(&self.view())),
-            self.order.open_slot(&self.view()),
-            self.order.may_lack_edits(&self.view()),
-        );
+        let counts = DECIDES
+            && (self.order.knows_order(&self.view()) || self.is_sequenced() && self.order.knows_edits(&self.view()));
+        let open = self.order.open_slot(&self.view());
+        let is_doubted = self.order.may_lack_edits(&self.view());
         self.calls.ask_anew(&view!(self), counts, open, is_doubted, now);
     }
 

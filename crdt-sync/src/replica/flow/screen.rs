@@ -230,7 +230,8 @@ impl<S: Model> Replica<S> {
             return false;
         };
         let repair = self.rescue.begin_peek(&mut self.draw, link, first, may_move);
-        (summary.repair, summary.plan) = (repair, Plan::LiveSet);
+        summary.repair = repair;
+        summary.plan = Plan::LiveSet;
         let received_hash = self.journal.sketch().key().set(&summary.received);
         // A peer that has just these dots would take an equal hash and another state for a fault.
         let hello =
@@ -289,7 +290,8 @@ impl<S: Model> Replica<S> {
             return false;
         };
         let to = Dot::new(fresh, 1).and_then(|first| DotRun::new(first, from.len())).expect("as many dots as before");
-        let (old, mut news) = (DotSet::from_iter([from]), News::default());
+        let old = DotSet::from_iter([from]);
+        let mut news = News::default();
         // Edits under later ids keep their dots, but they may have named the old ones.
         let mut replaced = again.own().difference(&DotSet::from_iter([to]));
         replaced.union_with(&old);
@@ -316,7 +318,8 @@ impl<S: Model> Replica<S> {
         self.events.push_back(Event::Reissued { from, to });
         self.tell(news);
         self.identity.doubt_lent(&self.config);
-        let (rescue, received) = (&self.rescue, self.journal.received());
+        let rescue = &self.rescue;
+        let received = self.journal.received();
         let to_read = |dots| rescue.with_reissued_and_taken(received, dots);
         self.calls.follow_reissued(&|dots| rescue.with_reissued(received, dots), &to_read);
         self.with_order(now, |order, cx| order.pass_own_proposals(cx, now));

@@ -117,7 +117,8 @@ impl<S: Model> Replica<S> {
         let limits = &self.config.limits;
         let mut frames = Vec::new();
         let mut frame = Vec::new();
-        let (mut bytes, mut dots) = (0, 0);
+        let mut bytes = 0;
+        let mut dots = 0;
         for record in records {
             let logged = self.journal.log().len_of(record.own);
             let len = if logged == 0 && !self.links.had_peer() { Journal::bytes_of(&record) } else { logged }.max(64);
@@ -127,7 +128,8 @@ impl<S: Model> Replica<S> {
                 bytes + len > room || dots + count > limits.frame_entries_max || frame.len() >= limits.push_records_max;
             if !frame.is_empty() && is_full {
                 frames.push(core::mem::take(&mut frame));
-                (bytes, dots) = (0, 0);
+                bytes = 0;
+                dots = 0;
             }
             bytes += len;
             dots += count;

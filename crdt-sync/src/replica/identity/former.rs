@@ -141,7 +141,8 @@ impl Identity {
         self.doubt_lent(config);
         let stood_as = self.stand_anew(config);
         self.switch_to(received, Writer::new(fresh));
-        (self.former, self.frozen) = (stood_as, false);
+        self.former = stood_as;
+        self.frozen = false;
     }
 
     /// What a voter still waits for after it has lost its temporary id. Other servers may not know that id, and take dots of it from

@@ -80,7 +80,8 @@ impl Identity {
 
     /// Whether all that others wrote under a borrowed id before is here: an edit comes after it.
     pub(crate) fn has_own_past(&self, config: &Config, received: &DotSet) -> bool {
-        let (me, last) = (self.writer.id(), self.writer.last());
+        let me = self.writer.id();
+        let last = self.writer.last();
         config.role == Role::Replica || !self.lent.contains_key(&me) || is_within(me, last, received)
     }
 

@@ -94,7 +94,8 @@ impl<S: Model> Journal<S> {
 
     /// The same, and no edit leaves before that batch is durable.
     pub(crate) fn save_meta_first(&mut self) {
-        (self.pending.meta, self.disk.is_awaited) = (true, true);
+        self.pending.meta = true;
+        self.disk.is_awaited = true;
         self.disk.lease.1 = self.next_ticket();
     }
 
@@ -109,7 +110,8 @@ impl<S: Model> Journal<S> {
 
     /// Stores whether the replica was closed.
     pub(crate) fn save_clean(&mut self, is_clean: bool) {
-        (self.disk.clean, self.pending.meta) = (is_clean, true);
+        self.disk.clean = is_clean;
+        self.pending.meta = true;
     }
 
     pub(crate) fn save_vote(&mut self, row: Option<Vec<u8>>) {
@@ -179,7 +181,8 @@ impl<S: Model> Journal<S> {
         let issued = self.clock.last();
         let bound = issued.ms() + u64::from(issued.counter() > 0);
         if bound.max(now.wall.0) < self.disk.time_hi {
-            (self.disk.time_hi, self.pending.meta) = (bound, true);
+            self.disk.time_hi = bound;
+            self.pending.meta = true;
         }
     }
 
@@ -192,7 +195,8 @@ impl<S: Model> Journal<S> {
             self.disk.received.union_with(&batch.received);
             return;
         }
-        (batch.meta, batch.checkpoints) = (meta, checkpoints);
+        batch.meta = meta;
+        batch.checkpoints = checkpoints;
         self.stored.write::<S>(state, put, remove, &mut batch);
         self.disk.last_at = now.steady;
         self.disk.on_the_way.push_back((self.disk.last, batch.received.clone()));

@@ -19,7 +19,8 @@ impl<S: Model> Journal<S> {
     }
 
     pub(crate) fn unload(&mut self) {
-        (self.log, self.stored) = (Log::new(&[]), Stored::default());
+        self.log = Log::new(&[]);
+        self.stored = Stored::default();
         self.sketch = LiveSketch::asleep(self.sketch.key());
         self.disk.persists.shrink_to_fit();
         self.disk.on_the_way.shrink_to_fit();
@@ -27,6 +28,7 @@ impl<S: Model> Journal<S> {
 
     /// The store may have cut its rows anew, and shortened its log.
     pub(crate) fn reload(&mut self, stored: Stored, log: &[LogEntry]) {
-        (self.log, self.stored) = (Log::new(log), stored);
+        self.log = Log::new(log);
+        self.stored = stored;
     }
 }

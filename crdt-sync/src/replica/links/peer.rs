@@ -227,7 +227,9 @@ impl Peer {
 
     /// Another replica is at the other end, of which nothing is known.
     pub(crate) fn forget(&mut self) {
-        (self.acked, self.acked_runs, self.sent) = (DotSet::new(), 0, DotSet::new());
+        self.acked = DotSet::new();
+        self.acked_runs = 0;
+        self.sent = DotSet::new();
     }
 
     /// Notes that it has these durably. Claims about what is not here are kept until there are too many of them. To count

@@ -92,14 +92,16 @@ impl<S: Model> Links<S> {
         roster: &Roster,
         full: usize,
     ) -> Vec<(ReplicaId, DotSet)> {
-        let (mut untold, mut room) = (Vec::new(), full);
+        let mut untold = Vec::new();
+        let mut room = full;
         let Some(peer) = self.peers.get_mut(&link) else { return untold };
         if peer.told.len() > 2 * rows.len() {
             peer.told.retain(|replica, _| roster.standing(*replica).is_some());
         }
         let table = roster.retired_digest().1;
         for &(replica, known) in rows {
-            let (told, digests) = (peer.told.get(&replica).copied(), known.digests());
+            let told = peer.told.get(&replica).copied();
+            let digests = known.digests();
             if Some(replica) == peer.member() || told.is_some_and(|told| told.digests == digests) {
                 continue;
             }

@@ -188,7 +188,8 @@ impl<S: Model> Links<S> {
         self.ready.retain(|(to, _)| *to != peer);
         self.held.retain(|held| held.peer != peer);
         self.held_bytes -= self.change(peer, |link| core::mem::take(&mut link.held));
-        let (reason, detail) = (RefuseReason::Version, Refuse::NEWER_TYPE.to_owned());
+        let reason = RefuseReason::Version;
+        let detail = Refuse::NEWER_TYPE.to_owned();
         self.ready.push_front((peer, Message::Refuse(Refuse { reason, kind: 0, detail })));
         self.close_link(events, peer, reason);
     }

@@ -20,7 +20,8 @@ impl<S: Model> Links<S> {
     /// A link is down, and is removed later. Its user's place in the document is free at once. Returns whether the link was known.
     pub(crate) fn abandon(&mut self, link: PeerId) -> bool {
         self.change(link, |peer| {
-            (peer.closed, peer.owners) = (true, None);
+            peer.closed = true;
+            peer.owners = None;
             true
         })
     }

@@ -139,7 +139,8 @@ impl<S: Model> Order<S> {
             attempt.handover.hear(view.id(), DotSet::new());
         }
         let is_awaited = |id| sealed.everybody().any(|other| other == id) && !attempt.handover.has_heard(id);
-        let (call, voters) = (attempt.call.0, Some(sealed.stamp()));
+        let call = attempt.call.0;
+        let voters = Some(sealed.stamp());
         let ask = Ask { call, voters, within_ms: 0, need: DotSet::new(), tell: true, slot: false, pass_to: Vec::new() };
         Some((ask, view.partners(|_, peer| speaker(peer).is_some_and(is_awaited))))
     }

@@ -77,7 +77,8 @@ impl<S: Model> Order<S> {
             }
             self.seat.campaign(&cx.view.here());
             self.asked.clear();
-            (self.again, self.tries) = (None, 0);
+            self.again = None;
+            self.tries = 0;
             self.write_vote(cx);
         }
         true
@@ -90,7 +91,8 @@ impl<S: Model> Order<S> {
         let Some(record) = self.seat.offer(&cx.view.here(), waiting, is_ready) else { return };
         self.offered(cx, &record);
         self.asked.clear();
-        (self.again, self.tries) = (None, 0);
+        self.again = None;
+        self.tries = 0;
         // The others need not wait until this voter has it on disk.
         self.ask_voters(cx, now);
         self.write_vote(cx);
@@ -99,7 +101,8 @@ impl<S: Model> Order<S> {
     /// Whether a voter has a later slot open. The one that is open here is decided then: to lead would only depose whoever
     /// does, and the missing record is asked for like any other.
     fn is_behind(view: &View<'_>) -> bool {
-        let (group, slot) = (view.voting.group(), view.slot());
+        let group = view.voting.group();
+        let slot = view.slot();
         let is_ahead = |peer: &Peer| peer.acked.last(group) > slot && peer.is_open() && view.is_voter(peer);
         view.peers.values().any(is_ahead) && !faulty!(view.config, AheadCounted)
     }

@@ -182,7 +182,8 @@ impl<S: Model> Order<S> {
         let mark = cx.view.identity.instance().wrapping_add(call.0).to_le_bytes().to_vec();
         record.extensions.push(Extension { tag: MARK, bytes: mark });
         let encoded = record.encode();
-        let (bytes, limits) = (encoded.len(), &cx.view.config.limits);
+        let bytes = encoded.len();
+        let limits = &cx.view.config.limits;
         // A record that the others refuse to read would block its slot, and so all later commits.
         if bytes > limits.record_bytes_max || Record::decode_as(cx.data, &encoded, limits).is_err() {
             return Err(EditError::TooLarge);
@@ -222,7 +223,8 @@ impl<S: Model> Order<S> {
             cx.actions.push(Action::Answer(before, Outcome::Undecided));
         }
         proposal.origin = Origin::Here { name: commit, waiting: Some(call) };
-        (proposal.by, proposal.rests_until) = (by, now.steady);
+        proposal.by = by;
+        proposal.rests_until = now.steady;
         true
     }
 
@@ -237,7 +239,8 @@ impl<S: Model> Order<S> {
         now: Now,
     ) {
         let within = Duration::from_millis(within_ms.into()).min(WITHIN_MAX);
-        let (by, origin) = (now.steady + within, Origin::Peer(from, call));
+        let by = now.steady + within;
+        let origin = Origin::Peer(from, call);
         if let Some(known) = self.proposals.waiting.iter_mut().find(|proposal| proposal.origin == origin) {
             known.by = by;
             return;

@@ -60,7 +60,8 @@ impl Turns {
         let mut one = self.take(caller).unwrap_or(Passed { caller, since: lost, ..Passed::default() });
         let is_new = one.lost < lost;
         if is_new {
-            (one.lost, one.times) = (lost, one.times.saturating_add(1));
+            one.lost = lost;
+            one.times = one.times.saturating_add(1);
             match one.times.checked_sub(PASSED_MAX) {
                 None => one.awaited_until = self.brief.end_in(open, now + BRIEF),
                 Some(more) if more.is_multiple_of(LATE_EVERY) || came < one.awaited_until => {

@@ -44,7 +44,8 @@ impl<S: Model> Order<S> {
         if is_doubted {
             vote.doubt();
         } else {
-            (vote.is_doubted, vote.is_doubted_next) = (false, false);
+            vote.is_doubted = false;
+            vote.is_doubted_next = false;
         }
         self.write_vote(cx);
     }
@@ -120,7 +121,8 @@ impl<S: Model> Order<S> {
     /// A voter offers a record for a slot. It waits here until what it was made on has arrived: whoever has accepted a
     /// record can hand on everything that it takes to have it.
     pub(crate) fn take_offer(&mut self, cx: &mut Context<'_, S>, from: PeerId, ballot: Ballot, record: Arc<Record<S>>) {
-        let (at, slot) = (record.own.first - 1, cx.view.slot());
+        let at = record.own.first - 1;
+        let slot = cx.view.slot();
         let lacks = missing_cause(&record, cx.view.received, Mode::Causal).is_some();
         if at >= slot && lacks {
             if self.early.as_ref().is_none_or(|(_, other, _)| *other <= ballot) {

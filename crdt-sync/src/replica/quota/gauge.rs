@@ -107,7 +107,8 @@ pub(super) fn adds_only_tombstones<S: Model>(delta: &S::Delta, moves: &Moves) ->
     // An item of a list shows because of the tombstone in it.
     let shows_nothing =
         |change: &Change| matches!(change.after, Observed::Absent | Observed::Flag(false) | Observed::Index(_));
-    let (added, mut all_may_be_one) = (delta.restrict(&moves.added), true);
+    let added = delta.restrict(&moves.added);
+    let mut all_may_be_one = true;
     added.visit_kinds(&mut |kinds| {
         all_may_be_one &= matches!(kinds.last(), Some(Kind::LwwMap | Kind::RwSet | Kind::DwFlag))
     });

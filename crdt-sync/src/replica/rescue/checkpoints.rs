@@ -45,9 +45,11 @@ impl<S: Model> Checkpoints<S> {
 
     /// The bytes of the newest ones that have edits.
     pub(super) fn encode(&self, state: &S::State) -> Vec<u8> {
-        let (mut rows, mut room) = (Vec::new(), BYTES_MAX);
+        let mut rows = Vec::new();
+        let mut room = BYTES_MAX;
         for checkpoint in self.all.iter().rev().filter(|one| one.dots(state).is_some()).take(COUNT_MAX) {
-            let (first, totals) = (checkpoint.first(), checkpoint.totals().encode());
+            let first = checkpoint.first();
+            let totals = checkpoint.totals().encode();
             if !rows.is_empty() {
                 let Some(left) = room.checked_sub(totals.len()) else { break };
                 room = left;

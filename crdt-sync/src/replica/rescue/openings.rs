@@ -110,7 +110,8 @@ impl Openings {
     ) -> Self {
         let real = |rows: &[Opening]| rows.iter().copied().filter(|row| row.nonce != NO_OPENING).collect::<Vec<_>>();
         let (own, heard) = meta.map(|meta| (real(&meta.openings), real(&meta.heard))).unwrap_or_default();
-        let (heard, saves) = (Heard(heard), Allowance::new(Steady(0)));
+        let heard = Heard(heard);
+        let saves = Allowance::new(Steady(0));
         let mut openings = Self { own, heard, is_unsaved: false, saves, passed_on: now };
         let ids: Vec<_> = ids.collect();
         // A copy that takes a fresh id has the edits of its original, and may be the only one that has them.
@@ -206,7 +207,8 @@ impl<S: Model> Rescue<S> {
 
     /// Says which opening has made the own dots up to `last`. A replica without a store can't be put back, and has no postmark.
     pub(crate) fn postmark(&self, view: &View<'_>, last: u64) -> Option<Opening> {
-        let (replica, last) = (view.id(), last.min(view.identity.writer().last()));
+        let replica = view.id();
+        let last = last.min(view.identity.writer().last());
         let has_store = view.has_rows && view.has_disk() && view.config.role == Role::Replica;
         let present = Opening { replica, nonce: view.identity.instance(), last };
         (has_store && last > 0).then(|| self.openings.maker_of(replica, last).unwrap_or(present))

@@ -66,7 +66,8 @@ impl<S: Model> Rescue<S> {
     /// Takes a message if it answers such a question.
     pub(crate) fn take_peek(&mut self, cx: &mut Context<'_, S>, from: PeerId, message: &Message<S>) -> Option<Sight> {
         let peek = self.suspicion.peek.as_mut().filter(|peek| peek.link == from)?;
-        let (repair, first) = (peek.repair, peek.first);
+        let repair = peek.repair;
+        let first = peek.first;
         let is_asked = |dot: &Dot| dot.replica() == first.replica() && *dot >= first;
         let is_whole = match message {
             Message::Summary(summary) if summary.repair == repair => {

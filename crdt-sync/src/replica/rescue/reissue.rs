@@ -194,7 +194,8 @@ impl<S: Model> Rescue<S> {
     pub(super) fn keep_dots_of_opening(&mut self, cx: &mut Context<'_, S>, first: Dot) {
         let Reissue::Possible(checkpoints, _) = &mut self.reissue else { return };
         checkpoints.drop_through(first);
-        let (firsts, is_last) = (checkpoints.firsts().collect(), checkpoints.dots(cx.state).is_empty());
+        let firsts = checkpoints.firsts().collect();
+        let is_last = checkpoints.dots(cx.state).is_empty();
         if is_last {
             self.suspicion.named = None;
             self.show(cx);

@@ -163,7 +163,8 @@ impl<S: Model> Rescue<S> {
         }
         for first in self.unshown.firsts.clone().iter() {
             let id = first.replica();
-            let (theirs, mine) = (theirs.last(id), cx.view.received.last(id));
+            let theirs = theirs.last(id);
+            let mine = cx.view.received.last(id);
             if theirs < first.counter() {
                 continue;
             }

@@ -59,7 +59,8 @@ impl<S: Model> Watch<S> {
             let dots = Own { replica, first, last }.to_dot_set();
             let Some(first) = Dot::new(replica, first).filter(|first| theirs.contains(*first)) else { continue };
             let kept = self.hashes.iter().find(|(dot, _)| *dot == first).map(|(_, hash)| *hash);
-            let (hash, entries) = (kept.or_else(|| log.hash_of(first)), state.restrict(&dots));
+            let hash = kept.or_else(|| log.hash_of(first));
+            let entries = state.restrict(&dots);
             self.doubts.retain(|doubt| doubt.first.replica() != replica);
             self.doubts.push(Doubt {
                 link,

@@ -130,7 +130,8 @@ impl Known {
         {
             *base = left.clone();
         }
-        (self.rest, self.whole) = (self.rest.intersection(dots), OnceLock::new());
+        self.rest = self.rest.intersection(dots);
+        self.whole = OnceLock::new();
     }
 }
 

@@ -22,7 +22,9 @@ impl View<'_> {
     }
 
     pub(crate) fn told(&self) -> Told<'_> {
-        let (mut homes, mut heard, mut all) = (0, 0, Vec::new());
+        let mut homes = 0;
+        let mut heard = 0;
+        let mut all = Vec::new();
         for (link, home) in self.peers.iter().filter(|(_, peer)| peer.is_home) {
             let answer = self.voting.answer_of(*link);
             homes += 1;

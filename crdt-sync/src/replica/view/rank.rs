@@ -54,7 +54,8 @@ impl View<'_> {
 
     /// The dots of reserved ids in these sets that no server has brought.
     pub(crate) fn unvouched<'d>(&self, sets: impl IntoIterator<Item = &'d DotSet>) -> DotSet {
-        let (mut dots, mut checked) = (DotSet::new(), None);
+        let mut dots = DotSet::new();
+        let mut checked = None;
         for set in sets.into_iter().filter(|_| self.voting.has_order()) {
             for (id, first, last) in set.difference(self.seen).runs() {
                 if checked.is_none_or(|(before, _)| before != id) {

@@ -183,7 +183,9 @@ fn random(chance: &mut Chance, clients: usize, calls: usize, lost: u64, wrong: u
     let mut late = Vec::new();
     let mut register = Register::default();
     let mut names: Vec<usize> = (0..clients).collect();
-    let (mut begun, mut time, mut unused) = (0, 0, clients);
+    let mut begun = 0;
+    let mut time = 0;
+    let mut unused = clients;
     while begun < calls || states.iter().any(|state| !matches!(state, Client::Idle)) {
         time += 1;
         let who = chance.below(clients as u64) as usize;
@@ -202,7 +204,8 @@ fn random(chance: &mut Chance, clients: usize, calls: usize, lost: u64, wrong: u
             }
             Client::Asked(_, ask) if chance.percent(lost) => {
                 late.push(ask);
-                (names[who], unused) = (unused, unused + 1);
+                names[who] = unused;
+                unused = unused + 1;
                 Client::Idle
             }
             Client::Asked(call, ask) => {
@@ -242,7 +245,8 @@ fn random_histories_are_judged_as_by_stateright() {
     let mut chance = Chance::new(std::env::var("SEED").map_or(7, |seed| seed.parse().unwrap()));
     let mut verdicts = [0; 3];
     for number in 0..count {
-        let (clients, calls) = (chance.between(2, 3) as usize, chance.between(1, 12) as usize);
+        let clients = chance.between(2, 3) as usize;
+        let calls = chance.between(1, 12) as usize;
         let Random { history, events } = random(&mut chance, clients, calls, 8, 15 * (number % 2));
         let start = Register::default();
         let linearizable = other(LinearizabilityTester::new(start.clone()), &events);

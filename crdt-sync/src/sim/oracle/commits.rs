@@ -77,7 +77,8 @@ impl<S: Enrolled> Oracle<S> {
 
     /// A record has taken effect somewhere as the one of its slot.
     pub(in crate::sim) fn decided(&mut self, node: usize, own: Own, hash: u64) -> Result<(), Violation> {
-        let (before, in_doubt) = (self.commits.slots.get(&own.first).copied(), self.is_order_in_doubt());
+        let before = self.commits.slots.get(&own.first).copied();
+        let in_doubt = self.is_order_in_doubt();
         self.blind.holds(Check::OneCommit, in_doubt || before.is_none_or(|before| before == hash), || {
             format!("replica {node} takes another record for the slot of {own:?} than somebody before it")
         })?;
@@ -92,7 +93,8 @@ impl<S: Enrolled> Oracle<S> {
         if let Some(before) = before {
             // Voters that had forgotten the slot have decided it again, so its dots name two edits.
             if in_doubt && before != hash {
-                (self.rewound, self.tainted) = (true, true);
+                self.rewound = true;
+                self.tainted = true;
             }
             return Ok(());
         }

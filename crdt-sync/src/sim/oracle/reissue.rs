@@ -93,10 +93,13 @@ impl<S: Enrolled> Oracle<S> {
             format!("replica {node} issues {from:?} again as {to:?}, and no disk was put back unnoticed")
         })?;
         self.keep_dots_before(node, &[from.first()])?;
-        let (old, made) = (DotSet::from_iter([from]), &self.nodes[node].provisional);
+        let old = DotSet::from_iter([from]);
+        let made = &self.nodes[node].provisional;
         if !made.copied.is_disjoint(&old) || self.tainted || !self.rewound {
             self.keep_dots_before(node, &[])?;
-            (self.rewound, self.tainted, self.is_told) = (true, true, true);
+            self.rewound = true;
+            self.tainted = true;
+            self.is_told = true;
             self.nodes[node].stable.subtract(&old);
         } else {
             self.rename(node, from, to)?;
@@ -125,7 +128,8 @@ impl<S: Enrolled> Oracle<S> {
         let first = checkpoints.into_iter().next().filter(|first| first.dots(&knowledge.model) == Some(from));
         let mut checkpoint = first.ok_or_else(unknown)?;
         names.iter().for_each(|(dot, _)| checkpoint.followed_by(dot.replica()));
-        let (old, fresh) = (DotSet::from_iter([from]), to.first().replica());
+        let old = DotSet::from_iter([from]);
+        let fresh = to.first().replica();
         let again = checkpoint.reissue(&knowledge.model, fresh).ok_or_else(unknown)?;
         let totals = checkpoint.roll_back(&mut knowledge.model);
         knowledge.model.merge(totals);
@@ -134,7 +138,8 @@ impl<S: Enrolled> Oracle<S> {
             set.subtract(&old);
         }
         knowledge.received.insert_dots(to);
-        (knowledge.reissued, knowledge.grew) = (Some(to.first()), true);
+        knowledge.reissued = Some(to.first());
+        knowledge.grew = true;
         self.withdrawn.union_with(&old);
         // A datagram that names the old dots may arrive after the one with the new id.
         self.truth.entry(fresh).or_default().union_with(&old);

@@ -176,11 +176,13 @@ impl<S: Enrolled> Oracle<S> {
     fn check_session(&self, client: usize, node: usize, sight: &Sight, promised: Guarantees) -> Result<(), Violation> {
         let Sight { received, achieved, .. } = sight;
         let truth = &self.sessions.clients[client];
-        let (lacks_own, lacks_read) = (truth.written.difference(received), truth.read.difference(received));
+        let lacks_own = truth.written.difference(received);
+        let lacks_read = truth.read.difference(received);
         let story = |lacks: &DotSet, did: &str| {
             format!("client {client} reads at replica {node} without {lacks:?}, which it had {did} before")
         };
-        let (own, read) = (lacks_own.is_empty(), lacks_read.is_empty());
+        let own = lacks_own.is_empty();
+        let read = lacks_read.is_empty();
         self.blind.holds(Check::ReadYourWrites, own || !promised.read_your_writes, || story(&lacks_own, "written"))?;
         self.blind.holds(Check::MonotonicReads, read || !promised.monotonic_reads, || story(&lacks_read, "read"))?;
         let Guarantees { read_your_writes, monotonic_reads, monotonic_writes, writes_follow_reads } =
@@ -215,7 +217,8 @@ impl<S: Enrolled> Oracle<S> {
     ) -> Result<(), Violation> {
         let Writing { dots, received } = writing;
         let truth = &mut self.sessions.clients[client];
-        let (lacks_own, lacks_read) = (truth.written.difference(received), truth.read.difference(received));
+        let lacks_own = truth.written.difference(received);
+        let lacks_read = truth.read.difference(received);
         // An edit that changed nothing relies on what was there.
         truth.written.union_with(if dots.is_empty() { received } else { dots });
         let story =

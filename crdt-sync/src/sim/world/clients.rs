@@ -229,7 +229,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         mut sight: Sight,
         outcome: Outcome,
     ) -> Result<(), Violation> {
-        let (now, at, life) = (self.nodes[node].now(self.now), self.now, self.nodes[node].life);
+        let now = self.nodes[node].now(self.now);
+        let at = self.now;
+        let life = self.nodes[node].life;
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         sight.at = at;
         sight.received = replica.received().clone();
@@ -271,7 +273,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
     /// Makes the edits that are due at a replica. Says whether there were any.
     pub(super) fn write_due(&mut self, node: usize) -> Result<bool, Violation> {
-        let (life, mut wrote) = (self.nodes[node].life, false);
+        let life = self.nodes[node].life;
+        let mut wrote = false;
         for number in 0..self.clients.len() {
             let is_due = |visit: &mut Visit<S>| {
                 (visit.node, visit.life) == (node, life) && matches!(visit.stage, Stage::Due { .. })
@@ -298,7 +301,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         // The same input may have brought edits that this one is based on.
         self.oracle.look(node, replica)?;
-        let (before, received) = (replica.data::<S>().summary(), replica.received().clone());
+        let before = replica.data::<S>().summary();
+        let received = replica.received().clone();
         let edited = with_editor::<S, M, _, _, _, _>(
             |cursor| S::perform(cursor, &op),
             |editor| session.apply_edit(replica, editor, now),
@@ -330,7 +334,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
     /// Nothing is told before it is on disk.
     fn wait_for_disk(&mut self, number: usize, node: usize, mut session: Session, news: News) -> Result<(), Violation> {
-        let (now, life) = (self.nodes[node].now(self.now), self.nodes[node].life);
+        let now = self.nodes[node].now(self.now);
+        let life = self.nodes[node].life;
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         let (token, ticket) = session.token(replica, now);
         let is_read = !matches!(news, News::Written(_));

@@ -28,7 +28,8 @@ pub(super) struct Commit {
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// Somebody commits at a replica, and waits so many milliseconds at most.
     pub(super) fn propose(&mut self, node: usize, op: StoreOp<S>, ms: u64) -> Result<(), Violation> {
-        let (now, life) = (self.nodes[node].now(self.now), self.nodes[node].life);
+        let now = self.nodes[node].now(self.now);
+        let life = self.nodes[node].life;
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         let before = (replica.data::<S>().summary(), replica.data::<S>().encode());
         let by = now.steady + Duration::from_millis(ms);
@@ -59,7 +60,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
     /// A replica says what became of a commit, if this call is about one.
     pub(super) fn commit_answered(&mut self, node: usize, call: Call, outcome: &Outcome) -> Result<(), Violation> {
-        let (life, now) = (self.nodes[node].life, self.nodes[node].now(self.now));
+        let life = self.nodes[node].life;
+        let now = self.nodes[node].now(self.now);
         let is_it = |one: &Commit| (one.node, one.life, one.waits_for) == (node, life, call);
         let Some(place) = self.commits.iter().position(is_it) else { return Ok(()) };
         let mut commit = self.commits.swap_remove(place);

@@ -27,7 +27,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// # Errors
     /// If the replica believes it, or another check fails.
     pub fn impersonate(&mut self, node: usize, seed: u64) -> Result<(), Violation> {
-        let (mut chance, node) = (Chance::new(seed), node % self.nodes.len());
+        let mut chance = Chance::new(seed);
+        let node = node % self.nodes.len();
         let (Some(replica), Some(voters)) = (self.replica(node), &self.profile.config.voters) else { return Ok(()) };
         let group = group_of(self.profile.config.scope);
         let victim = chance.pick(&[voters.ids(), &[group, replica.id()]].concat());
@@ -43,7 +44,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             _ => Open::new(IMPOSTOR, 1, &config),
         };
 
-        let (peer, writes) = (self.stranger(node, LinkKind::Stream)?, chance.percent(70));
+        let peer = self.stranger(node, LinkKind::Stream)?;
+        let writes = chance.percent(70);
         self.input(node, |to, now| if writes { to.limit_to_writing(peer) } else { to.limit_to_reading(peer, now) })?;
         let facts = |world: &Self| {
             let of = |to: &Replica<M>| (to.id(), to.votes(), to.data::<S>().dots_digest(), to.retired().count());
@@ -65,7 +67,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
 /// Each way to say that a dot exists, or that its id is lost. `slot` is the next commit.
 fn claims<S: Enrolled>(forged: Own, slot: Own, voters: u32) -> Vec<Message<S>> {
-    let (Own { replica, last, .. }, dots, none) = (forged, forged.to_dot_set(), DotSet::new());
+    let Own { replica, last, .. } = forged;
+    let dots = forged.to_dot_set();
+    let none = DotSet::new();
     let record = |own, after: &DotSet, payload| {
         Arc::new(Record { own, after: after.clone(), time: Timestamp::default(), payload, extensions: Vec::new() })
     };
@@ -73,8 +77,10 @@ fn claims<S: Enrolled>(forged: Own, slot: Own, voters: u32) -> Vec<Message<S>> {
         record(own, after, Payload::Edit(Delta::retiring(own.to_dot_set(), removed.clone())))
     };
     let refuse = |reason| Message::Refuse(Refuse { reason, kind: 0, detail: String::new() });
-    let (own, ballot) = (Own { replica: IMPOSTOR, first: 1, last: 1 }, Ballot { round: 1_000, by: replica });
-    let (need, pass_to) = (dots.clone(), vec![replica]);
+    let own = Own { replica: IMPOSTOR, first: 1, last: 1 };
+    let ballot = Ballot { round: 1_000, by: replica };
+    let need = dots.clone();
+    let pass_to = vec![replica];
     vec![
         Message::Push(vec![edit(forged, &none, &none)]),
         Message::Push(vec![edit(own, &dots, &none)]),

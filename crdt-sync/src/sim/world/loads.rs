@@ -12,12 +12,16 @@ const ONE_PUSH: usize = 4_096;
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
     pub(super) fn check_loads(&self, node: usize) -> Result<(), Violation> {
         let Some(replica) = &self.nodes[node].replica else { return Ok(()) };
-        let (stats, limits, load) = (replica.stats(), &replica.config().limits, replica.load());
+        let stats = replica.stats();
+        let limits = &replica.config().limits;
+        let load = replica.load();
         Check::Limits.holds(stats.held_bytes == load.all_links_bytes, || {
-            let (all, links) = (stats.held_bytes, load.all_links_bytes);
+            let all = stats.held_bytes;
+            let links = load.all_links_bytes;
             format!("replica {node} counts {all} bytes that wait for its disk, and {links} by link")
         })?;
-        let (record, frame) = (limits.record_bytes_max, limits.frame_bytes_max);
+        let record = limits.record_bytes_max;
+        let frame = limits.frame_bytes_max;
         let each = [
             ("bytes parked", stats.parked_bytes, limits.inbox_bytes_max + record),
             ("bytes in its log", stats.log_bytes, limits.log_bytes_max + record),

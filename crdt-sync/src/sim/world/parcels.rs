@@ -43,7 +43,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
     /// A replica says what it has.
     pub(super) fn request(&mut self, node: usize) -> Result<(), Violation> {
-        let (now, memory) = (self.nodes[node].now(self.now), self.memory(node));
+        let now = self.nodes[node].now(self.now);
+        let memory = self.memory(node);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         let asked = replica.export_request(now);
         self.put(node, What::Request(memory), asked)
@@ -131,7 +132,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let Some(at) = self.about(which, others) else { return Ok(()) };
         let here = self.memory(node);
         let Parcel { bytes, what: What::Answer { of, received }, .. } = &self.parcels[at] else { return Ok(()) };
-        let (bytes, received, of) = (damaged(bytes, damage), received.clone(), *of);
+        let bytes = damaged(bytes, damage);
+        let received = received.clone();
+        let of = *of;
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         let before = (replica.data::<S>().encode(), replica.received().clone());

@@ -98,7 +98,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             Check::Converges.holds(bytes == first, || {
                 format!("replicas 0 and {number} have received the same and hold different bytes")
             })?;
-            let (top, own) = (replica.frontier().clone(), self.nodes[0].replica.as_ref().map(|first| first.frontier()));
+            let top = replica.frontier().clone();
+            let own = self.nodes[0].replica.as_ref().map(|first| first.frontier());
             // Where records come before their causes, so may the top.
             let ordered = self.profile.config.mode == crate::terms::Mode::Causal && !self.oracle.tainted;
             Check::Causes.holds(own == Some(&top) || !ordered, || {
@@ -163,7 +164,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         if up.is_empty() || self.oracle.tainted {
             return Ok(());
         }
-        let (link, side) = (self.chance.pick(&up), self.chance.below(2) as usize);
+        let link = self.chance.pick(&up);
+        let side = self.chance.below(2) as usize;
         let end = self.links[link].ends[side];
         let (same, others) = self.repairs_so_far();
         if let Some(peer) = end.peer {
@@ -201,7 +203,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     fn differences(&self) -> String {
         let row = |(number, node): (usize, &crate::sim::node::Node<M>)| match &node.replica {
             Some(replica) => {
-                let (received, retired) = (replica.received(), replica.retired().collect::<Vec<_>>());
+                let received = replica.received();
+                let retired = replica.retired().collect::<Vec<_>>();
                 format!("\n  replica {number} ({}) has {received:?} and knows as retired {retired:?}", node.id)
             }
             None => format!("\n  replica {number} is stopped"),

@@ -88,7 +88,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                 Ok(true)
             }
             Happening::Wake { node, life } if self.sleeps_in(node, life) => {
-                let (at, place) = (self.now, &mut self.nodes[node]);
+                let at = self.now;
+                let place = &mut self.nodes[node];
                 if place.wake_at.take_if(|due| *due <= at).is_some() {
                     let now = place.now(at);
                     place.sleeping.iter_mut().for_each(|sleeping| sleeping.handle_timeout(now));

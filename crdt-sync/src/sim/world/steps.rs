@@ -60,8 +60,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                 let image = self.nodes[of % count].disk.image();
                 self.tally.clones += 1;
                 // The copy saves no edit that its original lacks, although it may have other edits under the same dots.
-                let (mut disks, none): (Vec<_>, _) =
-                    (self.nodes.iter().map(|node| node.disk.received()).collect(), DotSet::new());
+                let mut disks: Vec<_> = self.nodes.iter().map(|node| node.disk.received()).collect();
+                let none = DotSet::new();
                 disks[at % count] = &none;
                 self.oracle.disks_replaced(&disks);
                 self.replace_disk(at % count, &image, *marker)?;
@@ -152,7 +152,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.input(node, |replica, now| replica.close(now))?;
         self.stop(node, usize::MAX);
         self.tally.crashes -= 1;
-        let (life, wait) = (self.nodes[node].life, self.chance.between(1, 2_000));
+        let life = self.nodes[node].life;
+        let wait = self.chance.between(1, 2_000);
         self.after(wait, Happening::Open { node, life });
         Ok(())
     }
@@ -170,7 +171,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
         let disks: Vec<&DotSet> = self.nodes.iter().map(|node| node.disk.received()).collect();
         self.oracle.disks_replaced(&disks);
-        let (mut in_pages, mut elsewhere) = (DotSet::new(), DotSet::new());
+        let mut in_pages = DotSet::new();
+        let mut elsewhere = DotSet::new();
         for (place, disk) in self.nodes.iter().zip(&disks) {
             if place.was_page { &mut in_pages } else { &mut elsewhere }.union_with(disk);
         }
@@ -215,7 +217,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let down = self.nodes[whom].replica.is_none();
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
-        let (read, before) = (replica.data::<S>().read(), replica.received().clone());
+        let read = replica.data::<S>().read();
+        let before = replica.received().clone();
         if replica.retire(id, now).is_err() {
             return self.drain(node);
         }

@@ -229,7 +229,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                     let at = self.now + self.profile.weather.delay(&mut self.links[number].chance);
                     let link = &mut self.links[number];
                     link.arrives_after[side] = link.arrives_after[side].max(at);
-                    let (wait, generation) = (link.arrives_after[side] - self.now, link.generation);
+                    let wait = link.arrives_after[side] - self.now;
+                    let generation = link.generation;
                     let arrives =
                         Happening::Arrives { link: number, generation, side: 1 - side, frame, damaged: false };
                     self.after(wait, arrives);

@@ -17,7 +17,9 @@ type Row = (Dot, Vec<u8>);
 
 /// Rows with the same entries, ordered by their keys. Returns `None` if a short row can't be read.
 pub(crate) fn repack<S: Model>(data: DataType<S>, rows: &[Row], seed: u64) -> Option<Vec<Row>> {
-    let (mut packed, mut window, mut bytes) = (Vec::new(), Vec::new(), 0);
+    let mut packed = Vec::new();
+    let mut window = Vec::new();
+    let mut bytes = 0;
     for row in rows {
         if row.1.len() >= FULL_BYTES {
             packed.push(row.clone());
@@ -40,7 +42,8 @@ fn join<S: Model>(data: DataType<S>, rows: &[&Row], seed: u64) -> Option<Vec<Row
     for (dot, row) in rows {
         state.merge_owned(read(data, *dot, row, seed).ok()?);
     }
-    let (dots, mut joined) = (dots_of(rows.iter().copied()), Rows::default());
+    let dots = dots_of(rows.iter().copied());
+    let mut joined = Rows::default();
     if rows.len() > 1 {
         let copy = |dots: &DotSet| state.restrict(dots);
         let all = Part::of::<S>(&copy, &dots);

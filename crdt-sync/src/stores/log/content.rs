@@ -48,7 +48,8 @@ pub(crate) struct Content {
 
 impl Content {
     pub(crate) fn of(store: &mut dyn Storage) -> Result<Self, StorageError> {
-        let (loaded, mut logged) = (store.load()?, DotSet::new());
+        let loaded = store.load()?;
+        let mut logged = DotSet::new();
         loaded.log.iter().for_each(|entry| _ = logged.insert_run(entry.own.replica, entry.own.first, entry.own.last));
         let mut log = store.records(&logged, usize::MAX)?;
         // Peers mostly ask for the newest ones, which then lie together.
@@ -68,7 +69,8 @@ impl Content {
 
     /// Packs the rows, and keeps only a tail of the log. If a row can't be read, all stays as it is.
     pub(crate) fn into_snapshot(mut self, document: ScopeId) -> Self {
-        let (data, seed) = (data_type::<Document, Document>(), u64::from_le_bytes(random()));
+        let data = data_type::<Document, Document>();
+        let seed = u64::from_le_bytes(random());
         if let Some(rows) = repack::<Document>(data, &self.loaded.rows, seed) {
             self.log = tail::of(self.log, document, rows.iter().map(|(_, row)| row.len()).sum());
             self.loaded.rows = rows;
@@ -100,7 +102,8 @@ impl Content {
             pieces(staged, |(_, row)| row.len()).map(move |rows| Batch { stage: Some(Stage::Put(rows)), ..none() });
         let log = pieces(self.log, |record| record.bytes.len()).map(move |log_put| Batch { log_put, ..none() });
         let feed = feed.into_iter().map(|(number, row)| (number, Some(row))).collect();
-        let (frontier, checkpoints) = (Some(frontier), Some(checkpoints));
+        let frontier = Some(frontier);
+        let checkpoints = Some(checkpoints);
         let rest = Batch { seen, received, frontier, feed, retired, slot, checkpoints, meta, ..none() };
         let batches = rows.chain(staged).chain(log).map(|batch| (batch, None)).chain([(rest, self.cursor)]);
         batches.map(|(batch, cursor)| Entry { is_compacted: true, cursor, batch })
@@ -119,7 +122,8 @@ fn pieces<T>(items: Vec<T>, len: fn(&T) -> usize) -> impl Iterator<Item = Vec<T>
 pub(crate) fn pieces_of<T>(bytes_max: usize, items: Vec<T>, len: fn(&T) -> usize) -> impl Iterator<Item = Vec<T>> {
     let mut items = items.into_iter();
     std::iter::from_fn(move || {
-        let (mut piece, mut bytes) = (Vec::new(), 0);
+        let mut piece = Vec::new();
+        let mut bytes = 0;
         while bytes < bytes_max
             && let Some(item) = items.next()
         {

@@ -94,7 +94,8 @@ impl DocumentStorage {
 
     pub(crate) fn load(&mut self) -> Stored<Loaded> {
         self.settle()?;
-        let (mut replay, mut outline) = (Replay::default(), Outline::default());
+        let mut replay = Replay::default();
+        let mut outline = Outline::default();
         self.backend.read(self.id, self.numbers.clone(), &mut |number, bytes| {
             let entry = Entry::decode(bytes)?;
             outline.note(number, &entry, bytes.len());
@@ -136,7 +137,8 @@ impl DocumentStorage {
     /// Reads only the entries that mention these records. If they are too many, the oldest are taken.
     pub(crate) fn records(&self, dots: &DotSet, bytes_max: usize) -> Stored<Vec<LogRecord>> {
         self.settle()?;
-        let (mut found, mut bytes) = (BTreeMap::<Own, LogRecord>::new(), 0);
+        let mut found = BTreeMap::<Own, LogRecord>::new();
+        let mut bytes = 0;
         let spans: Vec<_> =
             self.outline.spans.iter().filter(|span| !span.logged.intersection(dots).is_empty()).collect();
         let mut rest = &spans[..];
@@ -250,7 +252,8 @@ impl DocumentStorage {
     }
 
     fn compact(&mut self, entries: impl IntoIterator<Item = Entry>, done: Done<()>) {
-        (self.outline, self.numbers.start) = (Outline::default(), self.numbers.end);
+        self.outline = Outline::default();
+        self.numbers.start = self.numbers.end;
         self.write(entries, Write::Compact, WriteMetadata::default(), done);
     }
 
@@ -261,7 +264,8 @@ impl DocumentStorage {
         metadata: WriteMetadata,
         done: Done<()>,
     ) {
-        let (first, entries) = (self.numbers.end, self.number(entries));
+        let first = self.numbers.end;
+        let entries = self.number(entries);
         self.backend.write(self.id, first, entries, kind, metadata, self.take_off(done));
     }
 
@@ -318,7 +322,8 @@ impl Outline {
         }
         let open = self.spans.pop_if(|span| span.bytes < PIECE_BYTES);
         let mut span = open.unwrap_or_else(|| Span { numbers: number..number, bytes: 0, logged: DotSet::new() });
-        (span.numbers.end, span.bytes) = (number + 1, span.bytes + bytes);
+        span.numbers.end = number + 1;
+        span.bytes = span.bytes + bytes;
         for own in entry.batch.log_put.iter().map(|record| &record.own).chain(&entry.batch.log_drop) {
             span.logged.insert_run(own.replica, own.first, own.last);
         }

@@ -31,7 +31,8 @@ pub(super) fn of(log: Vec<LogRecord>, document: ScopeId, row_bytes: usize) -> Ve
     let mut keep = |order: &[usize], mut room: usize| {
         for &at in order {
             if let Some(left) = room.checked_sub(log[at].bytes.len()).filter(|_| !is_kept[at]) {
-                (is_kept[at], room) = (true, left);
+                is_kept[at] = true;
+                room = left;
             }
         }
         room
@@ -48,7 +49,8 @@ pub(super) fn of(log: Vec<LogRecord>, document: ScopeId, row_bytes: usize) -> Ve
 fn ends_of_sessions_first(log: &[LogRecord], mut records: Vec<usize>) -> Vec<usize> {
     records.sort_unstable_by_key(|at| log[*at].own);
     let is_one_session = |one: &usize, next: &usize| {
-        let (one, next) = (&log[*one], &log[*next]);
+        let one = &log[*one];
+        let next = &log[*next];
         one.own.replica == next.own.replica && one.logged_ms.abs_diff(next.logged_ms) <= SESSION_GAP_MS
     };
     let mut ranked = Vec::new();
@@ -87,7 +89,8 @@ mod tests {
 
     #[test]
     fn a_large_edit_goes_and_a_large_commit_stays() {
-        let (writer, group) = (ReplicaId::from_u128(1), store_group(DOCUMENT, 5));
+        let writer = ReplicaId::from_u128(1);
+        let group = store_group(DOCUMENT, 5);
         let commits = (1..=9).map(|slot| record(group, slot, slot, if slot == 9 { 100_000 } else { 30_000 }));
         let log = commits.chain([record(writer, 1, 10, 50), record(writer, 2, 11, 20_000)]).collect();
         let kept: Vec<_> =

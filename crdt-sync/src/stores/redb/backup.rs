@@ -41,7 +41,8 @@ impl RedbStorage {
     /// # Errors
     /// If a file exists at `store`, or the backup is damaged or of a newer version. An existing file is not changed.
     pub fn restore(backup: impl AsRef<Path>, store: impl AsRef<Path>) -> Result<(), StorageError> {
-        let (backup, store) = (backup.as_ref(), store.as_ref());
+        let backup = backup.as_ref();
+        let store = store.as_ref();
         refuse_existing(store)?;
         let copy = Unnamed::beside(store);
         in_store(backup, || {

@@ -326,7 +326,8 @@ fn crash_and_reopen(stop_at: Option<u64>, kept: Kept) -> u64 {
     let image = disk.image();
     // A disk that did not stop has no errors; one that stopped while nobody waited for it may have none, either.
     assert!(lived.is_ok() || image.stopped, "{:?}", lived.err());
-    let (operations, found) = (image.operations, image.survives(kept));
+    let operations = image.operations;
+    let found = image.survives(kept);
     drop(image);
 
     peer.peer_down(PeerId(1), now(2_500));

@@ -77,7 +77,8 @@ fn refused_or_whole(closed: bool, damages: impl Fn(&[u8]) -> Vec<(String, Vec<u8
     let folder = tempfile::tempdir().unwrap();
     let marker = folder.path().join("marker");
     let (bytes, whole) = written(&marker, closed);
-    let (mut refused, mut unharmed) = (0, 0);
+    let mut refused = 0;
+    let mut unharmed = 0;
     for (story, bytes) in damages(&bytes) {
         match opened(bytes, &marker) {
             Err(error) => {

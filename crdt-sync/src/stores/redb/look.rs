@@ -216,7 +216,8 @@ fn each_as<K: RedbKey + 'static, V: Value + 'static>(
     let seed = sum::seed_of(summed_as);
     for row in table.iter()? {
         let (key, value) = row?;
-        let (key, value) = (key.value(), value.value());
+        let key = key.value();
+        let value = value.value();
         sum.add(sum::hash::<K, V>(seed, &key, &value));
         take(key, value)?;
     }

@@ -37,7 +37,8 @@ pub(super) fn migrate(database: &Database, commits: u64) -> Result<(), StorageFa
 fn copy(database: &Database) -> Result<(), StorageFault> {
     let write = database.begin_write()?;
     write.delete_table(COPY)?;
-    let (rows, mut copy) = (write.open_table(ROWS)?, write.open_table(COPY)?);
+    let rows = write.open_table(ROWS)?;
+    let mut copy = write.open_table(COPY)?;
     for row in rows.iter()? {
         let (at, bytes) = row?;
         copy.insert(at.value(), seal(at.value(), bytes.value()).as_slice())?;

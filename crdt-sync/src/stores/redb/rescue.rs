@@ -50,7 +50,8 @@ impl RedbStorage {
         }
         in_store(path, || {
             let intact = Intact::of(path)?;
-            let (meta, entries) = (intact.meta.clone(), intact.count());
+            let meta = intact.meta.clone();
+            let entries = intact.count();
             let new = Unnamed::beside(path);
             let database = Database::create(new.path())?;
             let write = database.begin_write()?;

@@ -29,7 +29,8 @@ fn add_run(table: &mut Runs<'_>, replica: ReplicaId, mut first: u64, mut last: u
     }
     // Those that begin inside it, or right behind it.
     let mut inside = Vec::new();
-    let (next, end) = (key(replica, first.saturating_add(1)), key(replica, last.saturating_add(1)));
+    let next = key(replica, first.saturating_add(1));
+    let end = key(replica, last.saturating_add(1));
     for row in table.rows().range::<&Key>(&next..=&end)? {
         let (at, end) = row?;
         inside.push(*at.value());

@@ -103,7 +103,8 @@ impl<'t, K: Key + 'static, V: Value + 'static> Summed<'t, K, V> {
     }
 
     pub(super) fn clear(&mut self) -> Result<(), StorageError> {
-        let (seed, change) = (self.seed, &mut self.change);
+        let seed = self.seed;
+        let change = &mut self.change;
         self.table.retain(|key, value| {
             change.take(hash::<K, V>(seed, &key, &value));
             false

@@ -48,7 +48,8 @@ fn rows(g: &mut Gen) -> Vec<(Dot, Vec<u8>)> {
 fn dots(g: &mut Gen) -> DotSet {
     let mut set = DotSet::new();
     for _ in 0..small(g, 4) {
-        let (replica, first) = (replica(small(g, 3)), 1 + small(g, 40));
+        let replica = replica(small(g, 3));
+        let first = 1 + small(g, 40);
         set.insert_run(replica, first, first + small(g, 6));
     }
     set
@@ -101,7 +102,8 @@ fn both_stores_hold_the_same(groups: Vec<Vec<AnyBatch>>, asked: Vec<(u16, u16)>)
         let mut store = RedbStorage::open(&path).unwrap();
         assert_eq!(store.load().unwrap(), memory.load().unwrap());
         for (at, bytes_max) in &asked {
-            let (first, bytes_max) = (1 + u64::from(at % 30), usize::from(bytes_max % 300));
+            let first = 1 + u64::from(at % 30);
+            let bytes_max = usize::from(bytes_max % 300);
             let mut wanted = DotSet::new();
             wanted.insert_run(replica(first % 3), first, first + first % 5);
             wanted.insert_run(replica((first + 1) % 3), 31 - first, 40 - first);
@@ -124,7 +126,8 @@ fn a_limit_is_kept_after_an_empty_record() {
     let log = |first, bytes| LogRecord { own: Own { replica: replica(0), first, last: first }, logged_ms: 0, bytes };
     let batch = Batch { log_put: vec![log(1, Vec::new()), log(2, vec![7; 3])], ..Batch::default() };
     let folder = tempfile::tempdir().unwrap();
-    let (mut memory, mut embedded) = (MemoryStorage::new(), RedbStorage::open(folder.path().join("store")).unwrap());
+    let mut memory = MemoryStorage::new();
+    let mut embedded = RedbStorage::open(folder.path().join("store")).unwrap();
     let mut asked = DotSet::new();
     asked.insert_run(replica(0), 1, 2);
     for store in [&mut memory as &mut dyn Storage, &mut embedded] {
@@ -186,7 +189,8 @@ fn another_file_is_refused_and_left_as_it_was() {
 #[test]
 fn a_backup_is_the_whole_store_without_its_marker() {
     let folder = tempfile::tempdir().unwrap();
-    let (path, copy) = (folder.path().join("store"), folder.path().join("copy"));
+    let path = folder.path().join("store");
+    let copy = folder.path().join("copy");
     let mut store = RedbStorage::open(&path).unwrap();
     let at = Dot::new(replica(0), 1).unwrap();
     store.commit(&[Batch { put: vec![(at, vec![1, 2])], meta: Some(meta(7)), ..Batch::default() }]).unwrap();
@@ -205,7 +209,8 @@ fn a_backup_is_the_whole_store_without_its_marker() {
 #[test]
 fn an_older_store_put_back_in_place_is_found_out() {
     let folder = tempfile::tempdir().unwrap();
-    let (path, copy) = (folder.path().join("store"), folder.path().join("copy"));
+    let path = folder.path().join("store");
+    let copy = folder.path().join("copy");
     let mut store = RedbStorage::open(&path).unwrap();
     store.commit(&[Batch { meta: Some(meta(7)), ..Batch::default() }]).unwrap();
     store.backup(&copy).unwrap();
@@ -234,7 +239,9 @@ fn a_large_store_is_not_kept_in_memory() {
     use redb::{ReadableDatabase as _, TableDefinition};
 
     const FILLER: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("filler");
-    let (folder, disk, value) = (tempfile::tempdir().unwrap(), Disk::new(made(), None), vec![1; 60_000]);
+    let folder = tempfile::tempdir().unwrap();
+    let disk = Disk::new(made(), None);
+    let value = vec![1; 60_000];
     let store = open(&disk, &folder.path().join("marker")).unwrap();
     let write = store.database().begin_write().unwrap();
     (0..400).for_each(|key| drop(write.open_table(FILLER).unwrap().insert(key, &value[..]).unwrap()));

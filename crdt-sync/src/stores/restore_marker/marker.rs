@@ -81,10 +81,12 @@ impl Marker {
     }
 
     fn with(path: PathBuf, options: &OpenOptions) -> Result<Self, StorageFault> {
-        let (mut is_original, mut restarted) = (false, false);
+        let mut is_original = false;
+        let mut restarted = false;
         let file = match options.open(&path) {
             Ok(mut file) => {
-                let (mut text, data) = (String::new(), file.metadata()?);
+                let mut text = String::new();
+                let data = file.metadata()?;
                 // Bytes that are no text are a broken marker, not a broken store.
                 let lines = file.read_to_string(&mut text).ok().and_then(|_| Lines::parse(&text, FileId::of(&data)));
                 if is_newer(&text) {
@@ -140,7 +142,9 @@ impl Marker {
     pub(in crate::stores) fn committed(&mut self, commits: u64) -> io::Result<()> {
         // A copy says nothing.
         let Some((file, lines)) = self.file.as_mut().filter(|_| self.is_original) else { return Ok(()) };
-        (lines.commits, lines.boot, lines.written) = (commits, boot(), nanos(SystemTime::now()));
+        lines.commits = commits;
+        lines.boot = boot();
+        lines.written = nanos(SystemTime::now());
         file.seek(SeekFrom::Start(0))?;
         file.write_all(lines.text().as_bytes())
     }
@@ -159,7 +163,8 @@ impl Marker {
         file.sync_all()?;
         fs::rename(&new, &self.path)?;
         sync_folder_of(&self.path)?;
-        (self.file, self.is_original) = (Some((file, lines)), true);
+        self.file = Some((file, lines));
+        self.is_original = true;
         Ok(())
     }
 }

@@ -122,7 +122,8 @@ mod tests {
     /// Opens a replica, which is one commit. Returns what the memo says then.
     fn open_once(path: &Path, fresh: u128) -> Written {
         let mut store = RedbStorage::open(path).unwrap();
-        let (config, fresh) = (Config::new(ScopeId::named("memo")), ReplicaId::from_u128(fresh));
+        let config = Config::new(ScopeId::named("memo"));
+        let fresh = ReplicaId::from_u128(fresh);
         let mut replica =
             Replica::<OrSet<u8>>::open(store.load().unwrap(), config, fresh, [1; 32], Now::default()).unwrap();
         store.commit(&[replica.poll_persist().unwrap().batch]).unwrap();

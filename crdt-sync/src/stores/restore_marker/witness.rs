@@ -56,7 +56,8 @@ impl Witness {
         if let Some(memo) = &self.memo {
             // With the old clocks, so that a jump that nobody has asked about still shows after a restart.
             let mut written = self.clocks;
-            (written.marker, written.commits) = (marker, commits);
+            written.marker = marker;
+            written.commits = commits;
             memo.write(written);
         }
         Ok(())

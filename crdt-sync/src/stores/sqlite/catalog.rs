@@ -82,7 +82,8 @@ impl Tables<'_> {
         let after = after.filter(|(name, _)| *name >= prefix);
         let (name, document) = after.map_or((prefix, Vec::new()), |(name, id)| (name, id.to_bytes().to_vec()));
         // No text has this byte.
-        let (end, mut found) = ([prefix.as_bytes(), &[0xff]].concat(), Vec::new());
+        let end = [prefix.as_bytes(), &[0xff]].concat();
+        let mut found = Vec::new();
         let sql = "SELECT document, name FROM names WHERE (name, document) > (?, ?) AND name < ? ORDER BY name, document LIMIT ?";
         self.query(sql, &[&name.as_bytes(), &document, &end, &count(limit)], &mut |row| {
             let name = String::from_utf8_lossy(blob(row, 1)).into_owned();
@@ -110,10 +111,12 @@ impl Tables<'_> {
     }
 
     pub(super) fn tombstones_from(&self, from: ScopeId, limit: usize) -> (Vec<ScopeId>, Stored<()>) {
-        let (mut found, mut intact) = (Vec::new(), Ok(()));
+        let mut found = Vec::new();
+        let mut intact = Ok(());
         let sql = "SELECT document, bytes FROM tombstones WHERE document >= ? ORDER BY document LIMIT ?";
         let read = self.query(sql, &[&from.to_bytes(), &count(limit)], &mut |row| {
-            let (key, sealed) = (blob(row, 0), unseal(&[], blob(row, 1)));
+            let key = blob(row, 0);
+            let sealed = unseal(&[], blob(row, 1));
             if sealed != Some(key) {
                 intact = Err(broken("a tombstone was changed"));
             }
@@ -157,7 +160,8 @@ impl Tables<'_> {
     }
 
     pub(crate) fn due(&self, after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>> {
-        let (after, mut found) = (after.map_or_else(Vec::new, |id| id.to_bytes().to_vec()), Vec::new());
+        let after = after.map_or_else(Vec::new, |id| id.to_bytes().to_vec());
+        let mut found = Vec::new();
         let sql = "SELECT document, bytes FROM due WHERE document > ? ORDER BY document LIMIT ?";
         self.query(sql, &[&after, &count(limit)], &mut |row| {
             let key = blob(row, 0);

@@ -164,7 +164,8 @@ impl std::ops::Deref for Connected {
 /// Only the first connection of a process looks: closing any handle of the file would drop the locks of all others.
 fn enter(path: &Path) -> io::Result<Arc<()>> {
     static USERS: Mutex<BTreeMap<PathBuf, Arc<()>>> = Mutex::new(BTreeMap::new());
-    let (name, mut users) = (path.canonicalize()?, USERS.lock().unwrap_or_else(PoisonError::into_inner));
+    let name = path.canonicalize()?;
+    let mut users = USERS.lock().unwrap_or_else(PoisonError::into_inner);
     users.retain(|_, user| Arc::strong_count(user) > 1);
     let is_at_rest = || {
         let mut header = [0; 19];

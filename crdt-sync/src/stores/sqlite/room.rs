@@ -59,13 +59,15 @@ pub(crate) fn with_reserve<T>(
     store: &Path,
     mut work: impl FnMut() -> Result<T, StorageError>,
 ) -> Result<T, StorageError> {
-    let (mut outcome, mut spent) = (work(), None);
+    let mut outcome = work();
+    let mut spent = None;
     // Twice, as a relay that opens or sweeps the store meanwhile makes a new reserve.
     for _ in 0..2 {
         if outcome.as_ref().is_err_and(|error| may_lack_room(error.fault()))
             && let Some(bytes) = spend_reserve(store)
         {
-            (outcome, spent) = (work(), spent.max(Some(bytes)));
+            outcome = work();
+            spent = spent.max(Some(bytes));
         }
     }
     if let Some(bytes) = spent {

@@ -146,7 +146,8 @@ impl State {
     pub(super) fn judge(&mut self, trust: Trust) {
         if let Trust::Copied { commits_missing } = trust {
             self.epoch += 1;
-            (self.copied_before, self.commits_missing) = (self.epoch, commits_missing);
+            self.copied_before = self.epoch;
+            self.commits_missing = commits_missing;
         }
         self.epoch += u64::from(trust != Trust::Newest);
     }

@@ -172,7 +172,8 @@ impl Tables<'_> {
 
     /// The rows of the journal that can be found, and whether those are all. A lost one may be the newest of any document.
     pub(crate) fn tails(&self) -> (Tails, Stored<()>) {
-        let (mut tails, mut last) = (Tails::default(), self.state.swept);
+        let mut tails = Tails::default();
+        let mut last = self.state.swept;
         // An entry follows its length and its number.
         const ROWS: &str = "SELECT place, label, length(bytes), substr(bytes, 17, 64) FROM journal ORDER BY place";
         let read = self.query(ROWS, &[], &mut |row| {
@@ -232,7 +233,8 @@ impl Tables<'_> {
 
     /// The entries of a damaged document that can still be read, in order.
     pub(crate) fn remains(&self, document: ScopeId, tails: &Tails) -> Stored<Vec<Vec<u8>>> {
-        let (first, mut found) = (self.head(document).ok().flatten().map_or(0, |head| head.first), BTreeMap::new());
+        let first = self.head(document).ok().flatten().map_or(0, |head| head.first);
+        let mut found = BTreeMap::new();
         let read = self.intact(document, tails.of(document), &(first..u64::MAX / 2), &mut |number, entry| {
             found.insert(number, entry.to_vec());
             Ok(())
@@ -319,7 +321,9 @@ impl Tables<'_> {
 
     /// The journal may keep rows with earlier numbers. They count for nothing.
     pub(super) fn compact(&self, document: ScopeId, head: Head, staged: Range<u64>, rest: &[Vec<u8>]) -> Stored<Head> {
-        let (key, first, next) = (document.to_bytes(), staged.start, staged.end);
+        let key = document.to_bytes();
+        let first = staged.start;
+        let next = staged.end;
         self.run(
             "DELETE FROM chunks WHERE document = ? AND (first < ? OR first >= ?)",
             &[&key, &first.cast_signed(), &next.cast_signed()],
@@ -351,9 +355,11 @@ impl Tables<'_> {
         head: &mut Head,
         chunks: impl Iterator<Item = Stored<(u64, Vec<u8>)>>,
     ) -> Stored<()> {
-        let (mut chunks, mut row) = (chunks.peekable(), None);
+        let mut chunks = chunks.peekable();
+        let mut row = None;
         while let Some((number, chunk)) = chunks.next().transpose()? {
-            (head.next, head.bytes) = (number + 1, head.bytes + chunk.len() as u64);
+            head.next = number + 1;
+            head.bytes = head.bytes + chunk.len() as u64;
             row.get_or_insert((number.cast_signed(), Vec::new())).1.extend(chunk);
             if let Some((first, bytes)) =
                 row.take_if(|(_, bytes)| bytes.len() >= PIECE_BYTES || chunks.peek().is_none())
@@ -365,8 +371,10 @@ impl Tables<'_> {
     }
 
     pub(super) fn append(&mut self, document: ScopeId, number: u64, entry: &[u8]) -> Stored<Journaled> {
-        (self.state.last, self.state.changed) = (self.state.last + 1, now_ms());
-        let (place, chunk) = (self.state.last, rows::chunk(document, number, entry));
+        self.state.last = self.state.last + 1;
+        self.state.changed = now_ms();
+        let place = self.state.last;
+        let chunk = rows::chunk(document, number, entry);
         self.run(
             "INSERT INTO journal VALUES (?, ?, ?)",
             &[&place.cast_signed(), &rows::label(place, document, number), &chunk],

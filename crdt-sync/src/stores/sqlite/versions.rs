@@ -45,7 +45,8 @@ impl Tables<'_> {
         if !self.keeps_versions()? {
             return Ok(None);
         }
-        let (id, damaged) = (document.to_bytes(), || damaged_versions(document));
+        let id = document.to_bytes();
+        let damaged = || damaged_versions(document);
         let head = match self.one("SELECT bytes FROM version_heads WHERE document = ?", &[&id])? {
             Some(row) => VersionsHead::decode(&id, &row).ok_or_else(damaged)?,
             None if self.has_other_pieces(document, VersionsHead::default())? => return Err(damaged()),
@@ -107,10 +108,12 @@ mod tests {
 
     #[test]
     fn a_write_that_is_cut_short_leaves_the_old_versions_and_a_lost_row_is_damage() {
-        let (folder, document) = (tempfile::tempdir().unwrap(), ScopeId::named("a"));
+        let folder = tempfile::tempdir().unwrap();
+        let document = ScopeId::named("a");
         let connection = file::connect_or_make(&file::path_in(folder.path())).unwrap();
         for table in ["version_heads", "version_pieces"] {
-            let (tables, mut old) = (Tables::write(&connection).unwrap(), None);
+            let tables = Tables::write(&connection).unwrap();
+            let mut old = None;
             for new in [vec![1; 2 * COMPACTION_BYTES_MAX + 1], vec![2; 2 * COMPACTION_BYTES_MAX], vec![3]] {
                 for step in VersionsHead::of(&new).steps(&new) {
                     assert!(tables.versions(document).unwrap() == old);

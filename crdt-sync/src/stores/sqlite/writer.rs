@@ -90,7 +90,9 @@ impl Writer {
         file::start_log(&connection)?;
         overwrite_if(&overwrites, &connection)?;
         let mut tables = Tables::write(&connection)?;
-        let (_lock, mut witness, old) = (file::lock(path)?, Witness::of(path)?, tables.state);
+        let _lock = file::lock(path)?;
+        let mut witness = Witness::of(path)?;
+        let old = tables.state;
         let trust = Trust::of(&witness.judge(old.marker, old.commits), Some(old.marker));
         if let Trust::Copied { commits_missing: commits @ 1.. } = trust {
             tracing::warn!(target: crate::stores::log::LOG, path = %path.display(), commits, "the store lacks commits that it once had");
@@ -108,7 +110,8 @@ impl Writer {
     }
 
     pub(super) fn run(mut self) {
-        let (mut pace, mut may_shrink) = (Pace::new(), true);
+        let mut pace = Pace::new();
+        let mut may_shrink = true;
         loop {
             let take = |queue: &mut Queue| {
                 (queue.is_closed || !queue.jobs.is_empty()).then(|| std::mem::take(&mut queue.jobs))
@@ -146,7 +149,8 @@ impl Writer {
         overwrite_if(&self.overwrites, &self.connection)?;
         let mut tables = Tables::write(&self.connection)?;
         let commits = tables.state.commits + 1;
-        (tables.state.marker, tables.state.commits) = (self.marker, commits);
+        tables.state.marker = self.marker;
+        tables.state.commits = commits;
         if jobs.iter().any(|job| matches!(job.change, Change::Lock)) && self.witness.has_clock_jumped() {
             tables.state.judge(Trust::Doubted);
         }
@@ -174,7 +178,8 @@ impl Writer {
     }
 
     fn apply_all(&self, tables: &mut Tables<'_>, job: &Job) -> Stored<Answer> {
-        let (answer, WriteMetadata { claims, due }) = (self.apply(tables, job)?, &job.metadata);
+        let answer = self.apply(tables, job)?;
+        let WriteMetadata { claims, due } = &job.metadata;
         if answer.is_ok() {
             claims.iter().try_for_each(|claims| tables.set_claims(job.document, Some(claims)))?;
             due.iter().try_for_each(|due| tables.set_due(job.document, Some(due)))?;
@@ -219,7 +224,8 @@ impl Writer {
             ) => {}
             (Change::Lock, Some(head)) => {
                 tables.set_head(document, &Head { holder: self.marker, ..head })?;
-                let (numbers, state) = (tables.numbers(&head, &tail()), tables.state);
+                let numbers = tables.numbers(&head, &tail());
+                let state = tables.state;
                 tables.drop_staged(document, numbers.end)?;
                 return Ok(Ok(Some(Locked { numbers, trust: state.trust(head.epoch), epoch: state.epoch })));
             }

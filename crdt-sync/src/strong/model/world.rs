@@ -324,7 +324,8 @@ impl World {
     /// The first `lost` voters never come back, and what only they have is gone.
     pub(super) fn end(&self, lost: usize, config: &Config) -> End {
         let mut world = self.clone();
-        (world.left, world.is_calm) = ([0; 4], true);
+        world.left = [0; 4];
+        world.is_calm = true;
         world.settle_disks(config);
         let left = &mut world.places[lost..];
         let has_cause = left.iter().any(|place| place.has_cause);

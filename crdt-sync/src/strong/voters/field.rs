@@ -27,7 +27,8 @@ impl Electorate {
                     && let Value::Bytes(bytes) = steps.entry(dot, &place)
                     && let Some(step) = Self::decode(&bytes)
                 {
-                    (since, newest) = (dot.counter(), Some(step));
+                    since = dot.counter();
+                    newest = Some(step);
                 }
             }
         });
@@ -89,7 +90,8 @@ mod tests {
     #[test]
     fn neither_edits_nor_broken_steps_change_the_voters() {
         let id = ReplicaId::from_u128;
-        let (mut group, mut page) = (Writer::in_order(id(9), 4), Writer::resume(id(8), 100));
+        let mut group = Writer::in_order(id(9), 4);
+        let mut page = Writer::resume(id(8), 100);
         let sealed = Electorate::founding(Voters::new([id(1)]).unwrap()).seal(Voters::new([id(2), id(3)]).unwrap());
         let mut state = Causal::<Document>::new();
         state.merge(Delta::decode(&sealed.write(&mut group)).unwrap());

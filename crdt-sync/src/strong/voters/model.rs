@@ -79,7 +79,8 @@ impl State {
     }
 
     fn commit(&mut self, at: usize, step: Electorate) -> Option<()> {
-        let (newest, voters) = (self.steps.len() - 1, &self.view(at).voters);
+        let newest = self.steps.len() - 1;
+        let voters = &self.view(at).voters;
         let accepting =
             self.places.iter().enumerate().filter(|(at, one)| one.has == newest && voters.contains(id(*at)));
         (self.places[at].has == newest && accepting.count() >= voters.majority()).then_some(())?;
@@ -104,7 +105,8 @@ impl Model for Search {
     type Action = Act;
 
     fn init_states(&self) -> Vec<State> {
-        let (steps, places) = (vec![(self.founding.clone(), false)], vec![Place::default(); self.replicas]);
+        let steps = vec![(self.founding.clone(), false)];
+        let places = vec![Place::default(); self.replicas];
         vec![State { steps, places, client: Client::default(), acked_at: None, shown: None }]
     }
 
@@ -134,7 +136,8 @@ impl Model for Search {
     }
 
     fn next_state(&self, last: &State, action: Act) -> Option<State> {
-        let (mut state, config) = (last.clone(), &self.config);
+        let mut state = last.clone();
+        let config = &self.config;
         let answers = |at, asker: &Electorate| {
             (asker.voters.contains(id(at)) && last.view(at).answers(asker.stamp(), config)).then_some(())
         };

@@ -358,7 +358,9 @@ impl<S: Model> Message<S> {
             12 => Self::Cells { repair: read_repair(from)?, from: read_u32(from)?, cells: read_cells(limits, from)? },
             13 => Self::LiveSet { repair: read_repair(from)?, live: read_live(limits, from)? },
             14 => {
-                let (repair, first, count) = (read_repair(from)?, read_u32(from)?, read_u32(from)?);
+                let repair = read_repair(from)?;
+                let first = read_u32(from)?;
+                let count = read_u32(from)?;
                 bounded(count as usize, "window_cells_max", limits.window_cells_max)?;
                 Self::More { repair, from: first, count }
             }
@@ -393,7 +395,8 @@ impl<S: Model> Message<S> {
             25 => Self::Gossip(from.bytes()?.to_vec()),
             26 => Self::Ask(Ask::read(limits, from)?),
             27 => {
-                let (call, code) = (from.varint()?, from.byte()?);
+                let call = from.varint()?;
+                let code = from.byte()?;
                 let verdict = VERDICTS.get(usize::from(code & 0x7f)).copied();
                 let verdict = verdict.ok_or_else(|| from.error(DecodeErrorKind::Unknown(code)))?;
                 let of = if code & 0x80 == 0 { None } else { Some(from.replica()?) };
@@ -430,8 +433,10 @@ impl Open {
 
     /// The scope stands in the frame's head.
     fn read(scope: ScopeId, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
-        let (versions, features) = ((from.byte()?, from.byte()?), from.varint()?);
-        let (replica, former) = (from.replica()?, from.replica()?);
+        let versions = (from.byte()?, from.byte()?);
+        let features = from.varint()?;
+        let replica = from.replica()?;
+        let former = from.replica()?;
         Ok(Self {
             versions,
             features,
@@ -478,7 +483,8 @@ impl Ask {
     }
 
     fn read(limits: &Limits, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
-        let (call, has) = (from.varint()?, read_flags(0b1_1111, from)?);
+        let call = from.varint()?;
+        let has = read_flags(0b1_1111, from)?;
         let within_ms = read_u32(from)?;
         let need = if has & 1 == 0 { DotSet::new() } else { read_newest(limits, from)? };
         let need = if has & 1 == 0 { need } else { not_usual(need, DotSet::new(), from)? };
@@ -508,7 +514,8 @@ impl Hello {
 
     fn read(from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let repair = read_repair(from)?;
-        let (received_hash, state_hash) = (read_u64(from)?, read_u64(from)?);
+        let received_hash = read_u64(from)?;
+        let state_hash = read_u64(from)?;
         let has = read_flags(0b11, from)?;
         let summary = if has & 1 == 0 { None } else { Some(Box::new(SummaryOf::read(repair, from)?)) };
         let content_hash = if has & 2 == 0 {

@@ -76,7 +76,8 @@ impl<S: Model> Broadcast<S> {
             let bare = self.0[0].replay(writer);
             return Ok((writer.finish(bare), Vec::new()));
         }
-        let (ids_known, packed) = (writer.ids.len(), writer.packer.is_some());
+        let ids_known = writer.ids.len();
+        let packed = writer.packer.is_some();
         let bare = writer.try_write_bare(message)?;
         if more_follow && bare[2] & FORGET == 0 {
             self.0.truncate(ENCODINGS_MAX - 1);

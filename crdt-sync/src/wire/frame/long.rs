@@ -75,7 +75,8 @@ impl FrameReader {
 
     /// Drops these. Nothing more can be read on this link.
     pub(crate) fn give_up_parts(&mut self, allowed: usize) -> FrameError {
-        (self.parts, self.out_of_step) = (Vec::new(), true);
+        self.parts = Vec::new();
+        self.out_of_step = true;
         too_long(allowed)
     }
 

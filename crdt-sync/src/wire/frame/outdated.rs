@@ -16,10 +16,16 @@ const FORMER_AT: usize = 3 + 16 + 18 + 4;
 /// Whether this is, to its last byte, the first frame of that release.
 pub(crate) fn is_open(frame: &[u8]) -> bool {
     let fits = |from: &mut Decoder<'_>| -> Result<bool, DecodeError> {
-        let (head, _scope, new_ids, _id) = (from.raw(3)?, from.raw(16)?, from.raw(2)?, from.raw(16)?);
+        let head = from.raw(3)?;
+        let _scope = from.raw(16)?;
+        let new_ids = from.raw(2)?;
+        let _id = from.raw(16)?;
         // Versions, features, replica and role. It knows only the first bit of the features.
         let is_its = matches!(from.raw(5)?, [1, 1, 0 | 1, 0, 0 | 1]);
-        let (_instance, _frame_max, _schema, mode) = (from.raw(8)?, from.varint()?, from.varint()?, from.byte()?);
+        let _instance = from.raw(8)?;
+        let _frame_max = from.varint()?;
+        let _schema = from.varint()?;
+        let mode = from.byte()?;
         Ok(head == OPEN_HEAD && new_ids == [1, PLAIN] && is_its && mode <= 2 && from.remaining() == 0)
     };
     fits(&mut Decoder::new(frame, &Ids::default())) == Ok(true)

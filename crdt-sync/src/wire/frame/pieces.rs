@@ -63,7 +63,8 @@ impl Pieces {
     pub(crate) fn join(&mut self, piece: &[u8], limits: &Limits) -> Result<Option<Vec<u8>>, FrameError> {
         let piece = checked(piece, false).ok_or(FrameError::Damaged)?;
         let count_max = bytes_max(limits).div_ceil(room(limits));
-        let (count, index) = (number(piece, NAME_BYTES - 2), number(piece, NAME_BYTES));
+        let count = number(piece, NAME_BYTES - 2);
+        let index = number(piece, NAME_BYTES);
         if index >= count || count > count_max || piece.len() > HEAD_BYTES + room(limits) {
             return Err(FrameError::too_large("datagram_bytes_max", limits.datagram_bytes_max as u64));
         }
@@ -103,7 +104,8 @@ mod tests {
     }
 
     fn frame_and_pieces(byte: u8, len: u8) -> (Vec<u8>, Vec<Vec<u8>>) {
-        let (frame, mut pieces) = (with_check((0..len).map(|at| at ^ byte).collect()), Vec::new());
+        let frame = with_check((0..len).map(|at| at ^ byte).collect());
+        let mut pieces = Vec::new();
         cut(&frame, &limits(), |piece| pieces.push(piece));
         (frame, pieces)
     }
@@ -121,7 +123,8 @@ mod tests {
     #[test]
     fn frames_that_differ_only_in_their_first_piece_complete_each_other() {
         let (first, of_first) = frame_and_pieces(0, 41);
-        let (second, mut of_second) = (with_check([&[9], &first[1..41]].concat()), Vec::new());
+        let second = with_check([&[9], &first[1..41]].concat());
+        let mut of_second = Vec::new();
         cut(&second, &limits(), |piece| of_second.push(piece));
         let mut waiting = Pieces::default();
         let mut arrived = of_first[..4].iter().chain([&of_second[0], &of_second[4]]);

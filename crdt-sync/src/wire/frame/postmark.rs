@@ -52,7 +52,8 @@ mod tests {
     fn an_introduction_has_no_postmark() {
         use crate::terms::{Config, LinkKind, Open, ScopeId};
         use crate::wire::{FrameReader, FrameWriter, Message};
-        let (config, replica) = (Config::new(ScopeId::named("marks")), ReplicaId::from_u128(1));
+        let config = Config::new(ScopeId::named("marks"));
+        let replica = ReplicaId::from_u128(1);
         let mut writer = FrameWriter::new(LinkKind::Datagram, config.scope, &config.limits);
         let mut reader = FrameReader::new(LinkKind::Datagram, config.scope, &config.limits);
         writer.postmark = Some(Opening { replica, nonce: 1, last: 1 });

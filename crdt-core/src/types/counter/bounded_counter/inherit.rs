@@ -29,7 +29,8 @@ impl BoundedCounter {
         is_own: &dyn Fn(ReplicaId) -> bool,
     ) -> Result<Rights, EditError> {
         let accounts = self.accounts(like, &|id| id != me && is_own(id));
-        let (mut moves, mut left) = (Vec::new(), sum_of(&accounts));
+        let mut moves = Vec::new();
+        let mut left = sum_of(&accounts);
         for (former, rights) in accounts {
             // Rights and debts that cancel out stay. If several clones moved them at once, they would grow with each move.
             let moved = rights.max(left.min(0)).min(left.max(0));
@@ -106,8 +107,11 @@ mod tests {
             let mut states = [0, 1, 2].map(|_| Causal::<BoundedCounter>::new());
             let mut writers = [0, 1, 2].map(|device| Writer::new(id(device, 0)));
             steps.into_iter().zip(1..).all(|((what, at, other, amount), life)| {
-                let (at, other, amount) = (usize::from(at % 3), usize::from(other % 3), u64::from(amount % 8));
-                let (me, to) = (id(at, 0), writers[other].id());
+                let at = usize::from(at % 3);
+                let other = usize::from(other % 3);
+                let amount = u64::from(amount % 8);
+                let me = id(at, 0);
+                let to = writers[other].id();
                 let mut edit = |f: &dyn Fn(&mut Edit<'_, BoundedCounter>) -> Result<(), EditError>| {
                     let made =
                         states[at].try_edit(&mut writers[at], |stock| stock.inherit(&of_device(at)).and(f(stock)));

@@ -23,7 +23,8 @@ impl BoundedCounter {
 
     /// Turns a patch into the row to write, and returns the dots of those that it replaces. `None` if it changes nothing.
     pub(crate) fn complete(&self, me: ReplicaId, row: &mut Rights) -> Option<SmallVec<[Dot; 1]>> {
-        let (mut grows, mut holders) = (false, crate::DotSet::new());
+        let mut grows = false;
+        let mut holders = crate::DotSet::new();
         row.each_part(|part, amount| {
             let (before, counter) = self.totals.greatest(me, part);
             grows |= amount > before;

@@ -78,7 +78,9 @@ mod tests {
     #[test]
     fn rights_move_once_and_a_late_sale_is_not_sold_again() {
         let [van, shop, other, voters] = [1, 2, 3, 4].map(ReplicaId::from_u128);
-        let (mut driver, mut clerk, mut order) = (Writer::new(van), Writer::new(shop), Writer::in_order(voters, 0));
+        let mut driver = Writer::new(van);
+        let mut clerk = Writer::new(shop);
+        let mut order = Writer::in_order(voters, 0);
         let mut stock = Causal::<BoundedCounter>::new();
         let _ = stock.try_edit(&mut driver, |stock| stock.mint(5)).unwrap();
         let mut away = stock.clone();

@@ -141,7 +141,8 @@ fn entity(character: char) -> String {
 }
 
 fn escaped(text: &str) -> String {
-    let (mut escaped, mut rest) = (String::new(), text.chars());
+    let mut escaped = String::new();
+    let mut rest = text.chars();
     while let Some(character) = rest.next() {
         let is_in_word = escaped.ends_with(char::is_alphanumeric) && rest.as_str().starts_with(char::is_alphanumeric);
         match character {

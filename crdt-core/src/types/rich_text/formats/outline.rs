@@ -84,7 +84,9 @@ pub(super) fn key_of(path: &[[&str; 2]], level: usize, name: &str) -> String {
 
 /// Each list is followed by an item.
 fn wrappers(attrs: &Attrs) -> Vec<(Wrapper, &str)> {
-    let (path, mut wrappers, mut list) = (path_of(attrs), Vec::new(), None);
+    let path = path_of(attrs);
+    let mut wrappers = Vec::new();
+    let mut list = None;
     let tick = |value: Option<&Value>| value.cloned().and_then(bool::from_value);
     for (level, [name, how]) in path.iter().copied().enumerate() {
         let own = |name| attrs.get(&key_of(&path, level, name));

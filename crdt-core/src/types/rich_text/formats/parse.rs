@@ -26,7 +26,8 @@ pub(super) fn blocks(markdown: &str, names: &Names) -> Result<Vec<Block>, PlainE
     let options = options | Options::ENABLE_FOOTNOTES;
     // In code and HTML, the parser ends no line at a lone CR.
     let text = markdown.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
-    let (mut reader, mut rest) = (Reader { names, state: State::default() }, text.as_str());
+    let mut reader = Reader { names, state: State::default() };
+    let mut rest = text.as_str();
     if let Some((language, code, after)) = front_matter(rest) {
         reader.start(Tag::CodeBlock(CodeBlockKind::Fenced(language.into())));
         reader.take(Event::Text(code.into()));
@@ -54,7 +55,8 @@ fn front_matter(text: &str) -> Option<(&'static str, &str, &str)> {
         "+++" => ("toml", '=', ["+++"; 2]),
         _ => return None,
     };
-    let (mut length, mut has_key) = (0, false);
+    let mut length = 0;
+    let mut has_key = false;
     for line in body.split_inclusive('\n') {
         if ends.contains(&line.trim_end()) {
             return has_key.then(|| (language, &body[..length], &body[length + line.len()..]));
@@ -169,7 +171,8 @@ impl Reader<'_> {
             }
             Tag::Image { dest_url, title, .. } => {
                 let embed = self.typed("image", given("src", &dest_url).into_iter().chain(given("title", &title)));
-                (self.state.embed, self.state.raw) = (Some((embed, 0)), Some(String::new()));
+                self.state.embed = Some((embed, 0));
+                self.state.raw = Some(String::new());
             }
             _ => self.close(),
         }
@@ -218,7 +221,8 @@ impl Reader<'_> {
         let json = tag.strip_prefix(EMBED_TAG[0]).and_then(|rest| rest.strip_suffix(EMBED_TAG[1]));
         match json.and_then(|json| Value::from_json(&json.parse().ok()?).ok()) {
             Some(Value::Record(embed)) => {
-                (self.state.embed, self.state.raw) = (Some((embed.into_iter().collect(), 0)), Some(String::new()));
+                self.state.embed = Some((embed.into_iter().collect(), 0));
+                self.state.raw = Some(String::new());
             }
             _ if name == "br" => self.push(Inline { embed: self.typed("hardBreak", None), ..Inline::default() }),
             _ if tag == "<p>" => self.open(Attrs::new()),
@@ -255,7 +259,8 @@ impl Reader<'_> {
         if let Some(item) = self.state.wrappers.last_mut() {
             // Where all items have one type, the attribute tells tasks from others.
             let is_stored = is_done || self.names.get("taskItem") != "taskItem";
-            (item.name, item.attribute) = ("taskItem", is_stored.then(|| ("checked", is_done.into())));
+            item.name = "taskItem";
+            item.attribute = is_stored.then(|| ("checked", is_done.into()));
         }
     }
 
@@ -276,16 +281,20 @@ impl Reader<'_> {
         }
         attrs.extend((!path.is_empty()).then(|| ("path".into(), plain_path(&path))));
         state.blocks.push(Block { attrs, content: Vec::new() });
-        (state.is_open, state.ended, state.weight) = (true, "", state.weight + 16 * (1 + path.len()));
+        state.is_open = true;
+        state.ended = "";
+        state.weight = state.weight + 16 * (1 + path.len());
     }
 
     /// The label of an embed whose tag never ends stays text.
     fn close(&mut self) {
-        (self.state.embed, self.state.has_only_label) = (None, false);
+        self.state.embed = None;
+        self.state.has_only_label = false;
         if let Some(raw) = self.state.raw.take() {
             self.text(raw.strip_suffix('\n').unwrap_or(&raw));
         }
-        (self.state.is_open, self.state.marks) = (false, Default::default());
+        self.state.is_open = false;
+        self.state.marks = Default::default();
     }
 
     fn block_embed(&mut self, name: &'static str, rows: Vec<Row>) {

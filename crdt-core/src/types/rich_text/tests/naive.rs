@@ -37,7 +37,8 @@ pub(super) fn specified(flow: &Flow) -> Vec<Letter> {
     let mut styles: Vec<_> = flow.styles.iter().map(|(_, held)| held).collect();
     styles.sort_by_key(|held| (held.style.rank, &held.style.value));
     for held in styles {
-        let (style, places) = (&held.style, flow.names(held).iter().map(spelled).collect::<Vec<_>>());
+        let style = &held.style;
+        let places = flow.names(held).iter().map(spelled).collect::<Vec<_>>();
         let mut expands = style.shape != Shape::Fixed;
         for (place, Letter { character, marks, attributes }) in &mut letters {
             let (covers, map) = match (style.shape, places.as_slice()) {

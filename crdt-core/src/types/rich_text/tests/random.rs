@@ -16,7 +16,8 @@ fn edit(all: &mut Edit<'_, RichText>, chance: &mut Chance) {
     let start = chance.below(row.len());
     let reach = [1, 2, 4, 12][chance.below(4)];
     let end = (start + chance.below(reach)).min(row.len() - 1);
-    let (key, value) = (["a", "b"][chance.below(2)], [Value::Null, 1.into(), 2.into()][chance.below(3)].clone());
+    let key = ["a", "b"][chance.below(2)];
+    let value = [Value::Null, 1.into(), 2.into()][chance.below(3)].clone();
     match chance.below(8) {
         0..3 => {
             let end = (end + 2).min(row.len() - 1);
@@ -60,7 +61,8 @@ fn edit(all: &mut Edit<'_, RichText>, chance: &mut Chance) {
 
 /// Each block by the origin of its `\n`, with where it starts. Checks that it reads the same alone and in the whole.
 fn blocks(text: &RichText) -> BTreeMap<Option<Dot>, (usize, Vec<Letter>)> {
-    let (flow, all) = (text.main(), text.main().passage(..));
+    let flow = text.main();
+    let all = text.main().passage(..);
     let each: Vec<_> = all.blocks.iter().map(|(start, _)| (*start, shown(&flow.passage(*start..*start)))).collect();
     assert_eq!(shown(&all), specified(flow));
     assert_eq!(shown(&all), each.iter().flat_map(|(_, letters)| letters.clone()).collect::<Vec<_>>());
@@ -83,7 +85,9 @@ fn letters(text: &RichText) -> Vec<(Dot, Letter)> {
 
 /// Merges, and checks that the splices and the journal tell all that changed.
 fn merge(state: &mut Causal<RichText>, delta: &Delta<RichText>) {
-    let (revision, before, old_letters) = (state.revision(), blocks(state), BTreeMap::from_iter(letters(state)));
+    let revision = state.revision();
+    let before = blocks(state);
+    let old_letters = BTreeMap::from_iter(letters(state));
     let mut text: Vec<char> = state.main().text().chars().collect();
     for splice in
         state.merge_changes(&Delta::decode(&delta.encode()).unwrap()).into_iter().flat_map(|change| change.splices)
@@ -117,7 +121,8 @@ fn merge(state: &mut Causal<RichText>, delta: &Delta<RichText>) {
 #[test]
 fn piles_of_marks_follow_the_specification() {
     for seed in seeds(20) {
-        let (mut chance, rest) = (Chance::new(seed), ["", "\nend", "end"][seed as usize % 3]);
+        let mut chance = Chance::new(seed);
+        let rest = ["", "\nend", "end"][seed as usize % 3];
         let mut state = written(|text| {
             text.main().insert(0, rest);
             for at in 0..40 {
@@ -172,10 +177,13 @@ fn replicas_follow_the_specification_and_agree_in_any_order_of_deltas() {
 #[test]
 fn undo_redo_and_a_new_id_give_the_same_texts_again() {
     for seed in seeds(20) {
-        let (mut chance, mut state, mut me) = (Chance::new(seed), Causal::<RichText>::new(), writer(2));
+        let mut chance = Chance::new(seed);
+        let mut state = Causal::<RichText>::new();
+        let mut me = writer(2);
         let _ = state.edit(&mut me, |text| (0..10).for_each(|_| edit(text, &mut chance)));
-        let (checkpoint, mut history, mut past) =
-            (Checkpoint::new(&state, &me), History::new(99), Vec::from([state.clone()]));
+        let checkpoint = Checkpoint::new(&state, &me);
+        let mut history = History::new(99);
+        let mut past = Vec::from([state.clone()]);
         for _ in 0..25 {
             let (delta, ()) = state.edit(&mut me, |text| history.record(text, |text| edit(text, &mut chance)).keep());
             past.extend((!delta.is_empty()).then(|| state.clone()));
@@ -196,10 +204,11 @@ fn undo_redo_and_a_new_id_give_the_same_texts_again() {
 #[test]
 fn styles_that_no_writer_makes_read_the_same_everywhere_and_can_be_removed() {
     for seed in seeds(20) {
-        let (mut chance, mut state) =
-            (Chance::new(seed), written(|text| text.main().insert(0, "one\n\nt\u{fffc}o\nthree")));
+        let mut chance = Chance::new(seed);
+        let mut state = written(|text| text.main().insert(0, "one\n\nt\u{fffc}o\nthree"));
         for _ in 0..12 {
-            let (shape, order) = (Shape::ALL[chance.below(6)], state.main().order());
+            let shape = Shape::ALL[chance.below(6)];
+            let order = state.main().order();
             let names = (0..shape.places()).map(|_| order.name(order.point_at(chance.below(14)).unwrap())).collect();
             let style = Style {
                 key: "a".into(),
@@ -218,11 +227,15 @@ fn styles_that_no_writer_makes_read_the_same_everywhere_and_can_be_removed() {
 
 #[test]
 fn the_ends_of_long_blocks_are_found() {
-    let (mut chance, mut state, mut row) = (Chance::new(1), Causal::<RichText>::new(), Vec::<char>::new());
-    let (mut me, mut start) = (writer(1), 0);
+    let mut chance = Chance::new(1);
+    let mut state = Causal::<RichText>::new();
+    let mut row = Vec::<char>::new();
+    let mut me = writer(1);
+    let mut start = 0;
     for round in 0..150 {
         start = if round % 3 == 0 { chance.below(row.len() + 1) } else { start };
-        let (end, times) = (row.len().min(start + [0, 0, 0, 1, 900][chance.below(5)]), [1, 1, 900][chance.below(3)]);
+        let end = row.len().min(start + [0, 0, 0, 1, 900][chance.below(5)]);
+        let times = [1, 1, 900][chance.below(3)];
         let text = ["", "x", "é😀 "][chance.below(3)].repeat(times) + ["\n", "", "", "", "", ""][chance.below(6)];
         let _ = state.edit(&mut me, |all| all.main().splice(start..end, &text));
         row.splice(start..end, text.chars());
@@ -259,7 +272,8 @@ fn marks_do_not_pile_up() {
 
 #[test]
 fn there_is_room_between_any_two_tracks() {
-    let (mut chance, mut tracks) = (Chance::new(1), Vec::from([String::new(), String::new()]));
+    let mut chance = Chance::new(1);
+    let mut tracks = Vec::from([String::new(), String::new()]);
     for counter in 1..2_000 {
         let at = [1, 2.min(tracks.len() - 1), tracks.len() - 1, 1 + chance.below(tracks.len() - 1)][counter % 4];
         let new = id::track_between(&tracks[at - 1], &tracks[at], Dot::known(ReplicaId::from_u128(1), counter as u64));

@@ -19,7 +19,8 @@ fn history(seed: u64) {
     let mut states = [(); 2].map(|()| Causal::<Text>::with_seed(seed));
     let mut writers = [1, 2].map(|id| Writer::new(ReplicaId::from_u128(id)));
     let mut deltas = Vec::<Delta<Text>>::new();
-    let (mut anchors, mut written) = (Vec::new(), Vec::new());
+    let mut anchors = Vec::new();
+    let mut written = Vec::new();
     for _ in 0..10 + chance.below(40) {
         let at = chance.below(2);
         let len = states[at].len();

@@ -93,12 +93,14 @@ impl Leaf {
                 has_break: false,
             };
         }
-        let (mut count, mut len) = (0, 0);
+        let mut count = 0;
+        let mut len = 0;
         while count < rest.len().min(SPANS_MAX - SPANS_MAX / FEW) && len < LOADED_MAX {
             len += rest[count].shown();
             count += 1;
         }
-        let (mut spans, last) = (rest[..count].to_vec(), count - 1);
+        let mut spans = rest[..count].to_vec();
+        let last = count - 1;
         let over = len.saturating_sub(LOADED_MAX);
         spans[last].len -= over as u32;
         rest[last] = rest[last].skip(spans[last].len);
@@ -152,7 +154,8 @@ impl Leaf {
         let at = if self.spans.len() > SPANS_MAX {
             self.spans.len() / 2
         } else {
-            let (half, mut before) = (self.len.len / 2, 0);
+            let half = self.len.len / 2;
+            let mut before = 0;
             let reaches = |span: &Span| {
                 before += span.shown();
                 before >= half

@@ -44,10 +44,13 @@ impl Sums {
 
     /// The last block whose start is still before something, and that start.
     pub(super) fn find(&self, is_before: impl Fn(Extent) -> bool) -> (usize, Extent) {
-        let (mut block, mut start, mut step) = (0, Extent::default(), self.0.len().next_power_of_two());
+        let mut block = 0;
+        let mut start = Extent::default();
+        let mut step = self.0.len().next_power_of_two();
         while step > 0 {
             if let Some(sum) = self.0.get(block + step - 1).filter(|sum| is_before(start + **sum)) {
-                (block, start) = (block + step, start + *sum);
+                block = block + step;
+                start = start + *sum;
             }
             step /= 2;
         }

@@ -26,7 +26,8 @@ struct Desk<S: Subject> {
 
 impl<S: Subject> Desk<S> {
     fn add(&mut self, writer: &mut Writer, index: usize, elements: usize) {
-        let (mut expected, last) = (self.state.elements(), writer.last());
+        let mut expected = self.state.elements();
+        let last = writer.last();
         let _ = self.state.edit(writer, |edit| S::add(edit, index, elements));
         expected.splice(index..index, (last + 1..).take(elements).map(|counter| Dot::known(writer.id(), counter)));
         assert_eq!(self.state.elements(), expected, "nothing else is moved or copied");

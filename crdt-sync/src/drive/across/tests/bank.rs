@@ -45,7 +45,8 @@ pub(super) struct Bank {
 
 impl Bank {
     pub(super) fn new(number: u8) -> Self {
-        let (disk, mut config) = (Shared::default(), Config::new(ScopeId::from_bytes([number; 16])));
+        let disk = Shared::default();
+        let mut config = Config::new(ScopeId::from_bytes([number; 16]));
         let node = Node::<Till>::open(disk.clone(), config.clone()).unwrap();
         config.voters = Some(Voters::new([node.id()]).unwrap());
         // A voter then finishes soon what it had accepted before it died.
@@ -90,7 +91,8 @@ impl Storage for Shared {
         let mut disk = self.0.lock().unwrap();
         for batch in batches {
             if let Some(left) = disk.writes_left.filter(|_| batch.slot.is_some()) {
-                (disk.is_dead, disk.writes_left) = (left == 0, Some(left.saturating_sub(1)));
+                disk.is_dead = left == 0;
+                disk.writes_left = Some(left.saturating_sub(1));
             }
             if disk.is_dead {
                 return Err(std::io::Error::other("killed").into());

@@ -85,7 +85,8 @@ struct Room {
 impl Room {
     /// Two clients, of which one has added 1. The server sleeps only when it is asked to.
     fn asleep() -> Self {
-        let (mut config, store) = (Config::new(ScopeId::named("room")), Arc::<Controls>::default());
+        let mut config = Config::new(ScopeId::named("room"));
+        let store = Arc::<Controls>::default();
         config.timing.known_every = Duration::from_millis(20);
         let storage = Box::new(Controlled(MemoryStorage::new(), Arc::clone(&store)));
         let workers = Workers::with_threads(2, 2).unwrap();
@@ -149,7 +150,8 @@ impl Room {
 fn presence_an_equal_hello_and_a_lost_link_wake_nothing() {
     let room = Room::asleep();
     let (loads, [one, other]) = (room.loads(), &room.clients[..]) else { unreachable!() };
-    let (mut heard, there) = (other.node.subscribe(), one.ends[1].0);
+    let mut heard = other.node.subscribe();
+    let there = one.ends[1].0;
     one.node.core.with_replica(|replica, _| replica.gossip(there, b"here".to_vec()));
     room.until(|| matches!(heard.wait(Duration::ZERO), Some(Event::Gossip { bytes, .. }) if bytes == b"here"));
     let same = one.node.stats().repairs_by(RepairTier::Same);
@@ -164,7 +166,8 @@ fn presence_an_equal_hello_and_a_lost_link_wake_nothing() {
 #[test]
 fn hearing_of_a_further_replica_wakes_nothing() {
     let room = Room::asleep();
-    let (loads, near) = (room.loads(), &room.clients[0].node);
+    let loads = room.loads();
+    let near = &room.clients[0].node;
     let far = Node::<Set>::open(MemoryStorage::new(), Config::new(ScopeId::named("room"))).unwrap();
     let [(at_near, to_far), (at_far, to_near)] = [near, &far].map(|node| node.core.link_up(|_, _, _| ()).unwrap());
     let mut synced_at = None;
@@ -198,7 +201,8 @@ fn a_hello_with_news_wakes_it() {
 #[test]
 fn an_edit_waits_for_a_slow_load_and_blocks_no_link() {
     let room = Room::asleep();
-    let (loads, slow) = (room.loads(), room.store.spoil.lock().unwrap());
+    let loads = room.loads();
+    let slow = room.store.spoil.lock().unwrap();
     room.clients[0].node.edit(|set| set.insert(2_u64)).wait().unwrap();
     room.until(|| room.loads() > loads);
     assert!(room.is_asleep() && !room.has(1, 2));

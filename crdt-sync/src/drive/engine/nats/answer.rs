@@ -40,7 +40,8 @@ impl Denials {
 
     /// Waits for the work, unless the server denies its subject or its answer.
     pub(super) async fn guard<T>(&self, subject: &str, work: impl Future<Output = T>) -> Result<T, EngineError> {
-        let (mut each, mut of_inbox) = (self.each.subscribe(), self.of_inbox.subscribe());
+        let mut each = self.each.subscribe();
+        let mut of_inbox = self.of_inbox.subscribe();
         let denied = async {
             loop {
                 if let Ok(why) = each.recv().await

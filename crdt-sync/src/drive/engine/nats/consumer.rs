@@ -75,7 +75,8 @@ impl Reader {
             num_replicas: 1,
             ..pull::Config::default()
         };
-        let (connects, mut context) = (connects(client), jetstream::with_prefix(client.clone(), &nats.api));
+        let connects = connects(client);
+        let mut context = jetstream::with_prefix(client.clone(), &nats.api);
         context.set_timeout(ANSWER_WITHIN);
         let create = context.create_consumer_on_stream(config, format!("crdt-{scope}"));
         match nats.denials.guard(&format!("CONSUMER.CREATE.crdt-{scope}"), create).await? {
@@ -140,7 +141,9 @@ impl Reader {
 
 /// A task takes the batch, because the library drops what is not taken in time, and the ride may be busy for long.
 fn start_batch(nats: &Nats, consumer: &PullConsumer, memory: Arc<Watch<Buffered>>) -> UnboundedReceiver<Pulled> {
-    let ((to, batch), denials, consumer) = (unbounded_channel(), nats.denials.clone(), consumer.clone());
+    let (to, batch) = unbounded_channel();
+    let denials = nats.denials.clone();
+    let consumer = consumer.clone();
     tokio::spawn(async move {
         let subject = format!("CONSUMER.MSG.NEXT.{}", consumer.cached_info().stream_name);
         tokio::select! {
@@ -162,7 +165,8 @@ async fn pull_batch(
 ) -> Result<(), EngineError> {
     let allowed = usize::try_from(consumer.cached_info().config.max_batch).ok().filter(|most| *most > 0);
     let request = consumer.batch().max_messages(allowed.map_or(PULL_MESSAGES, |most| most.min(PULL_MESSAGES)));
-    let (start, mut is_empty) = (Instant::now(), true);
+    let start = Instant::now();
+    let mut is_empty = true;
     let mut batch = request.max_bytes(PULL_BYTES).expires(PULL_FOR).messages().await.map_err(failed)?;
     while let Some(message) = batch.next().await {
         match message.map_err(|error| error.to_string()) {

@@ -44,7 +44,8 @@ impl Nats {
     /// # Errors
     /// If they are not a certificate and its key, or the engine was made [`with_client`](Self::with_client).
     pub fn certificate(self, certificate: impl AsRef<Path>, key: impl AsRef<Path>) -> Result<Self, EngineError> {
-        let (certificate, key) = (certificate.as_ref(), key.as_ref());
+        let certificate = certificate.as_ref();
+        let key = key.as_ref();
         let tried = trust::client(Arc::new(RootCertStore::empty()), Some((&read(certificate)?, &read(key)?)));
         tried.map_err(|error| unfit(certificate, format_args!("with the key {}: {error}", key.display())))?;
         let options = ConnectOptions::clone(&self.options).require_tls(true);

@@ -20,7 +20,9 @@ pub(crate) struct Address {
 
 impl Address {
     pub(crate) fn parse(address: &str) -> Result<Self, String> {
-        let (mut tls, mut password, mut lists) = (Tls::default(), Vec::new(), String::new());
+        let mut tls = Tls::default();
+        let mut password = Vec::new();
+        let mut lists = String::new();
         let mut options = BTreeMap::new();
         for (key, bytes) in syntax::parse(address)? {
             let value = String::from_utf8_lossy(&bytes).into_owned();
@@ -32,13 +34,15 @@ impl Address {
                 _ => drop(options.insert(key, value)),
             }
         }
-        let (passfile, checks_peer) = (options.remove("passfile"), options.remove("requirepeer").is_some());
+        let passfile = options.remove("passfile");
+        let checks_peer = options.remove("requirepeer").is_some();
         if let Some(name) = options.remove("fallback_application_name") {
             options.entry("application_name".to_owned()).or_insert(name);
         }
         let known = options.iter().map(|(key, value)| translate(key, value)).collect::<Result<String, _>>()?;
         let parse = |text: &str| text.parse::<Config>().map_err(|error| explain(&error));
-        let (lists, mut shared) = (parse(&lists)?, parse(&known)?);
+        let lists = parse(&lists)?;
+        let mut shared = parse(&known)?;
         shared.ssl_mode(tls.ssl_mode()).target_session_attrs(TargetSessionAttrs::ReadWrite);
         // As in libpq, `connect_timeout=0` means no limit.
         if !options.contains_key("connect_timeout") {
@@ -70,7 +74,9 @@ impl Address {
 }
 
 fn each_host(whole: &Config, shared: &Config) -> Result<Vec<Config>, String> {
-    let (hosts, addresses, ports) = (whole.get_hosts(), whole.get_hostaddrs(), whole.get_ports());
+    let hosts = whole.get_hosts();
+    let addresses = whole.get_hostaddrs();
+    let ports = whole.get_ports();
     let count = hosts.len().max(addresses.len());
     let fits = |length: usize| length == 0 || length == count;
     if count == 0 || !fits(hosts.len()) || !fits(addresses.len()) || !(fits(ports.len()) || ports.len() == 1) {
@@ -140,7 +146,8 @@ fn add_passwords(hosts: &mut [Config], file: &str) -> Result<(), String> {
             #[cfg(unix)]
             Host::Unix(folder) => vec![folder.display().to_string(), "localhost".to_owned()],
         };
-        let (port, user) = (host.get_ports()[0].to_string(), host.get_user().unwrap_or_default());
+        let port = host.get_ports()[0].to_string();
+        let user = host.get_user().unwrap_or_default();
         let database = host.get_dbname().unwrap_or(user);
         if let Some(password) = names.iter().find_map(|name| passfile::find(&lines, [name, &port, database, user])) {
             host.password(password);

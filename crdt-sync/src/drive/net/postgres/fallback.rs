@@ -15,7 +15,8 @@ pub(super) async fn connect<T: MakeTlsConnect<Socket> + Clone>(
     mut config: Config,
     tls: T,
 ) -> Result<(Client, Connection<Socket, T::Stream>), String> {
-    let (is_optional, began) = (config.get_ssl_mode() == SslMode::Prefer, Arc::new(AtomicBool::new(false)));
+    let is_optional = config.get_ssl_mode() == SslMode::Prefer;
+    let began = Arc::new(AtomicBool::new(false));
     let first = config.connect(Observed { tls: tls.clone(), began: Arc::clone(&began) }).await;
     let was_offered = began.load(Ordering::SeqCst);
     let error = match first {

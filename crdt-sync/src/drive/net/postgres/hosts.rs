@@ -49,7 +49,9 @@ impl Hosts {
     where
         F: Future<Output = Result<Session, String>>,
     {
-        let (first, count, mut reasons) = (self.first, self.each.len(), Vec::new());
+        let first = self.first;
+        let count = self.each.len();
+        let mut reasons = Vec::new();
         // The caller may give up before the second host has had its time.
         self.first = (first + 1) % count;
         for at in (first..count).chain(0..first) {
@@ -99,7 +101,8 @@ impl Session {
         sql: &str,
         values: &[(&(dyn ToSql + Sync), Type)],
     ) -> Result<Vec<Row>, Error> {
-        let (client, begin) = (&self.client, format!("{BEGIN}; {settings}"));
+        let client = &self.client;
+        let begin = format!("{BEGIN}; {settings}");
         // Each is sent when it is first polled. After an error, the `commit` rolls back.
         let (begun, rows, committed) =
             tokio::join!(client.batch_execute(&begin), client.query_typed(sql, values), client.batch_execute("commit"));

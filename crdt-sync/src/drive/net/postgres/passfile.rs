@@ -14,7 +14,8 @@ pub(super) fn find(file: &str, wanted: [&str; 4]) -> Option<String> {
 
 /// Returns a field without its backslashes, and what follows its colon.
 fn first_field(line: &str) -> (String, Option<&str>) {
-    let (mut field, mut letters) = (String::new(), line.chars());
+    let mut field = String::new();
+    let mut letters = line.chars();
     loop {
         match letters.next() {
             None => return (field, None),

@@ -20,7 +20,8 @@ fn of_url(url: &str) -> Option<Vec<Setting>> {
     let (hosts, database) = place.split_once('/').unwrap_or((place, ""));
     let (user, password) = login.split_once(':').unwrap_or((login, ""));
     let (hosts, ports): (Vec<_>, Vec<_>) = split_hosts(hosts)?.into_iter().unzip();
-    let (hosts, ports) = (hosts.join(","), ports.join(","));
+    let hosts = hosts.join(",");
+    let ports = ports.join(",");
     let parameters: Vec<_> = query.split_terminator('&').map(|text| text.split_once('=')).collect::<Option<_>>()?;
     let parts = [
         ("user", user),
@@ -58,7 +59,8 @@ fn split_hosts(hosts: &str) -> Option<Vec<(&str, &str)>> {
 }
 
 fn of_list(list: &str) -> Option<Vec<Setting>> {
-    let (mut settings, mut rest) = (Vec::new(), list.trim_start());
+    let mut settings = Vec::new();
+    let mut rest = list.trim_start();
     while !rest.is_empty() {
         // A URL of another scheme must not pass for a key: errors quote keys.
         let (key, after) = rest.split_once('=').filter(|(key, _)| !key.contains(':'))?;
@@ -72,7 +74,8 @@ fn of_list(list: &str) -> Option<Vec<Setting>> {
 /// The value with which the text begins, and the rest.
 fn first_value(text: &str) -> Option<(String, &str)> {
     let quoted = text.strip_prefix('\'');
-    let (mut value, mut letters) = (String::new(), quoted.unwrap_or(text).chars());
+    let mut value = String::new();
+    let mut letters = quoted.unwrap_or(text).chars();
     loop {
         match letters.next() {
             None if quoted.is_some() => return None,

@@ -44,7 +44,9 @@ impl Tls {
     /// If a text holds no certificate or key, the key does not match the certificate, or `name` is not a valid DNS
     /// name.
     pub fn mutual(authority: &str, certificate: &str, key: &str, name: &str) -> io::Result<Self> {
-        let (roots, certificate, key) = (trust::roots(authority.as_bytes())?, certificate.as_bytes(), key.as_bytes());
+        let roots = trust::roots(authority.as_bytes())?;
+        let certificate = certificate.as_bytes();
+        let key = key.as_bytes();
         let provider = crypto::provider();
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider));
         let server = ServerConfig::builder_with_provider(provider)

@@ -28,7 +28,8 @@ impl Lengths {
             if bytes.is_empty() {
                 return self.longest;
             }
-            let (known, more) = (self.header_len, bytes.len().min(HEADER_BYTES_MAX - self.header_len));
+            let known = self.header_len;
+            let more = bytes.len().min(HEADER_BYTES_MAX - self.header_len);
             self.header[known..known + more].copy_from_slice(&bytes[..more]);
             let mut cursor = Cursor::new(&self.header[..known + more]);
             match FrameHeader::parse(&mut cursor) {
@@ -45,7 +46,9 @@ impl Lengths {
 
     fn announce(&mut self, header: &FrameHeader, length: u64) {
         let with_earlier = self.message.saturating_add(length);
-        (self.header_len, self.payload_left, self.longest) = (0, length, self.longest.max(with_earlier));
+        self.header_len = 0;
+        self.payload_left = length;
+        self.longest = self.longest.max(with_earlier);
         // A ping may stand between the frames of a message.
         if matches!(header.opcode, OpCode::Data(_)) {
             self.message = if header.is_final { 0 } else { with_earlier };
@@ -69,7 +72,8 @@ mod tests {
             (OpCode::Data(Data::Text), true, 3, 250),
             (OpCode::Data(Data::Binary), true, 70_000, 70_000),
         ];
-        let (mut stream, mut longest_from) = (Vec::new(), Vec::new());
+        let mut stream = Vec::new();
+        let mut longest_from = Vec::new();
         for (opcode, is_final, length, longest) in frames {
             let header = FrameHeader { is_final, opcode, mask: Some([0xff; 4]), ..FrameHeader::default() };
             header.format(length, &mut stream).unwrap();
@@ -77,7 +81,8 @@ mod tests {
             stream.resize(stream.len() + length as usize, 0xff);
         }
         for size in (1..40).chain([500, 100_000]) {
-            let (mut lengths, mut read) = (Lengths::default(), 0);
+            let mut lengths = Lengths::default();
+            let mut read = 0;
             for piece in stream.chunks(size) {
                 read += piece.len();
                 let expected = longest_from.iter().rfind(|(from, _)| *from <= read).map_or(0, |(_, longest)| *longest);

@@ -86,7 +86,8 @@ impl Mux {
     pub(crate) fn run(self: Arc<Self>, socket: Link, first: Option<Message>) -> impl Future<Output = ()> {
         let running = Running(self);
         async move {
-            let (mux, (mut outgoing, incoming)) = (&running.0, socket.split());
+            let mux = &running.0;
+            let (mut outgoing, incoming) = socket.split();
             let mut incoming = stream::iter(first.map(Ok)).chain(incoming);
             let write = async {
                 let Err(error) = mux.write(&mut outgoing).await else { return End::Known };
@@ -113,7 +114,8 @@ impl Mux {
         &self,
         incoming: &mut (impl Stream<Item = Result<Message, Error>> + Unpin),
     ) -> Result<End, &'static str> {
-        let (is_server, mut watchdog) = (self.lock().is_server(), Watchdog::default());
+        let is_server = self.lock().is_server();
+        let mut watchdog = Watchdog::default();
         loop {
             self.until(&self.reader, Switch::may_read).await;
             // A server pings underneath, which browsers answer even for pages that do not run.

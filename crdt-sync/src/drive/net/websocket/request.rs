@@ -40,7 +40,8 @@ impl Endpoint {
         let (mut sender, connection) =
             hyper::client::conn::http1::handshake(TokioIo::new(self.route.line(&url).await?)).await?;
         let _connection = Service::spawn(async { drop(connection.await) });
-        let (mut answer, mut body) = (sender.send_request(request.body(json)?).await?, Vec::new());
+        let mut answer = sender.send_request(request.body(json)?).await?;
+        let mut body = Vec::new();
         while let Some(frame) = poll_fn(|context| Pin::new(answer.body_mut()).poll_frame(context)).await {
             body.extend_from_slice(&frame?.into_data().unwrap_or_default());
             if body.len() > ANSWER_BYTES_MAX {

@@ -46,7 +46,8 @@ struct Other {
 
 impl Room {
     pub(super) fn new(run: u64, timeout: Duration) -> Self {
-        let (run, others) = (format!("{run:016x}"), BTreeMap::new());
+        let run = format!("{run:016x}");
+        let others = BTreeMap::new();
         Self {
             run,
             number: 1,
@@ -70,7 +71,9 @@ impl Room {
     }
 
     pub(super) fn show(&mut self, state: Option<Value>) {
-        (self.state, self.has_news, self.due) = (state, true, Steady(0));
+        self.state = state;
+        self.has_news = true;
+        self.due = Steady(0);
     }
 
     /// If a beat is due, forgets the silent ones and returns what to tell all links.
@@ -136,7 +139,8 @@ impl Room {
     }
 
     fn announce(&mut self, now: Steady) {
-        (self.has_news, self.due) = (true, self.due.min(now + PAUSE));
+        self.has_news = true;
+        self.due = self.due.min(now + PAUSE);
     }
 
     /// Hides the replicas that were lost. One that is still linked in another way comes back with its next message.

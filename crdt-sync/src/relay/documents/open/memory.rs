@@ -125,7 +125,9 @@ impl Table {
         if bytes == 0 {
             return;
         }
-        let (now, mut left, mut chosen) = (Instant::now(), Vec::new(), Vec::new());
+        let now = Instant::now();
+        let mut left = Vec::new();
+        let mut chosen = Vec::new();
         for (document, place) in self.all() {
             let Ok(locked) = place.0.try_lock() else { continue };
             if let Some(opened) = locked.as_ref().filter(|opened| opened.is_left() && !opened.has_unsent()) {

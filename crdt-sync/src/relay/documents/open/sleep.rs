@@ -53,7 +53,8 @@ impl Loader {
 
         let loader =
             Arc::new(Self { document, core: Arc::downgrade(core), admission, statistics, turn: Mutex::default() });
-        let (for_links, runtime) = (Arc::clone(&loader), Handle::current());
+        let for_links = Arc::clone(&loader);
+        let runtime = Handle::current();
         let on_need = move |_: &Arc<Driver>| {
             let loader = Arc::clone(&for_links);
             runtime.spawn(async move { drop(loader.wake_or_give_up().await) });

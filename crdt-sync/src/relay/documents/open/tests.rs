@@ -96,9 +96,10 @@ async fn what_is_not_opened_is_not_remembered() {
 #[tokio::test]
 async fn a_document_that_everybody_left_is_closed_after_a_while_and_an_empty_one_at_once() {
     let documents = OpenDocuments::new(Arc::new(in_memory), 3, Arc::new(Lone));
-    let (used, empty) =
-        (documents.enter(scope("used"), Who::Client).await, documents.enter(scope("empty"), Who::Client).await);
-    let (used, empty) = (used.unwrap().unwrap(), empty.unwrap().unwrap());
+    let used = documents.enter(scope("used"), Who::Client).await;
+    let empty = documents.enter(scope("empty"), Who::Client).await;
+    let used = used.unwrap().unwrap();
+    let empty = empty.unwrap().unwrap();
     let _ = used.node().edit(|_| ()).await;
     used.node().edit(|document| document.register("a").write("b")).await.unwrap();
     documents.close_idle(Duration::ZERO, u64::MAX).await;
@@ -113,7 +114,9 @@ async fn a_document_that_everybody_left_is_closed_after_a_while_and_an_empty_one
 #[tokio::test]
 async fn for_memory_the_document_that_was_left_first_is_closed_and_none_that_is_in_use() {
     let documents = OpenDocuments::new(Arc::new(in_memory), 9, Arc::new(Lone));
-    let (names, hour, mut guests) = (["used", "first", "second"], Duration::from_secs(3_600), Vec::new());
+    let names = ["used", "first", "second"];
+    let hour = Duration::from_secs(3_600);
+    let mut guests = Vec::new();
     for name in names {
         let guest = documents.enter(scope(name), Who::Client).await.unwrap().unwrap();
         guest.node().edit(|document| document.register("a").write("b".repeat(100_000))).await.unwrap();

@@ -101,7 +101,8 @@ impl Runs {
     pub(super) fn end_pauses(&mut self, now: Steady) -> Vec<(PeerId, Vec<u8>)> {
         let mut messages = Vec::new();
         for (name, run) in self.by_name.iter_mut().filter(|(_, run)| run.is_paused) {
-            (run.is_paused, run.heard) = (false, now);
+            run.is_paused = false;
+            run.heard = now;
             messages.extend(run.link.map(|link| (link, run.farewell(name))));
         }
         messages
@@ -123,7 +124,9 @@ impl Runs {
                 farewells.push(run.farewell(name));
                 run.number = run.number.saturating_add(1);
             }
-            (run.link, run.is_direct, run.is_paused) = (None, false, false);
+            run.link = None;
+            run.is_direct = false;
+            run.is_paused = false;
             departed += 1;
             departed <= DEPARTED_MAX
         });

@@ -116,7 +116,8 @@ fn answers_go_only_to_links_with_a_newcomer_behind_them() {
 
 #[test]
 fn a_newcomer_waits_for_the_answer_of_a_run_that_was_silent() {
-    let (mut presence, later) = (room(1), START + Duration::from_secs(31));
+    let mut presence = room(1);
+    let later = START + Duration::from_secs(31);
     presence.link_opened(PeerId(2), id(2), later);
     assert_eq!(sent(&mut presence), []);
     presence.takes(LINK, &note(1, 5, Some("here"), true), later);
@@ -157,7 +158,8 @@ fn a_client_that_has_reconnected_or_uses_all_numbers_is_not_reported() {
 
 #[test]
 fn a_lone_client_is_paused_until_a_second_link_opens() {
-    let (mut presence, later) = (room(1), START + Duration::from_secs(3_600));
+    let mut presence = room(1);
+    let later = START + Duration::from_secs(3_600);
     presence.takes(LINK, &shown(1, 5), START);
     presence.heard_alone();
     assert_eq!(sent(&mut presence), [(1, Note::pause("1"))]);
@@ -172,7 +174,8 @@ fn a_lone_client_is_paused_until_a_second_link_opens() {
 
 #[test]
 fn beats_take_no_memory_and_all_but_direct_states_expires() {
-    let (mut presence, mut now) = (room(2), START);
+    let mut presence = room(2);
+    let mut now = START;
     for number in (5..4_000).step_by(2) {
         now = now + Duration::from_secs(10);
         assert!(presence.takes(LINK, &shown(1, number), now));
@@ -189,7 +192,8 @@ fn beats_take_no_memory_and_all_but_direct_states_expires() {
 
 #[test]
 fn runs_above_the_bound_of_a_link_are_forwarded_once_and_not_kept() {
-    let (mut presence, mut now) = (room(2), START);
+    let mut presence = room(2);
+    let mut now = START;
     for client in 10..1_000 {
         now = now + Duration::from_millis(20);
         assert!(presence.takes(LINK, &shown(client, 1), now));

@@ -17,9 +17,11 @@ impl Documents {
         document: ScopeId,
         erase: impl FnOnce(&mut Saved, &State) -> Result<u64, E> + Send + 'static,
     ) -> Result<u64, E> {
-        let (repository, closed) = (Arc::clone(&self.repository), || Trouble::Node(NodeError::Closed));
+        let repository = Arc::clone(&self.repository);
+        let closed = || Trouble::Node(NodeError::Closed);
         let rewritten = self.open.while_closed(document, move || rewrite(&repository, document, erase)).await;
-        let (count, repository) = (rewritten.ok_or_else(closed)???, Arc::clone(&self.repository));
+        let count = rewritten.ok_or_else(closed)???;
+        let repository = Arc::clone(&self.repository);
         let scrubbed = self.versions.scrubbing.run(move || repository.scrub(document)).await;
         scrubbed.map_err(|_| closed())?.map_err(Trouble::from)?;
         info!(%document, count, "deleted data erased");

@@ -143,7 +143,8 @@ impl VersionHistory {
         let Some(pause) = self.all.pause() else { return true };
         let changes = node.core.changes.read(|count| *count);
         if self.activity.update(|activity| activity.begin_if_due(changes, pause, Instant::now())) {
-            let (history, loader) = (Arc::clone(self), Arc::clone(loader));
+            let history = Arc::clone(self);
+            let loader = Arc::clone(loader);
             tokio::spawn(async move {
                 let save = async {
                     let _awake = loader.wake().await.map_err(Trouble::Node)?.ok_or(Trouble::Busy)?;
@@ -363,7 +364,9 @@ mod tests {
 
     #[test]
     fn a_version_is_due_after_a_pause_and_during_long_editing() {
-        let (mut activity, start, mut due) = (Activity::default(), Instant::now(), Vec::new());
+        let mut activity = Activity::default();
+        let start = Instant::now();
+        let mut due = Vec::new();
         for second in 0..100 {
             if activity.begin_if_due(second.min(40), Duration::from_secs(3), start + Duration::from_secs(second)) {
                 activity.end(false);

@@ -19,7 +19,8 @@ pub(super) fn authors(document: &Document) -> Authors<Value> {
 }
 
 pub(super) fn versions(saved: &Saved, authors: &Authors<Value>) -> Vec<Json> {
-    let (mut all, mut before) = (Vec::new(), &DotSet::new());
+    let mut all = Vec::new();
+    let mut before = &DotSet::new();
     for Version { id, name, time_ms, summary, .. } in saved.versions() {
         let users = authors.among(&summary.seen.difference(before));
         let users: Json = users.into_iter().map(Value::to_json).filter(Json::is_string).collect();

@@ -136,12 +136,14 @@ pub(in crate::relay::http) async fn restore(call: Call, query: Query, body: Body
 
 /// This makes two requests, as the documents may have different owners.
 pub(in crate::relay::http) async fn fork(call: Call, query: Query, body: Body) -> Outcome {
-    let (id, mut name) = (version(&call)?, None);
+    let id = version(&call)?;
+    let mut name = None;
     let wish = |given: Given<'_>| name_in(given.body).map(|new| name = new).map(|()| Wish::Encode { id });
     // A caller counts as a connection to one document, so the first one ends here.
     let encode = admit(&call, query, body, READ, wish).await?.request;
     let name = name.ok_or_else(|| Reply::bad("`name` is missing"))?;
-    let (mut caller, id) = (call.caller()?, ScopeId::named(&name));
+    let mut caller = call.caller()?;
+    let id = ScopeId::named(&name);
     let pass = caller.for_document(id, Some(&name)).await?;
     if pass.access == Access::Read {
         return Err(forbidden("this token may not write the new document"));

@@ -81,7 +81,8 @@ impl Changing for Session<'_> {
     }
 
     fn drop_claims(&mut self, document: ScopeId) -> Stored<()> {
-        (self.entries, self.drops_claims) = (Some(self.remains(document)?), true);
+        self.entries = Some(self.remains(document)?);
+        self.drops_claims = true;
         Ok(())
     }
 }

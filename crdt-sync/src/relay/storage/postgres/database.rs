@@ -83,7 +83,8 @@ impl Database {
     }
 
     pub(super) fn pool(&self, size: usize) -> Pool {
-        let (hosts, schema) = (Hosts::new(self.hosts.clone()), self.config.schema.as_deref());
+        let hosts = Hosts::new(self.hosts.clone());
+        let schema = self.config.schema.as_deref();
         Pool::new(hosts, Arc::clone(&self.tls), schema, size, self.lease.max(ANSWER_WITHIN_MIN))
     }
 

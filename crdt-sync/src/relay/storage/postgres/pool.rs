@@ -119,7 +119,8 @@ impl Pool {
 
     /// Runs a statement that does no harm if it runs twice: it is sent again if its connection breaks.
     pub(super) fn query(&self, sql: impl Into<Cow<'static, str>>, values: Vec<Value>) -> Stored<Vec<Row>> {
-        let (pool, sql) = (self.clone(), sql.into());
+        let pool = self.clone();
+        let sql = sql.into();
         let rows = block_on(async move {
             match pool.run("", &sql, &values).await {
                 Err(Failure::Broken(_)) => pool.run("", &sql, &values).await,
@@ -157,7 +158,8 @@ impl Pool {
     async fn run(&self, guard: &str, sql: &str, values: &[Value]) -> Result<Vec<Row>, Failure> {
         let late = || format!("no answer within {:?}", self.within);
         let session = timeout(self.within, self.session()).await.unwrap_or_else(|_| Err(late()));
-        let (session, settings) = (session.map_err(Failure::Refused)?, format!("{}; {guard}", self.settings));
+        let session = session.map_err(Failure::Refused)?;
+        let settings = format!("{}; {guard}", self.settings);
         let values: Vec<_> =
             values.iter().map(|(value, kind)| (&**value as &(dyn ToSql + Sync), kind.clone())).collect();
         let answer = timeout(self.within, session.query(&settings, sql, &values)).await;

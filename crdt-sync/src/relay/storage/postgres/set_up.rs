@@ -71,7 +71,8 @@ impl Database {
             );
         }
         let row = pool.one(CONNECTIONS, Vec::new())?;
-        let (allowed, relays) = (column::<i64>(&row, 0)?, column::<i64>(&row, 1)? + 1);
+        let allowed = column::<i64>(&row, 0)?;
+        let relays = column::<i64>(&row, 1)? + 1;
         let wanted = relays * self.config.connections_max as i64;
         if wanted > allowed {
             warn!(

@@ -132,7 +132,8 @@ impl Queue {
         if !self.is_closed {
             self.sweep();
         }
-        let (mut jobs, mut bytes) = (Vec::new(), 0);
+        let mut jobs = Vec::new();
+        let mut bytes = 0;
         while bytes < FLUSH_BYTES
             && let Some(job) = self.jobs.pop_front()
         {
@@ -145,7 +146,8 @@ impl Queue {
 
 /// Flushes until the queue is closed.
 pub(super) fn run(queue: &Watch<Queue>, lease: &Lease) {
-    let (pool, mut pace) = (lease.database.pool(1), Pace::new());
+    let pool = lease.database.pool(1);
+    let mut pace = Pace::new();
     // It takes its connection now, while the server has room.
     let _ = pool.query("select", Vec::new());
     while let Some((jobs, bytes)) = queue.wait(None, Queue::take).filter(|(jobs, _)| !jobs.is_empty()) {
@@ -203,7 +205,8 @@ pub(super) fn reopen(queue: &Watch<Queue>, documents: BTreeSet<ScopeId>, error: 
 pub(super) fn fail(queue: &Watch<Queue>, mut jobs: Vec<Job>, error: &StorageFault) {
     error!(%error, "this relay has lost its lease, so all its documents have to be opened again");
     let alarms = queue.update(|queue| {
-        (queue.is_closed, queue.has_failed) = (true, true);
+        queue.is_closed = true;
+        queue.has_failed = true;
         jobs.extend(queue.jobs.drain(..));
         std::mem::take(&mut queue.alarms)
     });

@@ -75,10 +75,12 @@ fn a_snapshot_keeps_all_but_old_records_and_is_not_written_twice() {
     let folder = Folder::new();
     let repository = folder.repository();
     repository.metadata.has_webhook.store(true, Ordering::SeqCst);
-    let (mut page, backend) = (Page::open(&repository, 0), repository.backend().unwrap());
+    let mut page = Page::open(&repository, 0);
+    let backend = repository.backend().unwrap();
     (0..300).for_each(|at| page.splice(at..at, "a"));
     page.store.set_engine_cursor(b"here").unwrap();
-    let (before, due) = (page.store.load().unwrap(), backend.due(None, 9).unwrap());
+    let before = page.store.load().unwrap();
+    let due = backend.due(None, 9).unwrap();
     let listed = || backend.list("", None, 9).unwrap()[0].size_and_time.unwrap();
     let (_, changed) = listed();
 
@@ -136,13 +138,15 @@ fn a_power_loss_anywhere_in_a_snapshot_or_its_vacuum_keeps_what_was_acknowledged
         connection.query_row("PRAGMA page_count", [], |row| row.get::<_, u32>(0)).unwrap()
     };
     reader.query_row("SELECT count(*) FROM state", [], |_| Ok(())).unwrap();
-    let (acknowledged, pages_before) = (page.digest(), pages(&reader));
+    let acknowledged = page.digest();
+    let pages_before = pages(&reader);
     drop(page);
     // Each flush is followed by a step of the vacuum.
     (0..4).for_each(|_| drop(open(&repository, 0)));
     assert!(pages(&folder.sql("")) < pages_before);
 
-    let (end, mut are_snapshots) = (fs::metadata(folder.log()).unwrap().len(), Vec::new());
+    let end = fs::metadata(folder.log()).unwrap().len();
+    let mut are_snapshots = Vec::new();
     for cut in (0..=16).map(|step| end * step / 16) {
         let image = folder.image();
         fs::File::options().write(true).open(image.log()).unwrap().set_len(cut).unwrap();

@@ -12,7 +12,8 @@ struct Pair([Replica<Document>; 2]);
 
 impl Pair {
     fn new() -> Self {
-        let (now, config) = (Now::default(), Config::new(ScopeId::named("alone")));
+        let now = Now::default();
+        let config = Config::new(ScopeId::named("alone"));
         let open =
             |id| Replica::open(Loaded::default(), config.clone(), ReplicaId::from_u128(id), [7; 32], now).unwrap();
         let [mut relay, mut client] = [1, 2].map(open);
@@ -68,7 +69,8 @@ impl Pair {
 #[test]
 fn a_fenced_voter_answers_only_after_a_batch_that_began_after_the_question() {
     for (is_fenced, is_empty) in [(false, false), (true, true), (true, false)] {
-        let (mut pair, now) = (Pair::new(), Now::default());
+        let mut pair = Pair::new();
+        let now = Now::default();
         if !is_empty {
             pair.commit();
         }
@@ -90,7 +92,8 @@ fn a_fenced_voter_answers_only_after_a_batch_that_began_after_the_question() {
 #[test]
 fn a_client_that_is_ahead_in_the_group_does_not_stop_commits() {
     for first in [3, 7] {
-        let (mut pair, mut lost) = (Pair::new(), DotSet::new());
+        let mut pair = Pair::new();
+        let mut lost = DotSet::new();
         let group = pair.commit();
         lost.insert_run(group, first, 9);
         assert_eq!(

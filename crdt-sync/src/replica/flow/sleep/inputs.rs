@@ -179,7 +179,8 @@ impl<S: Model> Sleeping<S> {
     /// Tells the next peer for which there is news.
     fn tell_what_is_known(&mut self) {
         let own = Some(self.journal.durably_received()).filter(|dots| dots.replica_count() <= MANY_WRITERS);
-        let (me, own) = (self.id(), own.cloned().map(Known::of));
+        let me = self.id();
+        let own = own.cloned().map(Known::of);
         let rows: Vec<_> = self.roster.active().chain(own.iter().map(|own| (me, own))).collect();
         let mut news = None;
         while news.is_none()

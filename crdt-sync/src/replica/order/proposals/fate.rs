@@ -127,7 +127,8 @@ impl<S: Model> Order<S> {
                     if let Some(call) = waiting.take() {
                         cx.actions.push(Action::Answer(call, Outcome::Undecided));
                     }
-                    (proposal.by, proposal.rests_until) = (Steady(u64::MAX), now.steady + LATER);
+                    proposal.by = Steady(u64::MAX);
+                    proposal.rests_until = now.steady + LATER;
                     self.proposals.waiting.push(proposal);
                 }
                 _ => self.proposals.waiting.push(proposal),

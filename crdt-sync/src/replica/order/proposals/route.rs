@@ -65,7 +65,8 @@ impl<S: Model> Order<S> {
         if self.proposals.waiting.is_empty() || cx.view.voting.is_sequenced() {
             return;
         }
-        let (votes, leader) = (cx.view.decides(), self.leader_link(cx.view));
+        let votes = cx.view.decides();
+        let leader = self.leader_link(cx.view);
         for at in 0..self.proposals.waiting.len() {
             let proposal = &self.proposals.waiting[at];
             let is_decided = proposal.is_decided(cx.view);
@@ -87,7 +88,8 @@ impl<S: Model> Order<S> {
                     self.proposals.unanswered.remove(&link);
                 }
                 let proposal = &mut self.proposals.waiting[at];
-                (proposal.is_own_affair, proposal.last_told) = (true, None);
+                proposal.is_own_affair = true;
+                proposal.last_told = None;
                 continue;
             }
             let Some(to) = self.whom_to_ask(cx.view, proposal, is_decided, now) else { continue };
@@ -100,7 +102,9 @@ impl<S: Model> Order<S> {
             let left = (proposal.by - now.steady).min(WITHIN_MAX);
             // So that the answer comes in time.
             let within_ms = u32::try_from((left * 7 / 8).as_millis()).unwrap_or(u32::MAX);
-            let (call, hops, value) = (proposal.number, proposal.hops, proposal.record.clone());
+            let call = proposal.number;
+            let hops = proposal.hops;
+            let value = proposal.record.clone();
             self.keep_causes_of(cx, &value);
             let proposal = &mut self.proposals.waiting[at];
             // Who says nothing about it may have put it to the voters.
@@ -172,7 +176,9 @@ impl<S: Model> Order<S> {
             return;
         }
         let Some(to) = self.whom_to_ask(cx.view, proposal, false, now) else { return };
-        let (call, hops, value) = (proposal.number, proposal.hops, proposal.record.clone());
+        let call = proposal.number;
+        let hops = proposal.hops;
+        let value = proposal.record.clone();
         cx.actions
             .push(Action::SendIfRoom(to, Message::Slot(SlotMessage::Propose { call, hops, within_ms: 0, value })));
     }

@@ -8,7 +8,8 @@ use crate::terms::LinkKind;
 
 /// Only replicas whose links are all streams sleep.
 fn streams(profile: &mut Profile) {
-    (profile.links, profile.engine) = (vec![LinkKind::Stream], false);
+    profile.links = vec![LinkKind::Stream];
+    profile.engine = false;
     profile.voters = profile.voters.min(1);
 }
 

@@ -39,10 +39,13 @@ fn a_kill_or_a_full_disk_at_any_write_or_flush_loses_nothing() {
         (store.records(&loaded.received, usize::MAX).unwrap(), loaded)
     };
     for bytes in ["store", "killed"].map(sample) {
-        let ((_, original), calm) = (found(&database(bytes.clone())), Disk::new(bytes.clone(), None));
-        let (whole, mut reached) = (opened(&calm), [0; 3]);
+        let (_, original) = found(&database(bytes.clone()));
+        let calm = Disk::new(bytes.clone(), None);
+        let whole = opened(&calm);
+        let mut reached = [0; 3];
         for at in 1..=calm.operations() {
-            let (killed, full) = (Disk::new(bytes.clone(), Some(at)), Disk::full_at(bytes.clone(), at));
+            let killed = Disk::new(bytes.clone(), Some(at));
+            let full = Disk::full_at(bytes.clone(), at);
             for error in [&killed, &full].into_iter().filter_map(|disk| open(disk, &marker).err()) {
                 assert!(matches!(error.fault(), StorageFault::Io(_) | StorageFault::Poisoned), "at {at}: {error}");
             }

@@ -27,7 +27,8 @@ impl Tables<'_> {
         document: ScopeId,
         scan: impl FnOnce(Each<'_>) -> Stored<()>,
     ) -> Stored<Stored<()>> {
-        let (mut head, mut written) = (self.create(document, &[], Trust::COPIED)?, Ok(()));
+        let mut head = self.create(document, &[], Trust::COPIED)?;
+        let mut written = Ok(());
         let read = scan(&mut |_, entry| {
             if written.is_ok() {
                 let next = head.next;

@@ -152,7 +152,8 @@ mod tests {
     #[test]
     fn a_certificate_that_was_cut_or_changed_is_signed_by_nobody() {
         let made = rcgen::generate_simple_self_signed(["db.test".to_owned()]).unwrap();
-        let (bytes, known) = (made.cert.der(), crate::drive::net::crypto::provider().signature_verification_algorithms);
+        let bytes = made.cert.der();
+        let known = crate::drive::net::crypto::provider().signature_verification_algorithms;
         let whole = Certificate::parse(bytes).unwrap();
         let is_signed = |bytes: &[u8]| {
             Certificate::parse(bytes).is_ok_and(|read| read.is_signed_by(&whole.subject, &whole.key, known.all))

@@ -38,7 +38,8 @@ impl Verifier {
         roots: &RootCertStore,
         now: UnixTime,
     ) -> Result<(), CertificateError> {
-        let (mut current, known) = (server, self.algorithms.all);
+        let mut current = server;
+        let known = self.algorithms.all;
         for below in 0..=INTERMEDIATES_MAX {
             check_usable(current, now)?;
             let is_root = |root: &TrustAnchor<'_>| {
@@ -107,13 +108,15 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let Some(roots) = &self.roots else { return Ok(ServerCertVerified::assertion()) };
-        let (server, chain) = (parse(certificate)?, Vec::from_iter(intermediates.iter().flat_map(parse)));
+        let server = parse(certificate)?;
+        let chain = Vec::from_iter(intermediates.iter().flat_map(parse));
         // webpki does not read `keyUsage`, neither of a server nor of an issuer.
         if server.is_not_for_handshakes {
             return Err(CertificateError::InvalidPurpose.into());
         }
         if server.is_version_3 && !server.is_authority {
-            let (parsed, known) = (certificate.try_into()?, self.algorithms.all);
+            let parsed = certificate.try_into()?;
+            let known = self.algorithms.all;
             let mut issuers = intermediates.to_vec();
             issuers.retain(|issuer| parse(issuer).is_ok_and(|issuer| !issuer.is_not_for_signing));
             verify_server_cert_signed_by_trust_anchor(&parsed, roots, &issuers, now, known)?;

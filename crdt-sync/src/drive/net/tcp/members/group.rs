@@ -119,7 +119,8 @@ impl Group {
             tasks.spawn(resolve(index, seed, membership.probe_every.saturating_mul(SEEDS_EVERY), notes.clone()));
         }
 
-        let (published, events) = (Arc::default(), channel(EVENTS_MAX).0);
+        let published = Arc::default();
+        let events = channel(EVENTS_MAX).0;
         let mut group = Self {
             core,
             security,
@@ -200,7 +201,8 @@ impl Group {
 
     fn retire_silent(&self, delay: Duration) {
         let Some(after) = self.retire_after.map(|after| after.saturating_add(delay)) else { return };
-        let (members, now) = (self.table.members(), self.core.now());
+        let members = self.table.members();
+        let now = self.core.now();
         for other in self.core.read(|replica| replica.replicas(now)) {
             let is_member = members.iter().any(|member| member.replica == other.id);
             if !is_member && !other.is_linked && other.silent_for > after {

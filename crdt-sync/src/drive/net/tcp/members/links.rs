@@ -68,10 +68,12 @@ mod tests {
 
     #[test]
     fn a_dialled_link_is_preferred_to_all_claims_and_a_new_claim_to_an_old_one() {
-        let (mut links, addr) = (Links::default(), ([127, 0, 0, 1], 1).into());
+        let mut links = Links::default();
+        let addr = ([127, 0, 0, 1], 1).into();
         for (number, was_dialled) in [(1, false), (2, true), (3, false)] {
             let link = links.entry(PeerId(number), Steady(0));
-            (link.addr, link.was_dialled) = (Some(addr), was_dialled);
+            link.addr = Some(addr);
+            link.was_dialled = was_dialled;
         }
         for best in [2, 3, 1].map(PeerId) {
             assert_eq!(links.routes()[&addr].0, best);

@@ -119,7 +119,8 @@ pub(super) struct Table {
 impl Table {
     /// `since` must be greater than at any earlier run at this address.
     pub(super) fn new(membership: &Membership, since: u64, seed: [u8; 32], now: Steady) -> Self {
-        let (me, members_max) = (membership.advertise, membership.members_max);
+        let me = membership.advertise;
+        let members_max = membership.members_max;
         Self {
             me,
             probe: membership.probe_every.max(Duration::from_millis(1)),
@@ -177,7 +178,8 @@ impl Table {
             }
             Input::Dialled(link, addr) => {
                 let link = self.links.entry(link, now);
-                (link.addr, link.was_dialled) = (Some(addr), true);
+                link.addr = Some(addr);
+                link.was_dialled = true;
             }
             Input::DialEnded(addr, pause_min) => self.plan_dial(addr, pause_min, now),
             Input::Opened(link, replica) => self.links.entry(link, now).replica = Some(replica),
@@ -194,7 +196,8 @@ impl Table {
         // What was under way on a link that has been closed since is dropped.
         let Some(link) = self.links.get_mut(from) else { return };
         let Some(addr) = self.swim.hear(bytes, now) else { return };
-        (link.heard, link.has_gossiped) = (now, true);
+        link.heard = now;
+        link.has_gossiped = true;
         let is_routed = link.addr == Some(addr) && self.routes.get(&addr).is_some_and(|(route, _)| *route == from);
         if !link.was_dialled && (!is_routed || self.next_look <= now) {
             self.next_look = now;
@@ -284,7 +287,9 @@ impl Table {
                     let wait = self.probes(if self.me < addr { 0 } else { HEAD_START });
                     self.next_retirement = self.next_retirement.max(now + self.probes(SETTLED_AFTER));
                     let entry = self.entries.entry(addr).or_default();
-                    (entry.status, entry.attempts, entry.next_dial) = (Status::Up, 0, now + wait);
+                    entry.status = Status::Up;
+                    entry.attempts = 0;
+                    entry.next_dial = now + wait;
                 }
                 Change::Down(addr) => self.remove(addr, Status::Lost(now), MemberEvent::Lost),
                 Change::Left(addr) => self.remove(addr, Status::Unknown, MemberEvent::Left),
@@ -369,13 +374,16 @@ impl Table {
 
     fn plan_dial(&mut self, addr: SocketAddr, pause_min: Duration, now: Steady) {
         let is_seed = self.seeds.iter().flatten().flatten().any(|seed| *seed == addr);
-        let (probe, soon_max, lost_max) = (self.probe, self.probes(SEEDS_EVERY), self.probes(LOST_EVERY_MAX));
+        let probe = self.probe;
+        let soon_max = self.probes(SEEDS_EVERY);
+        let lost_max = self.probes(LOST_EVERY_MAX);
         let Some(entry) = self.entries.get_mut(&addr) else { return };
         let pause = match entry.status {
             Status::Lost(since) if !is_seed => ((now - since) / 8).clamp(probe, lost_max),
             _ => Duration::from_millis(100 << entry.attempts.min(16)).min(soon_max),
         };
-        (entry.is_dialling, entry.attempts) = (false, entry.attempts.saturating_add(1));
+        entry.is_dialling = false;
+        entry.attempts = entry.attempts.saturating_add(1);
         entry.next_dial = now + self.draw.between(pause / 2, pause).max(pause_min);
     }
 

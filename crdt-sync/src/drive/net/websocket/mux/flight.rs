@@ -105,8 +105,11 @@ mod tests {
     /// Sends 768 KiB in simulated time, to a client that is busy at first. Returns when the last piece was sent, and the
     /// longest time that a small message would have waited in the line.
     fn transfer(mut flight: Flight, bytes_per_second: u32, busy_for: Duration) -> (Duration, Duration) {
-        let (mut pongs, start) = (VecDeque::new(), Instant::now());
-        let (mut now, mut free_at, mut waited) = (start, start, Duration::ZERO);
+        let mut pongs = VecDeque::new();
+        let start = Instant::now();
+        let mut now = start;
+        let mut free_at = start;
+        let mut waited = Duration::ZERO;
         for _ in 0..96 {
             while !flight.has_room() {
                 now = pongs.pop_front().unwrap();

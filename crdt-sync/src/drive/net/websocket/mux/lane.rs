@@ -153,7 +153,9 @@ impl Lane {
     /// Nothing more is sent. What has arrived can still be read.
     pub(super) fn finish(&mut self, end: End) {
         self.end.get_or_insert(end);
-        (self.outbox, self.queued, self.closing) = (VecDeque::new(), 0, None);
+        self.outbox = VecDeque::new();
+        self.queued = 0;
+        self.closing = None;
         wake(&mut self.reader);
         wake(&mut self.writer);
     }

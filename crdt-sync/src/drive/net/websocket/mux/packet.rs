@@ -88,7 +88,8 @@ impl Packet {
             (CREDIT, 1..) => Self::Credit(u32::from_le_bytes(body.try_into().ok()?)),
             (CLOSE, 1..) => {
                 let (code, reason) = body.split_first_chunk()?;
-                let (code, reason) = (u16::from_le_bytes(*code).into(), text(reason, REASON_BYTES_MAX)?.into());
+                let code = u16::from_le_bytes(*code).into();
+                let reason = text(reason, REASON_BYTES_MAX)?.into();
                 Self::Close(CloseFrame { code, reason })
             }
             (PING, 0) if body.is_empty() => Self::Ping,

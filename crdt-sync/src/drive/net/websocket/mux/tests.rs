@@ -19,10 +19,12 @@ struct Sent {
 #[test]
 fn unread_bytes_count_until_they_are_read_and_a_refused_channel_delivers_no_gap() {
     const ACCOUNT: usize = 100 << 10;
-    let (mut refusals, mut long_messages) = (0, 0);
+    let mut refusals = 0;
+    let mut long_messages = 0;
     for seed in 0..200_u64 {
         let account = Arc::new(Bounded { max: ACCOUNT.into(), ..Bounded::default() });
-        let (mux, mut open) = (Mux::server(Buffers::within(account.clone())), BTreeMap::<u32, Sent>::new());
+        let mux = Mux::server(Buffers::within(account.clone()));
+        let mut open = BTreeMap::<u32, Sent>::new();
         let receive = |packet: Packet, number| mux.update(|switch| switch.receive(&packet.encode(number).into_data()));
         for step in 1..=120_u32 {
             let draw = xxh3_64(&(seed << 32 | u64::from(step)).to_le_bytes()) as usize;
@@ -33,7 +35,8 @@ fn unread_bytes_count_until_they_are_read_and_a_refused_channel_delivers_no_gap(
             }
             let chosen = draw % open.len();
             let (&number, sent) = open.iter_mut().nth(chosen).unwrap();
-            let (bytes, mut is_over) = (1 + (draw >> 16) % (12 << 10), (draw >> 8).is_multiple_of(40));
+            let bytes = 1 + (draw >> 16) % (12 << 10);
+            let mut is_over = (draw >> 8).is_multiple_of(40);
             match (draw >> 40) % 8 {
                 0 => match sent.channel.next().now_or_never().flatten().map(Result::unwrap) {
                     Some(Message::Binary(message)) => {
@@ -57,7 +60,8 @@ fn unread_bytes_count_until_they_are_read_and_a_refused_channel_delivers_no_gap(
                 if let Some((number, Packet::Close(why))) = Packet::decode(&packet.into_data())
                     && why.code == CloseCode::Again
                 {
-                    (open.get_mut(&number).unwrap().is_refused, refusals) = (true, refusals + 1);
+                    open.get_mut(&number).unwrap().is_refused = true;
+                    refusals = refusals + 1;
                 }
             }
             if is_over {

@@ -47,7 +47,9 @@ mod tests {
     #[test]
     fn a_frozen_server_is_given_up_within_13_seconds_of_an_edit_and_25_without() {
         for (sent_at, pings_at) in [(0, 3), (7, 9), (99, 15)] {
-            let (mut watchdog, mut seconds, mut steps) = (Watchdog::default(), 0, Vec::new());
+            let mut watchdog = Watchdog::default();
+            let mut seconds = 0;
+            let mut steps = Vec::new();
             while steps.len() < 2 {
                 seconds += watchdog.patience().as_secs();
                 let step = watchdog.timed_out(seconds > sent_at);

@@ -21,7 +21,8 @@ fn a_node_hears_as_a_page_does() {
     let cases: BTreeMap<String, Vec<serde_json::Value>> =
         serde_json::from_slice(&std::fs::read("tests/vectors/presence.json").unwrap()).unwrap();
     for (name, steps) in cases {
-        let (mut room, mut now) = (Room::new(1, TIMEOUT), Steady(0));
+        let mut room = Room::new(1, TIMEOUT);
+        let mut now = Steady(0);
         for step in steps {
             if let Some(hex) = step["hear"].as_str() {
                 let bytes = (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap());
@@ -39,7 +40,8 @@ fn a_node_hears_as_a_page_does() {
 fn the_newest_message_counts_in_every_order() {
     let states = [Some("a"), None, Some("b"), None].map(|state| state.map(Value::from));
     for order in 0..4usize.pow(5) {
-        let (mut room, mut newest) = (Room::new(1, TIMEOUT), None);
+        let mut room = Room::new(1, TIMEOUT);
+        let mut newest = None;
         for at in (0..5).map(|step| order >> (2 * step) & 3) {
             let is_new = room.hear(&Note::encode("run", at as u64, ADA, states[at].clone(), false), Steady(0));
             assert_eq!(is_new, Some(at) > newest);
@@ -63,7 +65,8 @@ fn answers_are_marked_and_do_not_delay_the_next_repetition() {
 
 #[test]
 fn a_pause_lasts_until_a_relay_reports_that_the_run_has_left() {
-    let (mut room, relay) = (Room::new(7, TIMEOUT), PeerId(1));
+    let mut room = Room::new(7, TIMEOUT);
+    let relay = PeerId(1);
     room.show(Some("hi".into()));
     room.beat(ADA, Steady(0));
     assert!(!room.hear_pause(relay, &Note::pause("another run")));

@@ -53,7 +53,8 @@ impl World {
     fn new(seed: u64, count: usize) -> Self {
         let mut key = [0; 32];
         key[..8].copy_from_slice(&seed.to_le_bytes());
-        let (processes, wires) = (BTreeMap::new(), BTreeMap::new());
+        let processes = BTreeMap::new();
+        let wires = BTreeMap::new();
         let mut world = Self { processes, wires, seeds: None, names: 0, now: 0, draw: Draw::new(key) };
         (0..count).for_each(|_| _ = world.start(0));
         world.reunite("at the start");
@@ -65,7 +66,8 @@ impl World {
         // The order of addresses decides who dials, so it must not be that of their age.
         let addr = SocketAddr::from(([10, self.draw.below(256) as u8, (self.names >> 8) as u8, self.names as u8], 1));
         let mut membership = Membership::new(addr, ["pods:1"]);
-        (membership.probe_every, membership.members_max) = (Duration::from_millis(PROBE_MS), MEMBERS_MAX);
+        membership.probe_every = Duration::from_millis(PROBE_MS);
+        membership.members_max = MEMBERS_MAX;
         let key = std::array::from_fn(|_| self.draw.next() as u8);
         let process = Process {
             table: Table::new(&membership, 1, key, Steady(self.now)),
@@ -135,7 +137,8 @@ impl World {
     }
 
     fn step(&mut self, addr: SocketAddr) {
-        let (now, running) = (Steady(self.now), Vec::from_iter(self.processes.keys().copied()));
+        let now = Steady(self.now);
+        let running = Vec::from_iter(self.processes.keys().copied());
         let process = self.processes.get_mut(&addr).unwrap();
         if process.due == Steady(0) || self.now.is_multiple_of(5 * PROBE_MS) {
             process.inputs.push(Input::Resolved(0, self.seeds.clone().unwrap_or(running)));
@@ -232,7 +235,8 @@ impl World {
     }
 
     fn pause(&mut self) {
-        let (addr, until) = (self.any(), self.now + PROBE_MS * self.draw.below(40) as u64);
+        let addr = self.any();
+        let until = self.now + PROBE_MS * self.draw.below(40) as u64;
         self.processes.get_mut(&addr).unwrap().paused_until = until;
     }
 }
@@ -316,7 +320,8 @@ fn a_new_node_waits_for_a_seed_that_does_not_answer_unless_it_has_data() {
 #[test]
 fn the_link_to_a_seed_that_only_listens_stays_until_it_is_dead() {
     let mut world = World::new(1, 1);
-    let (node, seed) = (world.any(), world.start(0));
+    let node = world.any();
+    let seed = world.start(0);
     world.processes.get_mut(&seed).unwrap().paused_until = u64::MAX;
     world.pass(200);
     assert_eq!((world.processes[&node].dials, world.wires.len()), (1, 1));
@@ -330,7 +335,8 @@ fn the_link_to_a_seed_that_only_listens_stays_until_it_is_dead() {
 fn a_node_that_is_cut_off_retires_nobody() {
     let mut world = World::new(1, 5);
     world.pass(50);
-    let (alone, cut_at) = (world.any(), world.now);
+    let alone = world.any();
+    let cut_at = world.now;
     world.processes.get_mut(&alone).unwrap().side = 1;
     world.cut_wires(|ends| ends.contains(&Some(alone)));
     world.pass(100);
