@@ -137,6 +137,7 @@ impl Loaded {
         validation::check_key_files(&config)?;
         validation::warnings(&config).iter().for_each(|warning| warn!("{warning}"));
         cluster::peers::check_authorities(&config.peers)?;
+
         let read =
             |path: &Path| std::fs::read_to_string(path).map_err(|error| RelayConfigError::File(path.to_owned(), error));
         let tls = config.tls.as_ref().map(|tls| {
@@ -194,6 +195,7 @@ impl Relay {
             settings: settings.subscribe(),
             closing: closing.subscribe(),
         });
+
         let listener = Arc::new(Listener { api, connections, tls: tls.subscribe() });
         let webhook = watch::Sender::new(webhook);
         Ok(Arc::new(Self { documents, cluster, clients, listener, settings, tls, webhook, closing }))
@@ -218,6 +220,7 @@ impl Relay {
                 format!("everybody could edit {name:?}, which needed a token; if that is meant, restart the relay");
             return Err(RelayConfigError::Contradiction(why));
         }
+
         let Loaded { settings: new, tls, webhook } = Loaded::read(config)?;
         let bound = |config: &RelayConfig| {
             let files = (config.data.clone(), config.postgres.clone(), config.documents_max, config.documents_open_max);
@@ -232,11 +235,13 @@ impl Relay {
                 (config.log.level, config.log.format),
             )
         };
+
         if bound(&new.config) != bound(&old.config) {
             warn!(
                 "new addresses, store, engine, voters, log or maximum numbers of documents take effect after a restart"
             );
         }
+
         self.cluster.follow_config(&new.config);
         self.documents.follow(&new.config);
         self.tls.send_replace(tls);
@@ -294,6 +299,7 @@ impl Relay {
             if quota.replace((document_bytes_max, share)) != quota {
                 self.documents.open.set_quota(document_bytes_max, share).await;
             }
+
             let bytes = self.documents.open.close_idle(Duration::from_secs(idle), bytes_max).await;
             gauge!("crdt_relay_documents_memory_bytes").set(bytes as f64);
             self.documents.repository.set_full(bytes > bytes_max);

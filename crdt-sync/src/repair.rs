@@ -398,6 +398,7 @@ impl<S: Model> Repairs<S> {
         if self.slots_taken() < view.config.limits.repairs_max {
             return true;
         }
+
         let now = view.now.steady;
         let in_vain = |peer: PeerId, exchange: &Exchange<S>| {
             let drags = now >= exchange.started + ENDS_WITHIN && exchange.brought < BRINGS_BYTES;
@@ -405,6 +406,7 @@ impl<S: Model> Repairs<S> {
             is_late && exchange.awaits_peer() && !(view.is_sending)(peer)
                 || now >= exchange.started + view.config.timing.repair_idle_max
         };
+
         let held = self.open.iter().filter(|(peer, exchange)| exchange.has_slot && in_vain(**peer, exchange));
         let Some(peer) = held.min_by_key(|(_, exchange)| exchange.heard).map(|(peer, _)| *peer) else { return false };
         if let Some(exchange) = self.open.remove(&peer) {
@@ -508,6 +510,7 @@ impl<S: Model> Repairs<S> {
             | Message::Cancel { repair, .. } => *repair,
             _ => return,
         };
+
         let known = self.open.get(&peer).is_some_and(|exchange| exchange.id == repair);
         if !known {
             // Only what starts or ends something is answered, and never an end by an end.
@@ -517,6 +520,7 @@ impl<S: Model> Repairs<S> {
             }
             return;
         }
+
         let Some(mut exchange) = self.open.remove(&peer) else { return };
         exchange.heard = view.now.steady;
         exchange.brought = exchange.brought.saturating_add(frame_bytes);
@@ -527,6 +531,7 @@ impl<S: Model> Repairs<S> {
                 return self.settle(peer, exchange, Step::Cancels(CancelReason::Busy), view, out);
             }
         }
+
         let step = self.with(peer, view, out, |work| exchange.handle(message, frame_bytes, work));
         self.settle(peer, exchange, step, view, out);
     }
@@ -667,6 +672,7 @@ impl<S: Model> Repairs<S> {
                 self.give_up(peer, exchange, view, out);
             }
         }
+
         if self.with(peer, view, out, |work| work.link.is_over(repair)) {
             return out.push(cancel(CancelReason::OutOfTurn));
         }
@@ -676,10 +682,12 @@ impl<S: Model> Repairs<S> {
         if self.with(peer, view, out, |work| work.link.is_resting(view.now.steady)) {
             return out.push(cancel(CancelReason::TooLarge));
         }
+
         let (mut exchange, likeness) = self.with(peer, view, out, |work| Exchange::greeted(&hello, work));
         if likeness == Likeness::Same {
             return self.settle(peer, exchange, Step::Ends(Some(RepairTier::Same)), view, out);
         }
+
         if let Some(received_hash) = namesake {
             // Two answers under one name would be taken for one. Only one side tries again: the next names are equal, too.
             self.settle(peer, exchange, Step::Cancels(CancelReason::Superseded), view, out);
@@ -688,10 +696,12 @@ impl<S: Model> Repairs<S> {
             }
             return;
         }
+
         exchange.has_slot = self.takes_slot(peer, view, out);
         if !exchange.has_slot {
             return self.settle(peer, exchange, Step::Cancels(CancelReason::Busy), view, out);
         }
+
         let step = self.with(peer, view, out, |work| exchange.answer(hello, likeness, work));
         self.settle(peer, exchange, step, view, out);
     }

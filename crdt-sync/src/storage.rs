@@ -124,6 +124,7 @@ impl Batch {
             checkpoints,
             meta,
         } = self;
+
         let has_rows = !put.is_empty() || !remove.is_empty() || !log_put.is_empty() || !log_drop.is_empty();
         let has_rows = has_rows || !feed.is_empty() || !withdrawn.is_empty() || checkpoints.is_some();
         let has_dots = !seen.is_empty() || !received.is_empty() || !retired.is_empty() || frontier.is_some();

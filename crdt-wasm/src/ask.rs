@@ -61,6 +61,7 @@ impl Doc {
         } else if let Some(own) = self.committed {
             session.note_commit(&self.replica, own);
         }
+
         let got = self.replica.achieved(None, self.now);
         let (token, ticket) = session.token(&mut self.replica, self.now);
         self.settle();
@@ -99,6 +100,7 @@ impl Doc {
             Some(Acker::Active) => Ack::Active,
             None => Ack::Peers(usize::try_from(ack).map_err(|_| Code::OutOfRange)?),
         };
+
         let by = self.by(within_ms);
         let call = self.replica.acknowledge(&dots, ack, by, self.now)?;
         self.settle();
@@ -140,6 +142,7 @@ pub(crate) fn write_answer(call: Call, outcome: Outcome, since: f64, out: &mut O
         Outcome::OverQuota(_) => (End::OverQuota, &none, &none.quorum),
         _ => (End::Busy, &none, &none.quorum),
     };
+
     let session = got.guarantees == Guarantees::ALL;
     out.count(call.number());
     out.u8(code as u8);

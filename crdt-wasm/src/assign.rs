@@ -39,6 +39,7 @@ impl Plan {
         // How the paths of the last run begin, and whether a rich text is written after it.
         let mut start = None::<Path>;
         let mut is_followed = false;
+
         // The list or tree to which the last run adds items. Their rich texts are written after all of them.
         let mut adding = None::<Path>;
         for (path, op) in patch.writes {
@@ -49,6 +50,7 @@ impl Plan {
                 out.planned(&path, &|out| out.op(&op));
                 continue;
             }
+
             // All of a new item belongs to the history of its list.
             let known = path.iter().position(is_new);
             let old = &path[..known.unwrap_or(path.len())];
@@ -58,6 +60,7 @@ impl Plan {
             if !adds {
                 adding = is_adding.then(|| old.to_vec());
             }
+
             if start.as_deref() != Some(head) || is_followed && !adds {
                 out.planned(head, &|out| {
                     out.u8(PlanOp::Run as u8);
@@ -69,6 +72,7 @@ impl Plan {
             }
             plan.runs.last_mut().ok_or(Code::Schema)?.push((path, op));
         }
+
         plan.runs.reverse();
         Ok((!plan.runs.is_empty()).then_some(plan))
     }

@@ -53,6 +53,7 @@ impl In<'_> {
         for _ in 0..self.u32()? {
             inner.push((self.text()?, self.shape(levels + 1)?));
         }
+
         let mut shape = match of {
             Type::Of(Kind::Record) => Shape::record(inner),
             _ => inner.pop().map_or(Shape::new(of), |(_, item)| Shape::around(of, item)),

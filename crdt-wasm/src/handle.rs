@@ -171,6 +171,7 @@ impl Handles {
                 Step::Item { id, .. } => bytes_of(*id),
                 Step::Element(_) => break,
             };
+
             let next = path.get(taken + 1);
             let children = self.index.range((at, bytes.clone(), Kind::GCounter)..);
             let mut children = children.take_while(|((parent, name, _), _)| *parent == at && *name == bytes);
@@ -181,6 +182,7 @@ impl Handles {
                 Some(Step::Element(_)) => matches!(kind, Kind::GSet | Kind::OrSet | Kind::RwSet),
                 Some(Step::Item { .. }) => matches!(kind, Kind::List | Kind::Tree),
             });
+
             let Some((_, child)) = child else { break };
             at = *child;
             taken = taken + 1;

@@ -21,6 +21,7 @@ pub fn conflicts(doc: u32, watch: u32, stored: &[u8]) -> Vec<u8> {
             while !from.left().is_empty() {
                 edits.push(from.bytes()?.to_vec());
             }
+
             let conflicts = match Watch::of(watch) {
                 Some(Watch::AsBefore) => {
                     let mut watch = ConflictWatch::new(shape);
@@ -37,6 +38,7 @@ pub fn conflicts(doc: u32, watch: u32, stored: &[u8]) -> Vec<u8> {
                 Some(Watch::Untyped) => doc.replica.watch_conflicts_with(Shape::new(Type::Any), &edits),
                 _ => doc.replica.watch_conflicts(None),
             };
+
             doc.write_conflicts(&conflicts, out);
             Ok(())
         })
@@ -120,6 +122,7 @@ impl Doc {
             [&conflict.written, &conflict.shown].into_iter().for_each(|data| out.data(data));
             out.id(conflict.dot.replica());
             out.u8(self.acks.is_own(conflict.dot.replica(), self.replica.id()).into());
+
             let author = |dot: Option<Dot>| authors.of(dot?);
             [Some(conflict.dot), conflict.winner]
                 .into_iter()

@@ -37,6 +37,7 @@ impl Doc {
         if self.is_window_full() {
             return Err(Code::Unavailable);
         }
+
         self.before = Some(self.own_last());
         let history = self.histories.get_mut(history).ok_or(Code::Disposed)?;
         let (noted, changes, _) =

@@ -73,6 +73,7 @@ impl Doc {
                 None => self.merge_frame(bytes)?,
             },
         }
+
         self.retry_waiting();
         self.settle();
         self.write_events();
@@ -170,11 +171,13 @@ impl Doc {
                 PeerId(u64::from(link))
             }
         };
+
         let result = self.replica.handle_message(link, frame, self.now);
         self.settle();
         if self.deltas.is_none() {
             self.replica.peer_down(link, self.now);
         }
+
         self.forget_events_of(link);
         Ok(result?)
     }

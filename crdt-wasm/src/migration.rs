@@ -32,6 +32,7 @@ pub fn migration(doc: u32, query: u32, about: &[u8], data: &[u8], wall: f64) -> 
                 }
                 migrator = migrator.after(earlier);
             }
+
             let migrator = match (from.rest(), doc.replica.readable()) {
                 ([], None) => migrator,
                 ([], Some(at_server)) => migrator.read_only(at_server),

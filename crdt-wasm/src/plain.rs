@@ -112,6 +112,7 @@ impl Doc {
         let next = In::new(next).data(0)?;
         planner.knows_absent = true;
         planner.writer = Some(self.replica.id());
+
         let now =
             if wish == Wish::NewItem { now.empty_below(&Step::Key(Value::Null)).ok_or(Code::Schema)? } else { now };
         let planned = match (wish, &base) {
@@ -124,17 +125,20 @@ impl Doc {
             }
             _ => return Err(Code::BadBytes),
         };
+
         if let Err(error) = planned {
             out.u8(code_of(error.kind) as u8);
             out.bytes(error.why.as_bytes());
             out.value(&Value::List(error.path));
             return Ok(());
         }
+
         let losses = core::mem::take(&mut planner.losses);
         let patch = planner.finish();
         if may_write && losses.is_empty() && is_one_run(&patch) {
             return self.write_at_once(handle, patch, out);
         }
+
         out.u8(Planned::Entries as u8);
         losses.iter().for_each(|loss| self.write_loss(loss, out));
         let plan = Plan::new(patch, Some(scope).filter(|_| wish != Wish::NewItem), self.plans.len(), out)?;
@@ -172,6 +176,7 @@ fn set_in(planner: &mut Planner, now: View<'_>, names: &[Snapshot], next: &Snaps
     let Some((name, rest)) = names.split_first().map(|(name, rest)| (name.to_value(), rest)) else {
         return Err(missing);
     };
+
     let step = now.step(&name);
     let removes = *next == Snapshot::Absent;
     match (step.as_ref().and_then(|step| now.below(step)), step, rest) {

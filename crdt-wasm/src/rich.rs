@@ -148,6 +148,7 @@ fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) 
     out.u32(text.utf16_at(end));
     out.u8(expands_beyond.into());
     out.bytes(passage.text.as_bytes());
+
     for things in [passage.blocks, passage.embeds] {
         out.u32(things.len());
         for (at, attributes) in things {
@@ -155,6 +156,7 @@ fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) 
             out.value(&attributes.into());
         }
     }
+
     out.u32(passage.marks.len());
     // One long value may show in many pieces.
     let mut written = BTreeMap::<usize, usize>::new();
@@ -168,6 +170,7 @@ fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) 
             out.value(mark.value);
         }
     }
+
     write_ids(flow, start.saturating_sub(1)..start, seed, out);
     write_ids(flow, from..to, seed, out);
     write_ids(flow, end..end + 1, seed, out);

@@ -257,6 +257,7 @@ impl Stored {
             openings: Vec::new(),
             heard: Vec::new(),
         };
+
         // The rows of a download that has ended stay until the next fold.
         self.staged.retain(|(first, _)| !self.state.seen().contains(*first));
         let loaded = Loaded {
@@ -278,6 +279,7 @@ impl Stored {
         if is_first {
             self.check()?;
         }
+
         let mut rows = Rows::new(out);
         let state = &self.state;
         let (left, tried) = self.left.get_or_insert_with(|| (Left::of(&state.live()), PIECE_ENTRIES));
@@ -288,6 +290,7 @@ impl Stored {
             received.clone_from(&self.received);
             delta = Delta::retiring(state.seen().difference(&state.live()), DotSet::new());
         }
+
         if left.len > 0 || !delta.is_empty() {
             let piece = last_piece(state, left, *tried);
             // To start from the full count for each row would encode large values hundreds of times.
@@ -295,6 +298,7 @@ impl Stored {
             delta.merge(piece);
             rows.put_snapshot(&received, &delta);
         }
+
         let time_hi = if is_first { self.time_bounds.fold(|name, bound| rows.put_time_bound(name, bound)) } else { 0 };
         if is_first && (time_hi > 0 || !self.retired.is_empty()) {
             // Of a writer that nobody is, so that no tab writes the same.
@@ -303,11 +307,13 @@ impl Stored {
         if is_first && !self.covered.is_empty() {
             rows.put_covered(&self.covered.intersection(&self.received));
         }
+
         if is_first {
             self.checkpoints.drop_confirmed(&self.acks);
             self.checkpoints.fold(&mut |row| rows.put_unsent(row));
             self.acks.iter().for_each(|(writer, acked)| rows.put_ack(writer, u64::MAX, acked));
         }
+
         rows.end();
         Ok(())
     }
@@ -487,6 +493,7 @@ pub(crate) fn write(
     for record in &batch.log_put {
         recorded.insert_run(record.own.replica, record.own.first, record.own.last);
     }
+
     // Where records account for all that was received, they say all that changed.
     let replaced = batch.received.is_empty() && !(batch.put.is_empty() && batch.remove.is_empty());
     if batch.log_put.len() <= RECORDS_MAX && batch.received.is_subset(&recorded) && !replaced {
@@ -513,9 +520,11 @@ pub(crate) fn write(
         key.extend(persist.ticket.0.to_be_bytes());
         rows.put(&key, &delta_row(&batch.received, &delta));
     }
+
     if let Some(Stage::Put(staged)) = &batch.stage {
         staged.iter().for_each(|(_, entries)| rows.put_aside(&DotSet::new(), entries));
     }
+
     uncovered.subtract(&batch.withdrawn);
     uncovered.union_with(&batch.received);
     if let Some(frontier) = &batch.frontier
@@ -523,16 +532,19 @@ pub(crate) fn write(
     {
         rows.put_covered(&core::mem::replace(uncovered, frontier.clone()).difference(frontier));
     }
+
     if !batch.retired.is_empty() {
         let mut key = vec![META];
         key.extend(run.to_be_bytes());
         key.extend(persist.ticket.0.to_be_bytes());
         rows.put(&key, &meta_row(0, &batch.retired));
     }
+
     if let Some(meta) = batch.meta.as_ref().filter(|meta| meta.time_hi != *time_hi) {
         rows.put_time_bound(&time_bounds::name(run, persist.ticket.0, meta.time_hi < *time_hi), meta.time_hi);
         *time_hi = meta.time_hi;
     }
+
     ledger.write(batch, replica, &mut |row| rows.put_unsent(row));
     acks.store_new(&batch.received, |writer, acked| rows.put_ack(writer, acked, acked));
     rows.end();

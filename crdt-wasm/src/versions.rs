@@ -202,6 +202,7 @@ impl Doc {
         if self.before.is_none() && self.is_window_full() {
             return Err(Code::Unavailable);
         }
+
         self.before = self.before.or(Some(self.own_last()));
         let history = self.histories.get_mut(self.recording).filter(|_| is_recorded);
         let (noted, changes, _) = self.replica.try_edit_changes(self.now, |root| match history {
@@ -211,6 +212,7 @@ impl Doc {
         if let Some(noted) = noted {
             noted.keep();
         }
+
         self.settle();
         Ok(changes)
     }

@@ -36,10 +36,12 @@ pub(crate) fn frontier_of(dots: &DotSet) -> DotSet {
     if writers <= FEW_WRITERS {
         return frontier;
     }
+
     let recent = start(writers.saturating_sub(OVERLAP_MAX), 0)..start(writers, 0);
     let mut visits: Vec<_> = dots.runs().map(|(id, ..)| id).filter(|id| recent.contains(&start_in(*id))).collect();
     visits.dedup();
     visits.order_by_key(|id| start_in(*id));
+
     let mut digest = dots.digest();
     for id in visits.into_iter().rev().take(OVERLAP_MAX) {
         let mut own = DotSet::new();

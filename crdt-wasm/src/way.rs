@@ -86,6 +86,7 @@ impl Doc {
                 }
                 _ => return None,
             };
+
             reached = Some(Reached { node, depth: reached.map_or(0, |above| above.depth) + 1 });
             is_in_whole = is_whole;
         }

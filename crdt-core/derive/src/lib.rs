@@ -19,6 +19,7 @@ fn expand(input: &DeriveInput) -> Result<TokenStream> {
     if !input.generics.params.is_empty() {
         return Err(Error::new_spanned(&input.generics, "`Crdt` takes no generic parameters"));
     }
+
     let mut unknown = None;
     let mut names = Vec::new();
     let mut known = Vec::new();
@@ -37,12 +38,14 @@ fn expand(input: &DeriveInput) -> Result<TokenStream> {
         let store = &field.ty;
         known.push(quote!(#(#docs)* #ident (#name): #store));
     }
+
     let unknown = unknown.ok_or_else(|| {
         Error::new_spanned(
             &input.ident,
             "add `#[crdt(unknown)] unknown: Document`, which keeps the fields that newer programs write",
         )
     })?;
+
     let library = library(input)?;
     let name = &input.ident;
     Ok(quote!(#library::fields!(@store #name, #unknown, #(#known),*);))
@@ -63,6 +66,7 @@ fn stored_name(field: &syn::Field, ident: &Ident) -> Result<Option<LitStr>> {
             Ok(())
         })?;
     }
+
     match name {
         Some(name) if name.value() == "$voters" => {
             Err(Error::new(name.span(), "crdt-sync keeps the voters under this name"))

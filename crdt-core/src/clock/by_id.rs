@@ -121,6 +121,7 @@ impl<R> ById<R> {
         if cfg!(crdt_small) && at == 1 && self.rows.capacity() == 1 {
             self.rows.reserve(7);
         }
+
         self.rows.push((id, row));
         if at >= SCANNED_ROWS_MAX {
             let rows = &self.rows;
@@ -151,6 +152,7 @@ impl<R> ById<R> {
                 *moved = at as u32;
             }
         }
+
         self.rows.swap(at, last);
         self.rows.pop();
     }
@@ -219,6 +221,7 @@ mod tests {
             let now: BTreeSet<u64> = (0..1_000).map(|n| hash(chosen(n), seed) >> 44).collect();
             assert!(now.len() > 900, "{} of 1000 ids apart with seed {seed}", now.len());
         }
+
         for seed in 0..300 {
             let places: BTreeSet<u64> = (0..1_000).map(|n| hash(chosen(n), seed) % 2_048).collect();
             assert!(places.len() > 700, "{} places with seed {seed}; random ones are about 790", places.len());

@@ -73,6 +73,7 @@ impl Encoder<'_> {
         let highest = (0..count).map(&int).max().unwrap_or(0);
         let (tag, width) =
             *WIDTHS.iter().find(|(_, width)| *width == 8 || highest >> (8 * width) == 0).expect("8 bytes hold any");
+
         // Only where some take fewer bytes than the widest can varints win.
         let fixed = count * width;
         let varints = width > 1 && (0..count).map(|at| varint_len(int(at))).sum::<usize>() < fixed;
@@ -237,9 +238,11 @@ impl Decoder<'_> {
             }
             return Ok(());
         }
+
         let Some((_, width)) = WIDTHS.iter().find(|(fixed, _)| *fixed == tag) else {
             return Err(self.error(DecodeErrorKind::OtherType));
         };
+
         let octets = count.checked_mul(*width).ok_or_else(|| self.error(DecodeErrorKind::TooShort))?;
         for octets in self.raw(octets)?.chunks_exact(*width) {
             let mut int = [0; 8];

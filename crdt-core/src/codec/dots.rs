@@ -68,9 +68,11 @@ impl Encoder<'_> {
         if peek.next().is_none() || peek.next().is_none() {
             return self.segments(stores, run_max);
         }
+
         let start = self.out.len();
         self.byte(SEGMENTS);
         self.segments(stores.clone(), run_max);
+
         // Keys that were written out of their order have dots far apart, at three to five bytes a segment.
         if stores.clone().all(|dots| dots.into_iter().nth(1).is_none()) {
             let dots = || stores.clone().flatten();
@@ -157,6 +159,7 @@ impl Decoder<'_> {
         if rows > self.limits.set_replicas_max {
             return Err(self.error(DecodeErrorKind::TooManyReplicas));
         }
+
         // Each row names another id of the table.
         let mut set = DotSet::with_room(rows.min(self.ids().len()), self.limits.seed);
         for _ in 0..rows {
@@ -170,11 +173,13 @@ impl Decoder<'_> {
             if runs == 0 {
                 return Err(self.error(DecodeErrorKind::NotCanonical));
             }
+
             runs_left = runs_left.checked_sub(runs).ok_or_else(|| self.error(DecodeErrorKind::TooManyRuns))?;
             if last > 0 {
                 last = self.counter(0, last)?;
                 set.insert_run(replica, 1, last);
             }
+
             for _ in 0..holes {
                 let gap = self.varint()?;
                 let first = self.counter(last.saturating_add(2), gap)?;
@@ -200,9 +205,11 @@ impl Decoder<'_> {
             }
             return Ok(set);
         }
+
         if head & 1 == 1 {
             return Err(self.error(DecodeErrorKind::NotCanonical));
         }
+
         let count = match usize::try_from(head >> 1) {
             Ok(count) if count <= self.remaining() / 2 => count,
             _ => return Err(self.error(DecodeErrorKind::TooShort)),
@@ -213,6 +220,7 @@ impl Decoder<'_> {
         if count > self.limits.set_runs_max {
             return Err(self.error(DecodeErrorKind::TooManyRuns));
         }
+
         let mut set = DotSet::with_room(count, self.limits.seed);
         let mut before = None;
         for _ in 0..count {
@@ -300,6 +308,7 @@ impl Decoder<'_> {
                 other => return Err(self.error(DecodeErrorKind::Unknown(other))),
             }
         }
+
         let mut stores = Vec::new();
         // Without an id there is no dot.
         let mut column = self.origin.ok_or_else(|| self.error(DecodeErrorKind::UnknownId))?;
@@ -312,6 +321,7 @@ impl Decoder<'_> {
                 if len > run_max as u64 {
                     return Err(self.error(DecodeErrorKind::NotCanonical));
                 }
+
                 let mut gap = u64::from(byte >> 4 & 0x07);
                 let first = if gap < ESCAPE {
                     self.counter(column.last + 1, gap)?
@@ -325,6 +335,7 @@ impl Decoder<'_> {
                         self.counter(1, before)?
                     }
                 };
+
                 column.last = self.counter(first, len - 1)?;
                 let run = DotRun::known(Dot::known(column.replica, first), len);
                 // Stores put each dot at its place: backwards, each would move all that came before it.
@@ -333,6 +344,7 @@ impl Decoder<'_> {
                     Some(before) if before > run.first() => return Err(self.error(DecodeErrorKind::NotCanonical)),
                     _ => {}
                 }
+
                 take(self, &mut dots, run)?;
                 if byte & LAST != 0 {
                     break;

@@ -86,15 +86,18 @@ impl Ids {
         if self.index_of(id).is_some() {
             return false;
         }
+
         let at = self.ids.len() as u32;
         if let Index::Ascending = self.index {
             let mut index = ById::default();
             self.ids.iter().zip(0..).for_each(|(id, at)| *index.entry(*id) = at);
             self.index = Index::Keyed(index);
         }
+
         if let Index::Keyed(index) = &mut self.index {
             *index.entry(id) = at;
         }
+
         self.ids.push(id);
         true
     }

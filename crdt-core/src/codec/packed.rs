@@ -48,6 +48,7 @@ impl Encoder<'_> {
                 filled -= 8;
             }
         }
+
         if filled > 0 {
             self.byte(bits as u8);
         }
@@ -71,6 +72,7 @@ impl Decoder<'_> {
         if width > 64 {
             return Err(self.error(DecodeErrorKind::TooLarge));
         }
+
         let octets = octets(width, count).ok_or_else(|| self.error(DecodeErrorKind::TooShort))?;
         let mut octets = self.raw(octets)?.iter();
         let mask = if width == 0 { 0 } else { u64::MAX >> (64 - width) };

@@ -63,6 +63,7 @@ pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
     if search(&old, &new, &mut pairs) == (old.len(), new.len()) {
         return pairs;
     }
+
     pairs.clear();
     let only = |(hash, _): &Token| match (olds.get(*hash), news.get(*hash)) {
         ([(_, was)], [_]) => Some(old.partition_point(|token| token.1 < *was)),
@@ -70,6 +71,7 @@ pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
     };
     let mut anchors: Vec<_> = new.iter().map(only).collect();
     anchors.push(Some(old.len()));
+
     let (mut x, mut y) = (0, 0);
     for (is, holds) in rising(&anchors).into_iter().enumerate() {
         let Some(was) = anchors[is].filter(|_| holds) else { continue };
@@ -94,6 +96,7 @@ fn search(old: &[Token], new: &[Token], pairs: &mut Vec<(usize, usize)>) -> (usi
         equal: usize,
         previous: usize,
     }
+
     let slide = |x: usize, y: usize, previous| {
         let equal = old.iter().skip(x).zip(new.iter().skip(y)).take_while(|(one, other)| one.0 == other.0).count();
         End { x: x + equal, y: y + equal, equal, previous }
@@ -117,11 +120,13 @@ fn search(old: &[Token], new: &[Token], pairs: &mut Vec<(usize, usize)>) -> (usi
             ends.push(end);
         }
     }
+
     let start = pairs.len();
     for at in core::iter::successors(Some(best), |at| (*at > 0).then(|| ends[*at].previous)) {
         let End { x, y, equal, .. } = ends[at];
         (1..=equal).for_each(|back| pairs.push((old[x - back].1, new[y - back].1)));
     }
+
     pairs[start..].reverse();
     (ends[best].x, ends[best].y)
 }

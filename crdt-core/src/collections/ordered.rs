@@ -190,15 +190,18 @@ impl<T> Ordered<T> {
             }
             before => before.len(),
         };
+
         let items = self.chunk(chunk).as_slice();
         let Some(steps) = items.first().and_then(|first| number.checked_sub(number_of(first))) else {
             return Err(At { chunk, item: 0 });
         };
+
         // Numbers ascend by one at least, so the item lies here or before.
         let guess = steps.min(items.len() as u64 - 1) as usize;
         if number_of(&items[guess]) == number {
             return Ok(At { chunk, item: guess });
         }
+
         // For the same reason it lies no further back than this.
         let from = (guess as u64).saturating_sub(number_of(&items[guess]).saturating_sub(number)) as usize;
         match items[from..=guess].binary_search_by_key(&number, number_of) {
@@ -242,10 +245,12 @@ impl<T> Ordered<T> {
         if at.item == Self::FULL {
             return self.push(item);
         }
+
         // Items that come before a full chunk fill whole chunks, too, whether they ascend or descend.
         if at.item == 0 && at.chunk > 0 && self.chunk(at.chunk - 1).len() < Self::FULL {
             return self.chunk_mut(at.chunk - 1).push(item);
         }
+
         let chunk = self.chunk_mut(at.chunk);
         let mut earlier = Chunk::new();
         if at.item == 0 {
@@ -431,6 +436,7 @@ mod tests {
             let number = (state >> 33) % 150;
             let at = row.find(|item| item.0 < number);
             assert_eq!(row.find_number(number, |item| item.0), if plain.contains(&number) { Ok(at) } else { Err(at) });
+
             // It fills up, then empties.
             let fills = (state >> 20) % 8 < if step % 1_000 < 500 { 7 } else { 1 };
             if plain.contains(&number) {
@@ -442,6 +448,7 @@ mod tests {
                 row.insert(at, large(number));
                 plain.insert(number);
             }
+
             assert!(well_formed(&row));
             assert!(row.iter().map(|item| item.0).eq(plain.iter().copied()));
             assert_eq!((row.len(), row.last().map(|item| item.0)), (plain.len(), plain.last().copied()));

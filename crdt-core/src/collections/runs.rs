@@ -125,6 +125,7 @@ impl Runs {
             last.last = last.last.max(run.last);
             return grew;
         }
+
         // The first one that overlaps or touches it, if any does.
         let at = self.0.find(|mine| mine.last.saturating_add(1) < run.first);
         let Some(mine) = self.0.get_mut(at).filter(|mine| mine.first <= run.last.saturating_add(1)) else {
@@ -134,6 +135,7 @@ impl Runs {
         if mine.first <= run.first && run.last <= mine.last {
             return false;
         }
+
         mine.first = mine.first.min(run.first);
         mine.last = mine.last.max(run.last);
         let first = mine.first;
@@ -187,6 +189,7 @@ impl Runs {
         if other.count() * FEW_OF_MANY <= self.count() {
             return other.iter().fold(false, |grew, run| self.insert(run) | grew);
         }
+
         let mut joined = Self::default();
         let (mut mine, mut theirs) = (self.iter().peekable(), other.iter().peekable());
         loop {
@@ -198,6 +201,7 @@ impl Runs {
             };
             joined.append(run.expect("peeked"));
         }
+
         drop(mine);
         let grew = joined != *self;
         *self = joined;
@@ -236,6 +240,7 @@ impl Runs {
             }
             return rest;
         }
+
         let mut at = At::default();
         for run in self.iter() {
             at = other.position_from(at, run.first);
@@ -303,15 +308,18 @@ mod tests {
                 let p = counters(&x);
                 let q = counters(&y);
                 assert!(well_formed(&x));
+
                 let mut union = x.clone();
                 assert_eq!(union.union_with(&y), !q.is_subset(&p));
                 assert!(well_formed(&union));
                 assert_eq!(counters(&union), &p | &q);
+
                 let both = x.intersection(&y);
                 let rest = x.difference(&y);
                 assert!(well_formed(&both) && well_formed(&rest));
                 assert_eq!(counters(&both), &p & &q);
                 assert_eq!(counters(&rest), &p - &q);
+
                 let mut less = x.clone();
                 y.iter().for_each(|run| less.remove(run));
                 assert_eq!(less, rest);

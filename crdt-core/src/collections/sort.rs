@@ -65,10 +65,12 @@ fn heap_sort<T>(items: &mut [T], is_less: &mut dyn FnMut(&T, &T) -> bool) {
     let sorted = |items: &[T], is_less: &mut dyn FnMut(&T, &T) -> bool| {
         !items.windows(2).any(|pair| is_less(&pair[1], &pair[0]))
     };
+
     // Most of what is sorted here is in order, or is one item.
     if sorted(items, is_less) {
         return;
     }
+
     // First every subtree is made a heap, then its top goes behind it, again and again.
     let mut step = items.len() + items.len() / 2;
     while step > 0 {

@@ -189,6 +189,7 @@ pub(crate) fn leave_out_unchanged(changes: &mut Vec<Change>) {
             lists.insert(list.to_vec());
         }
     }
+
     changes.retain(|change| {
         let is_item = matches!(change.after, Observed::Index(_));
         differs(change) || is_item && change.path.split_last().is_some_and(|(_, list)| lists.contains(list))
@@ -206,6 +207,7 @@ pub(crate) fn splices(mut gone: Vec<Piece>, mut new: Vec<Piece>, may_stay: bool)
     new.order_by_key(|(at, ..)| at.len);
     let mut gone = gone.into_iter().peekable();
     let mut new = new.into_iter().peekable();
+
     // How far both texts were compared.
     let (mut before, mut after) = (Extent::default(), Extent::default());
     let mut splices = Vec::new();
@@ -214,6 +216,7 @@ pub(crate) fn splices(mut gone: Vec<Piece>, mut new: Vec<Piece>, may_stay: bool)
         let Some(kept) = kept.into_iter().flatten().min_by_key(|kept| kept.len) else { return splices };
         before += kept;
         after += kept;
+
         let mut splice =
             Splice { at: after, removed: Extent::default(), inserted: Extent::default(), text: String::new() };
         let mut removed = String::new();
@@ -222,11 +225,13 @@ pub(crate) fn splices(mut gone: Vec<Piece>, mut new: Vec<Piece>, may_stay: bool)
             splice.removed += len;
             before += len;
         }
+
         while let Some((_, len, text)) = new.next_if(|piece| piece.0 == after) {
             splice.inserted += len;
             splice.text.push_str(&text);
             after += len;
         }
+
         if !may_stay || splice.text != removed {
             splices.push(splice);
         }

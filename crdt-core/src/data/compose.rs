@@ -46,6 +46,7 @@ fn follow(steps: &[(usize, ListStep)]) -> (Vec<Splice>, Vec<(usize, usize)>) {
             let (first, mut seen) = follow(earlier);
             let (second, mut seen_later) = follow(later);
             seen_later.order();
+
             let mut passed = first.iter().peekable();
             let mut shift = 0usize;
             for (index, _) in &mut seen_later {
@@ -54,6 +55,7 @@ fn follow(steps: &[(usize, ListStep)]) -> (Vec<Splice>, Vec<(usize, usize)>) {
                 }
                 *index = index.wrapping_add(shift);
             }
+
             seen.append(&mut seen_later);
             (both(first, second), seen)
         }
@@ -94,6 +96,7 @@ fn both(first: Vec<Splice>, second: Vec<Splice>) -> Vec<Splice> {
                     if going == NOTHING { second.peek().map(|it| it.at + taken - added - at) } else { Some(going) };
                 let part = least([Some(new), ahead]).unwrap_or(new);
                 let rest = &text[byte..];
+
                 // The items of a list have no text.
                 let piece = if rest.is_empty() {
                     rest
@@ -106,6 +109,7 @@ fn both(first: Vec<Splice>, second: Vec<Splice>) -> Vec<Splice> {
                 } else {
                     going -= part;
                 }
+
                 at = at + part;
                 new = new - part;
                 byte = byte + piece.len();
@@ -118,6 +122,7 @@ fn both(first: Vec<Splice>, second: Vec<Splice>) -> Vec<Splice> {
                 break;
             }
         }
+
         if whole.removed != NOTHING || whole.inserted != NOTHING {
             all.push(whole);
         }

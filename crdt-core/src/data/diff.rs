@@ -135,15 +135,18 @@ fn between_equal(texts: [&str; 2], hunk: Hunk, token_end: fn(&str, usize) -> usi
                 ranges.push(range);
             }
         }
+
         ranges.push(hunk[side].end..hunk[side].end);
         (ranges, tokens)
     };
+
     let [(were, old), (are, new)] = [0, 1].map(tokens);
     let is_equal = |[old, new]: &Hunk| texts[0][old.clone()] == texts[1][new.clone()];
     let mut pairs = align(&old, &new);
     let mut done = (hunk[0].start, hunk[1].start);
     let mut hunks = Vec::new();
     pairs.push((old.len(), new.len()));
+
     for [was, is] in pairs.into_iter().map(|(was, is)| [were[was].clone(), are[is].clone()]).filter(is_equal) {
         let gap = [done.0..was.start, done.1..is.start];
         if !is_equal(&gap) {

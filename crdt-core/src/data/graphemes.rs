@@ -59,6 +59,7 @@ pub(crate) fn is_grapheme_edge(text: &str, at: usize) -> bool {
     if last.is_ascii() && next.is_ascii() || last.is_ascii_control() || next.is_ascii_control() {
         return (last, next) != ('\r', '\n');
     }
+
     let earlier = before.chars().rev().take(CONTEXT_MAX);
     let is_flag = |half: &char| matches!(half, '\u{1f1e6}'..='\u{1f1ff}');
     let is_linked = !next.is_ascii()

@@ -44,11 +44,13 @@ impl<'a> Matching<'a> {
         if before.is_empty() {
             return matching;
         }
+
         for (is, item) in after.iter().enumerate() {
             if let Snapshot::Same(was) = item {
                 matching.pair(*was, is);
             }
         }
+
         if let Some(key) = id_key {
             let ids = matching.open(&|item| id_of(item, key).map(print));
             matching.pair_equal(&ids);
@@ -57,6 +59,7 @@ impl<'a> Matching<'a> {
                 matching.has_ids |= !ids.is_empty();
             }
         }
+
         matching.pair_equal(&matching.open(&|item| Some(print(item))));
         matching.pair_equal(&matching.open(&|item| id_of(item, "id").map(print)));
         matching.pair_similar(left_out);
@@ -127,6 +130,7 @@ impl<'a> Matching<'a> {
         };
         let ends = marks[0].iter().zip(&marks[1]).take_while(|(old, new)| old.0 == new.0);
         ends.for_each(|(old, new)| self.pair(old.1, new.1));
+
         let keeps_length = self.before.len() == self.after.len();
         for (old, new) in marks[0].iter().rev().zip(marks[1].iter().rev()) {
             if old.0 == new.0 && (!keeps_length || old.1 == new.1) {
@@ -135,6 +139,7 @@ impl<'a> Matching<'a> {
                 break;
             }
         }
+
         let [old, new] = left(self);
         align(&old, &new).into_iter().for_each(|(was, is)| self.pair(was, is));
         let [old, new] = left(self);
@@ -157,11 +162,13 @@ impl<'a> Matching<'a> {
         {
             return;
         }
+
         let mut owners = Vec::new();
         for (was, item) in self.before.iter().enumerate() {
             let read = matches!(item, Snapshot::Same(_)).then(|| left_out(was));
             add_leaves(read.as_ref().unwrap_or(item), (0, was), &mut owners);
         }
+
         let owners = Index::new(owners);
         let mut candidates = Vec::new();
         for (_, is) in come {
@@ -176,6 +183,7 @@ impl<'a> Matching<'a> {
                 candidates.extend((count > 1 || !has_strings).then_some((count, votes[0].0 as usize, is)));
             }
         }
+
         let rank = |(nth, (votes, was, is)): (usize, &(usize, usize, usize))| {
             (!(2 * *votes as u64 + u64::from(was == is)), nth)
         };
@@ -220,6 +228,7 @@ impl<'a> Matching<'a> {
         {
             return false;
         }
+
         let prints = Index::new(self.before.iter().map(|item| (print(item), 0)).collect());
         let is_common = displaced
             .iter()

@@ -25,11 +25,13 @@ pub(crate) fn resembling(
     if gone.is_empty() || come.is_empty() {
         return Vec::new();
     }
+
     let strings = Strings::new(before);
     let mut all = Vec::new();
     for was in gone {
         all.extend(strings.trigrams(&before[*was], 1).into_iter().map(|trigram| (trigram, *was)));
     }
+
     let owners = Index::new(all);
     let mut sizes = alloc::vec![0; before.len()];
     owners.groups().filter(|group| group.len() <= OWNERS_MAX).through(|group| group).for_each(|it| sizes[it.1] += 1);
@@ -44,6 +46,7 @@ pub(crate) fn resembling(
                 votes.extend(group.iter().map(|(_, was)| (*was as u64, 0)));
             }
         }
+
         for shared in Index::new(votes).groups() {
             let was = shared[0].0 as usize;
             if 2 * shared.len() > size.min(sizes[was]) {

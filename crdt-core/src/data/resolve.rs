@@ -34,6 +34,7 @@ impl Shape {
                 }
                 _ => return None,
             };
+
             resolved.push(step);
             around = below;
         }

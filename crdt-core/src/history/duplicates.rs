@@ -26,6 +26,7 @@ pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[R
             all.push(((key, path, dot), entry));
         }
     }
+
     all.order_by(|one, other| other.0.cmp(&one.0));
     let mut pairs = Vec::new();
     for group in all.chunk_by(|(a, _), (b, _)| a.0 == b.0 && a.1 == b.1 && a.2.replica() == b.2.replica()) {

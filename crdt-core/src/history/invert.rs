@@ -32,6 +32,7 @@ impl<S: DotStore> Recorder<'_, S> {
                 outdated.insert_run(writer, 1, last);
             }
         }
+
         let look = |dots| self.context(first_entry(removed, dots));
         for (dots, left) in &record.homes {
             // What a step wrote and removed again is forgotten.
@@ -39,6 +40,7 @@ impl<S: DotStore> Recorder<'_, S> {
                 outdated.insert_dots(*dots);
             }
         }
+
         let added = copies.followed(&earlier.followed(&record.added));
         let (gone, restored) = self.restored_by_others(record, written, &added);
         let mut going = added.clone();
@@ -51,21 +53,25 @@ impl<S: DotStore> Recorder<'_, S> {
             };
             let is_unchanged = now.rivals.as_ref().is_some_and(|rivals| *rivals == left || is_restored(rivals))
                 && Tag::are_same(tags, &now.tags);
+
             // Whether what replaced the entry is still there, whatever was written beside it.
             let stands = |rivals: &DotSet| {
                 left.difference(&gone).is_subset(rivals)
                     && (left.is_disjoint(&gone) || !rivals.is_disjoint(&restored))
                     && tags.iter().all(|tag| now.tags.contains(tag))
             };
+
             // In a restored item, a replica that has seen only the removal may yet sweep the writes beside it.
             let may_lose_all = || now.is_restored && !now.is_hidden && now.rivals.as_ref().is_some_and(stands);
             if !(is_unchanged || may_lose_all() && self.lacks_value(*dots, removed, &going)) {
                 outdated.insert_dots(*dots);
             }
         }
+
         if let Err(error) = self.put_back(&record.removed.difference(&outdated), removed, copies) {
             return self.refuse(error);
         }
+
         let mut added = copies.followed(&added);
         added.union_with(&restored);
         self.take_out(&added);
@@ -126,6 +132,7 @@ impl<S: DotStore> Recorder<'_, S> {
                 self.retire_hidden(dots);
             }
         }
+
         dependents.union_with(&going.difference(&staying));
         self.retire_set(&dependents);
     }
@@ -172,6 +179,7 @@ impl<S: DotStore> Recorder<'_, S> {
                     done += 1;
                     continue;
                 }
+
                 if let Some(label) = asked.label {
                     for part in [0, label, -label] {
                         let mut entry = entry.clone();
@@ -179,6 +187,7 @@ impl<S: DotStore> Recorder<'_, S> {
                         self.put(entry);
                     }
                 }
+
                 let len = S::span(&entry);
                 copies.note(DotRun::known(first, len), self.next_dot(len).ok_or(EditError::Exhausted)?);
                 self.put(entry);

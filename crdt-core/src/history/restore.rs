@@ -55,10 +55,12 @@ impl<S: DotStore> Causal<S> {
             view::with(shape, root.view(), |now| add_common(old, now, &mut Path::new(), &mut common))
         });
         common.iter_mut().for_each(|paths| paths.order());
+
         let has = |paths: &[Path], path: &[Step]| paths.binary_search_by(|it| it[..].cmp(path)).is_ok();
         let [changed, equal] = common;
         let is_equal = |path: &[Step]| (0..=path.len()).any(|len| has(&equal, &path[..len]));
         let lacked = LackedFields::new(self, sides[1], &[]);
+
         // For each side: the entries that only it has, and those of which the other side has a copy.
         let [mut only, mut copied]: [[DotSet; 2]; 2] = Default::default();
         for side in [0, 1] {
@@ -71,6 +73,7 @@ impl<S: DotStore> Causal<S> {
                 if let Some(field) = lacked.around(&at) {
                     return skipped.push(field);
                 }
+
                 let [(here, own_root), (there, root)] = [own, other].map(|held| at.ask(&held.store, Detail::Around));
                 // Another writer may sweep hidden entries away. So an item comes and goes with all of its entries.
                 let [is_gone_here, is_gone_there] = [&here, &there].map(|it| it.hidden == Some(Hidden::Removed));
@@ -83,6 +86,7 @@ impl<S: DotStore> Causal<S> {
                             .collect(),
                     );
                 }
+
                 if dots.is_empty() || is_gone_here && is_gone_there && own_root == root && !here.keeps_item {
                     return;
                 }
@@ -91,16 +95,19 @@ impl<S: DotStore> Causal<S> {
                     path.pop_if(|step| matches!(step, Step::Element(_)));
                     return skipped.push(path);
                 }
+
                 let is_shared = here.hidden.is_none() && there.hidden.is_none();
                 let root = Located::<S>::new(at.dots, if there.hidden.is_some() { root } else { own_root }, shape);
                 // Where an item stands belongs to its list.
                 let place = &root.path[..root.path.len() - usize::from(matches!(root.kind, Kind::List | Kind::Tree))];
+
                 // What the shape does not show comes and goes only with an item that it shows.
                 let has_home =
                     |steps: usize| is_shared && !there.lacks_item || has(&changed, &at.path[..steps.saturating_sub(1)]);
                 if is_equal(place) || at.fit.leaves_at.is_some_and(has_home) {
                     return;
                 }
+
                 only[side].union_with(&dots);
                 if is_gone_here == is_gone_there && at.kind != Kind::Counter {
                     let equals = equals_of(other, at.dots, &at.entry);
@@ -111,11 +118,13 @@ impl<S: DotStore> Causal<S> {
                 }
             });
         }
+
         let [missing, newer] = [0, 1].map(|side| only[side].difference(&copied[side]));
         match root.put_copies(&self.held, &missing, None) {
             Ok(_) => _ = root.retire_runs(&runs_among(root.held(), &newer)),
             Err(error) => root.refuse(error),
         }
+
         skipped.order();
         skipped.dedup();
         skipped
@@ -160,6 +169,7 @@ fn add_common(old: View<'_>, now: View<'_>, path: &mut Path, common: &mut [Vec<P
     if is_equal {
         return;
     }
+
     for step in old.steps() {
         if let Some((old, now)) = old.below(&step).zip(now.below(&step)) {
             path.push(step);

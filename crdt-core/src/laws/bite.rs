@@ -106,6 +106,7 @@ impl<F: Fault> Subject for ToySet<F> {
         if gone.is_empty() && new.is_none() {
             return Ok(Toy::default());
         }
+
         author.1 += 1;
         let own = (author.0, author.1);
         let mut delta = Toy::default();
@@ -114,6 +115,7 @@ impl<F: Fault> Subject for ToySet<F> {
         if !F::keeps_old_dots() || new.is_none() {
             delta.seen.extend(gone);
         }
+
         delta.live.extend(new.map(|element| (own, element)));
         Self::merge(state, &delta);
         if let SetOp::Remove(element) = op {

@@ -123,6 +123,7 @@ pub fn search_reporting<T: Subject>(plan: &Plan) -> Result<Report, Box<Counterex
             history = History::arbitrary(&mut Gen::from_size_and_seed(plan.steps, seed));
             outcome = attempt::<T>(&history);
         }
+
         match outcome {
             Ok(met) => report.tally.add(&met),
             Err(broken) => {
@@ -207,6 +208,7 @@ pub fn check_plan<T: Subject>(plan: Plan) -> Tally {
         };
         floors.unwrap_or_else(|broken| panic!("{name}: {broken}"));
     }
+
     tally.add(&search(Plan { histories: 0, ..plan }));
     std::eprintln!("{name}: {tally}; seed {}", plan.seed);
     tally
@@ -239,6 +241,7 @@ pub fn check_histories_up_to<T: Subject>(depth_max: usize, configurations_max: u
         steps += 1;
         covered = depth(steps);
     }
+
     std::eprintln!("{name}: every history of {steps} steps of {replicas} replicas: {covered}");
     if steps >= 4 && !T::sends_whole_states() {
         // A plain maximum has no more states than that.

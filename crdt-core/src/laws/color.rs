@@ -134,9 +134,11 @@ impl<S: DotStore> Audit<S> {
                             .map_or((world.edits[edit].operation, Color::Broken), |operation| (operation, Color::Red))
                     }
                 };
+
                 if !(self.holds)(&next.replicas[at].state) {
                     return Some((blame.0, blame.1, next.story.concat()));
                 }
+
                 if met.insert(next.digest()) {
                     worlds.push_back(next);
                 }
@@ -163,6 +165,7 @@ impl<S: DotStore> Audit<S> {
                     steps.push((at, Step::Edit(operation)));
                 }
             }
+
             let news = world.edits.iter().enumerate();
             let news =
                 news.filter(|(edit, made)| !replica.knows.contains(*edit) && made.knew.is_subset(&replica.knows));

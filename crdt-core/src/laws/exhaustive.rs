@@ -100,6 +100,7 @@ impl Met {
                 }
             }
         }
+
         if point.trail.iter().all(|(number, _)| *number != newest) {
             point.trail.push((newest, state));
         }
@@ -129,6 +130,7 @@ fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize
     let mut met = Met::new();
     let mut first = Point { world: World::new(bottom, replicas), edits: Vec::new(), trail: Vec::new() };
     met.arrive(0, &mut first)?;
+
     let mut frontier = std::vec![first];
     for step in 1..=depth {
         let mut next = Vec::new();
@@ -139,6 +141,7 @@ fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize
             }
             Ok(())
         };
+
         for point in &frontier {
             for (letter, op) in letters.iter().enumerate() {
                 for at in 0..replicas {
@@ -167,6 +170,7 @@ fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize
         }
         frontier = next;
     }
+
     Ok(Covered {
         configurations: known.len() + 1,
         states: met.count,
@@ -185,6 +189,7 @@ fn name(world: &World, edits: &[u8]) -> Vec<u64> {
         bits.push(EVENTS_PER_REPLICA * writer as u32 + places[writer]);
         places[writer] += 1;
     }
+
     let mask = |events: &EventSet| events.iter().fold(0u64, |mask, event| mask | 1 << bits[event]);
     let mut rows: Vec<[u64; 3]> = (0..world.execution.len())
         .map(|event| [u64::from(bits[event]), u64::from(edits[event]), mask(&world.execution.event(event).visible)])

@@ -41,6 +41,7 @@ pub fn fuzz_subject<T: Subject>(bytes: &[u8]) {
         history = draw();
         outcome = attempt::<T>(&history);
     }
+
     if let Err(broken) = outcome {
         let (history, broken) = shrink::<T>(history, broken);
         let name = std::any::type_name::<T>();

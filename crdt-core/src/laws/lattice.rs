@@ -8,15 +8,18 @@ pub(super) fn check_pair(a: &State, b: &State) -> Result<(), Broken> {
     let grew = ab.merge(b);
     Law::Truthful
         .holds(grew == (ab != *a), || std::format!("answered {grew}\n  self: {a:?}\n other: {b:?}\n  join: {ab:?}"))?;
+
     let ba = b.join(a);
     Law::L1.equal("a ⊔ b and b ⊔ a", &ab, &ba)?;
     Law::L4.equal("a ⊔ (a ⊔ b) and a ⊔ b", &a.join(&ab), &ab)?;
     Law::L4.equal("b ⊔ (a ⊔ b) and a ⊔ b", &b.join(&ab), &ab)?;
+
     let below = a.is_below(b);
     let above = b.is_below(a);
     Law::L4.holds((below && above) == (a == b), || {
         std::format!("each is below the other, yet they differ\n   one: {a:?}\n other: {b:?}")
     })?;
+
     for (giver, receiver) in [(a, b), (b, a)] {
         if let Some(delta) = giver.since(receiver) {
             Law::Since.equal("x ⊔ since and x ⊔ all", &receiver.join_delta(&delta), &ab)?;
@@ -38,6 +41,7 @@ pub(super) fn check_triple(a: &State, b: &State, c: &State) -> Result<(), Broken
             std::format!("c is above a and b, but not above their join\n a: {a:?}\n b: {b:?}\n c: {c:?}")
         })?;
     }
+
     // What b lacks of a serves any later state of b as well.
     if let Some(delta) = a.since(b) {
         let later = b.join(c);

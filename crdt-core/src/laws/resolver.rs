@@ -34,10 +34,12 @@ pub fn check_resolver<T: Few>(resolver: &impl Resolver<T>) -> Result<(), Broken>
                 members.push(value.clone());
             }
         }
+
         // One value alone is no conflict: no resolver is asked.
         if members.len() < 2 {
             continue;
         }
+
         let expected = resolver.resolve(&side_by_side(members.clone()));
         for order in orders(&members) {
             let mut presented = std::vec![order.clone()];

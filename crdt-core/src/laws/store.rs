@@ -133,6 +133,7 @@ impl<S: Enrolled> Subject for Store<S> {
         if decoded != *delta || decoded.encode() != bytes {
             return Err(format!("it decodes to {decoded:?}"));
         }
+
         // The same as a part of a record, and as the row of a store.
         let ids = Ids::ascending(delta.own().runs().chain(delta.retired().runs()).map(|(id, ..)| id));
         let mut record = Encoder::new(&ids);
@@ -161,10 +162,12 @@ impl<S: Enrolled> Subject for Store<S> {
         live(delta.is_empty() == (before == after), "a delta is empty iff its edit changed nothing")?;
         live(delta.is_empty() == delta.own().is_empty(), "an edit that changes anything takes a dot of its own")?;
         live(before.seen().intersection(delta.own()).is_empty(), "an edit's own dots are new")?;
+
         let mut writers = delta.own().iter().map(|dot| dot.replica());
         let first = writers.next();
         live(writers.all(|writer| Some(writer) == first), "an edit's own dots are one writer's")?;
         live(delta.retired().is_subset(&before.live()), "an edit retires what was live")?;
+
         let mut seen = before.seen().clone();
         seen.union_with(delta.own());
         live(seen == *after.seen(), "an edit has then seen its own dots beside the old ones")?;
@@ -320,6 +323,7 @@ impl<S: Enrolled> Subject for Store<S> {
         let mut joined = one.clone();
         Merge::merge(&mut joined, other);
         same(Law::L1, "merging a state by value and by reference", &by_value, &joined)?;
+
         let summary = one.summary();
         let theirs = other.summary();
         Law::L8.holds((summary == theirs) == (one == other), || {
@@ -331,6 +335,7 @@ impl<S: Enrolled> Subject for Store<S> {
         Law::L8.holds(one.diff(&summary).is_empty(), || {
             format!("the difference of a state with itself says something: {one:?}")
         })?;
+
         // Every part of a difference is news to its receiver.
         let delta = one.diff(&theirs);
         for part in parts(&delta) {
@@ -339,6 +344,7 @@ impl<S: Enrolled> Subject for Store<S> {
                 format!("part {part:?} of the difference is known\n giver: {one:?}\n receiver: {other:?}")
             })?;
         }
+
         // The effect of a whole state is that of everything it holds, as a delta.
         Self::check_merge(one, &other.to_delta(), &joined)
     }
@@ -380,10 +386,12 @@ fn check_decomposition<S: Enrolled>(state: &Causal<S>) -> Result<(), Broken> {
         }
         joined
     };
+
     same(Law::L7, "a state and the join of its parts", &join_without(usize::MAX), state)?;
     for part in &parts {
         Law::L7.equal("a part, taken apart again", &self::parts(part), &[part.clone()].to_vec())?;
     }
+
     for (left_out, part) in parts.iter().enumerate() {
         let less = join_without(left_out);
         let mut again = less.clone();

@@ -244,10 +244,12 @@ impl World {
         let mut known = self.replicas[to].known.clone();
         self.tally.repeats += u64::from(group.is_subset(&known));
         self.learn(&mut known, group);
+
         let closed = self.execution.is_closed(&known);
         if causes_first && !closed {
             return Ok(());
         }
+
         let had_gap = !self.execution.is_closed(&self.replicas[to].known);
         self.tally.gaps += u64::from(!closed);
         self.tally.gaps_filled += u64::from(had_gap && closed);
@@ -338,6 +340,7 @@ impl World {
         if changed {
             check_state(state)?;
         }
+
         if self.execution.is_grounded(&known) {
             self.tally.compared += 1;
             let specified = state.specified(&self.execution.view(&known));
@@ -387,6 +390,7 @@ impl World {
                 check_triple(a, b, &a.join(b).join(c))?;
             }
         }
+
         for state in pool.iter().rev().take(2) {
             state.check_parts()?;
         }
@@ -420,6 +424,7 @@ impl World {
             self.replicas[last].state.merge(&state);
             self.replicas[last].known.union_with(&known);
         }
+
         let everything = self.replicas[last].state.clone();
         let all_known = self.replicas[last].known.clone();
         let bytes = everything.encode();

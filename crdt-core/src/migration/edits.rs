@@ -90,6 +90,7 @@ impl Leftovers {
             }
             gone.push(tag(result));
         }
+
         let results_gone = gone.len();
         for marker in migration.writers(Part::Restore, seen) {
             let result = lower_half(marker) >> 40;
@@ -104,6 +105,7 @@ impl Leftovers {
                 used.push(source);
             }
         }
+
         if !gone.is_empty() {
             leftovers.dots = resting(state, &state.live_within(&seen.difference(known)), &|at, writer, bond| {
                 let is_unused =
@@ -114,6 +116,7 @@ impl Leftovers {
                 is_unused && bond != Bond::Refers && going.contains(&tag(writer))
             });
         }
+
         // The copies of a restore may arrive after its marker.
         if leftovers.dots.is_empty() && losers.is_empty() {
             leftovers.settled = DotSet::new();

@@ -21,12 +21,14 @@ pub(super) fn field_of<S: DotStore>(entry: &S::Entry) -> (u64, Path) {
     S::default().observe(entry, &mut path);
     S::kinds_of(entry, &mut kinds);
     path.truncate(kinds.iter().take_while(|kind| **kind == Kind::Record).count());
+
     for step in &path {
         if let Step::Field(name) = step {
             key.extend_from_slice(name.as_bytes());
             key.push(0xff);
         }
     }
+
     key.extend(kinds.get(path.len()).map(|kind| *kind as u8));
     (xxh3_64(&key), path)
 }

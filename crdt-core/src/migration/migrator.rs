@@ -224,6 +224,7 @@ impl Migrator {
             copy.merge(others);
             copy
         };
+
         let mut losers: Vec<_> =
             self.losers(&results, self.needs_result(state, &results)).into_iter().map(Some).collect();
         if losers.is_empty() && !self.leftovers(state, &DotSet::new(), &[], true).dots.is_empty() {
@@ -265,6 +266,7 @@ impl Migrator {
             let hash = if length > LENGTH_MAX { rest ^ earlier.len() as u64 } else { rest };
             rest = length.min(LENGTH_MAX) << HASH_BITS | hash_of(hash);
         }
+
         let writer = self.migration.id(Part::Result, rest);
         let Role::Restorer(present) = &self.role else { return writer };
         let live = self.migration.live_results(present);
@@ -302,6 +304,7 @@ impl Migrator {
             None if is_needed => losers.clear(),
             _ => {}
         }
+
         if let Role::Reader(at_server) = &self.role
             && results.live().iter().any(|writer| at_server.last(*writer) > 0)
         {
@@ -311,6 +314,7 @@ impl Migrator {
                 losers.extend((results.get(record.result).is_some() && !is_shared).then_some(writer));
             }
         }
+
         let draft = Dot::known(self.migration.id(Part::Draft, 0), 1);
         let Leftovers { dots, settled } = self.leftovers(state, &DotSet::new(), &losers, stays.is_some());
         if !dots.is_empty() {
@@ -321,13 +325,16 @@ impl Migrator {
                 Dot::known(self.migration.id(Part::Sweep, dots.digest()), 1)
             });
         }
+
         if !is_restore {
             all.seen.union_with(&settled);
         }
+
         for loser in losers {
             insert_all_of(loser, seen, &mut all.seen);
             all.seen.insert(if is_restore { draft } else { remover_of(loser, seen) });
         }
+
         if let Role::Restorer(present) = &self.role {
             let live = self.migration.live_results(present).first().copied();
             all.seen.extend(stays.map(|source| marker(self.migration, live, source, present)));
@@ -383,6 +390,7 @@ impl Migrator {
         let old = |dots: &DotSet| old_dots(state, &all.difference(dots), self.migration, self.old.as_ref());
         let mut live = DotSet::new();
         let mut seen = DotSet::new();
+
         // A result has seen the dots of hidden edits, but not their data. An empty result is no winner.
         let history = winner.map_or(&state.seen, |winner| &winner.history.seen);
         if history.rows().any(|(writer, _)| Migration::is_result(writer) && is_removed(writer, history)) {
@@ -394,6 +402,7 @@ impl Migrator {
             live.union_with(&results.unseen(known, &present));
             seen = results.unremoved(known, &present);
         }
+
         seen.union_with(&live);
         let result = winner.map_or(self.migration.id(Part::Result, 0), |winner| winner.writer);
         (!seen.is_empty()).then_some((result, Summary { seen, live }))

@@ -33,6 +33,7 @@ impl Migration {
                 !own.contains(*dot) || Self::is_result(dot.replica()) && winner.is_none_or(|it| !own.contains(it))
             });
         }
+
         // A remover has one dot, and no entry.
         if fresh.rows().any(|(writer, _)| fresh.last(writer) == 1 && !state.is_live(Dot::known(writer, 1))) {
             for (result, _) in state.seen.rows() {
@@ -61,12 +62,14 @@ impl Migration {
         for writer in self.writers(Part::Result, &state.seen) {
             insert_all_of(writer, &state.seen, if writer == result { &mut own } else { &mut others.seen });
         }
+
         // The other results name the fields that users have emptied.
         let mut keys = Vec::new();
         let mut paths = Vec::new();
         let mut all = own.clone();
         let mut samples = Vec::new();
         all.union_with(&others.seen);
+
         for run in runs_among(&before.held, &all) {
             let at = Located::<S>::new(run, first_entry(&before.held, run), &watch.shape);
             let (key, path) = field_of::<S>(&at.entry);
@@ -78,11 +81,13 @@ impl Migration {
                 samples.push(part_of(&before.held, &sample));
             }
         }
+
         let is_in_item = |at: &Located<S>| at.path.iter().any(|step| matches!(step, Step::Item { .. }));
         let live = before.live();
         let records = Record::all(&state.held, &state.seen);
         let in_others = resting(&before, &live, &|at, writer, _| others.seen.last(writer) > 0 && is_in_item(at));
         others.seen.union_with(&in_others);
+
         let theirs = others.seen.clone();
         before.merge(others);
         let mut ours = resting(&before, &live, &|_, writer, _| writer == result);
@@ -91,6 +96,7 @@ impl Migration {
             bond != Bond::Refers || matches!(at.kind, Kind::List | Kind::Tree) || !is_in_item(at)
         });
         ours.union_with(&own);
+
         let record = records.iter().map(|(_, it)| it).find(|it| it.result == result && !it.sizes.is_empty());
         for ((key, path), sample) in keys.into_iter().zip(paths).zip(samples) {
             let within = |dots| in_field(&before.held, dots, key);

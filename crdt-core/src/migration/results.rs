@@ -54,6 +54,7 @@ impl Results {
                 insert_all_of(writer, seen, &mut void);
             }
         }
+
         let mut writers = migration.writers(Part::Result, seen);
         for (_, Record { result, .. }) in records {
             // An empty result has a record, but no dots.
@@ -61,6 +62,7 @@ impl Results {
                 writers.push(*result);
             }
         }
+
         let recorders = migration.writers(Part::Record, seen);
         let has_rivals = writers.len() > 1;
         let candidate = |writer| {
@@ -75,6 +77,7 @@ impl Results {
                     join(&mut dismissed, &record.history);
                 }
             }
+
             let has_dismissal = !dismissed.seen.is_empty();
             join(&mut dismissed, &history);
             let mut result = Candidate {
@@ -88,11 +91,13 @@ impl Results {
                 time_ms: time_ms.unwrap_or(0),
                 edits_seen: recorders.iter().filter_map(|it| Record::edits_seen(*it, writer)).max().unwrap_or(u64::MAX),
             };
+
             if has_rivals && result.is_live {
                 result.user_edits = count_edits(&result);
             }
             result
         };
+
         let mut dismissed = DotSet::new();
         for (writer, record) in records {
             if Migration::of(*writer) == Some((migration, Part::Dismissal)) {

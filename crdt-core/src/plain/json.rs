@@ -118,6 +118,7 @@ impl Snapshot {
                 if shape.kind() == Some(Kind::Record) { Step::Field(name.into()) } else { Step::Key(Value::Null) };
             Self::from_json(json, shape.below(&step).filter(|_| !is_tree || name == "data").unwrap_or(shape))
         };
+
         // A key of a Rust type that is no string is spelled as JSON.
         let key = |name: &str| {
             let parsed =

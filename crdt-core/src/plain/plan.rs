@@ -219,9 +219,11 @@ impl Planner {
             });
             planned.map_err(|error| error.under(name.clone()))
         };
+
         for (name, data) in entries_of(next)? {
             field(name, data)?;
         }
+
         for (name, _) in entries_of(base)?.iter().filter(|(name, _)| now.is_complete && next.under(name).is_none()) {
             field(name, &ABSENT)?;
         }
@@ -239,6 +241,7 @@ impl Planner {
                 self.remove(now, Step::Key(key.clone())).map_err(|error| error.under(key.clone()))?;
             }
         }
+
         for (key, data) in next.entries().iter().filter(|(_, data)| !data.is_absent()) {
             self.key(now, key, base.under(key), data).map_err(|error| error.under(key.clone()))?;
         }
@@ -258,6 +261,7 @@ impl Planner {
         if base.is_some_and(|base| self.is_unchanged(base, next)) {
             return Ok(());
         }
+
         #[cfg(feature = "serde")]
         if base.is_none() {
             self.note_added(next, None);
@@ -265,10 +269,12 @@ impl Planner {
         if !now.shape.shows_key(key) {
             return Err(BadValue.because("the keys of this map have another type"));
         }
+
         self.check_size(now, key)?;
         let step = Step::Key(key.clone());
         let is_whole = now.shape.of == Type::WholeMap;
         let there = now.below(&step);
+
         // Whole maps and maps of lists both keep a list under the key.
         if let (None, Stored::Map(map)) = (there, now.stored)
             && let Some(list) = map.get(key.clone(), Kind::List)
@@ -276,6 +282,7 @@ impl Planner {
         {
             return Err(OtherType.because(OTHER_TYPE));
         }
+
         match (base, there) {
             _ if now.kind() == Some(Kind::LwwMap) => {
                 if there.is_some_and(|there| there.read() == *now.shape.values.spelled(next)) {
@@ -331,6 +338,7 @@ fn with_stored_keys<'d>(now: View<'_>, data: &'d Snapshot) -> Planned<Cow<'d, Sn
         // JavaScript passes keys as they are stored.
         return entries_of(data).map(|_| Cow::Borrowed(data));
     }
+
     let takes = |key: &Value| now.shape.shows_key(key);
     let number = |key: &Value| {
         // The Rust type of the keys spells it in another way.
@@ -342,6 +350,7 @@ fn with_stored_keys<'d>(now: View<'_>, data: &'d Snapshot) -> Planned<Cow<'d, Sn
         let is_meant = !takes(key) || takes(&number) && now.below(&Step::Key(number.clone())).is_some();
         (is_meant && name_of(&number).as_ref() == Some(name)).then_some(number)
     };
+
     let mut entries = Vec::new();
     match data {
         Snapshot::List(pairs, _) if !pairs.is_empty() && now.shape.keys == super::Keys::Any && !now.shape.is_json() => {

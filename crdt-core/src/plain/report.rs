@@ -30,18 +30,21 @@ impl Patch {
             winner,
             edit: Vec::new(),
         };
+
         let mut conflicts = Vec::new();
         for (around, op) in &self.writes {
             let Op::Dropped(step, data) = op else { continue };
             let path = around.iter().chain([step]).cloned().collect();
             conflicts.push(conflict(ConflictKind::Removed, path, data.into(), Snapshot::Absent, own, None));
         }
+
         let read = |edit: &Edit<'_, S>| {
             let all = |root: View<'_>| Vec::from_iter(losses.iter().map(|loss| loss.read(root)));
             if losses.is_empty() { Vec::new() } else { view::with(shape, edit.view(), all).unwrap_or_default() }
         };
         let before = read(edit);
         self.apply(edit, shape, stamp, sweep)?;
+
         let after = read(edit);
         for ((loss, (written, _)), (shown, has_all_parts)) in losses.into_iter().zip(before).zip(after) {
             let written = loss.written.unwrap_or(written);

@@ -74,6 +74,7 @@ impl<'a> View<'a> {
             Stored::Tree(tree) => tree.samples(samples),
             _ => return Survey::FITS,
         };
+
         for (_, node) in items.into_iter().through(|data| data.samples(usize::MAX)) {
             all = all.or(view.survey_node(shape.item(), node, fewer(samples)));
         }
@@ -87,6 +88,7 @@ impl<'a> View<'a> {
         if shape.of == Type::WholeJson {
             return Survey { other: (map.len() > usize::from(is_whole)).then_some(Kind::OrMap), fits: is_whole };
         }
+
         let mut all = if is_whole { other } else { Survey::default() };
         for (key, node) in map.samples(samples) {
             let is_tagged = Shown::guess(Slot::Key(map, key)).is_some();
@@ -102,6 +104,7 @@ impl<'a> View<'a> {
                 _ => self.survey_node(shape.item(), node, fewer(samples)),
             });
         }
+
         // Containers alone are most likely those of a map. That is worth a notice, but no refusal.
         let is_untagged = shape.of == Type::Json && !all.fits && all.other.is_none() && samples >= map.len().min(8);
         if is_untagged { other.or(Survey::FITS) } else { all }

@@ -25,12 +25,14 @@ fn assert_alike<S: DotStore>(delta: &Delta<S>, seed: u64) {
     };
     let (part, whole) = write();
     assert_eq!((part.clone(), whole.clone()), ShortPath::Write.without(write), "seed {seed}");
+
     let read_part = |bytes: &[u8]| {
         let mut from = Decoder::new(bytes, &ids);
         Delta::<S>::read_from(delta.own().clone(), &mut from).map(|read| (read.encode(), from.remaining()))
     };
     assert_eq!(read_part(&part), Ok((whole.clone(), 0)), "seed {seed}");
     assert_eq!(Delta::<S>::decode(&whole).map(|read| read.encode()).as_ref(), Ok(&whole), "seed {seed}");
+
     for at in 0..part.len() {
         let with = |new: &[u8]| [&part[..at], new, &part[at + 1..]].concat();
         let byte = part[at];

@@ -104,6 +104,7 @@ where
         history: History::new(100),
         data: None,
     });
+
     for time in 0..40 {
         let own = chance.below(writers);
         let other = chance.below(writers);
@@ -127,6 +128,7 @@ where
             }
         }
     }
+
     let first = &mut people[0];
     while first.history.can_undo() {
         edits.push(first.edit(&shape, &|history, root| _ = history.undo(root).keep()));
@@ -293,6 +295,7 @@ fn an_object_comes_back_whose_replacement_was_overwritten_in_the_same_step() {
         let _ =
             state.edit(&mut writer, |root| if time == 0 { assign(root) } else { history.record(root, assign).join() });
     }
+
     let _ = state.edit(&mut writer, |root| history.undo(root).keep());
     assert_eq!(shape.read(&*state).to_value(), values[0]);
     assert!(ShortPath::Overwrite.taken() > 0);

@@ -59,6 +59,7 @@ fn play(seed: u64) -> (Vec<Seen>, Vec<u8>) {
                 state.edit(writer, |text| history.record(text, |text| text.splice(at..end, insert)).keep()).0
             }
         };
+
         let index = state.resolve(&anchor);
         let answers = [index, state.utf16_at(index), state.index_at_utf16(state.len_utf16() / 2)];
         seen.push((state.to_string(), twin.merge_changes(&delta), delta.encode(), answers));

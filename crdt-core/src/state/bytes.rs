@@ -180,21 +180,25 @@ fn open(bytes: &[u8], limits: &DecodeLimits, wanted: &[Form]) -> Result<(Form, I
     if format & 0x0f > VERSION_MAX {
         return Err(DecodeError { at: 0, kind: DecodeErrorKind::NewerVersion(format & 0x0f) });
     }
+
     let byte = from.byte()?;
     let form = FORMS.into_iter().find(|form| *form as u8 == byte >> 5 && wanted.contains(form));
     let Some(form) = form else {
         return Err(DecodeError { at: 1, kind: DecodeErrorKind::OtherForm });
     };
+
     let mut count = usize::from(byte & 0x1f);
     if count == MANY_IDS {
         count = from.count(16)?.saturating_add(MANY_IDS);
     }
+
     for _ in 0..count {
         let id = from.raw(16)?.try_into().expect("16 bytes");
         if !ids.insert(ReplicaId::from_bytes(id)) {
             return Err(from.error(DecodeErrorKind::NotCanonical));
         }
     }
+
     let position = from.position();
     Ok((form, ids, position))
 }
@@ -320,12 +324,14 @@ impl<S: DotStore> Canonical for Delta<S> {
                 own = from.dot_set()?;
                 retired = from.dot_set()?;
             }
+
             let (entries, live) = Entries::read(from)?;
             if form == Form::Additions {
                 own = live;
             } else if !live.is_subset(&own) {
                 return Err(from.error(DecodeErrorKind::NotSeen));
             }
+
             // What it creates and has no entry for is retired at birth; to name it twice is another spelling.
             if !own.intersection(&retired).is_empty() {
                 return Err(from.error(DecodeErrorKind::NotCanonical));

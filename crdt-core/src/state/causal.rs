@@ -333,14 +333,17 @@ impl<S: DotStore> Causal<S> {
         for dot in fresh.into_iter().through(DotRun::iter) {
             effect.added.push((dot, delta.entries.get(dot).expect("it has an entry")));
         }
+
         for (dot, mine, theirs) in self.outranked(delta, &known) {
             effect.removed.push((dot, mine));
             effect.added.push((dot, theirs));
         }
+
         effect.added.order_by_key(|(dot, _)| *dot);
         for dot in self.retired_by(delta).into_iter().through(DotRun::iter) {
             effect.removed.push((dot, self.held.entry(dot).expect("dots to retire are live")));
         }
+
         effect.removed.order_by_key(|(dot, _)| *dot);
         effect
     }
@@ -529,6 +532,7 @@ impl<S: DotStore> Causal<S> {
                 }
             }
         });
+
         match fault {
             Some(fault) => Err(fault),
             None if found != self.held.live.len() => Err(Invalid::NotStored),
@@ -623,6 +627,7 @@ impl<S: DotStore> Merge<Delta<S>> for Causal<S> {
         {
             return self.merge_insertion(dot, entry);
         }
+
         // Under another seed, the tables of the delta would not protect this state from chosen keys.
         if self.seen.is_empty()
             && let Entries::Many(theirs) = &mut delta.entries
@@ -631,6 +636,7 @@ impl<S: DotStore> Merge<Delta<S>> for Causal<S> {
             core::mem::swap(&mut self.held, theirs);
             return self.merge_dots(&[], &delta.own, &delta.retired);
         }
+
         // What is retired is found by looking for entries, so they are looked at before they are moved.
         let Entries::Few(_) = delta.entries else { return self.merge(&delta) };
         let gone = self.retired_by(&delta);

@@ -166,10 +166,12 @@ impl<S: DotStore> Delta<S> {
                 gone.extend(dots.iter().filter(|dot| !other.entries.has(*dot)).map(DotRun::from));
             }
         }
+
         let mut grew = !gone.is_empty();
         grew |= self.take_in(other);
         self.entries.take_out(&gone);
         grew |= self.own.union_with(&other.own);
+
         // What one side creates and the other retires was retired at birth. It is taken out before it is counted: a removal
         // that is merged again says nothing new.
         grew |= self.retired.union_with(&other.retired.difference(&self.own));
@@ -187,11 +189,13 @@ impl<S: DotStore> Delta<S> {
             self.entries.copy_unseen(&other.entries, &DotSet::new(), seed);
             return false;
         }
+
         let mut known = other.own.intersection(&self.own);
         known.union_with(&other.own.intersection(&self.retired));
         let replaced = outranked(&other.entries.among(&known), &|dot| self.entries.get(dot), &other.entries);
         let is_replaced = !replaced.is_empty();
         self.entries.copy_unseen(&other.entries, &known, seed);
+
         for (dot, _, entry) in replaced {
             self.entries.take_out(&[dot.into()]);
             self.entries.put(dot, entry, seed);
@@ -318,6 +322,7 @@ mod tests {
             let _ =
                 state.edit(writer, |set| if n % 7 == 6 { set.remove(&(n - 3)) } else { usize::from(set.insert(n)) });
         }
+
         let mut some = DotSet::new();
         some.insert_run(a.id(), 20, 200);
         some.insert_run(b.id(), 250, 1 << 40);
@@ -346,6 +351,7 @@ mod tests {
             &|doc| doc.record("a").record("b").lww_map("c").insert(stamp, 1u64, Value::List([Value::Null].into())),
             &|doc| doc.map("d").map("e").register("f").write(long.clone().into_bytes()),
         ];
+
         for edit in edits {
             let (delta, ()) = state.edit(&mut writer, edit);
             let (sum, most) = delta.weigh();
@@ -382,10 +388,12 @@ mod tests {
                 doc.map("cart").counter(n).add(1);
             }
         };
+
         let (all, ()) = theirs.edit(&mut b, fill);
         assert_eq!(mine.places_of(&all), [Path::new()]);
         mine.merge(all.clone());
         assert!(mine.places_of(&all).is_empty(), "nothing of it is new");
+
         let (more, ()) = theirs.edit(&mut a, |doc| {
             doc.set("tags").insert(77u64);
             doc.set("tags").remove(&Value::from(3u64));

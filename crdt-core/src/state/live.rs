@@ -228,6 +228,7 @@ impl<P: Place> Places<P> {
         let (from, to) =
             if is_last { (stretches.len(), stretches.len()) } else { (begins_by(first), begins_by(last + 1)) };
         let end = stretches.get(to).map_or(PAGE as usize, |(first, _)| usize::from(*first));
+
         // What follows in the same stretch keeps its place.
         let between = || mask_of(Run { first: last as u64 + 1, last: end as u64 - 1 }, 0);
         let follows = last + 1 < end && bits.iter().zip(between()).any(|(held, between)| held & between != 0);
@@ -236,9 +237,11 @@ impl<P: Place> Places<P> {
         let goes_on = from.checked_sub(1).is_some_and(|before| stretches[before].1 == place);
         let new = (!goes_on).then_some((first as u8, place));
         stretches.drain(from..to);
+
         for stretch in [rest, new].into_iter().flatten() {
             stretches.insert(from, stretch);
         }
+
         if stretches.len() * STRETCH / 2 > count(bits) + last - first + 1 {
             let mut all = *bits;
             (first..=last).for_each(|at| all[at / 64] |= 1 << (at % 64));
@@ -259,6 +262,7 @@ impl<P: Place> Places<P> {
         if (changes + 1) * STRETCH > places.len() {
             return;
         }
+
         let mut all = *bits;
         all[at / 64] |= 1 << (at % 64);
         let mut stretches: Vec<(u8, P)> = Vec::with_capacity(changes + 2);
@@ -284,6 +288,7 @@ impl<P: Place> Places<P> {
                 }
             }
         }
+
         let mut places = Vec::with_capacity((before + 1).next_power_of_two().max(4));
         places.extend(set_bits(*bits).map(|at| self.get(bits, at).into_owned()));
         places.insert(rank(bits, at), place);
@@ -363,6 +368,7 @@ impl<P: Place> Pages<P> {
                 }
             },
         };
+
         let is_new = !page.has(at);
         if is_new {
             page.insert(at, place);
@@ -413,15 +419,18 @@ impl<P: Place> Pages<P> {
                     continue;
                 }
             };
+
             let page = self.0.get_mut(position).expect("a page that was found");
             if page.bits.iter().zip(bits).any(|(held, new)| held & new != 0) {
                 return false;
             }
+
             if let Places::Line { origin, axis: 0 } = &page.places
                 && origin != place
             {
                 page.places = Places::Stretches(Vec::from([(0, origin.clone())]));
             }
+
             match &page.places {
                 Places::Line { axis: 0, .. } => {
                     page.bits.iter_mut().zip(bits).for_each(|(held, new)| *held |= new);
@@ -460,15 +469,18 @@ impl<P: Place> Pages<P> {
             let wanted = mask_of(run, page.number);
             let gone: Bits = bits_of(|word| page.bits[word] & wanted[word]);
             visit_bits(replica, page, gone, visit);
+
             for (first, count) in bit_runs(gone) {
                 let dots = DotRun::known(Dot::known(replica, page.number * PAGE + first as u64), count as u64);
                 len = len + count;
                 digest = digest.wrapping_add(dots.digest());
             }
+
             match page.places {
                 Places::Each(_) => set_bits(gone).for_each(|at| drop(page.remove(at))),
                 _ => page.bits.iter_mut().zip(gone).for_each(|(held, gone)| *held &= !gone),
             }
+
             number = page.number + 1;
             if page.bits == [0; WORDS] {
                 self.0.remove(position);
@@ -504,6 +516,7 @@ fn visit_bits<P: Place>(
     if chosen == [0; WORDS] {
         return;
     }
+
     let dot = |at: usize| Dot::known(replica, page.number * PAGE + at as u64);
     match &page.places {
         Places::Line { origin, axis: 0 } => {

@@ -280,12 +280,14 @@ impl<K: Name> Plain for Nodes<K> {
         if let Some(rows) = at.new_keys() {
             return edit.add_keys(rows, at.times);
         }
+
         let Some((name, at)) = at.below() else {
             let Op::Remove(step) = at.op else { return Err(UNFIT) };
             let kind = at.shape.below(step).and_then(Shape::kind).ok_or(UNFIT)?;
             edit.remove_kind(element::<K>(&step.clone().into_value())?, kind);
             return Ok(None);
         };
+
         let name = element::<K>(&name)?;
         // The cursors of maps and items lack the kinds that a valid shape rules out there.
         macro_rules! write_any {
@@ -310,6 +312,7 @@ impl<K: Name> Plain for Nodes<K> {
                 }
             };
         }
+
         write_any! {
             GCounter: GCounter, PnCounter: PnCounter, Counter: Counter, EwFlag: EwFlag, DwFlag: DwFlag, Text: Text,
             LwwRegister: LwwRegister<Value>, MvRegister: MvRegister<Value>, LwwMap: LwwMap<Value, Value>,

@@ -266,6 +266,7 @@ fn plan(root: View<'_>, pointer: &str, act: Act) -> Option<Result<Patch, EditErr
         }
         (Some((_, step)), Act::Set(value) | Act::Insert(value)) => planner.set(around, step?, &value.into()),
     };
+
     Some(planned.map(|()| planner.finish()).map_err(|error| match error.kind {
         PlainErrorKind::TooLarge | PlainErrorKind::TooDeep => EditError::TooLarge,
         _ => EditError::NotJson,

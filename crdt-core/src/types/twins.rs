@@ -77,6 +77,7 @@ mod tests {
         add(&mut a, "stays", 1);
         add(&mut a, &long, 2);
         b.0.merge(&a.0);
+
         let _ = b.0.edit(&mut b.1, |document| document.map("m").remove(long.as_str()));
         add(&mut b, "short", 4);
         add(&mut a, &long, 8);

@@ -267,6 +267,7 @@ impl<'a> View<'a> {
             Stored::Leaf(Node::LwwMap(map)) => map.iter().for_each(|(key, _)| steps.push(Step::Key(key.clone()))),
             _ => self.items().into_iter().for_each(|(id, _)| steps.push(item(id))),
         }
+
         steps.dedup();
         steps
     }

@@ -124,10 +124,12 @@ impl<S: DotStore> Archive<S> {
                 return Err(ArchiveFull);
             }
         }
+
         while next.versions().count() > keep.versions_max || next.encode().len() > keep.bytes_max {
             let oldest = next.versions().find(|version| version.name.is_none() && version.id != id);
             next.remove(oldest.ok_or(ArchiveFull)?.id);
         }
+
         *self = next;
         Ok(id)
     }

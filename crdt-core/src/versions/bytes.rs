@@ -24,6 +24,7 @@ impl<S: DotStore> Archive<S> {
         to.byte(FORMAT);
         to.varint(self.last_id);
         to.varint(self.pools.len() as u64);
+
         for Pool { entries, versions } in &self.pools {
             to.bytes(&entries.encode());
             to.varint(versions.len() as u64);
@@ -35,6 +36,7 @@ impl<S: DotStore> Archive<S> {
                 to.bytes(&summary.encode());
             }
         }
+
         let mut bytes = to.into_bytes();
         bytes.extend(xxh3_64(&bytes).to_le_bytes());
         bytes
@@ -72,6 +74,7 @@ impl<S: DotStore> Archive<S> {
             }
             archive.pools.push(pool);
         }
+
         let newest = archive.versions().try_fold(0, |before, version| (before < version.id).then_some(version.id));
         if from.remaining() > 0 || newest.is_none_or(|newest| newest > archive.last_id) {
             return Err(from.error(DecodeErrorKind::NotCanonical));

@@ -41,6 +41,7 @@ impl<S: DotStore> Archive<S> {
                 if is_total && present.entries.contains_key(&first.path) || !is_meant(&first.path) {
                     return;
                 }
+
                 let is_gone = first.hidden(&state.held.store, Detail::Around).is_some();
                 // What has not arrived was not deleted.
                 for dot in dots.iter().filter(|dot| state.seen.contains(*dot)) {

@@ -72,6 +72,7 @@ impl ConflictWatch {
             }
             Some(*by) != writer
         });
+
         let known = conflicts.len();
         self.judge_places(state, (gone, &gone.seen.difference(&self.told), None), merged, sender, conflicts);
         for removal in removals.all.iter_mut().rev() {
@@ -83,6 +84,7 @@ impl ConflictWatch {
             if dots.is_empty() {
                 continue;
             }
+
             let Ok(entries) = Causal::<S>::decode(&removal.entries) else { continue };
             let [empty, written] = self.judge_places(state, (&entries, &dots, Some(by)), merged, sender, conflicts);
             // Another delta may retire them again, when later writes are at their places.
@@ -91,10 +93,12 @@ impl ConflictWatch {
             twice.subtract(&dots);
             emptied.union_with(&empty);
         }
+
         removals
             .emptied
             .extend(writer.filter(|_| sender.seen.is_none() && !emptied.is_empty()).map(|by| (by, emptied)));
         self.removals = removals;
+
         // Several removed entries may have had one place.
         let mut winners = DotSet::new();
         for conflict in conflicts.split_off(known) {
@@ -120,11 +124,13 @@ impl ConflictWatch {
         let mut written = DotSet::new();
         Located::each(&removed.held, &removed.seen, &self.shape, &mut |at| all.push(at));
         all.order_by(|one, other| (&one.path, one.dots.first()).cmp(&(&other.path, other.dots.first())));
+
         for at in all {
             // What went with an item or a key is no removal of its own.
             if outer.as_ref().is_some_and(|outer| at.path.starts_with(outer)) {
                 continue;
             }
+
             outer = Some(at.path.clone());
             let is_cleared =
                 matches!(at.kind, Kind::EwFlag | Kind::LwwRegister | Kind::MvRegister | Kind::OrSet | Kind::OrMap);
@@ -135,6 +141,7 @@ impl ConflictWatch {
             if at.kind != Kind::OrMap && at.hidden(&state.held.store, Detail::Around).is_some() {
                 continue;
             }
+
             let mut there = DotSet::new();
             let mut shown = None;
             at_place_of(&state.held, (&removed.held, &at), &self.shape, &mut |other| {
@@ -143,11 +150,13 @@ impl ConflictWatch {
                     shown = shown.or(Some(other.dots.first()));
                 }
             });
+
             written.extend((!there.is_disjoint(fresh)).then_some(dot));
             let Some(winner) = shown.filter(|winner| !is_of_seed(*winner) && !self.told.contains(*winner)) else {
                 empty.insert(dot);
                 continue;
             };
+
             let is_unseen = (sender.seen.as_ref())
                 .is_none_or(|seen| seen.is_disjoint(&there) && by.is_none_or(|by| !seen.contains(by)));
             let loser = if there.is_subset(fresh) {

@@ -174,6 +174,7 @@ impl ConflictWatch {
         let mut near = fresh.clone();
         add_near(&state.held.store, (&state.held, fresh), false, &mut near);
         add_near(&state.held.store, (&gone.held, &gone.seen), true, &mut near);
+
         let is_concurrent = |mark, cover| {
             sender.is_some_and(|sender| match (fresh.contains(mark), fresh.contains(cover)) {
                 (true, false) => true,
@@ -181,6 +182,7 @@ impl ConflictWatch {
                 _ => false,
             })
         };
+
         let mut conflicts = self.among(state, &near, &gone.held, remover, &is_concurrent);
         if let Some(sender) = sender {
             self.add_lost_removals(state, (gone, fresh, remover), sender, &mut conflicts);
@@ -238,6 +240,7 @@ impl ConflictWatch {
                 });
             }
         });
+
         lost.order_by(|one, other| {
             (&one.root, one.alone, one.dots.first()).cmp(&(&other.root, other.alone, other.dots.first()))
         });
@@ -265,6 +268,7 @@ impl ConflictWatch {
         self.told.union_with(&found);
         lost.retain(|lost| !lost.is_replaced);
         self.replaced.union_with(&found.difference(&dots_of(&lost)));
+
         let removed = if lost.is_empty() { Vec::new() } else { self.enclosed(state, (gone, &gone.live.to_dot_set())) };
         let is_one = |one: &Lost, other: &Lost| {
             (&one.root, one.alone, one.dots.first().replica())
@@ -276,6 +280,7 @@ impl ConflictWatch {
             if rest.is_subset(&replaced) {
                 continue;
             }
+
             self.replaced.subtract(&rest);
             // What this merge has removed with the item comes back with it.
             let root = &group[0].root;
@@ -284,6 +289,7 @@ impl ConflictWatch {
             let mut around = part_of(gone, &dots_of(around));
             let remover = remover.filter(|_| !around.seen.is_empty());
             around.seen.extend(remover);
+
             // Edits in two values of one place cannot show together, so each value has a report of its own.
             while !rest.is_empty() {
                 let (viewed, mut apart) = part_of(&state.held, &rest).in_view(&self.shape, Hidden::Removed);
@@ -310,6 +316,7 @@ impl ConflictWatch {
         let shared = |other: &&Lost| path.iter().zip(&other.path).take_while(|(one, other)| one == other).count();
         let mut path = path[..group.iter().map(shared).min()?].to_vec();
         path.pop_if(|step| matches!(step, Step::Element(_)));
+
         let at = Located::<S>::new(*dots, first_entry(&state.held, *dots), &self.shape);
         let visibility = at.watch(&state.held.store, Detail::All).0;
         let kind = match (visibility.hidden, &visibility.values) {
@@ -319,6 +326,7 @@ impl ConflictWatch {
             (Some(Hidden::Removed), None) => ConflictKind::Removed,
             _ => ConflictKind::Overruled,
         };
+
         let read = || [self.read(viewed, &path), self.shown_by(state, &visibility.blockers, &path)];
         let [written, shown] = visibility.values.map_or_else(read, |values| values.map(Snapshot::from));
         (written != shown || kind == ConflictKind::Removed).then(|| Conflict {

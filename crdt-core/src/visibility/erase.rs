@@ -41,6 +41,7 @@ impl<S: DotStore> Unseen<S> {
         if asked.hidden.is_none() && asked.is_in_json {
             (asked, rest) = at.ask(store, Detail::All);
         }
+
         // Where something was moved is no content, and a node may need it again.
         let is_move = asked.values.is_some() && at.kind != Kind::RichText;
         let hidden = asked.hidden.filter(|_| !is_move);
@@ -132,6 +133,7 @@ impl<S: DotStore> Causal<S> {
         // The copy has not seen these, so merging it back takes nothing from programs with another schema.
         let own = self.seen.difference(&unseen.of_other_types).difference(&unseen.red);
         copy.merge(Delta { own: own.clone(), ..self.restrict(&own) });
+
         let repacked = if repacks { core::mem::take(&mut unseen.rest) } else { Vec::new() };
         repacked.iter().for_each(|(dots, _)| unseen.entries.push((None, *dots)));
         if !unseen.entries.is_empty() {

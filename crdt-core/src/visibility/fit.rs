@@ -91,6 +91,7 @@ impl Fit {
                 | (Type::Of(Kind::Record | Kind::OrMap | Kind::GMap), _, rest) => rest,
                 _ => return other_type,
             };
+
             let Some(inner) = step.and_then(|step| shape.below(step)) else { return unknown };
             shape = inner;
             steps = steps + 1;

@@ -86,12 +86,14 @@ impl ConflictWatch {
         let Some([own, mut around]) = decode::<S>(edit).filter(|[own, _]| !is_replacement(own)) else {
             return edit.to_vec();
         };
+
         let root_in = |state: &Causal<S>| {
             let lost = self.enclosed(state, (&own.held, &own.seen)).pop()?;
             let has_inner = lost.path.iter().skip(lost.root.len()).any(|step| !matches!(step, Step::Field(_)));
             let is_array = is_item_at(&lost.path, lost.root.len());
             Some((lost.root, lost.origin, has_inner, is_array))
         };
+
         // The state with the items that were found. Each one uncovers the next, which has gone before it.
         let mut restored = None::<Causal<S>>;
         let mut root = root_in(state);
@@ -100,6 +102,7 @@ impl ConflictWatch {
             let Some(gone) = self.entries_of::<S>(removal, path) else { continue };
             let now = restored.as_ref().unwrap_or(state);
             let mut inside = self.enclosed(now, (&gone.held, &gone.seen.difference(&self.told)));
+
             // An object and an array of JSON may have had one place, and no ids.
             let is_other_kind =
                 |it: &Lost| is_item_at(&it.path, path.len()).zip(*is_array).is_some_and(|(one, other)| one != other);
@@ -111,10 +114,12 @@ impl ConflictWatch {
             if found.is_subset(&around.seen) {
                 break;
             }
+
             add_part(&mut around, &gone.held, &found);
             if !has_inner {
                 break;
             }
+
             let restored = restored.get_or_insert_with(|| state.clone());
             add_part(restored, &gone.held, &found);
             let next = root_in(restored);
@@ -131,6 +136,7 @@ impl ConflictWatch {
             path.iter().take_while(|step| at.below(step).map(|inner| at = inner).is_some()).count()
         })?;
         let mut items = Causal::<S>::new();
+
         // An inner item may have gone before an outer one, so each is looked up.
         for len in (shown + 1..path.len()).filter(|len| !matches!(path[len - 1], Step::Field(_))) {
             let find = |from: &Causal<S>| {
@@ -194,11 +200,13 @@ impl ConflictWatch {
             if !own.seen.is_subset(&state.seen) {
                 continue;
             }
+
             let remover = around.seen.difference(&around.live()).iter().next();
             if is_replacement(&own) {
                 conflicts.extend(remover.and_then(|dot| self.recall_replacement(state, (edit, &around), dot)));
                 continue;
             }
+
             if state.live_within(&own.seen) != own.seen {
                 add_part(unswept.get_or_insert_with(|| state.clone()), &own.held, &own.seen);
             }
@@ -206,6 +214,7 @@ impl ConflictWatch {
                 self.recall_lost_removal(state, &around.live(), remover, &mut conflicts);
                 continue;
             }
+
             let now = unswept.as_ref().unwrap_or(state);
             conflicts.append(&mut self.among(now, &own.seen, &around.held, remover, &|_, _| true));
         }

@@ -97,6 +97,7 @@ impl<S: DotStore> Edit<'_, S> {
         let mut going = own.seen.clone();
         let live = held.live.to_dot_set();
         let (result, field) = field_of(sample, &ANY).ok_or(EditError::NoSuchNode)?;
+
         // The ids of the results of one migration begin alike.
         let is_rival = |writer: ReplicaId| writer.to_bytes()[..8] == result.to_bytes()[..8] && live.last(writer) > 0;
         Located::each(held, &live, &ANY, &mut |mut at| {
@@ -108,6 +109,7 @@ impl<S: DotStore> Edit<'_, S> {
                 }
             }
         });
+
         self.retire_runs(&runs_among(self.held(), &going.difference(&own.live())));
         self.put_copies(&own.held, &own.live().difference(&self.live_among(&own.seen)), None).map(drop)
     }

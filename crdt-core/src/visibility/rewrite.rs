@@ -78,6 +78,7 @@ impl<S: DotStore> Edit<'_, S> {
         if is_replacement(&own) {
             return self.replace_field(&own, &around);
         }
+
         let mut missing = DotSet::new();
         let mut cleared = Vec::new();
         let mut values = Vec::<Path>::new();
@@ -85,6 +86,7 @@ impl<S: DotStore> Edit<'_, S> {
             values.extend((at.kind == Kind::LwwRegister).then_some(at.path))
         });
         values.order_by(|one, other| one.cmp(other));
+
         // The edit has a whole value of JSON there, so what was removed below that place belongs to an earlier one.
         let is_replaced = |path: &[Step]| {
             (0..path.len()).any(|len| values.binary_search_by(|value| value[..].cmp(&path[..len])).is_ok())
@@ -96,20 +98,24 @@ impl<S: DotStore> Edit<'_, S> {
                 missing.insert_dots(at.dots);
             }
         });
+
         self.retire_runs(&cleared);
         self.drop_hidden(shape, &own.seen);
         let covered = self.among(shape, &own.seen, &|visibility| !visibility.covers.is_empty());
         self.retire_runs(&runs_among(self.held(), &covered));
+
         let restored = self.put_copies(&around.held, &missing, None)?;
         // All copies get one time, so those that had lost to another part of the edit could win now.
         let replaced = own.clone().in_view(shape, Hidden::Overruled).1;
         let wanted = own.seen.difference(&self.live_among(&own.seen)).difference(&replaced);
         let written = self.put_copies(&own.held, &wanted, Some(stamp))?;
         let mut near = self.bring_into_view(shape, &written)?;
+
         // A copy in JSON that stays out of view would be reported as an edit of this writer.
         let strays = self.among(shape, &restored, &|it| it.is_in_json && it.hidden == Some(Hidden::Removed));
         self.retire_runs(&runs_among(self.held(), &strays));
         near.union_with(&restored);
+
         // The writer has seen what showed before, so that is replaced and is no new conflict.
         let mut rivals = DotSet::new();
         add_near(&self.held().store, (self.held(), &near), false, &mut rivals);
@@ -130,6 +136,7 @@ impl<S: DotStore> Edit<'_, S> {
         if is_replacement(&own) {
             return Ok(());
         }
+
         self.drop_hidden(shape, &own.seen);
         // The rest of a mark that has lost in part stays. A later mark on each lost part ends the conflict.
         for dots in runs_among(self.held(), &own.seen) {

@@ -225,6 +225,7 @@ impl Driver {
         if machine.replica.is_asleep() && self.drain_asleep(machine) {
             return;
         }
+
         loop {
             while let Some(persist) = machine.replica.poll_persist() {
                 machine.given = persist.ticket;
@@ -232,15 +233,19 @@ impl Driver {
                 self.disk.push(Task::Commit(Box::new(persist)));
                 self.expect_disk(machine);
             }
+
             while let Some(fetch) = machine.replica.poll_fetch() {
                 self.disk.push(Task::Fetch(fetch));
             }
+
             while let Some(transmit) = machine.replica.poll_transmit() {
                 self.transmit(machine, transmit);
             }
+
             let Some(event) = machine.replica.poll_event() else { break };
             self.hear(machine, event);
         }
+
         let gossip_due = self.end_turn(machine);
         machine.followers.wake_touched(&mut machine.replica);
         let beat = machine.observers.iter_mut().filter_map(|observer| observer.settled(&machine.replica)).min();
@@ -252,6 +257,7 @@ impl Driver {
             tell::parked(machine.replica.id(), &machine.told, &stats);
             machine.told = stats;
         }
+
         #[cfg(feature = "metrics")]
         let due = {
             machine.meter.tell(&machine.replica, machine.links.len(), self.now());

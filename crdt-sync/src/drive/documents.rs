@@ -193,15 +193,18 @@ impl Documents {
                 .read(|state| Vec::from_iter(names.iter().filter(|name| state.unsent.contains_key(*name)).cloned()));
             (!discards && !unsent.is_empty()).then_some(Removal::Unsent(unsent))
         };
+
         if let Some(refusal) = refusal() {
             return Ok(refusal);
         }
+
         // Ascending, so that two removals do not wait for each other.
         let _claims = names.iter().map(|name| registry.seize(name)).collect::<Result<Vec<_>, _>>()?;
         // Somebody may have typed meanwhile.
         if let Some(refusal) = refusal() {
             return Ok(refusal);
         }
+
         registry.store.ask(|sqlite| sqlite.delete(names.iter().map(|name| ScopeId::named(name)).collect()))?;
         registry.state.update(|state| names.iter().for_each(|name| _ = state.unsent.remove(name)));
         Ok(Removal::Done)

@@ -75,6 +75,7 @@ pub(crate) fn run_edit<S: DotStore, M: Holds<S>>(
             state.try_edit_if(writer, edit, keep).map(|(delta, ())| delta)
         }
     };
+
     match edited {
         Ok(delta) => Ok(Some(M::from_delta(delta))),
         Err(Abort(None)) => Ok(rolled_back.map(M::from_delta)),

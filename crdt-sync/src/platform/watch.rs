@@ -126,6 +126,7 @@ mod tests {
                 self.0.fetch_add(1, std::sync::atomic::Ordering::SeqCst);
             }
         }
+
         let count = Arc::new(Count(0.into()));
         let waker = Waker::from(Arc::clone(&count));
         let context = Context::from_waker(&waker);
@@ -133,6 +134,7 @@ mod tests {
         for _ in 0..3 {
             assert!(watch.poll(&context, |value| (*value == 2).then_some(())).is_pending());
         }
+
         watch.update(|value| *value = 1);
         assert_eq!(count.0.load(std::sync::atomic::Ordering::SeqCst), 1);
         assert!(watch.poll(&context, |value| (*value == 2).then_some(())).is_pending());

@@ -83,6 +83,7 @@ impl Cluster {
             electorate: Arc::clone(&electorate),
             engine: Arc::clone(&engine),
         };
+
         let documents = Documents::new(config, repository, rooms, budget, Arc::new(replicator))
             .map_err(|error| RelayConfigError::File(config.data.clone(), error))?;
         let (to_owners, reachability) = Default::default();

@@ -398,6 +398,7 @@ fn of_token<'d, D: serde::Deserializer<'d>>(from: D) -> Result<ClientLimits, D::
         bytes_per_second: Option<u64>,
         edits_per_second: Option<u64>,
     }
+
     let said = Said::deserialize(from)?;
     let none = ClientLimits::NONE;
     Ok(ClientLimits {
@@ -515,6 +516,7 @@ impl RelayConfig {
         if text.trim_start_matches('\u{feff}').trim().is_empty() {
             return Err(RelayConfigError::Text(format!("{} is empty; for the defaults, name no file", path.display())));
         }
+
         let mut config =
             parse(&text).map_err(|error| RelayConfigError::Text(format!("{}: {error}", path.display())))?;
         config.source.has_file = true;
@@ -527,6 +529,7 @@ impl RelayConfig {
         files.extend(config.hook.as_mut().and_then(|hook| hook.authority.as_mut()));
         files.extend(config.peers.iter_mut().filter_map(|peer| peer.authority.as_mut()));
         files.extend(config.engine.iter_mut().flat_map(RelayEngine::files));
+
         for file in files {
             *file = folder.join(&*file);
         }
@@ -548,6 +551,7 @@ impl RelayConfig {
         if let Some(mistake) = validation::find(self) {
             return no(mistake);
         }
+
         let clients = [&self.limits.address, &self.limits.token];
         let none = |limits: &&ClientLimits| {
             let rates = [limits.new_documents_per_minute, limits.bytes_per_second, limits.edits_per_second];
@@ -557,9 +561,11 @@ impl RelayConfig {
         if totals.contains(&0) || self.document_bytes_max == 0 || clients.iter().any(none) {
             return no("a limit must not be 0: raise it, or remove it to get the default".to_owned());
         }
+
         if self.memory_bytes.is_some_and(|bytes| bytes < memory::MEMORY_BYTES_MIN) {
             return no("`memory_bytes` is in bytes, and must be at least 32 MiB".to_owned());
         }
+
         let is_weak = |peer: &RelayPeer| peer.tokens.is_empty() || peer.tokens.iter().any(|token| token.len() < 16);
         if let Some(peer) = self.peers.iter().find(|peer| is_weak(peer)) {
             return no(format!(
@@ -567,17 +573,20 @@ impl RelayConfig {
                 peer.address
             ));
         }
+
         if self.tls.is_some() && self.peers.iter().any(|peer| !peer.address.contains("://")) {
             return no(
                 "with [tls], write the address of each peer as wss://HOST:PORT, or as ws://HOST:PORT if it has no TLS"
                     .to_owned(),
             );
         }
+
         if self.vote_alone == Some(true) && !self.is_lone() {
             return no(
                 "relays that share documents can't each vote alone: remove `vote_alone`, and set `voters`".to_owned()
             );
         }
+
         // With `servers`, the voters need not be relays.
         for voters in self.voters_by_document().into_values().filter(|_| self.servers.is_empty()) {
             let count = voters.ids().len();
@@ -591,6 +600,7 @@ impl RelayConfig {
                 ));
             }
         }
+
         self.engine.iter().try_for_each(|engine| engine.without_files().map(drop))?;
         match &self.hook {
             Some(hook) if !crate::relay::base::origin::is_http_url(&hook.url) => {
@@ -696,6 +706,7 @@ mod tests {
             assert!(check(3, place, 1).unwrap_err().contains("3 relays vote"));
             assert!(check(1, place, 2).unwrap_err().contains("alone"));
         }
+
         for wrong in ["['relay-1']", "[]", "'all'"] {
             let error = RelayConfig::parse(&format!("others = true\nvoters = {wrong}")).unwrap_err().to_string();
             assert!(error.contains("line 2"), "{error}");

@@ -130,6 +130,7 @@ impl Connections {
                 return Ok(());
             }
         };
+
         let address = asked.forwarded_for.unwrap_or(peer);
         let deadline = Instant::now() + GREETING_WITHIN;
         let first = match permit.refused.map_or_else(|| permit.is_for(address, &now.config.limits), Err) {
@@ -164,6 +165,7 @@ impl Connections {
                     };
                     return Ok(Box::pin(self.cluster.serve_catalog(&mut link, token, permit)).await.err());
                 }
+
                 let (changes, now) = Changes::since_now(&self.settings, &self.clients);
                 let (connection, way) = if caller.asked.is_forwarded {
                     (Box::pin(self.admit_forwarded(&mut link, permit, &now)).await?, None)
@@ -172,32 +174,38 @@ impl Connections {
                     let way = self.cluster.way_to(connection.document, owner::CLIENT).await?;
                     (connection, Some(way))
                 };
+
                 if let Some(Way::There(owner)) = way {
                     return Ok(tokio::select! {
                         reason = Box::pin(forward::carry(owner, &connection, &self.documents.budget, &mut link)) => reason,
                         reason = self.over(&connection, changes) => Some(reason),
                     });
                 }
+
                 let seats = caller.asked.seats.as_deref().filter(|_| connection.pass.is_relay);
                 if let Some(seats) = seats
                     && !Box::pin(self.cluster.peers.progress.admits(seats)).await
                 {
                     return Err(CloseReason::REPLACED);
                 }
+
                 let (place, guest) = self.enter(&connection, &now).await?;
                 if connection.who == Who::Client {
                     Box::pin(self.cluster.engine.before_client(connection.document)).await;
                 }
+
                 Ok(tokio::select! {
                     biased;
                     () = self.cluster.peers.progress.replaced(seats) => Some(CloseReason::REPLACED),
                     reason = self.stay(&connection, &place, &guest, permit, changes, &mut link) => reason,
                 })
             };
+
             let reason = served.await.unwrap_or_else(|refused: CloseReason| {
                 info!(reason = %refused, "client refused");
                 Some(refused)
             });
+
             // In Rust, that release reports only a refusal. In JavaScript it shows only the close frame, if nothing came first.
             if reason == Some(CloseReason::OUTDATED) && !caller.asked.has_protocol {
                 let _ = timeout(FAREWELL_WITHIN, link.send(Message::Binary(outdated::refusal().into()))).await;
@@ -248,6 +256,7 @@ impl Connections {
             memory.resize(memory.bytes() + GREETING_COPIES * word.len()).map_err(|_| CloseReason::MEMORY_SHORT)
         };
         count(&first)?;
+
         let (token, open) = match first {
             Message::Text(token) => {
                 let open = self.hear(link, permit, deadline).await?;
@@ -256,6 +265,7 @@ impl Connections {
             }
             open => (None, open),
         };
+
         let Message::Binary(frame) = open else { return Err(CloseReason::NOT_OURS) };
         let refusal = || if outdated::is_open(&frame) { CloseReason::OUTDATED } else { CloseReason::NOT_OURS };
         // A copy, as it is kept, and the socket's buffer would be with it.
@@ -358,12 +368,14 @@ impl Connections {
         if let Some(account) = self.clients.account(pass, token.map(String::as_str), address) {
             permit.sign_in(account, limits)?;
         }
+
         let holder = pass.user.as_ref().or(token).map(|holder| self.clients.token(holder));
         let mut by_token = holder.map(|holder| self.clients.share(holder, limits)).transpose()?;
         permit.share.open(document, limits)?;
         if let Some(share) = &mut by_token {
             share.open(document, limits)?;
         }
+
         if is_new {
             permit.share.make(limits)?;
             by_token.as_ref().map_or(Ok(()), |share| share.make(limits))?;
@@ -386,6 +398,7 @@ impl Connections {
         let access = connection.pass.access;
         counter!("crdt_relay_entered", "access" => access.name()).increment(1);
         info!(access = access.name(), "client entered");
+
         let place = Arc::clone(place);
         let trusts_writers = connection.trusts_writers;
         let quota = self.settings.borrow().config.document_bytes_max;
@@ -403,6 +416,7 @@ impl Connections {
             }
             replica.set_owners(peer, place);
         });
+
         let backlog = (!connection.pass.is_relay).then(|| Backlog::new(&self.documents.budget));
         let throttle = ClientThrottle { connection, share: &permit.share, guest, settings: &self.settings, backlog };
         let trusted = match access {
@@ -424,6 +438,7 @@ impl Connections {
                 reason = intake.refused() => reason,
             }
         });
+
         let reason = tokio::select! {
             ended = tcp::run(core, frames, websocket::frames_out(outgoing), prepare, &intake) => {
                 debug!(?ended, "link ended");
@@ -432,6 +447,7 @@ impl Connections {
             }
             reason = when_woken(dismissed) => Some(reason),
         };
+
         let seconds = entered.elapsed().as_secs();
         match reason {
             None => info!(seconds, "client left"),

@@ -96,6 +96,7 @@ impl Documents {
         let open = OpenDocuments::new(opener, config.documents_open_max, replication);
         let admission = Admission::new(Arc::clone(&repository), versions.budget.clone());
         open.admit_by(&admission);
+
         let documents = Self {
             open,
             admission,
@@ -107,6 +108,7 @@ impl Documents {
             warnings: Watch::default(),
             started: Instant::now(),
         };
+
         documents.follow(config);
         Ok(Arc::new(documents))
     }

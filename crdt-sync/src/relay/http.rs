@@ -116,9 +116,11 @@ impl Api {
         } else {
             Reply::problem(403, "origin", "pages of this origin may not connect").into_response()
         };
+
         if permit.refused.is_some() {
             response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
         }
+
         metrics::counter!("crdt_relay_requests", "status" => response.status().as_str().to_owned()).increment(1);
         (OF_ALL, response).into_response()
     }
@@ -127,6 +129,7 @@ impl Api {
         if source.settings.config.api.is_none() {
             return routes::no_api().into_response();
         }
+
         let is_preflight = request.method() == Method::OPTIONS;
         request.extensions_mut().insert(source);
         let Ok(mut response) = self.router.call(request).await;
@@ -135,9 +138,11 @@ impl Api {
         if matches!(response.status(), StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED) {
             response.headers_mut().remove(header::CONTENT_LENGTH);
         }
+
         if response.status() != StatusCode::METHOD_NOT_ALLOWED {
             return response;
         }
+
         let methods = allow.as_ref().and_then(|all| all.to_str().ok()).unwrap_or_default().replace(',', ", ");
         if is_preflight {
             let allowed = [
@@ -150,6 +155,7 @@ impl Api {
             ];
             return (StatusCode::NO_CONTENT, allowed).into_response();
         }
+
         let refusal = Reply::problem(405, "method", format_args!("this path takes {methods}"));
         ([(header::ALLOW, methods)], refusal).into_response()
     }

@@ -64,6 +64,7 @@ impl Listener {
                 }
             }
         }
+
         // Nobody new can connect, and whoever is connected is told why that ends.
         drop(listener);
         while all.join_next().await.is_some() {}
@@ -74,6 +75,7 @@ impl Listener {
         if self.connections.clients.connections() > UNCOUNTED_MAX && memory.resize(FREE_BYTES + SOCKET_BYTES).is_err() {
             return;
         }
+
         let tls = self.tls.borrow().clone();
         let ended = match tls {
             // In boxes, so that a plain connection does not take the memory of one with TLS.
@@ -90,6 +92,7 @@ impl Listener {
                 }
             }
         };
+
         if let Err(error) = ended {
             debug!(address = %peer, %error, "connection failed");
         }

@@ -87,6 +87,7 @@ pub(crate) fn tell<S: Model>(
     let told = Told::now(view);
     let want = view.state.live_outside(&theirs.seen);
     let common = told.seen.intersection(&theirs.seen);
+
     // Without an alphabet no sketch is chosen.
     let sizes = |least| Sizes { theirs, want: &want, common: &common, alphabet: None, least, saves_trips: false };
     let mut plan = if needed { Plan::Log } else { choose(&sizes(theirs.plan), view).plan };
@@ -101,6 +102,7 @@ pub(crate) fn tell<S: Model>(
             None => plan = choose(&sizes(Plan::LiveSet), view).plan,
         }
     }
+
     let entries = if plan == Plan::Whole { view.state.live() } else { want };
     let mut out = Vec::new();
     let mut to = Sender { peer: PeerId(0), repair: REPAIR, out: &mut out };
@@ -108,9 +110,11 @@ pub(crate) fn tell<S: Model>(
     if !to.entries_within(&entries, bytes_max, view) {
         return Err(CancelReason::TooLarge);
     }
+
     if plan == Plan::LiveSet {
         to.live_set(&view.state.live_within(&common), view);
     }
+
     to.send(finish(&entries, told.sum, view));
     let message = |action| match action {
         RepairAction::Send(_, message) => Some(message),
@@ -161,10 +165,12 @@ pub(crate) fn read<S: Model>(messages: &mut Messages<'_>, view: &View<'_, S>) ->
         live: DotSet::new(),
         retirements: Vec::new(),
     };
+
     let of = |reason| ParcelError::of(reason, view.config);
     while let Some((message, bytes)) = messages.next(view.state.data_type())? {
         heard.hear(message, bytes, view).map_err(of)?;
     }
+
     if messages.is_outdated {
         heard.convert_sums(view).map_err(of)?;
     }
@@ -186,10 +192,12 @@ impl<S: Model> Heard<S> {
             retirements.append(&mut rows);
             return Ok(());
         }
+
         let plan = leg.theirs.as_ref().map(|theirs| theirs.plan);
         if leg.finish.is_some() {
             return Err(CancelReason::OutOfTurn);
         }
+
         match (plan, message) {
             (None, Message::Summary(summary)) => leg.theirs = Some(Asked::read(*summary, view)?.0),
             (Some(Plan::Log), Message::Push(part)) => records.extend(part),
@@ -231,10 +239,12 @@ impl<S: Model> Heard<S> {
         if theirs.plan == Plan::Log {
             return carried(CarriedNews::Records(records));
         }
+
         // What is live there and comes without its entry has to be known here: then it is live, or was retired since.
         if !live.is_subset(view.state.seen()) {
             return carried(CarriedNews::Merge(None));
         }
+
         // As if all that is not told had been known to be known here: it is, as far as it is live there.
         let mut told = Told::now(view);
         told.seen = told.seen.difference(leg.entries.own());

@@ -46,6 +46,7 @@ impl Cutter {
         if is_first {
             self.count = FIRST.min(most);
         }
+
         while self.left > 0 {
             let count = self.count.clamp(1, self.left);
             let entries = view.state.restrict(&self.first(count));
@@ -56,16 +57,19 @@ impl Cutter {
                 is_first = false;
                 continue;
             }
+
             if is_first && count < most.min(self.left) {
                 self.count = most.min(count * FIRST);
                 continue;
             }
+
             self.skip(count);
             if bytes <= view.frame_bytes_max {
                 self.stretched = 0;
             } else if count == 1 {
                 self.stretched = (bytes + room / 2).min(limits.frame_bytes_max / 4 * 3);
             }
+
             self.patience = self.patience.saturating_sub(1);
             let are_tiny = bytes as u64 <= TINY_BYTES * count;
             let grown = if self.patience == 0 || bytes <= room / 2 { 2 * count } else { count };

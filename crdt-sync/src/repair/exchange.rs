@@ -156,6 +156,7 @@ impl<S: Model> Exchange<S> {
         let differs = hello.content_hash.is_some_and(|theirs| same_state && work.has_other_content(theirs));
         let whole = hello.summary.as_ref().is_some_and(|summary| summary.plan == Plan::Whole);
         let alike = same_state && !differs && !whole;
+
         // Tables of the retired that differ are exchanged with summaries.
         let same_table = hello.summary.as_ref().is_none_or(|summary| summary.retired == exchange.told.retired);
         if alike && same_table && !faulty!(work.view.config, HashesUnread) {
@@ -164,6 +165,7 @@ impl<S: Model> Exchange<S> {
             work.has(&exchange.told.received);
             return (exchange, Likeness::Same);
         }
+
         let likeness = match (same_dots, alike) {
             (false, _) => Likeness::Apart,
             (true, true) => Likeness::Alike,
@@ -189,10 +191,12 @@ impl<S: Model> Exchange<S> {
         if !matches!(self.phase, Phase::Awaits) {
             return Step::Goes;
         }
+
         self.told = Arc::new(Told::now(work.view));
         if let Some(summary) = &hello.summary {
             work.link.retired = Some(summary.retired);
         }
+
         let base = |hash| work.link.agreed(hash);
         let (summary, based) = match hello.summary {
             Some(summary) if !Theirs::is_readable(&summary, &self.told) => (None, None),
@@ -202,6 +206,7 @@ impl<S: Model> Exchange<S> {
             },
             None => (None, None),
         };
+
         let Some(summary) = summary else {
             // Such a hello can be tiny, and its answer names every writer.
             self.asks += 1;
@@ -213,12 +218,14 @@ impl<S: Model> Exchange<S> {
             work.send(Message::Summary(Box::new(summary)));
             return Step::Goes;
         };
+
         let base_hash = summary.base;
         let theirs = match Theirs::read(*summary, based, &self.told, work.view) {
             Ok(theirs) => theirs,
             Err(reason) => return Step::Cancels(reason),
         };
         work.has(&theirs.received);
+
         let least = if work.link.least == Plan::Ask { theirs.plan } else { work.link.least };
         let base = base_hash.and_then(|hash| work.link.agreed(hash).map(|dots| (hash, dots.clone())));
         match self.tell(&theirs, least, base, work) {
@@ -346,6 +353,7 @@ impl<S: Model> Exchange<S> {
             work.send(hello);
             return Ok(false);
         }
+
         let base = match summary.base {
             None => None,
             Some(hash) => Some(work.link.agreed(hash).ok_or(CancelReason::OutOfTurn)?),

@@ -133,6 +133,7 @@ impl<S: Model> Leg<S> {
         if cells.is_empty() || self.later.contains_key(&from) {
             return Ok(());
         }
+
         self.later_cells += cells.len();
         self.later.insert(from, cells);
         // What is in order joins the row; what came twice is dropped.
@@ -174,6 +175,7 @@ impl<S: Model> Leg<S> {
         if self.came.entries.saturating_add(kept) < finish.entry_count {
             return false;
         }
+
         let Some(theirs) = &self.theirs else { return true };
         let live_common = theirs.live_count.saturating_sub(finish.entry_count);
         match theirs.plan {
@@ -189,16 +191,19 @@ impl<S: Model> Leg<S> {
         if !finish.kept.is_subset(stage.dots()) {
             return Err(CancelReason::Incomplete);
         }
+
         let mut dots = self.entries.own().clone();
         dots.union_with(&finish.kept);
         if is_credulous(view) {
             return Ok(Some(dots));
         }
+
         // Nothing is taken for removed before count and hash prove that all entries are here. Each has one dot.
         let count = dots.len();
         if count > finish.entry_count {
             return Err(CancelReason::OutOfTurn);
         }
+
         let complete = count == finish.entry_count && view.sketch.key().sum(&dots) == finish.entry_hash;
         Ok(complete.then_some(dots))
     }
@@ -220,6 +225,7 @@ impl<S: Model> Leg<S> {
         let Some(live_common) = theirs.live_count.checked_sub(finish.entry_count).filter(|_| sound) else {
             return Outcome::Broken(CancelReason::OutOfTurn);
         };
+
         let common = known.intersection(&theirs.seen);
         let apart = match self.apart(theirs, &common, live_common, told, view) {
             Ok(apart) => apart,
@@ -232,9 +238,11 @@ impl<S: Model> Leg<S> {
                 .wrapping_add(key.sum(&apart.only_theirs))
                 .wrapping_add(key.sum(&dots))
         };
+
         if their_sum() != finish.check && !is_sum_unread(view) {
             return Outcome::Mismatch;
         }
+
         // What they have seen and neither sent nor hold any more, they know as retired.
         let mut retired = theirs.seen.difference(known).difference(&dots);
         retired.union_with(&apart.only_mine);
@@ -259,6 +267,7 @@ impl<S: Model> Leg<S> {
                 _ => Err(Outcome::Broken(CancelReason::OutOfTurn)),
             };
         }
+
         let key = view.sketch.key();
         let outside = view.state.live_outside(common);
         let sum_here = view.sketch.sum().wrapping_sub(key.sum(&outside));
@@ -273,9 +282,11 @@ impl<S: Model> Leg<S> {
             let here = view.state.live().difference(&outside);
             return Ok(Apart::of(&here, live, sum_here));
         }
+
         if theirs.plan == Plan::LiveSet {
             return Err(Outcome::Wait);
         }
+
         let here = view.state.live_len() as u64 - outside.len();
         let have = self.cells.len();
         let alphabet = Alphabet::of(common).ok_or(Outcome::Broken(CancelReason::OutOfTurn))?;
@@ -294,6 +305,7 @@ impl<S: Model> Leg<S> {
                 _ => Err(more(later_edges(have, &here, live_common))),
             };
         }
+
         let mut cells = view.sketch.first(have, &outside, &alphabet, salted, || view.state.live().difference(&outside));
         subtract(&mut cells, &self.cells);
         if let Some((mine, other)) = peel(&cells, &alphabet, salted) {
@@ -303,9 +315,11 @@ impl<S: Model> Leg<S> {
                 return Ok(Apart { only_mine, only_theirs, sum_here });
             }
         }
+
         if have < self.asked {
             return Err(Outcome::Wait);
         }
+
         let unseen = (told.seen.difference(&theirs.seen).len(), theirs.seen.difference(&told.seen).len());
         Err(more(later_window(have, unseen, (here, live_common))))
     }
@@ -332,6 +346,7 @@ impl<S: Model> Leg<S> {
             Err(reason) => return Outcome::Broken(reason),
         };
         let fresh = dots.difference(&told.seen);
+
         // After everything was sent, an entry may come back that has another value there.
         let sound = dots.is_subset(seen)
             && (whole || fresh == dots)
@@ -341,6 +356,7 @@ impl<S: Model> Leg<S> {
         if !sound {
             return Outcome::Broken(CancelReason::OutOfTurn);
         }
+
         let key = view.sketch.key();
         let joined = || told.sum.wrapping_sub(key.sum(&finish.retired)).wrapping_add(key.sum(&fresh));
         // Only what was live here can be named.
@@ -348,6 +364,7 @@ impl<S: Model> Leg<S> {
         if (is_too_much || joined().wrapping_add(received_hash) != finish.check) && !is_sum_unread(view) {
             return Outcome::Mismatch;
         }
+
         let mut retired = seen.difference(&told.seen).difference(&dots);
         retired.union_with(&finish.retired);
         let delta =

@@ -147,6 +147,7 @@ fn is_mostly_text<S: Model>(dots: &DotSet, view: &View<'_, S>) -> bool {
         }
         skipped = at - last - 1;
     }
+
     let sample = view.state.restrict(&probes);
     let mut texts = 0;
     sample.visit_kinds(&mut |kinds| {
@@ -163,6 +164,7 @@ fn entry_bytes<S: Model>(view: &View<'_, S>, want: &DotSet) -> u64 {
         let newest: DotSet = view.frontier.iter().take(SAMPLE as usize).collect();
         sample = view.state.restrict(&newest);
     }
+
     if sample.entry_count() == 0 {
         // Neither tells; the smallest states show themselves, and for the rest an entry is at least this.
         if view.state.live_len() as u64 > SAMPLE {
@@ -170,6 +172,7 @@ fn entry_bytes<S: Model>(view: &View<'_, S>, want: &DotSet) -> u64 {
         }
         sample = view.state.restrict(&view.state.live());
     }
+
     let count = sample.entry_count() as u64;
     (sample.encode().len() as u64).checked_div(count).unwrap_or(0).max(1)
 }

@@ -59,6 +59,7 @@ impl<S: Model> Sender<'_, S> {
                 Err(Stop::Cancel(CancelReason::Partial))
             };
         }
+
         kept.union_with(&dots.intersection(&core::mem::take(&mut link.given)));
         // If more than a window is written during each transfer, they would follow each other for ever.
         let limits = &view.config.limits;
@@ -68,6 +69,7 @@ impl<S: Model> Sender<'_, S> {
             self.out.truncate(before);
             return Err(Stop::Transfer(dots.clone()));
         }
+
         self.kept(&kept, view);
         Ok(DotSet::new())
     }
@@ -207,6 +209,7 @@ impl Sketched {
             to.live_set(&self.live(view)?, view);
             return Ok(());
         }
+
         self.sent = self.sent.max(range.end);
         let cells = match &self.cells {
             Cells::Kept(kept) if range.end <= kept.len() => kept[range.clone()].to_vec(),

@@ -142,15 +142,18 @@ impl Theirs {
         if !Self::is_readable(&summary, told) {
             return Err(CancelReason::OutOfTurn);
         }
+
         let SummaryOf {
             plan, mut received, ahead, frontier, live_count, staged, retired, left_out, sketch_key, ..
         } = summary;
         if let Some(missing) = &left_out {
             received.union_with(&told.retired_dots.difference(missing));
         }
+
         if let Some(base) = base {
             received.union_with(base);
         }
+
         let mut seen = received.clone();
         seen.union_with(&ahead);
         let sound = is_frontier(&frontier, &received, view)

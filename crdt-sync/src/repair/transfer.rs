@@ -85,9 +85,11 @@ impl Giving {
             self.offered.push_back(done);
             work.send(Message::Transfer(repair, TransferMessage::Offer { done, total: self.total }));
         }
+
         if !self.offered.is_empty() {
             return Step::Goes;
         }
+
         work.link.given = core::mem::take(&mut self.dots);
         work.link.transfers = work.link.transfers.saturating_add(1);
         Step::Cancels(CancelReason::Partial)

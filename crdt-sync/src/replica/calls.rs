@@ -277,10 +277,12 @@ impl Calls {
         } else {
             None
         };
+
         if let Some(outcome) = refusal {
             self.end_call(cx, call, &aim, outcome);
             return call;
         }
+
         let told = Few::new();
         let waiting = Waiting { asked: Some(now.steady), by, again: None, need, aim, told, watched: None };
         self.waiting.insert(call, Box::new(waiting));
@@ -326,11 +328,13 @@ impl Calls {
                 outcome = None;
             }
         }
+
         let missing = match (&outcome, &waiting.aim) {
             (None, Aim::Read { .. }) => first_missing(&waiting.need, cx.view.received),
             _ => None,
         };
         self.watch(call, &mut waiting, missing);
+
         match outcome {
             Some(outcome) => self.end_call(cx, call, &waiting.aim, outcome),
             None => self.waiting.insert(call, waiting),
@@ -342,6 +346,7 @@ impl Calls {
         if self.due.is_none_or(|due| due > now.steady) {
             return;
         }
+
         self.keep_fresh(cx, now);
         self.answer_late(cx, now);
         let is_due = |waiting: &Waiting| waiting.by <= now.steady || waiting.again.is_some_and(|at| at <= now.steady);
@@ -351,6 +356,7 @@ impl Calls {
             self.look_at(cx, call, now);
             self.ask_again(cx, call, now);
         }
+
         let waiting = self.waiting.values().through(|waiting| [Some(waiting.by), waiting.again]).flatten();
         let asked = self.asked.values().map(|asked| asked.by);
         self.due = waiting.chain(asked).chain(self.fresh_due).min();

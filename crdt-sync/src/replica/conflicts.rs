@@ -57,6 +57,7 @@ impl Conflicts {
             self.streams
                 .insert(at, Stream { path: conflict.path.clone(), losses: Vec::new(), rounds: 0, ends_at: now });
         }
+
         let stream = &mut self.streams[at];
         let replaces = |new: Dot, old: Dot| new.replica() == old.replica() && new.counter() > old.counter();
         let before = stream.losses.len();
@@ -66,6 +67,7 @@ impl Conflicts {
             held.as_ref().is_some_and(|held| is_move(held) != is_move(&conflict))
                 || !replaces(conflict.dot, *old) && !conflict.winner.is_some_and(|winner| replaces(winner, *old))
         });
+
         stream.rounds += u32::from(stream.losses.len() < before);
         stream.ends_at = now + if is_live && stream.rounds == 0 { START } else { QUIET };
         let dot = conflict.dot;
@@ -94,6 +96,7 @@ impl Conflicts {
             // With slow frames, the stream goes on after its first report.
             stream.rounds == 0 && stream.ends_at + QUIET > now
         });
+
         self.due = due;
         ended
     }

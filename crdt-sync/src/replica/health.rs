@@ -115,6 +115,7 @@ impl<S: Model> Replica<S> {
                 age: self.calls.age(view, now),
             }
         });
+
         let others = self.roster.known().filter(|(id, _)| self.identity.is_another(*id, &self.roster));
         let unshared: DotSet = others.fold(self.written(), |left, (_, known)| known.lacking(&left));
         Health {

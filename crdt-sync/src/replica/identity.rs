@@ -56,6 +56,7 @@ impl Identity {
             lent_heard: Few::new(),
             pool: Vec::new(),
         };
+
         if is_copied(loaded) || !loaded.is_newest {
             identity.doubt_lent(config);
         }
@@ -158,17 +159,20 @@ fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Opt
     if faulty!(config, UsedIsForgotten) {
         return (Writer::resume(meta.replica, loaded.received.last(meta.replica)), None);
     }
+
     let copied = is_copied(loaded) && !faulty!(config, CopyKeepsId);
     // More may have been shown than is here, also if it ran in lease mode before.
     let leased = config.durability == Durability::Lease || meta.last > loaded.received.last(meta.replica);
     let unclean = leased && !meta.clean;
     let retired = loaded.retired.iter().any(|(replica, _)| *replica == meta.replica);
+
     // Somebody else may write under it by now.
     let given_back =
         config.role == Role::Tab && meta.lent.iter().any(|(id, last)| *id == meta.replica && last.is_some());
     if copied || retired || given_back {
         return (Writer::new(fresh), None);
     }
+
     let last = meta.last.max(loaded.received.last(meta.replica));
     let restarted = !loaded.is_newest && !faulty!(config, FormerKept);
     // One that was made a voter under its present id keeps that, or it would lose its vote. Nobody misses the former one.
@@ -177,6 +181,7 @@ fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Opt
     if !unclean && !restarted {
         return (Writer::resume(meta.replica, last), former);
     }
+
     if let Some(former) = &mut former {
         // An image remembers meetings from before it was made. They say nothing of what was acknowledged since.
         if restarted {

@@ -137,11 +137,13 @@ impl<S: Model> Links<S> {
         if kind == LinkKind::Hint {
             peer.reader.memo = core::mem::take(&mut self.memo);
         }
+
         self.peers.insert(link, peer);
         #[cfg(feature = "drive")]
         if self.near.is_some() {
             self.list_near();
         }
+
         self.linked = true;
         self.had_peer |= kind != LinkKind::Hint;
         #[cfg(not(crdt_small))]
@@ -162,6 +164,7 @@ impl<S: Model> Links<S> {
         if self.near.is_some() {
             self.list_near();
         }
+
         self.held_bytes -= gone.held;
         self.held.retain(|held| held.peer != link);
         if gone.is_repaired_at_once {
@@ -170,6 +173,7 @@ impl<S: Model> Links<S> {
         if gone.kind == LinkKind::Hint {
             self.memo = gone.reader.memo;
         }
+
         #[cfg(any(test, feature = "sim"))]
         if gone.kind == LinkKind::Stream {
             self.kept_writer = Some(gone.writer);

@@ -274,6 +274,7 @@ impl Quota {
             if hold.is_trying || hold.rests_until.is_some() || awaits_turn || is_open(*link) {
                 continue;
             }
+
             let mark = hold.excess.map_or(0, |excess| excess.fits_below);
             let has_refused =
                 |limit: &&mut Limit| hold.excess.is_some_and(|excess| excess.measure == limit.gauge.measure);

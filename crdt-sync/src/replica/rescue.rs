@@ -103,6 +103,7 @@ impl<S: Model> Rescue<S> {
             links: Few::new(),
             has_new_checkpoints: false,
         };
+
         if view.has_rows {
             // The original of a copy may have shown what the copy takes for unshown.
             let meta = meta.filter(|_| !is_copied(loaded) && view.has_disk());

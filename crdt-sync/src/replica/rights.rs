@@ -193,6 +193,7 @@ impl<S: Model> Rights<S> {
         if self.counters.is_empty() || cx.view.has_failed {
             return;
         }
+
         let mut counters = core::mem::take(&mut self.counters);
         counters.retain_mut(|wanted| {
             // Most calls are answered at once, and then there is nothing to look for.
@@ -201,6 +202,7 @@ impl<S: Model> Rights<S> {
             }
             !wanted.callers.is_empty() || wanted.is_kept(now.steady)
         });
+
         let due = counters.iter().filter(|wanted| !wanted.callers.is_empty()).through(|wanted| {
             let freed = wanted.kept.first().map(|(until, _)| *until);
             wanted.callers.iter().map(|caller| caller.by).chain(wanted.again).chain(freed)
@@ -233,6 +235,7 @@ impl<S: Model> Rights<S> {
             cx.events.push_back(Event::Answered { call: caller.call, outcome });
             false
         });
+
         let is_due = wanted.again.is_none_or(|again| again <= now.steady);
         if came {
             // So there is a new question, and whoever they came from answers.
@@ -255,6 +258,7 @@ impl<S: Model> Rights<S> {
             }
             self.silent.insert(last, now.steady);
         }
+
         let amount = missing.saturating_sub(left).min(elsewhere);
         if amount == 0 {
             wanted.again = None;
@@ -291,6 +295,7 @@ impl<S: Model> Rights<S> {
         let counter = cx.state.rights_counter(&wanted.entry).filter(|_| stays)?;
         let mut linked = Few::new();
         cx.view.peers.values().filter_map(Peer::member).for_each(|id| linked.insert(id, ()));
+
         let rank = |(id, amount): &(ReplicaId, u64)| {
             let silent = self.silent.get(id).copied();
             (silent, !linked.contains_key(id), cx.ways.get(*id).is_none(), Reverse(*amount))
@@ -306,6 +311,7 @@ impl<S: Model> Rights<S> {
         cx.actions.push((link, ask));
         wanted.asked.insert(of, granted);
         wanted.last = Some(of);
+
         // Longer only where all were asked.
         let doubled = (wanted.questions / holders.len()).min(DOUBLED_MAX);
         wanted.questions += 1;

@@ -143,6 +143,7 @@ impl Roster {
                 was_dormant: false,
             })
         };
+
         let mut roster = Self {
             members: members.iter().map(|(replica, known)| (*replica, member(known))).collect(),
             stable: stable.clone(),
@@ -150,6 +151,7 @@ impl Roster {
             has_joiners: members.iter().any(|(_, known)| is_joining(known)),
             ..Self::default()
         };
+
         roster.count_runs();
         for (replica, last) in retired {
             roster.retire(*replica, *last, usize::MAX);
@@ -177,11 +179,13 @@ impl Roster {
             self.learn(replica, has, limits);
             return false;
         }
+
         // Beyond the bound a replica is served and not counted. A retired one counts again only if it goes on writing.
         let has_left = self.retired.get(&replica).is_some_and(|last| has.last(replica) <= *last);
         if has_left || self.members.len() >= limits.roster_max {
             return false;
         }
+
         let joining = Member {
             standing: Standing::Joining,
             repaired: false,
@@ -194,6 +198,7 @@ impl Roster {
             #[cfg(feature = "drive")]
             was_dormant: false,
         };
+
         self.members.insert(replica, Box::new(joining));
         self.learn(replica, has, limits);
         true
@@ -204,10 +209,12 @@ impl Roster {
         if has.is_empty() {
             return false;
         }
+
         let runs = has.run_count();
         if self.known_runs + runs > limits.roster_runs_max && self.runs_added > limits.roster_runs_max / 16 {
             self.count_runs();
         }
+
         let room = limits.roster_runs_max.saturating_sub(self.known_runs);
         let Some(member) = self.members.get_mut(&replica) else { return false };
         let Some(runs) = member.known.add(has, &mut self.bases, room) else { return false };
@@ -291,6 +298,7 @@ impl Roster {
         if !core::mem::take(&mut self.has_joiners) {
             return false;
         }
+
         let mut admitted = false;
         for member in self.members.values_mut() {
             if member.repaired && member.standing != Standing::Active && member.known.has(&self.stable) {
@@ -313,6 +321,7 @@ impl Roster {
         if self.members.len() >= CROWD && now - self.heard_min <= after {
             return silent;
         }
+
         for (replica, member) in self.members.iter_mut() {
             if member.repaired && now - member.heard > after {
                 member.standing = Standing::Dormant;
@@ -322,6 +331,7 @@ impl Roster {
                 silent.push(*replica);
             }
         }
+
         #[cfg(not(crdt_small))]
         {
             let counted = self.members.values().filter(|member| member.repaired);
@@ -356,6 +366,7 @@ impl Roster {
         if !crowded && self.is_held_back(mine) {
             return false;
         }
+
         let cut =
             if crowded { self.bases.iter_mut().filter_map(|base| Base::cut(base, mine)).collect() } else { Vec::new() };
         for member in self.members.values_mut() {
@@ -368,9 +379,11 @@ impl Roster {
                 member.known.retain(mine, &cut);
             }
         }
+
         if crowded {
             self.count_runs();
         }
+
         let mut unstable = self.unstable.take().unwrap_or_else(|| mine.difference(&self.stable));
         // Members without a base first: they have few writers, and leave little to ask the others about.
         let counted = |has_base| {
@@ -383,15 +396,18 @@ impl Roster {
             }
             news = Cow::Owned(member.known.among(&news));
         }
+
         let news = news.into_owned();
         // A crowded roster is gone through anyway, and `is_due` has to allow for that.
         if mine.replica_count() > FEW_WRITERS && !crowded {
             unstable.subtract(&news);
             self.unstable = Some(if unstable.is_empty() { DotSet::new() } else { unstable });
         }
+
         if news.is_empty() {
             return false;
         }
+
         if !self.unsettled.is_empty() {
             let writers = news.runs().map(|(writer, ..)| writer);
             self.may_settle.extend(writers.filter(|writer| self.unsettled.contains_key(writer)));
@@ -491,11 +507,13 @@ impl Roster {
         if full || known.is_some_and(|known| known >= last) {
             return false;
         }
+
         let before = known.map_or(0, |known| row_hash(replica, known));
         self.retired_hash = self.retired_hash.wrapping_sub(before).wrapping_add(row_hash(replica, last));
         if last > 0 {
             Arc::make_mut(&mut self.retired_dots).insert_run(replica, 1, last);
         }
+
         self.retired.insert(replica, last);
         self.members.remove(&replica);
         self.note_uncounted();
@@ -504,6 +522,7 @@ impl Roster {
         if self.changes.len() > 2 * self.retired.len() {
             self.forget_changes();
         }
+
         self.unsettled.insert(replica, last);
         self.may_settle.push(replica);
         true
@@ -669,6 +688,7 @@ mod tests {
         for member in 10..200 {
             roster.hearsay(ReplicaId::from_u128(member), &claims, second(0), &limits);
         }
+
         let held: usize = roster.active().map(|(_, known)| known.run_count()).sum();
         assert!(roster.known_runs <= 1_000 && held <= 1_000, "{held}");
         // Of what is not here nothing is kept where room is scarce, and honest members are noted again.

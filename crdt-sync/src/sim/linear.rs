@@ -190,6 +190,7 @@ impl<'h, O: Object> Search<'h, O> {
             (0..calls.len()).partition(|call| calls[*call].answered.is_some());
         answered.sort_by_key(|call| calls[*call].began);
         let mut rows: Vec<Vec<usize>> = Vec::new();
+
         // The last call of each row by client: looked at first, as a client asks one thing at a time.
         let mut of_client = BTreeMap::<u64, usize>::new();
         for call in answered {
@@ -202,6 +203,7 @@ impl<'h, O: Object> Search<'h, O> {
             rows[row].push(call);
             of_client.insert(calls[call].client, row);
         }
+
         let count = |call: &Call<O>| {
             rows.iter().map(|row| row.partition_point(|earlier| precedes(&calls[*earlier], call)) as u32).collect()
         };
@@ -220,6 +222,7 @@ impl<'h, O: Object> Search<'h, O> {
             if self.rows.iter().zip(&visit.place.done).all(|(row, done)| row.len() == *done as usize) {
                 return Ok(path.iter().filter_map(|visit| visit.call).collect());
             }
+
             let Some((call, place)) = visit.next.pop() else {
                 if last >= longest.0.len() {
                     longest = (path.iter().map(|visit| visit.call).collect(), path[last].place.done.clone());
@@ -227,13 +230,16 @@ impl<'h, O: Object> Search<'h, O> {
                 path.pop();
                 continue;
             };
+
             if seen.len() == STATES_MAX {
                 return Err(Unexplained::Undecided);
             }
+
             if seen.insert(place.clone()) {
                 path.push(self.visit(place, Some(call)));
             }
         }
+
         let (order, done) = longest;
         Err(Unexplained::Impossible(self.story(&order.into_iter().flatten().collect::<Vec<_>>(), &done)))
     }
@@ -258,6 +264,7 @@ impl<'h, O: Object> Search<'h, O> {
                 next.push((*call, Place { done: place.done.clone(), happened, object }));
             }
         }
+
         let unknown = next.len();
         for (row, call) in self.firsts(&place.done) {
             if !self.may_be_next(call, &place.done) {
@@ -270,6 +277,7 @@ impl<'h, O: Object> Search<'h, O> {
                 next.push((call, Place { done, happened: place.happened.clone(), object }));
             }
         }
+
         // What changes nothing first: nothing else has to wait for it.
         next[unknown..].sort_by_key(|(call, after)| (after.object == place.object, Reverse(self.calls[*call].ended())));
         Visit { place, call: came_by, next }

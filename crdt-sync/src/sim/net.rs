@@ -115,6 +115,7 @@ impl Link {
         if self.heard[side].len() < HEARD_MAX {
             self.heard[side].push(frame.to_vec());
         }
+
         let is_stream = self.kind == LinkKind::Stream;
         if self.cut[side] {
             if is_stream {
@@ -123,6 +124,7 @@ impl Link {
             }
             return Fate::Lost;
         }
+
         let at = now + weather.delay(&mut self.chance);
         if is_stream {
             self.arrives_after[side] = self.arrives_after[side].max(at);
@@ -131,6 +133,7 @@ impl Link {
         if self.chance.percent(weather.loss_percent) {
             return Fate::Lost;
         }
+
         let again = self.chance.percent(weather.repeat_percent);
         let again = again.then(|| now + weather.delay(&mut self.chance) + weather.delay(&mut self.chance));
         Fate::Arrives(at, again)
@@ -173,9 +176,11 @@ impl Topology {
                 .collect(),
             Self::Star => (1..replicas).map(|other| (0, other)).collect(),
         };
+
         if self == Self::Ring && replicas > 2 {
             pairs.push((0, replicas - 1));
         }
+
         pairs.retain(|(one, other)| one != other);
         pairs.sort_unstable();
         pairs.dedup();

@@ -336,6 +336,7 @@ impl<S: Enrolled> Oracle<S> {
             count += 1;
             false
         });
+
         self.blind.holds(Check::Shown, lied.is_none(), || {
             let lied = lied.map(|id| &self.edits[id].dots);
             format!("replica {node} acknowledges {ticket:?}, and {lied:?} of it is not on disk")
@@ -367,6 +368,7 @@ impl<S: Enrolled> Oracle<S> {
                 }
             }
         }
+
         if unseen {
             let nodes = &self.nodes[node];
             let lost = nodes.received.difference(durable).difference(&clashing);
@@ -435,6 +437,7 @@ impl<S: Enrolled> Oracle<S> {
             self.nodes[node].received.clone_from(replica.received());
             return Ok(());
         }
+
         let knowledge = &mut self.nodes[node];
         let received = replica.received();
         if *received != knowledge.received {
@@ -444,6 +447,7 @@ impl<S: Enrolled> Oracle<S> {
             })?;
             self.take_in(node, &new, received)?;
         }
+
         let knowledge = &self.nodes[node];
         let state = replica.data::<S>();
         self.blind.holds(Check::Effect, knowledge.model == *state, || {
@@ -464,6 +468,7 @@ impl<S: Enrolled> Oracle<S> {
                 self.blind.holds(Check::Shown, false, nameless)?;
                 continue;
             };
+
             self.blind.holds(Check::Shown, !self.strict || self.safe.contains(dot), || {
                 format!("replica {node} has received {dot}, which is not durable where it was made")
             })?;
@@ -472,6 +477,7 @@ impl<S: Enrolled> Oracle<S> {
                     format!("replica {node} has received {dot}, but not all of its record {record:?}")
                 })?;
             }
+
             match name {
                 Named::Edit(id) => {
                     events.insert(id);
@@ -481,6 +487,7 @@ impl<S: Enrolled> Oracle<S> {
                 }
             }
         }
+
         let knowledge = &mut self.nodes[node];
         knowledge.received.union_with(new);
         knowledge.model.merge(Delta::retiring(roster, DotSet::new()));
@@ -492,6 +499,7 @@ impl<S: Enrolled> Oracle<S> {
             knowledge.known.insert(*id);
             knowledge.model.merge(&edit.delta);
         }
+
         knowledge.grew = true;
         if self.mode == Mode::Causal {
             for id in &events {
@@ -512,6 +520,7 @@ impl<S: Enrolled> Oracle<S> {
         if self.tainted {
             return Ok(());
         }
+
         let received = replica.received();
         let seen = replica.data::<S>().seen();
         self.blind.holds(Check::Whole, received.is_subset(seen), || {
@@ -523,6 +532,7 @@ impl<S: Enrolled> Oracle<S> {
             let gap = runs.find(|(writer, first, _)| *first != 1 || last.replace(*writer) == Some(*writer));
             self.blind.holds(Check::Causes, gap.is_none(), || format!("replica {node} has a gap before {gap:?}"))?;
         }
+
         if self.mode == Mode::Causal {
             self.blind.holds(Check::Whole, received == seen, || {
                 format!("replica {node} has seen {:?} ahead of what it received", seen.difference(received))
@@ -532,10 +542,12 @@ impl<S: Enrolled> Oracle<S> {
                 format!("the frontier {frontier:?} of replica {node} is beyond what it received")
             })?;
         }
+
         let knowledge = &mut self.nodes[node];
         if !std::mem::take(&mut knowledge.grew) || !self.execution.is_grounded(&knowledge.known) {
             return Ok(());
         }
+
         self.reads += 1;
         let expected = S::Spec::value(&self.execution.view(&knowledge.known));
         let read = replica.data::<S>().read();
@@ -561,11 +573,13 @@ impl<S: Enrolled> Oracle<S> {
         if self.nodes[node].stable == *replica.stable() {
             return Ok(());
         }
+
         // A replica that has just caught up may lack what became stable before it counted.
         let new = replica.stable().difference(&self.nodes[node].stable);
         for (other, _) in replica.active().filter(|(other, _)| before.contains(other)) {
             self.check_belief(node, other, &new, "counts as stable")?;
         }
+
         self.check_members(node, &new)?;
         let shrunk = self.nodes[node].stable.difference(replica.stable());
         self.blind.holds(Check::Belief, shrunk.is_empty(), || {

@@ -101,11 +101,13 @@ impl Profile {
             tail_ms: chance.pick(&[50, 500, 3_000]),
             damage_percent: 0,
         };
+
         profile.tabs = chance.pick(&[0, 0, 1, 2]).min(profile.replicas.saturating_sub(2));
         if profile.tabs > 0 {
             // Pages have streams only.
             profile.links = vec![stream];
         }
+
         profile.engine = chance.percent(15);
         profile.apart = chance.percent(15);
         profile.flush_ms = chance.pick(&[0, 1, 5, 30]);
@@ -120,9 +122,11 @@ impl Profile {
             Mode::Fifo,
             Mode::Immediate,
         ]);
+
         if chance.percent(10) {
             config.durability = Durability::Lease;
         }
+
         config.report_changes = chance.percent(30);
         config.sketch_key = chance.percent(50).then(|| chance.draw());
         Self::draw_limits(config, profile.tabs > 0, chance);
@@ -163,10 +167,12 @@ impl Profile {
             8 => limits.staged_bytes_max = 500,
             _ => limits.repairs_max = 1,
         }
+
         if chance.percent(50) {
             // Small states are sent whole; here they are to be compared.
             config.limits.whole_bytes_max = 0;
         }
+
         // Small states would hardly ever be worth a sketch.
         config.plan = chance.pick(&[None, None, None, Some(Plan::Sketch), Some(Plan::Sketch), Some(Plan::LiveSet)]);
         if chance.percent(if tabs { 70 } else { 20 }) {

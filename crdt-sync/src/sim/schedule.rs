@@ -111,6 +111,7 @@ impl<Op: quickcheck::Arbitrary + fmt::Debug> Schedule<Op> {
         if Chance::new(seed ^ 0xba7c_0000_0000_0000).percent(20) {
             profile.config.timing.batch_every = Duration::from_millis(30);
         }
+
         (plan.adjust)(&mut profile);
         profile.blind.extend(&plan.blind);
         profile.config.faults = plan.faults.clone();
@@ -121,15 +122,18 @@ impl<Op: quickcheck::Arbitrary + fmt::Debug> Schedule<Op> {
             let at = visitors.below(steps.len() as u64 + 1) as usize;
             steps.insert(at, Step::draw_client(&mut visitors));
         }
+
         let mut order = Chance::new(seed ^ 0x0de4_0000_0000_0000);
         for _ in 0..if profile.clients > 0 && profile.voters > 0 { count / 2 } else { 0 } {
             let at = order.below(steps.len() as u64 + 1) as usize;
             steps.insert(at, Step::draw_commit(&mut order));
         }
+
         if profile.lagging_voter {
             let at = order.below(steps.len() as u64 / 2 + 1) as usize;
             steps.splice(at..at, Step::draw_lagging_voter(profile.replicas, &mut order));
         }
+
         // Most checks end with a rescue, so few schedules have one.
         let mut rare = Chance::new(seed ^ 0x4a4e_0000_0000_0000);
         let at = rare.between(steps.len() as u64 / 2, steps.len() as u64) as usize;
@@ -255,6 +259,7 @@ pub fn check<S: Enrolled>(plan: &Plan) -> Tally {
         let running: Vec<_> = (0..threads).map(spawn).collect();
         running.into_iter().map(|thread| thread.join().expect("panics are caught inside")).collect()
     });
+
     let mut tally = Tally::default();
     for result in results {
         match result {
@@ -319,14 +324,17 @@ fn shrink<S: Enrolled>(
                 at += stretch;
             }
         }
+
         if stretch == 1 && !smaller {
             break;
         }
+
         stretch = if smaller { stretch } else { (stretch / 2).max(1) };
         if start.elapsed() >= time {
             break;
         }
     }
+
     let mut at = 0;
     while at < schedule.steps.len() && start.elapsed() < time {
         let simpler = schedule.steps[at].simpler().into_iter().find_map(|step| {
@@ -348,6 +356,7 @@ impl<Op: fmt::Debug> fmt::Display for Counterexample<Op> {
         writeln!(f, "{violation}\n")?;
         writeln!(f, "seed {}, found in run {runs}; {} steps left of {drawn}:", schedule.seed, schedule.steps.len())?;
         schedule.steps.iter().try_for_each(|step| writeln!(f, "    {step:?}"))?;
+
         let Profile { replicas, topology, links, clients, voters, apart, weather, flush_ms, config, .. } =
             &schedule.profile;
         let cut = if *apart { ", cut at the start" } else { "" };
@@ -355,6 +364,7 @@ impl<Op: fmt::Debug> fmt::Display for Counterexample<Op> {
         if *clients > 0 {
             writeln!(f, "{clients} clients, {voters} voters, kept fresh: {:?}", config.keep_fresh)?;
         }
+
         writeln!(f, "{:?}, {:?}, {}", config.mode, config.durability, differing(&config.limits))?;
         let steps = if *steps_max == STEPS { String::new() } else { format!("SIM_STEPS={steps_max} ") };
         write!(f, "again: SIM_SEED={} {steps}SIM_RUNS=1", schedule.seed)
@@ -384,11 +394,13 @@ mod tests {
             steps: 12,
             ..Plan::from_environment(500)
         };
+
         let plan = Plan { shrink_for: Duration::ZERO, runs: 500, ..plan };
         let found = search::<OrSet<u8>>(&plan).unwrap_err();
         let told = found.to_string();
         let line = told.lines().last().unwrap();
         assert_eq!(line, format!("again: SIM_SEED={} SIM_STEPS=12 SIM_RUNS=1", found.schedule.seed));
+
         let again = Schedule::draw(found.schedule.seed, &Plan { seed: 0, runs: 1, ..plan.clone() });
         assert_eq!(run::<OrSet<u8>>(&again).unwrap_err(), found.violation);
         let usual = Schedule::<StoreOp<OrSet<u8>>>::draw(found.schedule.seed, &Plan { steps: STEPS, ..plan });

@@ -144,6 +144,7 @@ impl<Op: Arbitrary + Debug> Step<Op> {
         if apart && chance.percent(40) {
             return Self::draw_parcel(at, other, chance);
         }
+
         let op = |chance: &mut Chance| Op::arbitrary(&mut Gen::from_size_and_seed(8, chance.draw()));
         match chance.below(124) {
             0..34 => Self::Edit(at, op(chance)),
@@ -188,6 +189,7 @@ impl<Op: Arbitrary + Debug> Step<Op> {
                 chance.pick(&[None, None, Some(Ack::Majority), Some(Ack::All), Some(Ack::Peers(1)), Some(Ack::Active)]);
             return Self::ClientWrite(client, at, op, ack, patience);
         }
+
         let bounded = |ms| Level::bounded(Duration::from_millis(ms));
         let level = chance.pick(&[
             Level::eventual(),

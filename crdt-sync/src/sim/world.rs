@@ -130,6 +130,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let strict = profile.config.durability == Durability::Strict;
         let mut oracle = Oracle::new(profile.replicas, profile.config.mode, strict, profile.blind.clone());
         oracle.meet_clients(profile.clients, profile.config.voters.clone());
+
         let has_only_streams = profile.links.iter().all(|kind| *kind == crate::terms::LinkKind::Stream);
         oracle.is_one_group = cfg!(feature = "drive") && has_only_streams && profile.tabs == 0;
         let clients = (0..profile.clients).map(clients::Client::new).collect();
@@ -161,6 +162,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             commits: Vec::new(),
             sleepers: sleep::Sleepers::default(),
         };
+
         for node in 0..world.nodes.len() {
             world.nodes[node].disk.flush_ms = world.profile.flush_ms;
             world.open(node)?;
@@ -220,6 +222,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             }
             self.put_some_to_sleep()?;
         }
+
         self.now = until;
         self.oracle.now = until;
         Ok(())
@@ -275,35 +278,42 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             persist.batch.log_put.iter().for_each(|record| self.oracle.logged(record.own));
             self.nodes[node].disk.write(persist);
         }
+
         if self.nodes[node].disk.start_flush() {
             let wait = self.nodes[node].disk.flush_ms;
             self.after(wait, Happening::Flushed { node, life });
         }
+
         while let Some(Fetch { id, dots, bytes_max }) = self.poll(node, Replica::poll_fetch) {
             self.tally.fetches += 1;
             let wait = self.chance.below(20);
             self.after(wait, Happening::Fetched { node, life, id, dots: dots.runs().collect(), bytes_max });
         }
+
         while let Some(transmit) = self.poll(node, Replica::poll_transmit) {
             self.transcript.add_bytes(&transmit.frame);
             self.send(node, transmit.peer, transmit.frame);
         }
+
         while let Some(event) = self.poll(node, Replica::poll_event) {
             self.hear(node, event)?;
             if !self.is_alive(node, life) {
                 return Ok(());
             }
         }
+
         if self.replica(node).is_some_and(Replica::asks_for_readers) {
             return self.input(node, |replica, now| replica.tell_readers(false, now));
         }
         if self.write_due(node)? {
             return self.drain(node);
         }
+
         if let Some(replica) = &self.nodes[node].replica {
             self.tally.states += 1;
             self.oracle.look(node, replica)?;
         }
+
         let alarm = self.nodes[node].alarm();
         if let Some(at) = alarm
             && self.nodes[node].wake_at.is_none_or(|due| at < due)
@@ -346,10 +356,12 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         if place.wake_at.is_none_or(|due| due > at) {
             return Ok(());
         }
+
         place.wake_at = None;
         if place.alarm().is_none_or(|alarm| alarm > at) {
             return self.input(node, |_, _| ());
         }
+
         let (moment, wakes) = place.wakes;
         place.wakes = if moment == at { (at, wakes + 1) } else { (at, 0) };
         Check::Rest.holds(place.wakes.1 < WAKES_MAX, || format!("replica {node} wants to be woken again and again"))?;
@@ -358,6 +370,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let me = replica.id();
         let before = replica.received().clone();
         replica.handle_timeout(now);
+
         // A home retires ids that vanished, by itself.
         let new = replica.received().difference(&before);
         let own: DotSet = new.iter().filter(|dot| dot.replica() == me).collect();
@@ -377,6 +390,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                 flush = place.disk.retry_flush();
             }
         }
+
         match flush {
             Some(Flush::Done(ticket)) => {
                 self.oracle.durable(node, place.disk.received());
@@ -389,6 +403,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             }
             None => {}
         }
+
         let life = self.nodes[node].life;
         if self.nodes[node].disk.start_flush() {
             let wait = self.nodes[node].disk.flush_ms;
@@ -485,6 +500,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         if self.nodes[node].replica.is_some() {
             return Ok(());
         }
+
         let fresh = if self.nodes[node].life == 0 { self.nodes[node].id } else { self.oracle.fresh_identity() };
         let fresh = if self.profile.config.faults.has(Fault::FreshFromStore) {
             self.oracle.identity_from(self.nodes[node].disk.load().meta.as_ref(), fresh)
@@ -493,23 +509,27 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         };
         let mut seed = [0; 32];
         seed.chunks_exact_mut(8).for_each(|word| word.copy_from_slice(&self.chance.draw().to_le_bytes()));
+
         let place = &mut self.nodes[node];
         let loaded = place.disk.load();
         let had_id = loaded.meta.is_some();
         let now = place.now(self.now);
         place.life += 1;
         place.wake_at = None;
+
         let config = Config { role: self.role(node), ..self.profile.config.clone() };
         let opened = Replica::open_as(data_type::<S, M>(), loaded, config, fresh, seed, now);
         let mut replica =
             opened.map_err(|error| Check::Opens.broken(format!("replica {node} does not open: {error}")))?;
         self.oracle.has_page_restarted |= self.nodes[node].was_page;
+
         // Tabs run natively, in pages with a store of their own, and in pages that share one.
         if let (crate::terms::Role::Tab, kind @ 1..) = (self.role(node), seed[0] % 3) {
             self.nodes[node].was_page = true;
             replica.act_as_page(kind == 2);
             replica.flush(now);
         }
+
         // Where machines stop, most replicas spare links, as `tcp::join` does. The other profiles stand for links made by hand.
         #[cfg(feature = "drive")]
         if self.profile.machines_stop && seed[1] % 4 > 0 {
@@ -519,6 +539,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             self.tally.restarts += 1;
             self.tally.fresh_ids += u64::from(replica.id() == fresh);
         }
+
         let place = &mut self.nodes[node];
         place.id = replica.id();
         self.oracle.opened(node, &replica, place.disk.received());
@@ -537,15 +558,18 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         place.life += 1;
         place.strangers.clear();
         place.engine = None;
+
         let stats = replica.stats();
         self.tally.crashes += 1;
         self.tally.crashes_in_write += u64::from(place.disk.unsafe_batches() > 0);
         self.tally.crashes_in_flush += u64::from(place.disk.is_flushing());
+
         let (kept, lost) = place.disk.crash(keep);
         // A stop and an opening take one number each.
         place.disk.restarted |= self.profile.machines_stop && place.life % 4 == 2;
         self.tally.crashes_kept_part += u64::from(kept > 0 && lost > 0);
         self.oracle.durable(node, place.disk.received());
+
         // Nothing of this life was on the disk, so nothing of it could be shown, not even on trust.
         let unshown = kept == 0 && place.flushed == Ticket::default();
         self.tally.edits_lost += self.oracle.stopped(node, place.disk.received(), unshown);

@@ -68,6 +68,7 @@ mod tests {
                     common.insert_run(id, first, last);
                 }
             }
+
             let without = |id, first, last| {
                 let mut gone = DotSet::new();
                 gone.insert_run(id, first, last);

@@ -28,11 +28,13 @@ impl Iterator for Mapping {
             self.index = Some(0);
             return Some(0);
         };
+
         self.state = self.state.wrapping_mul(0xda94_2042_e4dd_58b5);
         let step = (last as f64 + 1.5) * (4_294_967_296.0 / (self.state as f64 + 1.0).sqrt() - 1.0);
         // This rounds up. On x86-64, `ceil` is a call that takes a fifth of the time to put a dot into a sketch.
         let whole = step as i64;
         let step = whole as u64 + u64::from((whole as f64) < step);
+
         // In one of 2⁵⁴ cases the step rounds to nothing: a symbol falls into a cell once.
         let step = step.max(1);
         let next = usize::try_from((last as u64).checked_add(step)?).ok()?;
@@ -101,12 +103,14 @@ mod tests {
                 hits[index] += 1;
             }
         }
+
         assert_eq!(hits[0], symbols);
         for at in [1, 6, 30, 100, 500] {
             let chance = hits[at] as f64 / symbols as f64;
             let expected = 1.0 / (1.0 + at as f64 / 2.0);
             assert!((chance - expected).abs() < 0.15 * expected + 0.003, "cell {at}: {chance} instead of {expected}");
         }
+
         let mean = hits.iter().sum::<u64>() as f64 / symbols as f64;
         assert!((11.0..14.0).contains(&mean), "{mean} cells per symbol");
     }

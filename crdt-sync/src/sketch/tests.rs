@@ -111,6 +111,7 @@ fn windows_for_the_right_number_mostly_decode_at_once() {
             second += usize::from(windows > 1);
             third += usize::from(windows > 2);
         }
+
         let bytes = (cells * cell_bytes(false)) as f64 / (d * runs) as f64;
         assert!(bytes <= bar, "{bytes} B per removal at {d}");
         assert!(second * 1_000 <= runs * 50, "{second} of {runs} needed a second window at {d}");
@@ -134,6 +135,7 @@ fn both_sides_of_a_difference_are_told_apart() {
         let count = 2 * (d + d / 2) + 16;
         let mut cells = cells_of(&mine, &alphabet, KEY, 0..count);
         subtract(&mut cells, &cells_of(&theirs, &alphabet, KEY, 0..count));
+
         let (only_mine, only_theirs) = peel(&cells, &alphabet, KEY).unwrap();
         assert_eq!(only_mine.into_iter().collect::<DotSet>(), mine.difference(&theirs));
         assert_eq!(only_theirs.into_iter().collect::<DotSet>(), theirs.difference(&mine));
@@ -213,6 +215,7 @@ fn crafted_cells_cost_bounded_work_and_decode_to_nothing() {
         let cells: Vec<Cell> = (0..300).map(|_| cell(&mut random)).collect();
         assert_eq!(peel(&cells, &alphabet, KEY), None);
     }
+
     // A lone symbol with a right check in a cell where it does not fall: found there for ever, if one let it.
     let dot = some(&mut random, 1).iter().next().unwrap();
     let symbol = alphabet.symbol(dot);
@@ -221,6 +224,7 @@ fn crafted_cells_cost_bounded_work_and_decode_to_nothing() {
     let mut cells = vec![Cell::default(); 300];
     cells[elsewhere] = Cell { symbol, check, count: 1 };
     assert_eq!(peel(&cells, &alphabet, KEY), None);
+
     // A symbol that spells no dot which both have seen.
     let (place, check) = KEY.hash(5, false);
     let mut cells = vec![Cell::default(); 50];

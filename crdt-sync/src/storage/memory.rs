@@ -37,40 +37,48 @@ impl MemoryStorage {
         for dot in &batch.remove {
             self.rows.remove(dot);
         }
+
         self.rows.extend(batch.put.iter().cloned());
         for set in [&mut self.seen, &mut self.received] {
             set.subtract(&batch.withdrawn);
         }
+
         self.seen.union_with(&batch.seen);
         self.received.union_with(&batch.received);
         if let Some(frontier) = &batch.frontier {
             self.frontier.clone_from(frontier);
         }
+
         self.log.extend(batch.log_put.iter().map(|record| (record.own, record.clone())));
         for own in &batch.log_drop {
             self.log.remove(own);
         }
+
         for (number, row) in batch.feed.iter() {
             match row {
                 Some(row) => self.feed.insert(*number, row.clone()),
                 None => self.feed.remove(number),
             };
         }
+
         match &batch.stage {
             Some(Stage::Put(rows)) => self.staged.extend(rows.iter().cloned()),
             Some(Stage::Clear) => self.staged.clear(),
             None => {}
         }
+
         for (replica, last) in &batch.retired {
             let row = self.retired.entry(*replica).or_default();
             *row = (*row).max(*last);
         }
+
         if batch.slot.is_some() {
             self.slot.clone_from(&batch.slot);
         }
         if let Some(checkpoints) = &batch.checkpoints {
             self.checkpoints.clone_from(checkpoints);
         }
+
         if batch.meta.is_some() {
             self.meta.clone_from(&batch.meta);
         }

@@ -31,6 +31,7 @@ impl Meta {
         for number in [self.last, self.time_hi, self.marker] {
             out.extend(number.to_le_bytes());
         }
+
         out.push(u8::from(self.clean));
         put_count(&mut out, self.former.iter().len());
         if let Some(FormerId { replica, last, witnesses, since, met }) = &self.former {
@@ -41,11 +42,13 @@ impl Meta {
                 ids.iter().for_each(|id| out.extend(id.to_bytes()));
             }
         }
+
         put_count(&mut out, self.acked.len());
         for (replica, dots) in &self.acked {
             out.extend(replica.to_bytes());
             put_set(&mut out, dots);
         }
+
         put_set(&mut out, &self.stable);
         put_count(&mut out, self.lent.len());
         for (replica, last) in &self.lent {
@@ -53,6 +56,7 @@ impl Meta {
             out.push(u8::from(last.is_some()));
             out.extend(last.unwrap_or(0).to_le_bytes());
         }
+
         put_set(&mut out, &self.unshown);
         for openings in [&self.openings, &self.heard] {
             put_count(&mut out, openings.len());
@@ -80,6 +84,7 @@ impl Meta {
                 "an identity of version {version}, but {OLDEST} to {VERSION} are known here"
             )));
         }
+
         let meta = Self {
             scope: ScopeId::from_bytes(from.take("scope")?),
             replica: from.replica("replica")?,
@@ -100,6 +105,7 @@ impl Meta {
             openings: if version >= 5 { from.list("openings", 32, Reader::opening)? } else { Vec::new() },
             heard: if version >= 5 { from.list("heard", 32, Reader::opening)? } else { Vec::new() },
         };
+
         // Its dots are walked one by one.
         if meta.unshown.runs().any(|(_, first, last)| first != last) {
             return Err(broken("unshown"));

@@ -140,14 +140,17 @@ impl Rows {
                 return self.put_parts::<S>(copy, parts, bytes_max, packing);
             }
         }
+
         let alone_max = with_repeats(len) + HEAD_BYTES * dots.len() as usize;
         if self.put_alone::<S>(copy, dots, alone_max.min(ALONE_TIMES * len)) {
             return;
         }
+
         let spare = bytes_max.saturating_sub(len);
         if spare < ROW_BYTES_MIN as usize || dots.len() < 2 {
             return self.put_shared(all);
         }
+
         // If the entries are alike, each part repeats about what one of them takes alone. Else halves set the kinds apart.
         let repeated = copy(&first_of(dots).into_iter().collect()).encode().len() + RUN_BYTES;
         // A part of a list repeats more than its first entry shows. Halves would then be cut again and again.
@@ -178,6 +181,7 @@ impl Rows {
         if dots.len().saturating_mul(ROW_BYTES_MIN) > bytes_max as u64 {
             return false;
         }
+
         let before = self.put.len();
         let mut bytes = 0;
         for dot in dots.iter() {
@@ -344,6 +348,7 @@ impl Stored {
             self.take_apart::<S>(&mut put, &mut remove, state);
             is_edited = self.runs.len() < before;
         }
+
         let copy = |dots: &DotSet| state.restrict(dots);
         let rows = if cfg!(not(crdt_small)) && is_edited {
             Rows::with_packing::<S>(&copy, &put, Packing::EDITED_TEXT)
@@ -353,6 +358,7 @@ impl Stored {
         if cfg!(not(crdt_small)) {
             self.note(&rows);
         }
+
         batch.put = rows.put;
         batch.remove = remove.iter().collect();
     }
@@ -613,6 +619,7 @@ mod tests {
                 let mut writer = crdt_core::Writer::new(ReplicaId::from_u128(n.into()));
                 let _ = state.edit(&mut writer, |set| set.insert(n));
             }
+
             assert!(kept.replica.merge_outside(&state.to_delta(), &DotSet::new(), NOW).unwrap());
             let mut runs = 0;
             while let Some(persist) = kept.replica.poll_persist() {
@@ -620,6 +627,7 @@ mod tests {
                 kept.store.commit(&[persist.batch]).unwrap();
                 kept.replica.durable(persist.ticket, NOW);
             }
+
             kept.rows();
             assert_eq!(kept.loaded().received, *state.seen());
             runs
@@ -704,6 +712,7 @@ mod tests {
             }
             assert!(kept.loaded().rows.iter().any(|(_, row)| several(row).is_some()));
         }
+
         let key = |n: u64| ["short".to_owned(), "x".repeat(300), "y".repeat(2_000)][n as usize % 3].clone();
         come_and_go::<Tags<String>>(|tags, n| {
             let mut tags = tags.entry(key(n));
@@ -712,6 +721,7 @@ mod tests {
                 _ => assert!(tags.insert(n / 12 % 400) || tags.contains(&(n / 12 % 400))),
             }
         });
+
         come_and_go::<Votes>(|votes, n| match n / 3 % 64 {
             0 => assert!(votes.remove(key(n).as_str()) < 1 << 20),
             _ => votes.entry(key(n)).add(1 + (n as i64 / 192) % 2),

@@ -22,10 +22,12 @@ impl Unnamed {
             });
             PathBuf::from(new)
         };
+
         // Threads that make a file of the same name do not write into each other's.
         let mut making = making();
         let new = (0..).map(named).find(|new| !making.contains(new)).expect("not all numbers are in use");
         making.insert(new.clone());
+
         // What a killed process of the same number left.
         let _ = fs::remove_file(&new);
         Self(new)

@@ -143,6 +143,7 @@ impl RedbStorage {
         if let Some(meta) = batches.iter().rev().find_map(|batch| batch.meta.as_ref()) {
             self.marker.will_be(meta.marker, self.commits)?;
         }
+
         let write = self.database().begin_write()?;
         let mut tables = Tables::open(&write)?;
         batches.iter().try_for_each(|batch| tables.apply(batch))?;
@@ -162,6 +163,7 @@ impl RedbStorage {
         let (Some(index), Some(log)) = (look::table(&read, LOG_INDEX)?, look::table(&read, LOG)?) else {
             return Ok(Vec::new());
         };
+
         let mut records: Vec<LogRecord> = Vec::new();
         let mut bytes = 0;
         for (replica, first, last) in dots.runs() {

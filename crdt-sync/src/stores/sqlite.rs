@@ -56,6 +56,7 @@ impl Sqlite {
             // Earlier releases made one there, too.
             room::spend_reserve(path);
         }
+
         let queue = Arc::default();
         let tails = Arc::default();
         let writer = Writer::open(path, host, Arc::clone(&queue), Arc::clone(&tails), overwrites)?;

@@ -129,6 +129,7 @@ impl Model for Search {
             let is_asked = read.as_ref().is_some_and(|read| !read.by.contains(&at));
             actions.extend((is_asked && place.is_flushed && !vote.is_doubted).then_some(Act::Answer(at)));
         }
+
         actions.extend((*reads > 0 && read.is_none()).then_some(Act::Ask));
         actions.extend(sent.keys().copied().map(Act::Deliver));
     }
@@ -174,9 +175,11 @@ impl Model for Search {
             }
             Act::Answer(at) => world.answer(at, &self.config),
         }
+
         for (met, now) in self.met.iter().zip(world.met) {
             met.fetch_or(now, Ordering::Relaxed);
         }
+
         world.tidy(&self.config);
         Some(State::new(world)).filter(|next| next != last)
     }

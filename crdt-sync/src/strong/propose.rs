@@ -71,11 +71,13 @@ impl<V: Clone> Seat<V> {
         if self.vote.is_doubted {
             return;
         }
+
         if !campaign.promises.contains_key(&here.me)
             && let Ok(promise) = self.vote.promise(campaign.ballot, here)
         {
             campaign.promises.insert(here.me, promise);
         }
+
         let accepted = self.vote.open(here.at).is_some_and(|accepted| accepted.ballot == campaign.ballot);
         if accepted {
             campaign.accepted(here.me, here.at);
@@ -201,6 +203,7 @@ impl<V: Clone> Seat<V> {
         if others.len() < here.others_to_recover() {
             return false;
         }
+
         let told =
             others.into_iter().filter(|promise| promise.at == here.at).filter_map(|promise| promise.accepted.clone());
         let own = self.vote.open(here.at).map(|accepted| (accepted.ballot, accepted.value.clone()));
@@ -208,6 +211,7 @@ impl<V: Clone> Seat<V> {
         if newest.as_ref().is_some_and(|(_, value)| !is_ready(value)) {
             return false;
         }
+
         self.vote.accepted = newest.map(|(ballot, value)| super::slot::Accepted { ballot, at: here.at, value });
         self.vote.is_doubted = false;
         self.campaign = None;

@@ -56,6 +56,7 @@ impl<S: Model> Vote<Arc<Record<S>>> {
         if version != VERSION {
             return Err(DecodeErrorKind::NewerVersion(version));
         }
+
         let promised = ballot(rest)?;
         let accepted = if rest.is_empty() {
             None
@@ -95,6 +96,7 @@ mod tests {
             payload: crate::wire::Payload::Edit(delta),
             extensions: Vec::new(),
         };
+
         let ballot = |round| Ballot { round, by: ReplicaId::from_u128(u128::from(round)) };
         let accepted = Some(Accepted { ballot: ballot(3), at: 0, value: Arc::new(record) });
         let data = crate::model::data_type::<OrSet<u64>, OrSet<u64>>();

@@ -136,16 +136,19 @@ mod tests {
                     map.insert(key, value);
                 }
             }
+
             if step % 100 == 99 {
                 few.retain(|key, value| (*key + *value) % 7 != 0);
                 map.retain(|key, value| (*key + *value) % 7 != 0);
             }
+
             assert!(few.iter().eq(map.iter()) && few.values().eq(map.values()), "after step {step}");
             assert_eq!((few.len(), few.first_key()), (map.len(), map.keys().next()));
             assert_eq!((few.get(&key), few.contains_key(&key)), (map.get(&key), map.contains_key(&key)));
             let within = few.range(&key, &(key + 9)).iter().map(|(key, value)| (key, value));
             assert!(within.eq(map.range(key..=key + 9)), "from {key} on, after step {step}");
         }
+
         assert!((1..97).contains(&few.len()), "keys come and go");
         assert!(map.into_iter().collect::<Few<_, _>>().iter().eq(few.iter()));
     }

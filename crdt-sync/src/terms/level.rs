@@ -278,6 +278,7 @@ impl fmt::Display for Achieved {
             (self.committed, "committed"),
             (self.stable, "stable"),
         ];
+
         f.write_str("eventual")?;
         parts.into_iter().filter(|(holds, _)| *holds).try_for_each(|(_, name)| write!(f, ", {name}"))?;
         self.age.map_or(Ok(()), |age| write!(f, ", at most {age:?} old"))

@@ -152,6 +152,7 @@ impl Token {
         if first & !SAME != VERSION {
             return None;
         }
+
         let scope = ScopeId::from_bytes(head.raw(16).ok()?.try_into().ok()?);
         let mut ids = Ids::default();
         for _ in 0..head.count(16).ok()? {
@@ -160,6 +161,7 @@ impl Token {
                 return None;
             }
         }
+
         let mut from = Decoder::within(bytes, head.position(), &ids, DecodeLimits::of_len(bytes.len()));
         let reads = from.few_dots().ok()?;
         let writes = if first & SAME == 0 { from.few_dots().ok()? } else { reads.clone() };
@@ -206,6 +208,7 @@ impl FromStr for Token {
         if text.len() > Self::BYTES_MAX / 3 * 4 {
             return Err(TokenError::TooLarge);
         }
+
         let mut bytes = Vec::with_capacity(text.len() / 4 * 3 + 2);
         for chunk in text.as_bytes().chunks(4) {
             let mut bits = 0_u32;
@@ -305,6 +308,7 @@ mod tests {
             assert!(text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte)), "{text}");
             (0..bytes.len()).for_each(|len| assert_eq!(Token::decode(&bytes[..len]), Err(TokenError::Format)));
             (0..text.len()).for_each(|len| assert_eq!(text[..len].parse::<Token>(), Err(TokenError::Format)));
+
             for bit in 0..8 * bytes.len() {
                 let mut flipped = bytes.clone();
                 flipped[bit / 8] ^= 1 << (bit % 8);

@@ -43,6 +43,7 @@ impl<S: Model> Entry<S> {
             }
             _ => return Err(SequencerError::damaged("an entry fails its check")),
         };
+
         let (record, rest) = split_part(rest)?;
         let (past, causes) = split_part(rest)?;
         Ok(Self {

@@ -230,12 +230,14 @@ impl FrameWriter {
         if HAS_MEMOS {
             to.remember_in(&self.memo);
         }
+
         to.byte(Open::VERSION);
         to.byte(kind);
         to.byte(flags | if new.is_empty() { 0 } else { NEW_IDS });
         if flags & SCOPE != 0 {
             to.raw(&self.scope.to_bytes());
         }
+
         if !new.is_empty() {
             to.varint(new.len() as u64);
             for id in &new {
@@ -243,6 +245,7 @@ impl FrameWriter {
                 to.raw(&id.to_bytes());
             }
         }
+
         message.write_body(&mut to);
         if let Some(postmark) = postmark {
             crate::wire::record::codec::write_extensions(&[postmark], &mut to);
@@ -295,6 +298,7 @@ impl FrameWriter {
         } else {
             self.ids = Ids::with_seed(self.ids.seed());
         }
+
         for id in &new {
             self.ids.insert(*id);
         }
@@ -420,6 +424,7 @@ impl FrameReader {
         if self.out_of_step {
             return Err(FrameError::Closed);
         }
+
         let bytes_max = bytes_max(self.link, &self.limits);
         let whole = if frame.len() > bytes_max {
             Err(too_long(bytes_max))
@@ -449,6 +454,7 @@ impl FrameReader {
         if self.out_of_step {
             return Err(FrameError::Closed);
         }
+
         let head = match self.head(frame) {
             Ok(head) => head,
             Err(error) => {
@@ -456,18 +462,22 @@ impl FrameReader {
                 return Err(error);
             }
         };
+
         if self.link != LinkKind::Stream || head.flags & FORGET != 0 {
             self.ids = Ids::with_seed(self.seed);
         }
+
         for id in &head.new {
             self.ids.insert(*id);
         }
+
         if head.scope.is_some_and(|scope| scope != self.scope) {
             return Err(FrameError::OtherScope);
         }
         if self.link == LinkKind::Stream && !self.opened && !matches!(head.kind, OPEN | REFUSE) {
             return Err(FrameError::OutOfTurn(head.kind));
         }
+
         self.opened |= head.kind == OPEN;
         self.earlier_bytes = 0;
         if head.kind == long::PART && self.reads_long {
@@ -477,6 +487,7 @@ impl FrameReader {
         if !is_known(head.kind) {
             return if head.kind >= SKIPPED_FROM { Ok(None) } else { Err(FrameError::Unsupported(head.kind)) };
         }
+
         let message = self.body(data, frame, &head)?;
         if let Message::Open(open) = &message {
             self.reads_long = self.link == LinkKind::Stream && open.features & Open::LONG_FRAMES != 0;
@@ -489,6 +500,7 @@ impl FrameReader {
         if frame.len() > bytes_max {
             return Err(too_long(bytes_max));
         }
+
         let mut from = Decoder::new(frame, &self.ids);
         let version = from.byte()?;
         // Only data can need the higher version. Other kinds of frames are refused behind their bodies.
@@ -496,11 +508,13 @@ impl FrameReader {
         if version != Open::VERSION && !(version == VERSION_MAX && may_hold_data) {
             return Err(FrameError::Version(version));
         }
+
         let kind = from.byte()?;
         let flags = from.byte()?;
         if flags & !KNOWN_FLAGS != 0 {
             return Err(from.error(DecodeErrorKind::Unknown(flags)).into());
         }
+
         // Of a kind that is not known nobody can say whether it names the scope.
         let says_scope = flags & SCOPE != 0;
         if is_known(kind) && says_scope != names_scope(self.link, kind)
@@ -508,6 +522,7 @@ impl FrameReader {
         {
             return Err(from.error(DecodeErrorKind::NotCanonical).into());
         }
+
         let scope =
             if says_scope { Some(ScopeId::from_bytes(from.raw(16)?.try_into().expect("16 bytes"))) } else { None };
         let new = if flags & NEW_IDS != 0 { self.new_ids(flags, &mut from)? } else { Vec::new() };
@@ -525,6 +540,7 @@ impl FrameReader {
         if count == 0 {
             return Err(from.error(DecodeErrorKind::NotCanonical).into());
         }
+
         let mut new: Vec<ReplicaId> = Vec::with_capacity(count);
         for _ in 0..count {
             let kind = from.byte()?;
@@ -561,20 +577,24 @@ impl FrameReader {
             copied_bytes_max: self.limits.copied_bytes_max,
             seed: self.seed,
         };
+
         let mut from = Decoder::within(frame, head.body, &self.ids, limits);
         if HAS_MEMOS {
             from.remember_in(&self.memo);
         }
+
         let message = Message::read_body(data, head.kind, self.scope, &self.limits, &mut from)
             .map_err(|error| self.named(error))?;
         let extensions =
             if head.flags & EXTENSIONS == 0 { Vec::new() } else { read_extensions(&self.limits, &mut from)? };
+
         // Other frames bring no edits, and some of them are read before their sender is authorised.
         let may_have_one = self.link != LinkKind::Stream && matches!(message, Message::Push(_) | Message::Finish(_));
         self.postmark = postmark::read(&extensions, &self.ids).filter(|_| may_have_one);
         if from.remaining() > 0 {
             return Err(from.error(DecodeErrorKind::TooLong).into());
         }
+
         from.check_version(frame[0])
             .map_err(|error| if error.is_newer() { FrameError::Version(frame[0]) } else { error.into() })?;
         if !head.new.is_empty() {

@@ -153,6 +153,7 @@ fn pack_as<S: Model>(
     let mut frames = FrameWriter::new(LinkKind::Stream, config.scope, &config.limits);
     frames.peer_takes(frame_bytes_max);
     frames.writes_long = open.features & Open::LONG_FRAMES != 0;
+
     for message in core::iter::once(&Message::Open(open)).chain(messages) {
         let whole = frames.try_write_bare(message).map(|frame| vec![frame]);
         for frame in whole.or_else(|error| frames.parts(message, usize::MAX).ok_or(error))? {
@@ -163,6 +164,7 @@ fn pack_as<S: Model>(
             return Err(ParcelError::TooLarge { allowed: config.limits.staged_bytes_max });
         }
     }
+
     out.extend(xxh3_128(&out).to_le_bytes());
     Ok(out)
 }
@@ -221,6 +223,7 @@ pub(crate) fn unpack<'b, S: Model>(
     if bytes.len() > config.limits.staged_bytes_max {
         return Err(ParcelError::TooLarge { allowed: config.limits.staged_bytes_max });
     }
+
     let (sealed, seal) = bytes.split_last_chunk::<SEAL_BYTES>().ok_or(ParcelError::Damaged)?;
     if xxh3_128(sealed).to_le_bytes() != *seal {
         return Err(ParcelError::Damaged);
@@ -228,6 +231,7 @@ pub(crate) fn unpack<'b, S: Model>(
     if *is != kind as u8 {
         return Err(ParcelError::Foreign);
     }
+
     let rest = sealed.get(MAGIC.len() + 2..).ok_or(ParcelError::Damaged)?;
     let frames = FrameReader::new(LinkKind::Stream, config.scope, &config.limits).seeded(seed);
     let mut messages = Messages { rest, frames, is_outdated: false, openings: Vec::new() };
@@ -327,6 +331,7 @@ mod tests {
             there.import(&first, now).unwrap();
             here.edit(now, |set| (10..20_u64).map(|n| set.remove(&n)).sum::<usize>()).unwrap();
             here.edit(now, |set| (40..60_u64).map(|n| set.insert(n)).filter(|new| *new).count()).unwrap();
+
             let (request, _) = there.export_request(now).unwrap();
             let (parcel, _) = here.export(&request, now).unwrap();
             let sealed = &parcel[..parcel.len() - SEAL_BYTES];
@@ -338,6 +343,7 @@ mod tests {
                     forged.extend(xxh3_128(&forged).to_le_bytes());
                     let mut target = replica(2, config.clone());
                     target.import(&first, now).unwrap();
+
                     match target.import(&forged, now) {
                         Ok(_) => {
                             assert!(target.received().is_subset(target.state().seen()));
@@ -350,6 +356,7 @@ mod tests {
                     }
                 }
             }
+
             there.import(&parcel, now).unwrap();
             assert_eq!(there.state().encode(), here.state().encode());
         }

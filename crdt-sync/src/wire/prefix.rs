@@ -46,6 +46,7 @@ pub(crate) fn pieces(dots: &DotSet, len: u64) -> Vec<DotSet> {
             first = end + 1;
         }
     }
+
     if count > 0 {
         pieces.push(piece);
     }

@@ -258,6 +258,7 @@ impl<S: Model> Of<S> {
                 if has & !(ACCEPTED | DOUBTED) != 0 {
                     return Err(from.error(DecodeErrorKind::Unknown(has)).into());
                 }
+
                 let at = read_last(from)?;
                 let accepted = if has & ACCEPTED == 0 {
                     None

@@ -166,6 +166,7 @@ fn line_up(order: &mut Ordered<usize>, swap: &mut dyn FnMut(usize, usize)) {
     if order.len() < 2 {
         return;
     }
+
     let mut sources: Vec<usize> = order.iter().copied().collect();
     for start in 0..sources.len() {
         // Follows one cycle. A place that is filled becomes its own source.

@@ -30,6 +30,7 @@ fn a_map_answers_as_a_tree_does() {
                 1 => assert_eq!(map.entry(key).or_insert(step), tree.entry(key).or_insert(step)),
                 _ => assert_eq!(map.remove(&key), tree.remove(&key)),
             }
+
             assert_eq!((map.len(), map.get(&(key + 1))), (tree.len(), tree.get(&(key + 1))));
             let near = [(Included(key), Excluded(key + 2)), (Excluded(key), Included(key + 2))][step % 2];
             assert!(map.range(near).eq(tree.range(near)) && map.range(near).rev().eq(tree.range(near).rev()));
@@ -77,6 +78,7 @@ fn one_or_more_items_answer_as_a_vector_does() {
             }
             assert!(*row == plain && row.clone().into_iter().eq(plain.clone()));
         }
+
         assert_eq!(row.clone().spilled(), plain.len() > 1);
         row.shrink_to_fit();
         assert_eq!(row.spilled(), plain.len() > 1);
@@ -110,6 +112,7 @@ fn a_hash_table_answers_as_a_set_does() {
                 }
                 _ => assert_eq!(table.find_entry(hash(&slot), is_it).map(|it| it.remove()).is_ok(), set.remove(&slot)),
             }
+
             assert_eq!((table.len(), table.is_empty()), (set.len(), set.is_empty()));
             assert!(table.len() <= table.capacity() && table.capacity() * 8 <= table.allocation_size());
             assert!(set.iter().all(|slot| table.find(hash(slot), |other| other == slot) == Some(slot)), "step {step}");

@@ -92,6 +92,7 @@ fn rights_that_the_edits_have_used_leave_the_old_id() {
     person.edit(|all| all.seats().mint(10));
     person.edit(|all| all.seats().grant(other, 1));
     person.edit(|all| all.visits().increment(4));
+
     let _ = reissued(&mut person, 9, |person| {
         let _ = person.record(false, &mut |all| {
             all.seats().spend(3).unwrap();
@@ -100,6 +101,7 @@ fn rights_that_the_edits_have_used_leave_the_old_id() {
             all.seen().insert(1u64);
         });
     });
+
     assert_eq!((person.state.seats().value(), person.state.visits().value()), (7, 5));
     assert_eq!(person.state.seats().holders().collect::<Vec<_>>(), [(old, 4), (other, 3)]);
 }

@@ -120,6 +120,7 @@ fn several_writers_read_what_the_specification_says() {
                 person.state.merge(delta);
                 model.hear(step);
             }
+
             let choice = chance.below(9);
             let (delta, step) = if choice < 3 {
                 (person.invert(choice == 2), model.invert(choice / 2, turn))
@@ -143,6 +144,7 @@ fn several_writers_read_what_the_specification_says() {
                     (Fact::Tag(tag), true) => _ = all.tags().insert(tag),
                     (Fact::Tag(tag), false) => _ = all.tags().remove(&tag),
                 });
+
                 let is_meant = |old| match (old, fact) {
                     (Fact::Letter(old, _), Fact::Letter(letter, _)) => old == letter,
                     (Fact::Amount(_), Fact::Amount(_)) => true,
@@ -153,6 +155,7 @@ fn several_writers_read_what_the_specification_says() {
                 let step = model.make(0, writes.then_some((fact, turn * 1_000)).into_iter().collect(), removed);
                 (delta, step.inspect(|_| model.stacks[1].clear()))
             };
+
             sent.push((delta, step.unwrap_or_default()));
             assert_eq!(read(&person.state), model.read(), "seed {seed}, turn {turn}");
         }

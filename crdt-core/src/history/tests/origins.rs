@@ -24,11 +24,13 @@ impl Origins {
             undone.union_with(&record.written);
             undone.union_with(&record.added);
         }
+
         for original in state.seen().iter() {
             for copy in copies.followed(&DotSet::from_iter([original])).iter().filter(|copy| *copy != original) {
                 self.0.entry(copy).or_default().insert(original);
             }
         }
+
         // The entries of a label belong to the copy of an amount that follows them.
         for (label, next) in delta.own().iter().zip(delta.own().iter().skip(1)) {
             if !self.0.contains_key(&label)
@@ -37,6 +39,7 @@ impl Origins {
                 self.0.insert(label, DotSet::from_iter([next]));
             }
         }
+
         assert_eq!(noted.keep(), !delta.is_empty());
         (delta, undone)
     }

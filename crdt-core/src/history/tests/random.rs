@@ -72,6 +72,7 @@ pub(super) fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
         for delta in deltas.iter().rev().take(8).filter(|_| chance.below(2) == 0) {
             person.state.merge(delta);
         }
+
         let delta = if chance.below(3) == 0 {
             let (delta, undone) = origins.invert(person, chance.below(3) == 0);
             for dot in delta.retired().iter().filter(|dot| dot.replica() != person.writer.id()) {
@@ -81,9 +82,11 @@ pub(super) fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
         } else {
             person.record(chance.below(4) == 0, &mut |all| edit(all, seed, chance))
         };
+
         origins.note_kept_items(&person.state, delta.own());
         deltas.push(Delta::decode(&delta.encode()).unwrap());
     }
+
     for person in &mut people {
         deltas.iter().for_each(|delta| _ = person.state.merge(delta));
     }
@@ -129,6 +132,7 @@ fn a_writer_alone_gets_back_every_earlier_value() {
                 all.board().remove(..68);
             });
         }
+
         person.history = crate::History::new(1_000);
         let mut values = vec![read(&person.state)];
         let mut at = 0;
@@ -149,6 +153,7 @@ fn a_writer_alone_gets_back_every_earlier_value() {
                 values.truncate(at);
                 values.push(read(&person.state));
             }
+
             assert_eq!(read(&person.state), values[at], "seed {seed}, turn {turn}");
             assert_eq!((person.history.can_undo(), person.history.can_redo()), (at > 0, at + 1 < values.len()));
         }

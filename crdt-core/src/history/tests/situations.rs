@@ -64,9 +64,11 @@ fn s29_two_undo_the_same_removal() {
         });
         person.undo();
     }
+
     let [a, b] = &mut both;
     a.meet(b);
     assert_eq!((cards(&a.state).as_str(), a.state.tags().len()), ("a b c", 1));
+
     // One takes back its undo. That of the other one holds.
     assert_eq!(cards(a.redo()), "a b c");
 }
@@ -126,6 +128,7 @@ fn copies_do_not_double_when_two_undo_again_and_again() {
             all.board().at(0).move_to(1, 0);
         });
     }
+
     a.meet(&mut b);
     let before = a.state.clone();
     let mut both = [a, b];
@@ -230,6 +233,7 @@ fn a_later_write_of_another_one_stays_even_with_an_older_timestamp() {
             }
         });
     };
+
     write(&mut a, 1, 0, 1);
     write(&mut a, 2, 1, 2);
     a.meet(&mut b);
@@ -328,6 +332,7 @@ fn two_restore_a_counter_and_each_increment_counts_once() {
     let older = a.state.clone();
     b.edit(|all| all.counts().entry(0).add(1));
     a.meet(&mut b);
+
     let newer = a.state.clone();
     a.edit(|all| all.counts().remove(&0));
     a.meet(&mut b);
@@ -336,6 +341,7 @@ fn two_restore_a_counter_and_each_increment_counts_once() {
     a.meet(&mut b);
     assert_eq!((count(&a.state), count(&b.state)), (Some(8), Some(8)));
     assert_eq!(count(&crate::decode::<crate::Causal<All>>(&a.state.encode()).unwrap()), Some(8));
+
     // One takes back its restore. That of the other one holds.
     assert_eq!(count(b.undo()), Some(7));
     a.meet(&mut b);
@@ -363,10 +369,12 @@ fn an_increment_is_undone_in_an_item_that_two_others_have_brought_back() {
     let mut history = History::new(9);
     let _ = list.edit(&mut b, |list| list.push().add(2));
     list.edit(&mut a, |list| history.record(list, |list| list.at(0).add(2))).1.keep();
+
     let version = list.clone();
     let _ = list.edit(&mut b, |list| list.remove(0..1));
     let restores = [&mut b, &mut c].map(|writer| list.clone().edit(writer, |list| version.restore_into(list)).0);
     restores.into_iter().for_each(|delta| _ = list.merge(delta));
+
     let values = |list: &WholeList<Counter>| list.iter().flatten().map(Counter::value).collect::<Vec<_>>();
     assert_eq!(values(&list), [4]);
     list.edit(&mut a, |list| history.undo(list)).1.keep();
@@ -389,6 +397,7 @@ fn an_undo_in_a_restored_item_brings_the_old_value_back_although_a_concurrent_wr
                 None => _ = list.at(0).clear(),
             })
         });
+
         step.keep();
         of_b.edit(&mut b, |list| history.record(list, |list| list.remove(0..1))).1.keep();
         of_a.merge(&of_b);
@@ -396,6 +405,7 @@ fn an_undo_in_a_restored_item_brings_the_old_value_back_although_a_concurrent_wr
         for _ in 0..2 {
             of_b.edit(&mut b, |list| history.undo(list)).1.keep();
         }
+
         // The first writer has seen only the removal, so this insertion sweeps its own write.
         let _ = of_a.edit(&mut a, |list| list.push().write(7u64));
         of_a.merge(&of_b);

@@ -220,6 +220,7 @@ mod swept {
             Step::Edit(1, set(&[1], JsonValue::Number(1))),
             Step::Edit(0, JsonOp { way: vec![0, 1], write: None }),
         ];
+
         let history = History { replicas: 2, causes_first: true, steps };
         replay_subject::<Store<Witnessed>>(&history);
         replay_subject::<Store<Nested>>(&history);

@@ -46,14 +46,17 @@ fn under<K: Few>(view: &View<'_, NodesOp<K>>, name: &K) -> Shown {
     show::<EverySibling<u8>>(&mut shown, "MvRegister", &of_kind!(left, Register));
     show::<LastWriter<u8>>(&mut shown, "LwwRegister", &of_kind!(left, Stamped));
     show::<StampedMap<u8, u8>>(&mut shown, "LwwMap", &of_kind!(left, StampedMap));
+
     let letters = text::letters(&of_kind!(left, Text));
     if !letters.is_empty() {
         shown.insert("Text", format!("{letters:?}"));
     }
+
     let boxed = left.project(|op| if let NodeOp::Map(op) = op { Some(&**op) } else { None });
     show::<Nodes<u8>>(&mut shown, "OrMap", &boxed);
     let boxed = left.project(|op| if let NodeOp::Record(op) = op { Some(&**op) } else { None });
     show::<Nodes<String>>(&mut shown, "Record", &boxed);
+
     // These stay, whatever is removed.
     show::<Growing>(&mut shown, "GCounter", &of_kind!(edits, Growing));
     show::<Bounded>(&mut shown, "BoundedCounter", &of_kind!(edits, Bounded));

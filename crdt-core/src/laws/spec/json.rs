@@ -69,6 +69,7 @@ impl<'a> Effect<'a> {
             }
             before = value_at(&place, seen);
         }
+
         let content = before.map(|before| steps_below(&place, before, seen)).unwrap_or_default();
         let sweeps = sweeps.map(|sweeps| (remains_on_way(&place, seen), sweeps));
         Self { maker: is_whole.then_some(event.id), event, sweeps, place, before, content }
@@ -112,6 +113,7 @@ fn remains_on_way(way: &Place, seen: &[&Effect<'_>]) -> Vec<Remains> {
             remains.extend(found.filter(|found| !remains.contains(found)));
         }
     }
+
     let is_kind = |write: &&Effect<'_>, kind| write.event.op.write.is_some_and(|(_, value)| value == kind);
     remains.retain(|(key, kind)| !writes_at(key, seen).iter().any(|write| is_kind(write, *kind)));
     remains
@@ -153,6 +155,7 @@ fn value<'a>(view: &View<'a, JsonOp>, is_whole: bool, sweeps: Option<Sweeps<'a>>
         let seen: Vec<_> = effects.iter().filter(|effect| event.saw(&effect.event)).collect();
         effects.push(Effect::of(event, &seen, is_whole, sweeps));
     }
+
     let effects: Vec<_> = effects.iter().collect();
     let mut shown = BTreeMap::new();
     let mut open = Vec::from([(Vec::new(), Vec::new())]);
@@ -226,6 +229,7 @@ impl Specification for SweptJson {
             choices.extend(chosen.is_none().then(|| (event, remains.clone(), false)));
             chosen == Some(true)
         };
+
         loop {
             values.push(value(view, false, Some(&sweeps)));
             let mut choices = choices.borrow_mut();

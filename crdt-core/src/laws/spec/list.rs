@@ -34,6 +34,7 @@ fn subjects<V: Specification>(view: &View<'_, ListOp<V::Op>>) -> Subjects {
                 there.get(usize::from(*item) % there.len().max(1)).copied()
             }
         };
+
         let Some(item) = item else { continue };
         subjects.items.insert(event.id, item);
         let keeps = match event.op {

@@ -121,6 +121,7 @@ impl<'a> Tree<'a> {
             below(before, after) && self.way_up(branch(after)).iter().all(|branch| self.branches[*branch].beside != end)
         };
         let first = (event.writer, event.id);
+
         // Whether something to the left of `after` stands after `before`.
         let fits = |before: usize, after: usize| {
             let way = self.way_up(branch(before));
@@ -142,6 +143,7 @@ impl<'a> Tree<'a> {
             (Some(before), _) if self.way_up(branch(before)).len() >= END_DEPTH => Some(Beside::End(branch(before))),
             (Some(before), _) => Some(Beside::Right(before)),
         };
+
         let branch = self.branches.len();
         self.branches.push(Branch { first, beside });
         self.letters.extend(typed.chars().map(|letter| Letter { letter, event, branch }));

@@ -117,6 +117,7 @@ impl<V: Specification> Specification for MovableNodes<V> {
             let deed = Scene::of(&view.as_seen_by(&event), &deeds).deed(event.op, event.writer, event.id);
             deeds.insert(event.id, deed.unwrap_or_default());
         }
+
         let edits = view.project(|op| match op {
             TreeOp::Create(.., inner) | TreeOp::At(_, inner) => Some(inner),
             TreeOp::Remove(_) | TreeOp::Move(..) => None,

@@ -47,6 +47,7 @@ impl<V: Specification> Specification for WholeItems<V> {
             };
             subjects.extend(item.map(|item| (event.id, item)));
         }
+
         let edits = view.project(|op| match op {
             ListOp::Insert(_, inner) | ListOp::At(_, inner) => Some(inner),
             ListOp::Remove(_) | ListOp::Move(..) => None,

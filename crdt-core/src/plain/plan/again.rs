@@ -24,6 +24,7 @@ impl Planner {
             let has_base = root.kind() == Some(Kind::RichText) && !shown.is_absent();
             return self.assign(root, has_base.then_some(shown), written);
         };
+
         let missing = Missing.because("the item was removed");
         match (root.place(step), step) {
             (Some(inner), _)

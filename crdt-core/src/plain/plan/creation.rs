@@ -92,6 +92,7 @@ impl<'a> Creation<'a> {
             Stored::Leaf(node) => node.visit(&mut |run, _| _ = dots.insert_dots(run)),
             _ => dots.extend(written),
         }
+
         let own = dots.iter().filter(|dot| dot.replica() == self.id.replica()).count() as u64;
         if print(&there.read()) == print(base) {
             self.base_end += own;
@@ -100,6 +101,7 @@ impl<'a> Creation<'a> {
         if print(base) == 0 || *base == Value::Null.into() {
             return;
         }
+
         self.base_end += match (there.kind(), base) {
             (Some(Kind::Text), Snapshot::Scalar(Value::Text(base))) => {
                 // Others may have typed some letters of the base.

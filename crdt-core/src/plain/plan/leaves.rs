@@ -103,6 +103,7 @@ impl Planner {
             (_, _, Snapshot::Scalar(Value::Bool(is_set))) => Op::Flag(*is_set),
             _ => return Err(BadValue.because("expected a boolean")),
         };
+
         if matches!(op, Op::Write(_)) {
             self.note_write(now, base);
         }
@@ -121,10 +122,12 @@ impl Planner {
             }
             self.push(now, Op::Remove(Step::Element(gone.to_value())))?;
         }
+
         let mut added = Vec::new();
         for (index, new) in next.iter().enumerate().filter(|(_, element)| !were.has(element) && !are.has(element)) {
             added.push(self.value(now, new).map_err(|error| error.under(index.into()))?);
         }
+
         // In one order, so that equal data gives equal seeds.
         let mut added: Vec<_> = added.iter().collect();
         added.order();

@@ -78,12 +78,14 @@ impl Planner {
                         row.take_out(is);
                         self.push(now, Op::Move(id, Parent::Root, row.put_in()))?;
                     }
+
                     // A moved item may be taken for an edit of another one. Its concurrent values are then written there.
                     self.takes_siblings |= !now.shape.is_json()
                         && *base != new[index]
                         && members.get_or_insert_with(|| Members::new(old)).has(&new[index]);
                     let planned = self.below(now, item(id), Some(there), base, &new[index]);
                     self.takes_siblings = takes_siblings;
+
                     // After the losses within the row, so that writing all again in order adds nothing twice.
                     if is_guess && is_changed {
                         self.lose(ConflictKind::Overruled, Some(&item(id)), None);

@@ -78,10 +78,12 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
     let matching = Matching::by_content(&stored, old, id_key, &|_| Snapshot::Absent);
     let [by_content, by_position] = [matching.sources.clone(), matching.by_position(&|_| true, now.shape.is_json())];
     let is_number = |it: &Snapshot| matches!(it, Snapshot::Scalar(_)) && is_numeric(it);
+
     // The numbers of a point or a colour are no rows.
     if now.shape.is_json() && old.len() == stored.len() && old.len() <= TUPLE_MAX && old.iter().all(is_number) {
         return by_position;
     }
+
     let leaves = |row: &Snapshot, index: usize| leaves(now, row, index);
     let mut owners = None;
     let mut present = vec![None; old.len()];
@@ -91,6 +93,7 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
         if is_certain(was, is) {
             return true;
         }
+
         let [were, are] = owners.get_or_insert_with(|| {
             [old, &stored].map(|rows| Index::new((0..rows.len()).through(|at| leaves(&rows[at], at)).collect()))
         });
@@ -105,6 +108,7 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
                 kept += votes_of(*leaf);
             }
         }
+
         let creation = Creation::new(now, items[is], &old[was]);
         let is_alike = match lost {
             0 => kept > 1 || mine.len() == leaves(&stored[is], is).len(),
@@ -112,6 +116,7 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
         };
         is_alike && !creation.contradicts_base()
     };
+
     for proposed in [by_content, by_position] {
         for (was, is) in proposed.into_iter().enumerate() {
             if let Some(is) = is.filter(|is| present[was].is_none() && !is_taken[*is] && is_same_row(was, *is)) {
@@ -120,6 +125,7 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], old: &[Snapshot]) -> Vec<
             }
         }
     }
+
     // A changed row that has also left its order may as well be a new one that resembles a removed one.
     for (was, has_moved) in displaced(&present).into_iter().enumerate() {
         present[was].take_if(|is| has_moved && !is_certain(was, *is));

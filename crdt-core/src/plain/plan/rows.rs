@@ -78,11 +78,13 @@ pub(super) fn sources<'m>(
     if !next.ids().is_empty() && base.ids().len() == old.len() {
         return Ok(by_ids(old, new, &indexes_of(next.ids(), base.ids())));
     }
+
     let matching = by_content();
     let [gone, come] = matching.unpaired();
     let sources = by_position(matching);
     let mut is_kept = vec![false; old.len()];
     sources.iter().flatten().for_each(|was| is_kept[*was] = true);
+
     let strings = Strings::new(if come.is_empty() { &[] } else { old });
     let all_have_ids = come.iter().all(|is| id_of(&new[*is], "id").is_some());
     let is_unclear = |was: &usize| {

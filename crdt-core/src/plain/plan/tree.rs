@@ -37,6 +37,7 @@ pub(super) fn listed(data: &Snapshot) -> Planned<Vec<Listed<'_>>> {
     if entries_of(data)?.len() > TOPS.iter().filter(|(name, _)| data.get(name).is_some()).count() {
         return Err(BadValue.because("a tree has only root, bin and strays"));
     }
+
     let new = |id, parent, data, top, row| Listed { id, parent, children: Vec::new(), data, top, row };
     let mut all = (0..3).map(|top| new(Some(TOPS[top].1), top, None, top, 0)).collect::<Vec<_>>();
     let mut ids = DotSet::new();
@@ -53,9 +54,11 @@ pub(super) fn listed(data: &Snapshot) -> Planned<Vec<Listed<'_>>> {
             if depth >= way.len() || entries_of(node).map(<[_]>::len).ok() != Some(parts.iter().flatten().count()) {
                 return Err(placed(BadValue.because("expected { id, depth, data }, behind its parent"), top, row));
             }
+
             if id.is_some_and(|id| !ids.insert(id)) {
                 return Err(placed(BadValue.because("a node is there twice"), top, row));
             }
+
             way.truncate(depth + 1);
             way.push(all.len());
             all[way[depth]].children.push(way[depth + 1]);
@@ -177,6 +180,7 @@ impl Planner {
                     .map(|it| source(*it).filter(|was| old[old[*was].parent].id == Some(parent)))
                     .collect::<Vec<_>>(),
             );
+
             for (nth, child) in children.into_iter().enumerate() {
                 let Listed { data, top, row: line, .. } = new[child];
                 let id = new_ids[child];

@@ -87,6 +87,7 @@ impl Planner {
         if !self.is_save {
             return;
         }
+
         let stored = now.read();
         let mut search = self.search();
         if now.kind() == Some(Kind::LwwRegister) {
@@ -96,12 +97,14 @@ impl Planner {
             }
             return;
         }
+
         let were = items_of(base).unwrap_or_default();
         let are = items_of(&stored).unwrap_or_default();
         for value in are.iter().filter(|value| !were.contains(value)) {
             let written = Snapshot::List(vec![value.clone()], Vec::new());
             self.lose(ConflictKind::Overruled, None, sole_writer(now, &|it| it == value)).written = Some(written);
         }
+
         if are.is_empty() && !were.is_empty() && self.was_stored(base) {
             self.lose(ConflictKind::Overruled, None, None);
         }
@@ -237,6 +240,7 @@ impl Search {
         let is_other_value = now.shape.is_json() && container_of(base) != there.kind();
         let is_found = is_other_value || self.within(there, base);
         self.path.pop();
+
         match (step, there.kind()) {
             (Step::Key(key), None) if is_found => {
                 let register = now.container().and_then(|object| Slot::under(object.map, key).register()?.winner());
@@ -246,6 +250,7 @@ impl Search {
             (_, kind) if is_other_value || is_found && kind.is_none() => self.note_all(&dots_below(now, step)),
             _ => {}
         }
+
         // A new key counts even if its value is empty.
         is_found || now.shape.of == Type::WholeMap && base.is_absent() && !there.read().is_absent()
     }
@@ -300,6 +305,7 @@ impl Search {
             }
             return false;
         }
+
         let stored = there.read();
         let empty = View { stored: Stored::Empty, ..there }.read();
         // An empty item reads as null where its type is not known.
@@ -322,6 +328,7 @@ impl Search {
             (Kind::GCounter, Snapshot::Scalar(count), Snapshot::Scalar(base)) if count < base => None,
             _ => Some(sole_writer(there, &|_| true)),
         };
+
         if let Some(dot) = found {
             self.note(dot);
         }

@@ -122,6 +122,7 @@ impl<S: DotStore> Entries<S> {
         let mut len = 0;
         let mut last = None;
         store.visit(&mut |dots, place| (len, last) = (len + dots.len(), Some((dots.first(), place))));
+
         // Most deltas have one entry. An index would cost them more than the entry.
         if len < 2 {
             let mut entries = Self::new();
@@ -132,6 +133,7 @@ impl<S: DotStore> Entries<S> {
             }
             return Ok((entries, dots));
         }
+
         let held = Indexed::of(store, from.seed()).map_err(|_| from.error(DecodeErrorKind::DotTwice))?;
         let dots = held.live.to_dot_set();
         Ok((Entries::Many(Box::new(held)), dots))

@@ -13,12 +13,14 @@ impl<S: DotStore> Entries<S> {
         if !crate::short_paths::ShortPath::Write.is_open() {
             return false;
         }
+
         to.kind(S::KIND);
         // What it has noted of kinds and sequences is true of the general bytes, too.
         let is_written = S::encode_one(*dot, entry, to).is_some();
         if !is_written {
             to.out.truncate(start);
         }
+
         #[cfg(test)]
         is_written.then(|| crate::short_paths::ShortPath::Write.count());
         is_written
@@ -41,6 +43,7 @@ impl<S: DotStore> Entries<S> {
             #[cfg(test)]
             crate::short_paths::ShortPath::Read.count();
         }
+
         *from = ahead;
         Some((entries, dots))
     }

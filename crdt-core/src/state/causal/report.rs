@@ -184,6 +184,7 @@ impl<S: DotStore> Reporter<S> {
                 self.trees.push((path.to_vec(), kinds.clone(), entry.clone()));
             }
         }
+
         // Nothing can lie in an item that this edit is making.
         let is_fresh = self.is_edit && kind == Kind::List && self.is_new(state, place);
         let may_reveal = match kind {
@@ -211,12 +212,14 @@ impl<S: DotStore> Reporter<S> {
         let mut kinds = Vec::with_capacity(8);
         let observed = if self.is_edit { &state.held.store } else { &self.nothing }.observe(entry, &mut path);
         S::kinds_of(entry, &mut kinds);
+
         let number = self.entries.len();
         let known = self.places.len();
         let outline = self.wanted.outline;
         let kind = kinds.last().copied().unwrap_or(S::KIND);
         let mut innermost = None;
         let mut is_outlined = false;
+
         // A merge reads the way only for a new place, and once for the items on it and for its end.
         let mut looked = None;
         let mut lists = (0..kinds.len()).filter(|store| matches!(kinds[*store], Kind::List | Kind::Tree));
@@ -252,10 +255,12 @@ impl<S: DotStore> Reporter<S> {
                             }
                             item
                         });
+
                         let stays = index.is_some() && is_around(list) && matches!(turn, Turn::Comes(_));
                         if self.is_edit && !stays && !matches!(turn, Turn::Stays(_)) {
                             self.items.push((index, item));
                         }
+
                         innermost = Some(item);
                         is_new && was_absent(self, Some(item))
                     }
@@ -269,10 +274,12 @@ impl<S: DotStore> Reporter<S> {
                 }),
                 _ => false,
             };
+
             if is_outlined {
                 break;
             }
         }
+
         let place = match kind {
             _ if is_outlined => None,
             Kind::List => innermost,
@@ -281,9 +288,11 @@ impl<S: DotStore> Reporter<S> {
                 self.add(path, kinds, number, before)
             })),
         };
+
         if self.places.len() > known {
             self.entries.push(entry.clone());
         }
+
         let place = place?;
         let item = &mut self.places[place];
         match kind {
@@ -311,6 +320,7 @@ impl<S: DotStore> Reporter<S> {
         if matches!(turn, Turn::Stays(_)) {
             return;
         }
+
         let query = Sharers { dots, going, found: text.sharers.take() };
         text.sharers = query.ask(&mut entry.clone(), Some(&state.held.store), None).found;
     }
@@ -322,15 +332,18 @@ impl<S: DotStore> Reporter<S> {
             self.trees.order_by(|one, other| (&one.0, &one.1).cmp(&(&other.0, &other.1)));
             self.trees.dedup_by(|one, other| one.0 == other.0 && one.1 == other.1);
         }
+
         for (.., edge) in &self.trees {
             dependents.extend(state.overruled(edge).into_iter().map(|(dot, _)| dot));
         }
+
         if !dependents.is_empty() {
             dependents.subtract(retired);
             state.held.live.among(&dependents, |dots, place| {
                 self.note(state, Turn::Stays(dots), &state.held.store.entry(dots.first(), place), 0);
             });
         }
+
         for touched in &mut self.texts {
             if let Some(sharers) = &touched.sharers {
                 touched.coming.union_with(&sharers.difference(&touched.going));
@@ -362,6 +375,7 @@ impl<S: DotStore> Reporter<S> {
             text.splices.append(&mut change::splices(gone, state.pieces(&coming), may_stay));
             text.text = None;
         }
+
         // Items go from the back, and come from the front.
         let mut came = Vec::new();
         for (was, item) in self.items.drain(..).rev() {
@@ -372,6 +386,7 @@ impl<S: DotStore> Reporter<S> {
                 came.extend(is.map(|index| (index, item)));
             }
         }
+
         self.indexes.extend(came.into_iter().rev().map(|(index, item)| (item, compose::ListStep::Inserted(index))));
         // A new cycle may be broken at a node that the step does not name.
         for (.., edge) in mem::take(&mut self.trees) {
@@ -396,6 +411,7 @@ impl<S: DotStore> Reporter<S> {
         if !self.indexes.iter().any(|(_, step)| matches!(step, compose::ListStep::Seen(_))) {
             return;
         }
+
         let places = &self.places;
         let list = |at: &usize| {
             let Touched { path, kinds, .. } = &places[self.indexes[*at].0];
@@ -403,6 +419,7 @@ impl<S: DotStore> Reporter<S> {
         };
         let mut order: Vec<_> = (0..self.indexes.len()).collect();
         order.order_by(|one, other| list(one).cmp(&list(other)).then(one.cmp(other)));
+
         let mut found = Vec::new();
         for steps in order.chunk_by(|one, other| list(one) == list(other)) {
             found.append(&mut compose::first_indexes(&steps.iter().map(|at| self.indexes[*at]).collect::<Vec<_>>()));
@@ -425,6 +442,7 @@ impl<S: DotStore> Reporter<S> {
             };
             order.order_by(|one, other| key(one).cmp(&key(other)));
         }
+
         // An item and the first place in it share their entry.
         let mut read = (usize::MAX, Path::new(), Observed::Absent);
         for at in order {
@@ -437,15 +455,18 @@ impl<S: DotStore> Reporter<S> {
                 read.0 = *entry;
                 read.2 = state.held.store.observe(&self.entries[*entry], &mut read.1);
             }
+
             if has_paths && (!is_item || *is_arranged) {
                 let is_shape = is_item || kinds.last() == Some(&Kind::Tree);
                 report.paths.push(path[..path.len().saturating_sub(is_shape.into())].to_vec());
             }
+
             for (at, step) in path.iter_mut().enumerate() {
                 if let Step::Item { index, .. } = step {
                     *index = index_at(&read.1, at);
                 }
             }
+
             let after = if is_item { observed_at(index_at(&path, path.len() - 1)) } else { read.2.clone() };
             // An item that was only edited is where it was.
             let came_or_went = (before == Observed::Absent) != (after == Observed::Absent);
@@ -458,6 +479,7 @@ impl<S: DotStore> Reporter<S> {
                 report.changes.push(change);
             }
         }
+
         change::leave_out_unchanged(&mut report.changes);
         if !is_in_order {
             let has_index = |change: &&Change| {

@@ -100,6 +100,7 @@ impl<S: DotStore> Checkpoint<S> {
         if last > since {
             own.insert_run(replica, since + 1, last);
         }
+
         let mut totals = Causal::<S>::with_seed(held.live.seed());
         // This renames no dot that there is, and only asks what an entry is.
         let renaming = Renaming { first: Dot::known(replica, COUNTER_MAX), len: 0, to: replica, later: Vec::new() };
@@ -170,6 +171,7 @@ impl<S: DotStore> Checkpoint<S> {
             S::weigh(&entry, DEPTH_MAX).filter(|_| moves != Moves::Never)?;
             delta.entries.put(renaming.of(dot).unwrap_or(dot), entry, seed);
         }
+
         delta.own = old.difference(&DotSet::from_iter([dots]));
         delta.own.insert_run(fresh, 1, dots.len());
         delta.retired = state.seen.difference(&state.live()).difference(&old).difference(&self.totals.seen);

@@ -26,6 +26,7 @@ fn put_respelled<S: DotStore>(scope: &mut dyn Scope<S>, entry: &S::Entry) -> Opt
     // The bytes of what is too large or too deep cannot be read. The edit refuses it.
     S::weigh(entry, crate::codec::DEPTH_MAX)?;
     new.graft(first, entry.clone());
+
     let stored = scope.store()?.untyped()?.with_stored_keys(&untyped(&new)?)?;
     let dots = DotSet::from_iter(dots_of(&new));
     let new = recode(&dots, S::KIND, &|to| Node::encode_many(S::KIND, &[&stored], to), |from| S::decode_many(1, from))?
@@ -33,6 +34,7 @@ fn put_respelled<S: DotStore>(scope: &mut dyn Scope<S>, entry: &S::Entry) -> Opt
     let mut runs = alloc::vec::Vec::<(DotRun, S::Place)>::new();
     new.visit(&mut |dots, place| runs.push((dots, place)));
     runs.sort_by_key(|(dots, _)| dots.first());
+
     for (dots, place) in runs {
         dots.iter().for_each(|dot| scope.put(new.entry(dot, &place)));
     }

@@ -32,9 +32,11 @@ impl<S: DotStore, K: 'static, F: DotStore> Inside<'_, S, K, F> {
             };
             return self.up.retire_unfit(&below, which);
         };
+
         let Some(unknown) = self.up.store().and_then(S::untyped).filter(|unknown| unknown.has_originals()) else {
             return;
         };
+
         let mut path = Path::from([Step::Field((*field).into())]);
         below(&mut path);
         for dot in unknown.unfit_at(path, which) {

@@ -26,6 +26,7 @@ fn places_are_found_whatever_the_order_of_inserts_and_removals() {
         }
         assert_eq!(live.len(), plain.len());
     }
+
     assert!(live.iter().map(|(dot, place)| (dot.counter(), *place)).eq(plain.iter().map(|(k, v)| (*k, *v))));
     assert_eq!(live.digest(), plain.keys().map(|k| dot(*k).digest()).fold(0, u64::wrapping_add));
     assert_eq!(live.to_dot_set(), plain.keys().map(|k| dot(*k)).collect());
@@ -102,11 +103,13 @@ fn few_of_many_are_sparse() {
         assert!(!live.is_sparse(), "{left}");
         live.remove(dot(left + 1));
     }
+
     // Few dots that were never many are not.
     let mut small = Live::<u32>::with_seed(0);
     (1..all).for_each(|n| assert!(small.insert(dot(n), 0)));
     (2..all).for_each(|n| assert_eq!(small.remove(dot(n)), Some(0)));
     assert!(live.is_sparse() && !small.is_sparse());
+
     // At the bound itself they are not, either.
     let mut even = Live::<u32>::with_seed(0);
     (1..=all + 7).for_each(|n| assert!(even.insert(dot(n), 0)));
@@ -177,12 +180,14 @@ fn runs_of_one_place_are_kept_as_single_dots_are() {
     for (first, last, place) in [(10, 700, 3), (1, 5, 4), (6, 9, 3), (701, 701, 5), (800, 900, 3)] {
         put(run(first, last), place);
     }
+
     let same = |one: &Live<u32>, other: &Live<u32>| {
         assert!(one.iter().eq(other.iter()));
         assert_eq!((one.len(), one.digest()), (other.len(), other.digest()));
     };
     same(&by_run, &by_dot);
     assert!(!by_run.clone().insert_run(run(600, 750), 3), "some are there");
+
     // The later ones have holes, or reach far beyond the last page.
     for (first, last) in [(20, 30), (300, 700), (2, 4), (300, 310), (10, 750), (1, 1 << 40)] {
         let mut gone = Vec::new();

@@ -106,6 +106,7 @@ impl Counter {
             Some(row) if row.replica == replica => &mut row.runs,
             _ => return self.rows.insert(at, Row { replica, runs: [run].into_iter().collect() }),
         };
+
         // Mostly it follows all others.
         if let Some(last) = runs.last_mut().filter(|last| last.last < run.first) {
             if last.goes_on_in(&run) {
@@ -115,6 +116,7 @@ impl Counter {
             }
             return;
         }
+
         let mut at = runs.find(|mine| mine.last < run.first);
         let mut run = run;
         if let Some(after) = runs.get(at).filter(|after| run.goes_on_in(after)) {
@@ -122,6 +124,7 @@ impl Counter {
             runs.remove(at);
             at = runs.find(|mine| mine.last < run.first);
         }
+
         match runs.previous(at).and_then(|at| runs.get_mut(at)) {
             Some(before) if before.goes_on_in(&run) => before.last = run.last,
             _ => runs.insert(at, run),
@@ -136,6 +139,7 @@ impl Counter {
         let Some(runs) = self.rows.get_mut(row).filter(|row| row.replica == replica).map(|row| &mut row.runs) else {
             return;
         };
+
         loop {
             let at = runs.find(|run| run.last < first);
             let Some(run) = runs.get_mut(at).filter(|run| run.first <= last) else { break };
@@ -153,10 +157,12 @@ impl Counter {
                     runs.insert(runs.next(at), rest);
                 }
             }
+
             if is_last {
                 break;
             }
         }
+
         if runs.is_empty() {
             self.rows.remove(row);
         }
@@ -342,6 +348,7 @@ impl DotStore for Counter {
             }
             stores.push(store);
         }
+
         if left > 0 {
             return Err(from.error(DecodeErrorKind::NotCanonical));
         }
@@ -385,14 +392,17 @@ mod tests {
         for n in [1, 2, 3, 5, 4, 9] {
             counter.graft(dot(n), 7);
         }
+
         assert_eq!(counter.runs().count(), 2);
         assert_eq!(counter.value(), 42);
         counter.prune(dot(3), &());
         assert_eq!(counter.runs().count(), 3);
         assert_eq!(counter.value(), 35);
+
         for n in [1, 2, 4, 5, 9] {
             counter.prune(dot(n), &());
         }
+
         assert!(counter.is_bottom());
         assert_eq!(counter.value(), 0);
     }

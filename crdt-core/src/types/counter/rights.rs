@@ -90,6 +90,7 @@ impl<S: DotStore> Causal<S> {
         let Some((_, mut entry)) = entry.entries().next() else { return Ok(delta) };
         let Some((counter, row)) = self.held.store.rights_at(&mut entry) else { return Ok(delta) };
         *row = next_row(counter, writer.id())?;
+
         let Some(replaced) = counter.complete(writer.id(), row) else { return Ok(delta) };
         let mut transaction = Transaction::new(self, writer, &mut delta, true);
         transaction.root().put(entry);
@@ -97,6 +98,7 @@ impl<S: DotStore> Causal<S> {
         if let Some(refusal) = transaction.refusal() {
             return Err(refusal);
         }
+
         allow(transaction.delta())?;
         transaction.commit();
         Ok(delta)

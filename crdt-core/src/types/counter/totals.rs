@@ -303,6 +303,7 @@ impl<T: Total> Totals<T> {
         if let Some(delta) = other.rows.only() {
             return self.join_alone(delta);
         }
+
         let mut grew = false;
         // Rows that are new here, and rows of a counter that was copied out of a causal store.
         let mut unmatched = Vec::new();
@@ -315,6 +316,7 @@ impl<T: Total> Totals<T> {
                 {
                     mine = chunk;
                 }
+
                 let from = mine.iter().take_while(|row| row.replica < next.replica).count();
                 // Mostly both have the same replicas from here on.
                 let mut matched = 0;
@@ -325,13 +327,16 @@ impl<T: Total> Totals<T> {
                     grew |= join(mine, &mut self.sum, &theirs.total);
                     matched += 1;
                 }
+
                 if matched == 0 {
                     unmatched.push(next);
                 }
+
                 mine = &mut mine[from + matched..];
                 theirs = &theirs[matched.max(1)..];
             }
         }
+
         drop(chunks);
         unmatched.into_iter().fold(grew, |grew, row| self.join_alone(row) | grew)
     }
@@ -413,6 +418,7 @@ impl<T: Total> Totals<T> {
             if from.kind()? != kind {
                 return Err(from.error(DecodeErrorKind::OtherKind));
             }
+
             let ids = from.ids().to_vec();
             for (replica, total) in ids.iter().zip(T::read_column(ids.len(), from)?) {
                 // Who has counted nothing has no row.
@@ -422,6 +428,7 @@ impl<T: Total> Totals<T> {
                 total.add_to(*replica, &mut totals.sum, 1);
                 totals.rows.push(Row { replica: *replica, counter: 0, total });
             }
+
             if !ids.is_sorted() {
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }

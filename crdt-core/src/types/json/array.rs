@@ -75,10 +75,12 @@ impl<'j> Container<'j> {
                 items.push((id, shown));
             }
         };
+
         let Some(list) = self.list else {
             (0..self.packed.len()).for_each(|index| add(packed_id(index), None));
             return items;
         };
+
         let mut listed = list.ids().zip(list.data());
         let mut done = 0;
         for (at, packed) in self.exceptions().into_iter().chain([(list.len(), None)]) {

@@ -121,6 +121,7 @@ impl<'j> Container<'j> {
         if !matches!(tag, Value::List(_) | Value::Record(_)) {
             return Some(Shown::Scalar(tag));
         }
+
         let (id, tag) = parts(tag);
         let home = id.map_or(slot, |id| Slot::under(slot.map(), id));
         let levels = self.levels + 1 + usize::from(id.is_some());

@@ -49,6 +49,7 @@ pub(super) fn remains_in(around: Container<'_>, sweep: Sweep, turn: u64, remains
         if !matches!((key, node.kind()), (Value::Text(_), Kind::OrMap | Kind::List)) {
             continue;
         }
+
         let register = Slot::Key(map, key).register();
         let mut is_json = None;
         let mut look = |inner: Option<&Value>, content: &Node| {
@@ -64,6 +65,7 @@ pub(super) fn remains_in(around: Container<'_>, sweep: Sweep, turn: u64, remains
                 content.visit(&mut |dots, _| remains.push((inner.and_then(dot_of), dots)));
             }
         };
+
         match node {
             Node::OrMap(inner) => {
                 if is_due(inner, turn, if register.is_some() { KEYS_MEAN / 4 } else { 4 * KEYS_MEAN }) {

@@ -53,6 +53,7 @@ pub(crate) fn answer(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, un
                     }
                     Some(depth) => depth > 0 && depth == depth_of(entry),
                 };
+
             visibility.is_unclear |=
                 visibility.json_depth.is_none() && !visibility.is_in_json && slot.nodes().count() > 1;
             if visibility.is_in_json && !matches!(name, Value::Bytes(_)) && entry.kind() != Kind::EwFlag {
@@ -74,6 +75,7 @@ fn judge(slot: Slot<'_, '_>, is_packed: bool, entry: &mut NodeEntry, visibility:
         *entry = NodeEntry::EwFlag(());
         return;
     }
+
     let register = slot.register();
     let winner = register.and_then(LwwRegister::winner);
     let (hidden, root) = match (key_in(entry), winner, &*entry) {
@@ -98,6 +100,7 @@ fn judge(slot: Slot<'_, '_>, is_packed: bool, entry: &mut NodeEntry, visibility:
             }
         }
     };
+
     visibility.hidden = Some(hidden);
     visibility.winner = winner.map(|(dot, _)| dot);
     if let Some((dot, (_, tag))) = winner.filter(|_| detail == Detail::All && hidden != Hidden::InPart) {

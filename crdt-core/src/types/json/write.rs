@@ -106,6 +106,7 @@ impl<'c, 'e> Cursor<'c, 'e> {
             self.route.push(hop(around, step)?);
             shown = shown.below(step)?;
         };
+
         let is_array = matches!(shown, Shown::Array(_));
         let neighbours = |index: usize| [index.checked_sub(1).and_then(|index| around.id(index)), around.id(index)];
         let wrote = match self.at.op {
@@ -143,6 +144,7 @@ impl<'c, 'e> Cursor<'c, 'e> {
             }
             _ => return None,
         };
+
         for (tag, dots) in remains {
             // A tag that has not arrived is still to come.
             if tag.is_none_or(|tag| self.edit.has_seen(tag)) {

@@ -61,6 +61,7 @@ mod tests {
                     (3..=5, len @ 1..) => _ = list.edit(writer, |list| list.move_to(from % len, to % len)),
                     (_, len) => _ = list.edit(writer, |list| drop(list.insert(to % (len + 1)))),
                 }
+
                 let Some(order) = list.sequence.as_ref().filter(|_| !list.is_empty()) else { return true };
                 let all = list.all_places();
                 let names: Vec<_> = all.points_from(0).map(|place| all.name(place)).collect();

@@ -20,12 +20,14 @@ impl<M: Removable> Edit<'_, Items<M>> {
         if start > end || end > len {
             return self.refuse(EditError::OutOfBounds { at: start.max(end), len });
         }
+
         if !cfg!(crdt_small) {
             let ids = self
                 .view()
                 .map(|list| list.slots_from(start).take(end - start).map(|slot| list.id_of(slot)).collect::<Vec<_>>());
             ids.into_iter().flatten().for_each(|id| self.retire_unfit(|| Some(crate::types::view::item(id)), false));
         }
+
         let mut dots = self.view().map(|list| list.dots_in(start, end - start)).unwrap_or_default();
         dots.order_by_key(|run| run.first());
         self.retire_runs(&dots);
@@ -108,6 +110,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
         let (branch, misplaced) = self.branch_for(index, next, rule);
         let empty = Items::default();
         let list = self.view().unwrap_or(&empty);
+
         // Where no room is left, the items around move along to a new branch. Nothing is lost of what others write in them.
         let before = index - misplaced.start;
         let along: Vec<Name> =
@@ -115,6 +118,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
         let (before, after) = along.split_at(before.min(along.len()));
         let others = |name: &&Name| Some(*name) != known.as_ref();
         before.iter().filter(others).for_each(|name| self.move_into(&branch, name));
+
         let name = match &known {
             Some(name) => {
                 self.move_into(&branch, name);
@@ -122,6 +126,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
             }
             None => self.insert_into(&branch, rule),
         };
+
         after.iter().filter(others).for_each(|name| self.move_into(&branch, name));
         name
     }

@@ -117,6 +117,7 @@ impl<M: Removable> Items<M> {
             | (Query::Near(Near { is_gone: true, found, .. }), _) => (found, false),
             _ => return,
         };
+
         let mut add = |dots, _| _ = found.insert_dots(dots);
         if is_all_items {
             self.visit(&mut add);

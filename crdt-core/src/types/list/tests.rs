@@ -30,6 +30,7 @@ fn by_entries(state: &Causal<Counts>) -> Vec<Dot> {
         is_there: bool,
         last_move: Option<(Dot, Vec<Step>)>,
     }
+
     let mut items = BTreeMap::<Vec<Step>, Known>::new();
     for (dot, entry) in state.to_delta().entries() {
         let item = items.entry(written_out(&entry.item.branch, entry.item.index)).or_default();
@@ -42,6 +43,7 @@ fn by_entries(state: &Causal<Counts>) -> Vec<Dot> {
             }
         }
     }
+
     let there = items.into_iter().filter(|(_, item)| item.is_there);
     let mut order: Vec<_> =
         there.map(|(name, item)| (item.last_move.map_or(name, |(_, place)| place), item.id)).collect();
@@ -81,6 +83,7 @@ fn edit(state: &mut Causal<Counts>, writer: &mut Writer, chance: &mut Chance) ->
             expected.drain(index..end);
         }
     });
+
     let new = |id: &Dot| delta.own().contains(*id);
     assert_eq!(state.ids().filter(|id| !new(id)).collect::<Vec<_>>(), expected);
     delta
@@ -97,6 +100,7 @@ fn follow(ids: &mut Vec<Dot>, changes: &[crate::Change]) {
             moves.push((id, at(&change.before), index));
         }
     }
+
     moves.sort_by_key(|(_, before, _)| *before);
     moves.iter().rev().filter_map(|(_, before, _)| *before).for_each(|before| {
         ids.remove(before);
@@ -123,6 +127,7 @@ fn history(seed: u64) {
     let mut writers = writers::<3>();
     let mut states = [(); 3].map(|()| Causal::<Counts>::with_seed(seed));
     let mut inboxes = [(); 3].map(|()| Vec::<Delta<Counts>>::new());
+
     // Sometimes all start with items that hang so deep that writers have to climb.
     if let Some(depth) = [31, 32, 64, 128].get(chance.below(64)) {
         let dot = |counter| Dot::known(ReplicaId::from_u128(9), counter);
@@ -132,6 +137,7 @@ fn history(seed: u64) {
             states.iter_mut().for_each(|state| _ = state.merge(&item));
         }
     }
+
     for _ in 0..10 + chance.below(40) {
         let at = chance.below(3);
         if chance.below(20) == 0 {
@@ -147,6 +153,7 @@ fn history(seed: u64) {
                 list.at(usize::MAX).add(1);
                 Ok::<_, EditError>(())
             });
+
             assert!(matches!(failed, Err(EditError::OutOfBounds { at: usize::MAX, .. })));
             assert_eq!(states[at].encode(), before);
             check(&states[at]);
@@ -159,19 +166,23 @@ fn history(seed: u64) {
             hear(&mut states[at], &mut inboxes[at], &mut chance);
         }
     }
+
     for at in 0..3 {
         while !inboxes[at].is_empty() {
             hear(&mut states[at], &mut inboxes[at], &mut chance);
         }
     }
+
     let bytes = states[0].encode();
     for state in &states {
         assert_eq!((state, state.encode()), (&states[0], bytes.clone()), "seed {seed}");
         assert!(state.ids().eq(states[0].ids()));
     }
+
     let read = Causal::<Counts>::decode(&bytes).unwrap();
     check(&read);
     assert_eq!(read, states[0]);
+
     // Whoever does not know the type of the items reads and writes the same.
     assert_eq!(Causal::<DocumentList>::decode(&bytes).unwrap().encode(), bytes);
     // Nothing of what is removed stays, moves included.
@@ -202,6 +213,7 @@ fn there_is_room_at_the_deepest_place() {
                 list.put(ItemEntry { item, what: What::Inserted });
             });
         });
+
         let mut expected: Vec<Dot> = state.ids().collect();
         let mut apart = state.clone();
         let (edits, ()) = apart.edit(&mut other, |list| (0..8).for_each(|index| list.at(index).add(1)));
@@ -219,6 +231,7 @@ fn there_is_room_at_the_deepest_place() {
             apart.merge(delta);
             assert_eq!(state.ids().collect::<Vec<_>>(), expected);
         }
+
         state.merge(edits);
         assert_eq!((state.encode(), state.iter().flatten().count()), (apart.encode(), 8));
         assert_eq!(Causal::decode(&state.encode()).as_ref(), Ok(&apart));
@@ -239,6 +252,7 @@ fn an_id_used_twice_does_not_tear_lists_apart() {
             let mut twin = Writer::resume(writer.id(), writer.last());
             (0..6).for_each(|_| deltas.push(edit(&mut state, &mut twin, &mut chance)));
         }
+
         let merged = |deltas: &mut dyn Iterator<Item = &Delta<Counts>>| {
             let mut state = Causal::<Counts>::new();
             for delta in deltas {
@@ -250,6 +264,7 @@ fn an_id_used_twice_does_not_tear_lists_apart() {
             assert!(read.ids().eq(state.ids()));
             state
         };
+
         let one = merged(&mut deltas.iter());
         let other = merged(&mut deltas.iter().rev());
         assert_eq!((one.encode(), one.ids().collect::<Vec<_>>()), (other.encode(), other.ids().collect()));
@@ -316,12 +331,14 @@ fn a_document_reads_and_writes_what_a_typed_list_does() {
     });
     let mut any = Causal::<Document>::decode(&typed.encode()).unwrap();
     assert_eq!(any.encode(), typed.encode());
+
     let (delta, ()) = any.edit(&mut bob, |doc| {
         doc.list("cards").at(0).map(()).counter("votes").add(1);
         doc.list("cards").insert(0).map(()).counter("votes").add(7);
         doc.list("cards").move_to(0, 1);
         doc.list("tags").remove(0..1);
     });
+
     typed.merge(Delta::decode(&delta.encode()).unwrap());
     let votes: Vec<_> = typed.cards().iter().map(|card| card.unwrap().get("votes").unwrap().value()).collect();
     assert_eq!((votes, typed.tags().len()), (vec![3, 7], 0));
@@ -366,12 +383,14 @@ fn steps_at(len: usize) -> Vec<(&'static str, u64)> {
     let mut chance = Chance::new(1);
     let _ = state.edit(&mut peer, |list| (0..len).for_each(|len| drop(list.insert(chance.below(len + 1)))));
     let mut other = Causal::<Counts>::decode(&state.encode()).unwrap();
+
     // Removed items stand before the first one, and a move has arrived before its item.
     other.merge(state.edit(&mut peer, |list| list.remove(..len / 4)).0);
     let mut apart = state.clone();
     let _ = apart.edit(&mut late, |list| drop(list.push()));
     state.merge(apart.edit(&mut late, |list| list.move_to(list.len() - 1, 9)).0);
     type Operation = fn(&mut Edit<'_, Counts>, usize);
+
     let operations: [(&str, Operation); 6] = [
         ("first", |list, _| assert!(list.view().unwrap().get(0).is_some())),
         ("position", |list, at| assert_eq!(list.view().and_then(|list| list.position(list.id(at)?)), Some(at))),
@@ -380,6 +399,7 @@ fn steps_at(len: usize) -> Vec<(&'static str, u64)> {
         ("move", |list, at| list.move_to(at, at / 2)),
         ("remove", |list, at| list.remove(at..=at)),
     ];
+
     let mut steps = Vec::new();
     for (name, operation) in operations {
         let mut deltas = Vec::new();
@@ -410,6 +430,7 @@ fn whole_steps_at(len: u32) -> u64 {
             doc.map("map").insert_whole(key).counter(()).add(1);
         }
     });
+
     let mut other = state.clone();
     let steps = crate::collections::steps::of(|| {
         for key in 0..30u32 {
@@ -424,6 +445,7 @@ fn whole_steps_at(len: u32) -> u64 {
             assert_eq!((state.merge_changes(&edit).len(), other.merge_changes(&removal).len()), (0, 4));
         }
     });
+
     assert_eq!(state.live_len(), 4 * (len as usize - 30) + 2, "only the last edit is not swept");
     steps
 }

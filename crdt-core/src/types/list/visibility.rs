@@ -47,6 +47,7 @@ impl<M: Removable> Items<M> {
                 list.visit_item(winner, &mut |dots, _| _ = visibility.blockers.insert_dots(dots));
             }
         }
+
         let is_move = matches!(what, What::Moved(_)) && detail > Detail::Around;
         if !is_there && (rule.is_whole() || is_move) && packed_index(item.id()).is_none() {
             visibility.hidden = Some(Hidden::Removed);

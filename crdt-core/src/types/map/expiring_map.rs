@@ -289,6 +289,7 @@ impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
         if dated.deadlines_ms().next() >= Some(wanted_ms) {
             return true;
         }
+
         let key = key.clone();
         let deadline_ms = wanted_ms.max(dated.deadline_ms());
         let dots = dots_of(&dated.value);

@@ -319,6 +319,7 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
         if from.varint()? != total as u64 {
             return Err(from.error(DecodeErrorKind::OtherKind));
         }
+
         let mut values = read_store::<V>(total, from)?.into_iter();
         let mut stores = Vec::new();
         for size in sizes {

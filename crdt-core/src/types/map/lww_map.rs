@@ -283,6 +283,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
                 writes.push(of_key);
             }
         }
+
         to.column(&keys);
         to.dots(writes.iter().map(|writes| writes.iter().map(|write| write.dot)), ENTRIES_PER_BYTE);
         let writes: Vec<&Write<T>> = writes.into_iter().through(Ordered::iter).collect();
@@ -307,6 +308,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
                 other => return Err(from.error(DecodeErrorKind::Unknown(other))),
             });
         }
+
         let mut values = from.column::<T>(present.iter().filter(|present| **present).count())?.into_iter();
         let mut present = present.into_iter();
         let mut dots = dots.into_iter();

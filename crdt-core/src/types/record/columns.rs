@@ -77,6 +77,7 @@ impl<'s> Columns<'s> {
                 let mut present = column.present.iter().peekable();
                 (0..self.count).for_each(|at| to.byte(u8::from(present.next_if_eq(&&at).is_some())));
             }
+
             let is_nested = core::mem::replace(&mut to.is_in_struct, true);
             (column.write)(to);
             to.is_in_struct = is_nested;

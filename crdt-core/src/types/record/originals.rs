@@ -275,11 +275,13 @@ pub fn decode_field<F: DotStore>(
         }
         Err(error) => error,
     };
+
     // The bytes of a store of the user's own may not be those of its kind.
     let shape = F::plain_shape();
     if !matches!(error.kind, DecodeErrorKind::OtherType | DecodeErrorKind::OtherKind) || !shape.is_known() {
         return Err(error);
     }
+
     *from = start;
     let mut fields = Vec::from_iter((0..count).map(|_| F::with_seed(from.seed())));
     let originals = sort_out((field, F::KIND, F::HAS_RED), &shape, count, from, &mut |at, from| {
@@ -310,10 +312,12 @@ fn sort_out(
             if !seen.is_disjoint(&DotSet::from_iter([dots])) {
                 return Err(from.error(DecodeErrorKind::DotTwice));
             }
+
             seen.insert_dots(dots);
             // Each entry is copied with its keys.
             let weight = node.entry(dots.first(), &place).weigh(DEPTH_MAX).unwrap_or(usize::MAX);
             from.charge_copies(weight, 1)?;
+
             let mut part = Node::empty(kind, 0);
             part.graft_from(dots, node, &place);
             let mut fits = |typing| {
@@ -323,6 +327,7 @@ fn sort_out(
                 };
                 recode(&DotSet::from_iter([dots]), kind, &|to| Node::encode_many(kind, &[&part], to), read).is_some()
             };
+
             if !fits(Typing::Exact) {
                 let is_unfit = !fits(Typing::Converting);
                 from.charge_copies(

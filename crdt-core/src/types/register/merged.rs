@@ -125,6 +125,7 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> Edit<'_, Merged<T>> {
                 after
             }
         };
+
         // Fields that `T` writes and does not read are dropped here. Otherwise no later write would replace this one.
         let merged = encode(&T::deserialize(Read(merged)).expect("the type in a `Merged` reads what it writes"));
         let replaced = self.view().map(Merged::replaceable).unwrap_or_default();
@@ -181,6 +182,7 @@ fn field_paths(value: &Value) -> BTreeSet<Vec<&str>> {
             _ => {}
         }
     }
+
     let mut paths = BTreeSet::new();
     collect(value, &mut Vec::new(), &mut paths);
     paths

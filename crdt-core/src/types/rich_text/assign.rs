@@ -90,6 +90,7 @@ impl Edit<'_, RichText> {
                     };
                     flow.set_attribute(SPAN, span);
                 }
+
                 changes(&was.attrs, &wanted.attrs).for_each(|(key, value)| flow.set_attribute(key, value));
                 flow.assign(cells.map(|cell| &cell.blocks[..]));
                 // Any character in a covered cell would split the merged one.
@@ -111,6 +112,7 @@ impl Edit<'_, RichText> {
         for run in gone.chunk_by(|one, other| one + 1 == *other).rev() {
             self.remove_tracks(id, axis, run[0]..run[0] + run.len());
         }
+
         let mut tracks = Vec::<Option<Track>>::new();
         for run in kept.chunk_by(|one, other| one.or(*other).is_none()) {
             if let Some(was) = run[0] {
@@ -157,6 +159,7 @@ impl FlowEdit<'_, '_> {
         if base == next {
             return;
         }
+
         let skipped = self.drop_gone_lines();
         let least = now.len().min(base.len()).min(next.len());
         let is_shared = |[is, was, wanted]: [usize; 3]| {
@@ -164,6 +167,7 @@ impl FlowEdit<'_, '_> {
                 && (now[is] == base[was] || plain_blocks(&now[is..=is]) == plain_blocks(&base[was..=was]))
         };
         let head = (0..least).take_while(|at| is_shared([*at; 3])).count();
+
         // Nothing can be put before the start of the first block, so that takes part.
         let tail = (1..=least - head.max(1)).take_while(|back| is_shared(sides.map(|side| side.len() - back))).count();
         let [now, base, next] = sides.map(|side| tokens(&side[head..side.len() - tail]));
@@ -178,12 +182,14 @@ impl FlowEdit<'_, '_> {
             }
             link_first(&mut kept);
         }
+
         let placed = self.write_text(skipped + head, [&now, &base, &next], [&present, &kept]);
         let [shown, known] = [sides[0], sides[1]].map(|blocks| {
             let inlines = blocks.iter().flat_map(|block| &block.content);
             BTreeSet::from_iter(inlines.flat_map(|inline| inline.marks.keys()).map(String::as_str))
         });
         self.write_marks(&placed, &(&shown - &known));
+
         for Placed { at, end, next, from } in placed {
             let [has, had] = from.map_or([&NO_INLINE.embed; 2], |from| from.map(|token| token.attrs));
             match blocks.get(&at) {
@@ -249,6 +255,7 @@ impl FlowEdit<'_, '_> {
             if ranges.is_empty() && !new.is_empty() {
                 ranges.push(behind..behind);
             }
+
             for range in ranges {
                 let start = range.start + added - removed;
                 let new = core::mem::take(&mut new);
@@ -263,6 +270,7 @@ impl FlowEdit<'_, '_> {
                 removed = removed + range.len();
                 behind = range.end;
             }
+
             if let Some(&Some(is)) = present.get(was) {
                 behind = ends[is];
                 placed.push(Placed {
@@ -272,6 +280,7 @@ impl FlowEdit<'_, '_> {
                     from: Some([now[is], base[was]]),
                 });
             }
+
             first_gone = was + 1;
             first_new = at + 1;
         }
@@ -312,6 +321,7 @@ impl FlowEdit<'_, '_> {
                     }
                     value = stored.first().map_or(value, |stored| Value::clone(stored));
                 }
+
                 let going_on = open.get(key).filter(|(stroke, letter)| *letter == nth && strokes[*stroke].2 == value);
                 let stroke = going_on.map_or(strokes.len(), |(stroke, _)| *stroke);
                 match strokes.get_mut(stroke) {
@@ -347,6 +357,7 @@ impl FlowEdit<'_, '_> {
                 new.push((range, *key, value.clone()));
             }
         }
+
         let has_any = !new.is_empty();
         for (range, key, value) in new {
             let expand = Expand::of_page(key, &value);
@@ -357,6 +368,7 @@ impl FlowEdit<'_, '_> {
             }
             *next = next.and_then(|rank| rank.checked_add(1));
         }
+
         if has_any {
             self.sweep(all);
         }

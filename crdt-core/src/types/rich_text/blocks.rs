@@ -102,6 +102,7 @@ impl Parser {
         if !rows.is_empty() {
             embed.entry("type".into()).or_insert(TABLE.into());
         }
+
         let text = match text {
             Value::Text(text) if text.contains('\n') => {
                 return Err(BadValue.because("a \\n starts a new block: use U+2028 for a line break inside of one"));
@@ -163,6 +164,7 @@ fn check_grid(rows: &[Row]) -> Checked<()> {
     if width > Table::COLUMNS_MAX || width * rows.len() > Table::CELLS_MAX {
         return Err(TooLarge.because("a table has at most 256 columns and 65536 cells"));
     }
+
     // For each column, the first row that no cell covers yet.
     let mut free = vec![0; width];
     for (row, Row { cells, .. }) in rows.iter().enumerate() {

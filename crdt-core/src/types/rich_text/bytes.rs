@@ -92,13 +92,16 @@ pub(super) fn write(stores: &[&RichText], to: &mut Encoder<'_>) {
             styled.extend(listed);
         }
     }
+
     if !texts.is_empty() {
         Text::encode_many(&texts, to);
     }
+
     let places: Vec<_> = styled.iter().filter(|listed| !listed.named.is_empty()).map(|listed| &listed.places).collect();
     if !places.is_empty() {
         columns::write(&places, to);
     }
+
     to.dots(styled.iter().map(|listed| listed.styles.iter().map(|held| held.dot)), ENTRIES_PER_BYTE);
     styled.iter().for_each(|listed| listed.write(to));
 }
@@ -120,6 +123,7 @@ pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<RichText>
             text.visit(&mut |dots, _| store.journal.count(dots));
             store.at_mut(slot).text = text;
         }
+
         let places = (parts & PLACES != 0).then(|| places.next()).flatten();
         let mut before = 0;
         for dot in (parts & STYLES != 0).then(|| dots.next()).flatten().unwrap_or_default() {
@@ -127,6 +131,7 @@ pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<RichText>
             store.journal.count(dot.into());
             store.put_style(slot, dot, Arc::new(style), &names);
         }
+
         if store.at(slot).is_bottom() {
             return Err(from.error(DecodeErrorKind::NotCanonical));
         }
@@ -150,10 +155,12 @@ fn read_flows(count: usize, from: &mut Decoder<'_>) -> Result<Vec<(usize, FlowId
             let id =
                 id.filter(|id| before.as_ref() < Some(id)).ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?;
             from.charge_copies(shared, 1)?;
+
             let parts = from.byte()?;
             if !matches!(parts, 1..=3 | 6 | 7) {
                 return Err(from.error(DecodeErrorKind::Unknown(parts)));
             }
+
             flows.push((store, id.clone(), parts));
             before = Some(id);
         }

@@ -230,15 +230,18 @@ impl FlowEdit<'_, '_> {
         originals.retain(|held| held.style.name() == key);
         rivals.retain(|held| held.style.name() == key);
         shown.retain(|style| style.name() == key);
+
         let why = how.unwrap_or(Rewrite::Changed);
         if why == Rewrite::Changed && *fields(shown).get(key).unwrap_or(&Value::Null) == value {
             return;
         }
+
         // Those of an earlier epoch belong to another block.
         let epoch = rivals.iter().map(|held| held.style.epoch()).max().unwrap_or(0);
         let mut old: Vec<_> = rivals.iter().filter(|held| held.style.epoch() == epoch).map(|held| held.dot).collect();
         let is_stored = value != Value::Null || how.is_some() || old.len() < rivals.len();
         originals.iter().filter(|held| flow.copies_of(&held.style) < 2).for_each(|held| old.push(held.dot));
+
         // An undo may bring the block's own line back, or a concurrent edit may have given it another. So a change is made
         // there, too, and the copy stays a copy.
         let home = match originals.first().filter(|held| held.first().is_some()) {
@@ -287,6 +290,7 @@ impl FlowEdit<'_, '_> {
         if unseen.is_empty() {
             return;
         }
+
         let all = window.marks.iter().map(|mark| mark.held).chain(window.loose.iter().copied());
         let ends: Vec<_> = all
             .through(|held| held.places[..2].iter().flatten().map(|end| (held.dot, flow.order().dot(*end))))
@@ -297,6 +301,7 @@ impl FlowEdit<'_, '_> {
                 waiting.insert(style);
             }
         }
+
         if !waiting.is_empty() {
             unseen = Window::new(self.view(), range, 0).unseen(&|held| waiting.contains(held.dot));
         }
@@ -331,6 +336,7 @@ fn wanted(window: &Window<'_>, old: &Range<usize>, text: &str) -> Vec<Stroke> {
         wanted.extend(typed.map(|style| (at..at + first_line, style.clone())));
         wanted.extend(strokes.iter().map(|(range, style)| (moved(range.start)..moved(range.end), style.clone())));
     }
+
     wanted.retain(|(range, _)| !range.is_empty());
     wanted
 }

@@ -94,6 +94,7 @@ impl<'a> Window<'a> {
             if block.len() > ATTRIBUTES_MAX || !block.iter().any(|(_, held)| is_copy(held.style.rank)) {
                 continue;
             }
+
             let order = flow.order();
             let start = block[0].0;
             let own = block.iter().map(|(_, held)| *held).collect::<Vec<_>>();
@@ -175,6 +176,7 @@ impl Flow {
         if style.rank % EPOCH != FROM_NEXT {
             return;
         }
+
         let mut alike = DotSet::new();
         for held in self.styles_near(names) {
             if held.style.rank % EPOCH == FROM_NEXT && self.names(held) == names {

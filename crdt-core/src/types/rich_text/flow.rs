@@ -118,6 +118,7 @@ impl Flow {
             if is_relied_on {
                 self.styles_of(Shape::FirstBlock).iter().for_each(|held| _ = used.insert(held.dot));
             }
+
             if self.origin_runs(start..end).iter().any(is_foreign)
                 && order.point_at(end - 1).is_some_and(|last| order.hangs_on(last, place))
                 || is_relied_on
@@ -158,6 +159,7 @@ impl Flow {
             order.hold(branch);
             *place = Some(Point { branch, index: name.index });
         }
+
         let last = places[1].or(places[0]);
         let bound = if compare(order, last, places[2]).is_lt() { places[2] } else { last };
         let class = style.class();

@@ -129,6 +129,7 @@ pub(super) fn track_between(before: &str, mut after: &str, dot: Dot) -> String {
             // Tells it from what others insert there at the same time.
             return stamped(id, dot);
         }
+
         push_digit(&mut id, low);
         if low < high {
             after = "";

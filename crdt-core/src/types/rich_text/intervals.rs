@@ -153,6 +153,7 @@ impl Intervals {
         if held.style.shape != Shape::Open && search.styles.is_before(held.bound, search.from) {
             return;
         }
+
         if search.wants(Some(held), &Limits::of(held)) {
             search.found.push(held);
             if search.styles.is_before(held.last(), search.from) && !search.styles.is_before(held.last(), held.first())

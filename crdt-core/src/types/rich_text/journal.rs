@@ -84,6 +84,7 @@ impl RichText {
             let end = text.resolve(&Anchor::behind(note.places.get(1).unwrap_or(first)));
             Some(text.resolve(&Anchor::before(first)).min(end)..end)
         };
+
         let mut ranges = Vec::new();
         let mut searched = None;
         let mut far = 0;
@@ -101,6 +102,7 @@ impl RichText {
                     end = next.min(flow.blocks_around(0..far.min(len)).end);
                 }
             }
+
             ranges.push((&note.flow, start..end));
             // An attribute of the first line may show on a block that has left it.
             if note.places.is_empty()

@@ -59,6 +59,7 @@ pub(super) fn linked(old: &[Token<'_>], new: &[Token<'_>]) -> Links {
         was = was + (at - is) + removed;
         is = at + inserted;
     }
+
     keep_blocks_whole([old, new], &mut pairs);
     pairs.into_iter().for_each(|[was, is]| links[is] = old[was].may_become(new[is]).then_some(was));
     links
@@ -107,6 +108,7 @@ pub(super) fn block_attributes(
         outer.truncate(outer.len().saturating_sub(known.len()));
         Vec::from_iter(outer.into_iter().take_while(|step| known.iter().all(|other| other[0] != step[0])))
     };
+
     let mut olds = starts(base).into_iter().peekable();
     let mut all = BTreeMap::new();
     let mut above = Vec::new();
@@ -130,6 +132,7 @@ pub(super) fn block_attributes(
         } else if olds.peek().is_none_or(|below| outer_of(*below).first() != above.first()) {
             outer.clear();
         }
+
         let inner = path_of(next[at].attrs);
         let stays = kept[at].is_some_and(|was| outer == outer_of(was) && inner == path_of(base[was].attrs));
         if !stays && !outer.is_empty() && outer.iter().all(|step| inner.iter().all(|other| other[0] != step[0])) {

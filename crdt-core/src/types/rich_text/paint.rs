@@ -53,6 +53,7 @@ impl<'a> Window<'a> {
         {
             ends.extend([mark.range.start, mark.range.end].map(|at| (mark.held.style.key.as_str(), at, index)));
         }
+
         ends.order();
         // Inverted, so that the winner comes first.
         let mut open = BTreeSet::<u32>::new();
@@ -89,6 +90,7 @@ impl<'a> Window<'a> {
         for (range, style) in shown.iter().chain(wanted) {
             cuts.extend([range.start, range.end].map(|at| (style.key.as_str(), at)));
         }
+
         cuts.order();
         let mut corrections = Vec::<(Stroke, bool)>::new();
         for (&(key, from), &(_, to)) in cuts.iter().zip(cuts.iter().skip(1)) {

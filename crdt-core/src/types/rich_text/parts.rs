@@ -47,6 +47,7 @@ pub(super) fn split(name: &str, mut value: Value) -> Vec<(String, Value)> {
         }
         value = head.into();
     }
+
     parts.push((name.into(), value));
     parts
 }

@@ -126,6 +126,7 @@ impl Export<'_> {
             if is_gone(&attributes, line) {
                 continue;
             }
+
             let mut characters = line.chars();
             let mut content = Vec::new();
             while !characters.as_str().is_empty() {
@@ -135,6 +136,7 @@ impl Export<'_> {
                         None => open.remove(key),
                     };
                 }
+
                 let marks = self.charged(record(open.iter().map(|(key, value)| (*key, Value::clone(value)))))?;
                 if let Some((_, embed)) = embeds.next_if(|(embed, _)| *embed == at) {
                     self.embed(embed, marks, depth, &mut content)?;
@@ -142,12 +144,14 @@ impl Export<'_> {
                     at += 1;
                     continue;
                 }
+
                 let end =
                     ends.peek().map_or(usize::MAX, |end| end.0).min(embeds.peek().map_or(usize::MAX, |embed| embed.0));
                 let text = self.charged(Value::Text(characters.by_ref().take(end - at).collect()))?;
                 content.push(record([("text", text), ("marks", marks)]));
                 at = end;
             }
+
             blocks.push(record([
                 ("attrs", self.charged(record(without(&attributes, &[IDS, GONE])))?),
                 ("content", Value::List(content)),
@@ -184,6 +188,7 @@ impl Export<'_> {
                     cells.push(self.charged(Value::Null)?);
                     continue;
                 };
+
                 let flow = all.flow(&table.cell(row, column)?).unwrap_or(&empty);
                 let spans = [("rowspan", down), ("colspan", across)].into_iter().filter(|(_, count)| *count > 1);
                 let own = flow.attributes();
@@ -195,6 +200,7 @@ impl Export<'_> {
                     ("blocks", list_of(self.blocks(flow, depth + 1)?)),
                 ]));
             }
+
             let own = all.flow(&table.track(Axis::Rows, row)?).unwrap_or(&empty).attributes();
             rows.push(record([
                 ("attrs", self.charged(record(without(&own, &[HERE])))?),

@@ -201,6 +201,7 @@ impl DotStore for RichText {
                 flow.add_used_blocks(*dots, &text.place(dots.first()), staying);
             }
         }
+
         if let Some((all, flow)) =
             now.and_then(|all| Some((all, all.flow(&entry.flow).filter(|flow| !flow.styles.is_empty())?)))
         {
@@ -228,6 +229,7 @@ impl DotStore for RichText {
                 _ => {}
             }
         }
+
         if let (Part::Style(..), Query::Identity(identity)) = (&entry.part, &mut undoing.query) {
             // All styles of a flow have one path. The hash saves comparing each with all others.
             identity.key = Some([hash::of(0, entry) as i64, 0, 0]);
@@ -235,6 +237,7 @@ impl DotStore for RichText {
         if let (Part::Style(_, names), Query::Basis(basis)) = (&entry.part, &mut undoing.query) {
             names.iter().for_each(|name| basis.0.push((name.id().replica(), Bond::Refers)));
         }
+
         let Some((_, renaming)) = undoing.reissue() else { return };
         entry.flow = entry.flow.renamed(renaming);
         if let Part::Style(style, names) = &mut entry.part {

@@ -89,9 +89,11 @@ impl Table {
         if flows.iter().all(|flow| flow.own_styles().iter().all(|held| held.style.name() != SPAN)) {
             return;
         }
+
         let cells: Vec<_> = flows.iter().filter_map(|flow| Some((self.position(flow)?, *flow))).collect();
         let mut is_taken = alloc::vec![false; self.spans.len()];
         cells.iter().for_each(|((row, column), flow)| is_taken[row * width + column] = !flow.text.is_empty());
+
         // Spans that fail may overlap. Without a limit, a peer could make each cell search the whole table.
         let mut steps_left = 8 * self.spans.len();
         for ((row, column), flow) in cells {
@@ -106,6 +108,7 @@ impl Table {
             let across = count(1, column, last_column);
             let Some(left) = steps_left.checked_sub(down * across) else { continue };
             steps_left = left;
+
             let covered = (1..down * across).map(|nth| first + nth / across * width + nth % across);
             if !covered.clone().any(|cell| is_taken[cell]) {
                 covered.for_each(|cell| (is_taken[cell], self.spans[cell]) = (true, None));
@@ -141,6 +144,7 @@ impl RichText {
                 }
             }
         }
+
         table.merge_cells(&flows);
         table
     }
@@ -198,6 +202,7 @@ impl Edit<'_, RichText> {
         if size[1] > Table::COLUMNS_MAX || size[0] > Table::CELLS_MAX / size[1].max(1) {
             return self.refuse(EditError::TooLarge);
         }
+
         let mut before = tracks[..index].last().cloned().unwrap_or_default();
         for _ in 0..count {
             let Some(next) = self.next_dot(1) else { return self.refuse(EditError::Exhausted) };
@@ -219,6 +224,7 @@ impl Edit<'_, RichText> {
                 .refuse(EditError::OutOfBounds { at: range.start.max(range.end), len: table.tracks(axis).len() });
         };
         let Some((first, last)) = gone.first().zip(gone.last()) else { return };
+
         // A track across may be there only for text that goes now.
         let across = if axis == Axis::Rows { Axis::Columns } else { Axis::Rows };
         table

@@ -74,6 +74,7 @@ fn an_empty_line_that_is_gone_is_no_block_for_readers_and_writers() {
         [0, 5, 6].into_iter().for_each(|at| text.main().set_block(at, "^gone", true));
     });
     assert_eq!(base.to_markdown().unwrap(), "one\n\ntwo\n\nsix\n");
+
     for (wanted, stored) in
         [("one\ntwo\nten", "\none\ntwo\nten"), ("new\nonetwo", "\nnew\nonetwo"), ("one\n\nsix", "\none\n\nsix")]
     {
@@ -81,6 +82,7 @@ fn an_empty_line_that_is_gone_is_no_block_for_readers_and_writers() {
         let _ = state.edit(&mut writer(3), |text| text.assign(Value::from(wanted)).unwrap());
         assert_eq!([state.to_plain_text().unwrap(), state.main().text().to_string()], [wanted, stored]);
     }
+
     let mut state = written(|text| ["^gone", "level"].into_iter().for_each(|key| text.main().set_block(0, key, true)));
     assert_eq!(state.to_value(999), RichText::default().to_value(999));
     let _ = state.edit(&mut writer(3), |text| text.assign(Value::from("\nnew")).unwrap());
@@ -124,6 +126,7 @@ fn text_that_is_too_deep_keeps_its_styles_when_it_is_copied() {
         text.main().mark(2..7, "link", true, Expand::None);
         [2, 6].map(|at| text.main().set_block(at, "level", at))
     });
+
     let mut wanted = naive::specified(state.main());
     wanted.insert(4, naive::plain('X'));
     let (delta, ()) = state.edit(&mut writer(2), |text| text.main().insert(3, "X"));
@@ -152,6 +155,7 @@ fn tables_stay_rectangles_and_keep_what_is_typed() {
         ([merge, typed], "ab cX"),
         ([merge, merge], "ab c<"),
     ];
+
     for (edits, wanted) in pairs {
         merged(&base, edits).iter().for_each(|both| assert_eq!(cells(both), wanted));
     }
@@ -186,6 +190,7 @@ fn a_wrong_edit_is_refused_and_changes_nothing() {
         (&|text| text.insert_tracks(table.id(), Axis::Columns, 0, 255), EditError::TooLarge),
         (&|text| text.insert_tracks("no id", Axis::Rows, 0, 1), EditError::TooLarge),
     ];
+
     for (edit, error) in wrong {
         let outcome = state.try_edit(&mut writer(3), |text| {
             edit(text);

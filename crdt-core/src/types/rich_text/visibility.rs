@@ -96,6 +96,7 @@ impl Flow {
             {
                 continue;
             }
+
             visibility.covers.insert(rival.dot);
             if visibility.winner.is_none() {
                 let is_foreign = rival.dot.replica() != visibility.dot.replica();
@@ -103,6 +104,7 @@ impl Flow {
                 chosen = chosen.filter(|_| !is_foreign).or(Some((&rival.style, lost)));
             }
         }
+
         let Some((rival, lost)) = chosen else { return };
         visibility.values = Some([&style.value, &rival.value].map(|value| Fields::of(&[(&style.key, value)])));
         *style = self.on_top(if visibility.confirms { rival } else { style }, names);
@@ -132,6 +134,7 @@ impl RichText {
         if window.originals.iter().any(|(_, held)| held.dot == dot) || flow.copies_of(style) > 0 {
             return;
         }
+
         let attribute = window.attributes.iter().find(|(_, held)| held.dot == dot);
         let own = window.marks.iter().find(|mark| mark.held.dot == dot);
         let rivals = match attribute {
@@ -148,6 +151,7 @@ impl RichText {
                 window.marks.iter().filter(covers).map(|mark| mark.held).collect()
             }
         };
+
         let winner = rivals.into_iter().filter(|held| held.style.key == style.name()).max_by_key(|held| &held.style);
         let shown = winner.map_or(&Value::Null, |held| &held.style.value);
         if *shown == style.value || style.is_part_of(shown) {
@@ -155,6 +159,7 @@ impl RichText {
             visibility.hidden = (*shown == Value::Null && style.shape > Shape::Element).then_some(Hidden::Tombstone);
             return flow.judge_parts(&window, (style, names), visibility);
         }
+
         let is_removal = (style.value == Value::Null || style.key == IDS) && style.shape <= Shape::Element;
         // If its own writer has replaced it, that is no conflict.
         let is_replaced = winner.is_some_and(|held| held.dot.replica() == dot.replica());

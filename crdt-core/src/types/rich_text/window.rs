@@ -55,16 +55,19 @@ impl<'a> Window<'a> {
                 breaks.push(at);
             }
         }
+
         let blocks = flow.blocks_around(range.clone());
         let range =
             range.start.saturating_sub(margin).max(blocks.start)..range.end.saturating_add(margin).min(blocks.end);
         let mut styles = Vec::new();
         flow.find(Class::Marker, blocks.start, &blocks, &mut styles);
+
         // The originals of a block's attributes may be anywhere in it.
         let attributed = if styles.is_empty() { &range } else { &blocks };
         if blocks.start < attributed.start {
             flow.find(Class::Attribute, blocks.start, &(blocks.start..blocks.start), &mut styles);
         }
+
         flow.find(Class::Attribute, attributed.start, attributed, &mut styles);
         flow.find(Class::Mark, blocks.start, &range, &mut styles);
         let mut window = Self {
@@ -78,6 +81,7 @@ impl<'a> Window<'a> {
             loose: Vec::new(),
             originals: Vec::new(),
         };
+
         styles.into_iter().for_each(|held| window.place(flow, held));
         window.marks.order_by_key(|mark| (&*mark.held.style, mark.held.dot));
         window.attributes.order_by_key(|(behind, held)| (*behind, held.dot));
@@ -91,6 +95,7 @@ impl<'a> Window<'a> {
         let Some((first, last)) = held.first().zip(held.last()) else {
             return self.attributes.extend((shape == Shape::FirstBlock).then_some((0, held)));
         };
+
         let behind = |place: Point| {
             let at = order.index_of(place);
             at + usize::from(order.point_at(at) == Some(place))
@@ -99,6 +104,7 @@ impl<'a> Window<'a> {
         if shape == Shape::Element {
             return if start < end { self.attributes.push((end, held)) } else { self.loose.push(held) };
         }
+
         // It may begin at the `\n` before a block.
         let begins_inside = start + usize::from(self.range.start == self.blocks.start) >= self.range.start;
         let ends_inside = end <= self.range.end;
@@ -113,6 +119,7 @@ impl<'a> Window<'a> {
             }
             end = end.max(next.min(block_end));
         }
+
         let range = self.trimmed(start.max(self.range.start)..end.min(self.range.end));
         let whole = start.max(self.blocks.start)..end.min(self.blocks.end);
         self.marks.push(Placed {
@@ -147,6 +154,7 @@ impl<'a> Window<'a> {
             }
             count
         };
+
         end = end.max(start);
         start += count(end - start, &|len| are_breaks(start, start + len));
         end -= count(end - start, &|len| are_breaks(end - len, end));

@@ -44,6 +44,7 @@ impl<'s> Listed<'s> {
         let mut slots = Vec::with_capacity(order.len());
         let mut numbers = Vec::new();
         numbers.resize(order.slots(), 0);
+
         let mut spans = sequence.all_owned();
         for span in &spans {
             let mut slot = span.branch;
@@ -52,6 +53,7 @@ impl<'s> Listed<'s> {
                 slot = order.hook(slot).0;
             }
         }
+
         // Slots are mostly in the order of their heads already.
         slots.extend((0..order.slots() as u32).filter(|slot| numbers[*slot as usize] != 0));
         // Two branches have one head only if two replicas write under one id. Their places tell them apart.
@@ -83,6 +85,7 @@ impl<'s> Listed<'s> {
             replica = replica + further;
             counter = head.counter();
         }
+
         let mut spans = self.spans.as_slice();
         for (slot, number) in self.slots.iter().zip(1..) {
             let (above, hook) = self.sequence.order.hook(*slot);
@@ -94,6 +97,7 @@ impl<'s> Listed<'s> {
                 to.varint(u64::from(*len) << 1);
                 continue;
             }
+
             to.varint((here.len() as u64) << 1 | 1);
             let mut end = 0;
             for span in here {
@@ -144,6 +148,7 @@ pub(super) fn read_hook(from: &mut Decoder<'_>) -> Result<Hook, DecodeError> {
         let whole = (steps >> 1).checked_mul(STEP).and_then(|whole| whole.checked_add(fraction));
         rank = whole.ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?;
     }
+
     let side = match head & 3 {
         3 if rank == 0 => Side::Same,
         2 | 3 => Side::Right,
@@ -175,6 +180,7 @@ fn read_heads(replicas: &[ReplicaId], from: &mut Decoder<'_>) -> Result<Vec<Dot>
     if count == 0 {
         return Err(from.error(DecodeErrorKind::NotCanonical));
     }
+
     let mut heads = Vec::with_capacity(count);
     for _ in 0..count {
         let head = from.varint()?;
@@ -200,6 +206,7 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
         let above = above.ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?;
         let hook = read_hook(from)?;
         rows.push((above, hook));
+
         // The numbers of restored text must also fit the branch of its original. The root has no text.
         let (shift, original) = match (hook.side, above) {
             (Side::Same, 0) => return Err(from.error(DecodeErrorKind::NotCanonical)),
@@ -221,17 +228,20 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
             if *elements > from.remaining() as u64 {
                 return Err(from.error(DecodeErrorKind::TooShort));
             }
+
             if len == 0 || end > end_max {
                 return Err(from.error(DecodeErrorKind::Counter));
             }
             spans.push(Span::new(Point { branch: number as u32, index: first as u32 }, len as u32));
         }
     }
+
     let mut sequence = Sequence::with_seed(from.seed());
     // A branch may be written before the one that it hangs on.
     let mut slots = Vec::from([Some(ROOT)]);
     slots.resize(rows.len() + 1, None);
     sequence.order.make_room(rows.len());
+
     let mut way = Vec::new();
     for number in 1..slots.len() {
         let mut next = number;
@@ -251,6 +261,7 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
             if order.branch(slot).is_some_and(Branch::is_restored) {
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }
+
             let known = order.len();
             let branch = Branch::new(order.branch(slot), rows[next - 1].1, heads[next - 1]);
             slot = order.child(slot, &branch);
@@ -263,6 +274,7 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
             slots[next] = Some(slot);
         }
     }
+
     spans.iter_mut().for_each(|span| span.branch = slots[span.branch as usize].unwrap_or(ROOT));
     sequence.load(spans);
     Ok(sequence)

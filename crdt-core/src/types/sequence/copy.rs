@@ -43,6 +43,7 @@ impl Name {
         if self.branch.depth() < 2 * DEEP {
             return Branch::new(Some(&self.branch), Hook { index: self.index, side: Side::Right, rank: RANK }, head);
         }
+
         let mut order = Order::with_seed(0);
         let before = enter(&mut order, self);
         let mut after = None;
@@ -52,6 +53,7 @@ impl Name {
                 after = Some(next);
             }
         }
+
         let (above, hook) = place_between(&order, before, after, head, 1, None);
         Branch::new(order.branch(above), hook, head)
     }

@@ -27,6 +27,7 @@ impl Sequence {
             let is_own = order.writer(child) == Some(head.replica());
             hook.rank = order.hook(child).1.rank.checked_add(if is_own { 0 } else { STEP })?;
         }
+
         let is_free = order.depth(after.branch) < 2 * DEEP && !hook.is_reserved() && fits(&hook);
         is_free.then(|| Branch::new(order.branch(after.branch), hook, head))
     }

@@ -41,6 +41,7 @@ impl Sequence {
                 .of(slot)
                 .order_by(|one, other| one.0.cmp(&other.0).then_with(|| place(one.1).cmp(&place(other.1))));
         }
+
         // For each branch, which of its children is next, and which of all spans.
         let mut next = alloc::vec![(0, usize::MAX); order.slots()];
         spans.iter().enumerate().rev().for_each(|(at, span)| next[span.branch as usize].1 = at);
@@ -55,6 +56,7 @@ impl Sequence {
                 *span = span.skip(len);
                 *next_span += usize::from(span.len == 0);
             }
+
             match child {
                 Some((.., child)) => (*next_child, branch) = (*next_child + 1, *child),
                 None if branch == ROOT => break,

@@ -273,6 +273,7 @@ impl Order {
         if let Some(slot) = self.known_child(above, branch) {
             return slot;
         }
+
         let Self { nodes, free, table, seed, .. } = self;
         // What is above it is there already, and need not be kept a second time.
         let up = &nodes[above as usize];
@@ -286,6 +287,7 @@ impl Order {
         let jump = if up.depth - far.depth == far.depth - nodes[far.jump as usize].depth { far.jump } else { above };
         let node = Node { branch: Some(branch), above, jump, depth: up.depth + 1, uses: 0 };
         nodes[above as usize].uses += 1;
+
         let slot = match free.pop() {
             Some(slot) => {
                 nodes[slot as usize] = node;
@@ -296,6 +298,7 @@ impl Order {
                 nodes.len() as u32 - 1
             }
         };
+
         if slot != above + 1 {
             let hash_of = |slot: &u32| {
                 let node = &nodes[*slot as usize];
@@ -362,6 +365,7 @@ impl Order {
         if a.branch == b.branch {
             return a.index.cmp(&b.index);
         }
+
         let (mut x, mut y) = (a.branch, b.branch);
         match self.depth(x).cmp(&self.depth(y)) {
             Ordering::Greater => {
@@ -380,11 +384,13 @@ impl Order {
             }
             Ordering::Equal => {}
         }
+
         // Both are equally deep, so their jumps are, too.
         while self.above(x) != self.above(y) {
             let (one, other) = (self.node(x), self.node(y));
             (x, y) = if one.jump == other.jump { (one.above, other.above) } else { (one.jump, other.jump) };
         }
+
         let key = |slot| (self.known(slot).hook(), self.known(slot).head());
         key(x).cmp(&key(y))
     }

@@ -68,6 +68,7 @@ impl Sequence {
         if self.goes_on(gap, before, next) {
             return (order.known(before.branch).clone(), elements..elements);
         }
+
         let after = rope.after(gap).map(|(_, span)| span.first());
         // Whoever clears a line and types it anew, again and again, does not need longer names each time.
         let cleared = after.filter(|after| self.len().len == 0 && order.depth(after.branch) >= NESTED / 2);
@@ -172,6 +173,7 @@ pub(super) fn place_between(
     if depth < NESTED {
         return plain;
     }
+
     let Some(edge) = edge_to_grow(order, before, after, head, depth >= CROWDED) else {
         return if depth < DEEP {
             plain
@@ -179,6 +181,7 @@ pub(super) fn place_between(
             climb(order, plain, before, after, head, middle.filter(|_| len == 1))
         };
     };
+
     let fits = |place: &Place| is_between(order, place, head, before, after);
     let Point { branch, index } = edge.element;
     // A reserved rank takes four more bytes. It is of little use in the middle of a branch.
@@ -186,6 +189,7 @@ pub(super) fn place_between(
     if is_plain_enough {
         return plain;
     }
+
     let branches = branches_for(len, order.depth(branch));
     let beside = edge.beside(order, branches, head, middle.filter(|_| branches == len));
     beside.filter(fits).or_else(|| edge.below(order).filter(fits)).unwrap_or(plain)

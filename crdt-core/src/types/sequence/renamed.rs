@@ -18,9 +18,11 @@ impl Name {
             let head = Dot::known(id.replica(), id.counter() - u64::from(index));
             return Self { branch: Branch::new(Some(&place.branch), hook, head), index };
         }
+
         if let Some(head) = renaming.of(branch.head()) {
             return Self { branch: rehung(branch, head, renaming), index: *index };
         }
+
         // The edits went on in an older branch. That part becomes a branch of its own, where its first element stood.
         let cut = index - (id.counter() - 1) as u32;
         let hook = Hook { index: cut, side: Side::Left, rank: 0 };

@@ -56,6 +56,7 @@ impl Edge {
         if !hook.is_reserved() || self.element.index > 0 {
             return None;
         }
+
         let mut step = STEP;
         if let Some(limit) = self.limit_at(order, above, hook) {
             let own = order.known(self.element.branch).head();
@@ -63,6 +64,7 @@ impl Edge {
             // Halving would use up a bit for each letter. Who has typed towards a limit for long will likely go on as long.
             let is_own = own.replica() == limit.head().replica();
             let so_far = if is_own { own.counter().abs_diff(limit.head().counter()) } else { 3 };
+
             // The last two came at the same pace as this one. That tells more than the middle does, wherever they are.
             let is_between_last_two =
                 branches == 1 && is_own && own.replica() == head.replica() && own.counter() + so_far == head.counter();
@@ -71,6 +73,7 @@ impl Edge {
             {
                 return Some((above, Hook { rank, ..*hook }));
             }
+
             let parts = if branches > 1 { u64::from(branches) + 1 } else { (so_far + 1).clamp(2, PARTS_MAX) };
             let gap = hook.rank.abs_diff(limit.hook().rank);
             let room = Some(gap / parts).filter(|room| *room >= STEP_MIN)?;
@@ -80,6 +83,7 @@ impl Edge {
                 step = (gap - margin(gap, hook.rank | limit.hook().rank)) as i64;
             }
         }
+
         let steps = if self.side == Side::Left { -i64::from(branches) } else { 1 };
         Some((above, Hook { rank: hook.rank + steps * step, ..*hook })).filter(|(_, hook)| hook.is_reserved())
     }

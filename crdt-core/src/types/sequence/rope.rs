@@ -205,6 +205,7 @@ impl Rope {
         if elements == 0 {
             return gap;
         }
+
         let Recent { block, leaf, span, before_leaf, before_span, .. } = self.recent;
         if elements > before_leaf && elements - before_leaf <= self.blocks[block].leaves[leaf].len.len {
             gap.block = block;
@@ -224,6 +225,7 @@ impl Rope {
                 gap.leaf += 1;
             }
         }
+
         let spans = &self.blocks[gap.block].leaves[gap.leaf].spans;
         while elements > spans[gap.span].shown() {
             elements -= spans[gap.span].shown();
@@ -254,6 +256,7 @@ impl Rope {
         if gap.offset < span.len {
             return Some((gap, span.skip(gap.offset)));
         }
+
         let gap = if gap.span + 1 < leaves[gap.leaf].spans.len() {
             Gap { span: gap.span + 1, offset: 0, ..gap }
         } else if gap.leaf + 1 < leaves.len() {
@@ -297,6 +300,7 @@ impl Rope {
             }
             ends_before
         };
+
         let leaf = self.blocks[block].leaves.iter().find(|leaf| !ends_before(leaf.len));
         let Some(leaf) = leaf.filter(|leaf| leaf.len.len < leaf.len.utf16) else { return index + utf16 };
         let before = |unit: &char| {
@@ -337,6 +341,7 @@ impl Rope {
             let before_leaf = leaves[..gap.leaf].iter().fold(blocks, |sum, leaf| sum + leaf.len.len);
             *recent = Recent { block: gap.block, leaf: gap.leaf, before_leaf, ..Recent::default() };
         }
+
         recent.tail = None;
         // It points one span earlier: the change may join the two, and then only the earlier one still starts where it did.
         let spans = &leaves[gap.leaf].spans;
@@ -345,10 +350,12 @@ impl Rope {
             recent.span -= 1;
             recent.before_span -= spans[recent.span].shown();
         }
+
         while recent.span < to {
             recent.before_span += spans[recent.span].shown();
             recent.span += 1;
         }
+
         let between = if to < gap.span { spans[to].shown() } else { 0 };
         recent.before_span + between + spans[gap.span].take(gap.offset).shown()
     }
@@ -390,12 +397,14 @@ impl Rope {
         let Recent { block, leaf, tail: Some(tail), .. } = &mut self.recent else {
             return false;
         };
+
         let block = &mut self.blocks[*block];
         let leaf = &mut block.leaves[*leaf];
         let last = &mut leaf.spans[tail.span];
         if !last.goes_on_in(&span) || leaf.len.len + span.shown() > ELEMENTS_MAX {
             return false;
         }
+
         let len = extent(span.shown(), text);
         last.len += span.len;
         leaf.text.to_mut().insert_str(tail.byte, text);
@@ -403,6 +412,7 @@ impl Rope {
             leaf.has_break = true;
             block.has_break = true;
         }
+
         tail.byte = tail.byte + text.len();
         tail.elements = tail.elements + len.len;
         leaf.len += len;
@@ -421,17 +431,20 @@ impl Rope {
                 self.add_leaf(gap, Leaf { spans: Vec::from([span]), text: Letters::Own(text.into()), len, has_break });
             return self.settle(gap);
         }
+
         self.len += len;
         let before = self.approach(gap);
         self.sums.change(gap.block, |sum| *sum += len);
         let block = &mut self.blocks[gap.block];
         block.len += len;
+
         let leaf = &mut block.leaves[gap.leaf];
         let byte = leaf.byte_at(before);
         leaf.text.to_mut().insert_str(byte, text);
         leaf.has_break |= has_break;
         block.has_break |= has_break;
         leaf.len += len;
+
         let whole = leaf.spans[gap.span];
         let mut at = gap.span;
         if gap.offset == whole.len && whole.goes_on_in(&span) {
@@ -446,6 +459,7 @@ impl Rope {
             }
             leaf.spans.insert(at, span);
         }
+
         leaf.join(at);
         self.finger.set(Gap { span: at, ..gap });
         let elements = self.recent.before_leaf + before + len.len;
@@ -474,14 +488,17 @@ impl Rope {
         let has_break = leaf.has_break;
         self.len += len;
         self.recent = Recent::default();
+
         let Some(block) = self.blocks.get_mut(gap.block) else {
             self.blocks = Vec::from([Block { leaves: Vec::from([leaf]), len, has_break }]);
             return Gap::default();
         };
+
         block.leaves.insert(gap.leaf + 1, leaf);
         block.len += len;
         block.has_break |= has_break;
         self.sums.change(gap.block, |sum| *sum += len);
+
         let mut start = Gap { block: gap.block, leaf: gap.leaf + 1, span: 0, offset: 0 };
         if block.leaves.len() > LEAVES_MAX {
             self.split_block(gap.block);
@@ -489,6 +506,7 @@ impl Rope {
                 start = Gap { block: gap.block + 1, leaf, ..start };
             }
         }
+
         self.finger.set(start);
         start
     }
@@ -514,6 +532,7 @@ impl Rope {
             self.len -= len;
             self.sums.change(gap.block, |sum| *sum -= len);
         }
+
         let gone = Span { age: 1, restored: ROOT, ..whole.skip(gap.offset).take(elements) };
         let before = whole.take(gap.offset);
         let after = whole.skip(gap.offset + elements);
@@ -537,6 +556,7 @@ impl Rope {
             (at.saturating_sub(1)..apart.min(at + 2)).rev().for_each(|at| leaf.join(at));
             is_new = remember && leaf.spans.len() == apart;
         }
+
         self.settle(gap);
         is_new
     }
@@ -559,10 +579,12 @@ impl Rope {
                     block.leaves.append(&mut after);
                     continue;
                 }
+
                 #[cfg(test)]
                 if leaf.len.len == LARGE {
                     crate::short_paths::ShortPath::LargeLeaf.count();
                 }
+
                 at += 1;
                 left -= leaf.len.len;
                 text = rest;
@@ -575,6 +597,7 @@ impl Rope {
             }
             self.len += block.len;
         }
+
         self.sums = Sums::of(&self.blocks);
         for at in (0..self.blocks.len()).rev() {
             if self.blocks[at].leaves.len() > LEAVES_MAX {
@@ -652,6 +675,7 @@ impl Rope {
                     }
                 }
             }
+
             leaves.retain(|leaf| !leaf.spans.is_empty());
             leaves.dedup_by(|next, leaf| leaf.has_few(next).then(|| leaf.absorb(next)).is_some());
             !leaves.is_empty()

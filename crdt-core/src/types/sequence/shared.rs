@@ -39,6 +39,7 @@ impl Sequence {
             text.push_str(source.rope.text_of(meeting.gap, piece.len));
             len += piece.len;
         });
+
         if len > 0 {
             self.put(rest, &text);
         }

@@ -44,6 +44,7 @@ pub(crate) fn fit_one_order(pairs: &BTreeSet<(Dot, Dot)>) -> bool {
         after.entry(*left).or_default().push(*right);
         *waits_for.entry(*right).or_default() += 1;
     }
+
     let mut free: Vec<Dot> = after.keys().filter(|dot| !waits_for.contains_key(dot)).copied().collect();
     while let Some(left) = free.pop() {
         for right in after.remove(&left).unwrap_or_default() {
@@ -179,16 +180,19 @@ fn mixed(manner: Manner) -> usize {
             let end = if seed % 4 == 1 { base.sequence.len().len } else { 0 };
             so_far.push(base.type_at(end, "."));
         }
+
         base.id = 1;
         base.last = 0;
         for at in 0..40 {
             let at = if chance.below(3) == 0 { chance.below(at + 1) } else { at };
             so_far.push(base.type_at(at, "."));
         }
+
         let gone = if chance.below(2) == 0 { base.remove(15, 10) } else { Gone::new() };
         let place = chance.below(base.sequence.len().len + 1);
         let mut ids: Vec<u128> = (2..30).collect();
         (0..ids.len()).for_each(|at| ids.swap(at, chance.below(28)));
+
         let writers = 2 + chance.below(3);
         let mut typed = Vec::new();
         for writer in 0..writers {
@@ -212,6 +216,7 @@ fn mixed(manner: Manner) -> usize {
                 end = end + 1;
             }
         }
+
         typed.iter().for_each(|typed| base.hear(typed));
         let text = base.text();
         let passages = text.trim_matches('.');
@@ -243,6 +248,7 @@ fn depth_after(edits: usize, place: impl Fn(usize, usize) -> usize, writers: usi
             }
         }
     }
+
     assert!(authors.iter().all(|author| author.text() == authors[0].text()));
     deepest
 }
@@ -286,6 +292,7 @@ fn the_places_of_removed_elements_are_remembered_for_a_while() {
     for _ in 0..2 * removals {
         author.type_at(0, "x");
     }
+
     let all = author.sequence.order.len();
     for (done, left) in (1..).zip((0..removals).rev()) {
         author.remove(2 * left, 1);
@@ -294,12 +301,14 @@ fn the_places_of_removed_elements_are_remembered_for_a_while() {
         let kept = spans.step_by(2).take_while(Span::is_dead).count();
         assert!((done.min(GRAVES)..=GRAVES + GRAVES / 3).contains(&kept), "{kept} of {done}");
     }
+
     // What hangs on nothing is gone.
     author.remove(0, removals);
     for _ in 0..2 * GRAVES {
         author.type_at(0, "y");
         author.remove(0, 1);
     }
+
     assert_eq!(author.sequence.len(), Extent::default());
     assert!(author.sequence.order.len() < all, "{} of {all}", author.sequence.order.len());
 }
@@ -310,6 +319,7 @@ fn removed_elements_come_back_to_their_place() {
     let typed = author.type_at(0, "abcdef");
     let mut other = Author::new(2);
     other.hear(&typed);
+
     let inside = other.type_at(3, "X");
     author.hear(&inside);
     let gone = author.remove(1, 5);
@@ -327,6 +337,7 @@ fn removed_elements_come_back_to_their_place() {
             .collect();
         author.hear(&Typed { branch: branch.clone(), dots: *dots, text });
     }
+
     assert_eq!(author.text(), "abcXdef", "{gone:?}");
     assert!(author.sequence.rope.spans_after(Gap::default()).all(|(_, span)| !span.is_dead()));
 }
@@ -343,11 +354,13 @@ fn a_passage_does_not_get_between_two_that_belong_together() {
             for letter in 0..5 {
                 typed.push(z.type_at(at(letter), "z"));
             }
+
             typed.iter().for_each(|typed| x.hear(typed));
             for letter in 0..5 {
                 typed.push(x.type_at(at(letter), "x"));
                 typed.push(y.type_at(at(letter), "y"));
             }
+
             let mut reader = Author::new(9);
             typed.iter().for_each(|typed| reader.hear(typed));
             let text = reader.text();
@@ -401,6 +414,7 @@ fn pastes_of_any_length_leave_short_leaves_and_the_right_text() {
             model.drain(gone);
             assert_eq!(author.sequence.len().utf16, model.iter().map(|letter| letter.len_utf16()).sum::<usize>());
         }
+
         assert!(author.text() == String::from_iter(model), "seed {seed}");
         assert!(author.sequence.texts().all(|leaf| leaf.chars().count() <= 768), "seed {seed}");
     }

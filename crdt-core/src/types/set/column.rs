@@ -89,6 +89,7 @@ pub(super) fn write<T: Element>(stores: &[Entries<'_, T>], several: bool, to: &m
     } else {
         to.dots(stores.iter().map(Entries::dots), ENTRIES_PER_BYTE);
     }
+
     let repeats = if several { repeats(stores) } else { Vec::new() };
     if repeats.is_empty() {
         if let [only] = stores {
@@ -102,6 +103,7 @@ pub(super) fn write<T: Element>(stores: &[Entries<'_, T>], several: bool, to: &m
             to.varint((at - first) as u64);
         }
     }
+
     let mut elements: Vec<&T> = stores.iter().through(|store| &store.elements).copied().collect();
     let mut places = 0..;
     let mut left = repeats.iter().peekable();
@@ -207,6 +209,7 @@ pub(super) fn read<T: Element>(
                 start = end;
                 end = end + sizes.next().unwrap_or(total);
             }
+
             let first = usize::try_from(back).ok().and_then(|back| at.checked_sub(back));
             match first.filter(|first| (start..at).contains(first)) {
                 Some(first) => repeats.push((at, first)),
@@ -214,6 +217,7 @@ pub(super) fn read<T: Element>(
             }
         }
     }
+
     let fresh = from.column::<T>(total - repeats.len())?.into_iter();
     Ok((dots, Elements { fresh, repeats: repeats.into_iter().peekable(), slots: Vec::new() }))
 }

@@ -67,6 +67,7 @@ impl Replica {
                 DotRun::known(Dot::known(head.replica(), head.counter() << 20 | u64::from(first)), run.len()).iter(),
             );
         }
+
         // Pairs before and behind the change were noted at an earlier check.
         let now = dots.windows(2);
         let then = self.dots.windows(2);
@@ -112,6 +113,7 @@ impl Replica {
         if self.inbox.is_empty() {
             return;
         }
+
         let at = chance.below(self.inbox.len());
         let delta = if chance.below(8) == 0 { self.inbox[at].clone() } else { self.inbox.swap_remove(at) };
         if chance.below(4) == 0 && delta.entry_count() > 1 {
@@ -150,6 +152,7 @@ fn history(seed: u64) {
             neighbours: BTreeSet::new(),
         })
         .collect();
+
     replicas.iter_mut().for_each(|replica| replica.merge(&base));
     let mut written = Vec::from([base]);
     for _ in 0..10 + chance.below(50) {
@@ -196,17 +199,20 @@ fn history(seed: u64) {
             8 => replica.state.held.store.sequence_mut().age(chance.below(3) as u8),
             _ => (0..=chance.below(8)).for_each(|_| replica.hear(&mut chance)),
         }
+
         replica.check();
         written.extend(deltas.iter().filter(|delta| delta.entry_count() > 0).cloned());
         for (_, replica) in replicas.iter_mut().enumerate().filter(|(other, _)| *other != at) {
             replica.inbox.extend(deltas.iter().filter(|delta| !delta.is_empty()).cloned());
         }
     }
+
     for replica in &mut replicas {
         while !replica.inbox.is_empty() {
             replica.hear(&mut chance);
         }
     }
+
     let seen = replicas.iter().flat_map(|replica| replica.neighbours.iter().copied());
     assert!(fit_one_order(&seen.collect()), "seed {seed}");
     let bytes = replicas[0].state.encode();
@@ -214,6 +220,7 @@ fn history(seed: u64) {
         assert_eq!(replica.state.to_string(), replicas[0].state.to_string(), "seed {seed}");
         assert_eq!(replica.state.encode(), bytes, "seed {seed}");
     }
+
     let read = Causal::<Text>::decode(&bytes).unwrap();
     assert_eq!([read.to_string(), by_names(&read)], [(); 2].map(|()| replicas[0].state.to_string()));
     assert_eq!(read, replicas[0].state);
@@ -236,15 +243,18 @@ fn a_long_paste_is_one_entry_in_the_bytes_and_splits_anywhere() {
     let chars = long.chars().count();
     assert_eq!((state.len(), state.len_utf16()), (chars + 2, long.encode_utf16().count() + 2));
     assert!(delta.encode().len() < long.len() + 60);
+
     let mut first = delta.clone();
     let mut parts = Vec::new();
     while first.entry_count() > 1_000 {
         parts.push(first.split_off(first.entry_count() * 2 / 3));
     }
+
     let mut other = Causal::<Text>::new();
     parts.iter().for_each(|part| assert!(other.merge(part)));
     other.merge(&first);
     assert_eq!(other.to_string(), long);
+
     // Taken back as a whole, and by a failure.
     let before = state.encode();
     let failed = state.try_edit(&mut writer, |text| {
@@ -364,6 +374,7 @@ fn there_is_room_at_the_deepest_place() {
             other.merge(delta);
             assert_eq!(*state, *expected);
         }
+
         assert_eq!(state, other);
         assert_eq!(Causal::decode(&state.encode()).as_ref(), Ok(&other));
     }
@@ -453,6 +464,7 @@ fn forgetting_what_was_removed_frees_memory_and_changes_no_byte() {
         |notes| notes.entry(1).at(0).insert(0, "x"),
         |notes| notes.entry(1).at(0).remove(..1),
     ];
+
     for pair in edits.chunks(2) {
         (0..200).flat_map(|_| pair).for_each(|edit| drop(state.edit(&mut writer, edit)));
         let bytes = state.encode();
@@ -480,6 +492,7 @@ fn many_dots_can_share_places() {
         });
         let changes = other.merge_changes(&Delta::decode(&delta.encode()).unwrap());
         assert_eq!(apply(&changes[0].splices, ""), "é".repeat(len as usize));
+
         // The greatest dot goes first, so that another one comes to light each time.
         for counter in (100_001 + len..=writer.last()).rev() {
             let gone = [dot(counter)].into_iter().collect();
@@ -575,11 +588,13 @@ fn positions_in_a_long_text_are_those_of_a_string() {
             expected.splice(range.clone(), with.chars());
             let _ = state.edit(&mut writer, |text| text.splice(range, &with));
         }
+
         match turn {
             11 => state.forget_removed(),
             18 => state = Causal::decode(&state.encode()).unwrap(),
             _ => {}
         }
+
         let at = chance.below(expected.len());
         let utf16 = expected[..at].iter().map(|letter| letter.len_utf16()).sum();
         assert_eq!((state.utf16_at(at), state.index_at_utf16(utf16)), (utf16, at));
@@ -600,6 +615,7 @@ fn names_stop_growing_where_each_letter_goes_into_the_middle() {
         });
         deltas.last().unwrap().encode().len()
     };
+
     let early = bytes_after(1_000);
     let late = bytes_after(9_000);
     assert!(late <= early + 16, "{early} B, then {late} B");

@@ -45,6 +45,7 @@ impl<M: Removable> Forest<M> {
                 full.extend(data);
             }
         }
+
         if !full.is_empty() {
             M::encode_many(&full, to);
         }
@@ -57,6 +58,7 @@ impl<M: Removable> Forest<M> {
         for at in 0..count {
             trees.push(Self::read_nodes(&mut reading, from, &mut |node| full.push((at, node)))?);
         }
+
         let data = if full.is_empty() { Vec::new() } else { from.deeper(|from| M::decode_many(full.len(), from))? };
         for ((at, node), data) in full.into_iter().zip(data) {
             // Nothing in a node is written as nothing.
@@ -80,6 +82,7 @@ impl<M: Removable> Forest<M> {
         if nodes == 0 {
             return Err(from.error(DecodeErrorKind::NotCanonical));
         }
+
         // Each node has an entry. Its data is charged later, and a node takes far more memory than its bytes.
         from.check_entries(nodes as u64)?;
         tree.graph.nodes.reserve(nodes);
@@ -90,6 +93,7 @@ impl<M: Removable> Forest<M> {
             if head == 0 || reading.id_before.replace(id) >= Some(id) && nth > 0 {
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }
+
             from.charge(head >> 1)?;
             let node = tree.enter(id);
             let mut weight = None;
@@ -128,12 +132,14 @@ impl Writing {
         if dot != id {
             self.dot(dot, Some(id), to);
         }
+
         if !edge.is_birth() {
             to.varint(edge.rank);
         }
         if let Parent::Node(parent) = edge.parent {
             self.dot(parent, Some(id), to);
         }
+
         for digit in &edge.position.0 {
             // Halves and quarters have few leading bits. Written backwards they are small numbers.
             let fraction = (digit.number as u32).reverse_bits();
@@ -173,6 +179,7 @@ impl Reading {
         if head >> 4 >= DIGITS_MAX as u64 {
             return Err(from.error(DecodeErrorKind::TooDeep));
         }
+
         let dot = if head & OWN_DOT == 0 { id } else { self.dot(Some(id), from)? };
         let rank = if head & MOVE == 0 { 0 } else { from.varint()? };
         let parent = match head & 3 {
@@ -181,6 +188,7 @@ impl Reading {
             2 => Parent::Node(self.dot(Some(id), from)?),
             _ => return Err(from.error(DecodeErrorKind::Unknown(3))),
         };
+
         let mut digits = Vec::with_capacity((head >> 4) as usize + 1);
         for _ in 0..=head >> 4 {
             let head = from.zigzag()?;

@@ -84,12 +84,15 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         if tree.top(node) == Some(Parent::Root) {
             return Ok(());
         }
+
         let Some(Edge { parent, position, .. }) = tree.edge_before_bin(slot).cloned() else {
             return self.move_to(node, Parent::Root, tree.child_count(Parent::Root));
         };
+
         let rank = tree.rank_of_move(slot, parent)?;
         let index = tree.count_before(parent, &position);
         self.sweep(Forest::add_remains);
+
         // An index would forget its order to the siblings that are still in the bin.
         match position.renewed(self.next_dot(1).ok_or(EditError::Exhausted)?) {
             Some(position) => self.put_at(node, Edge { parent, position, rank }),
@@ -169,11 +172,13 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         if let Some(position) = self.position(parent, [index, index], DIGITS_MAX) {
             return Ok(position);
         }
+
         let len = self.view().map_or(0, |tree| tree.child_count(parent));
         let around = |bit: u32| [index.saturating_sub(1usize << bit), len.min(index + (1usize << bit))];
         // There is always room in place of all children.
         let room = (0..31).map(around).find_map(|it| Some((it, self.position(parent, it, DIGITS_MAX / 4)?)));
         let (([start, end], stem), tree) = room.zip(self.view()).ok_or(EditError::Exhausted)?;
+
         // Each keeps its rank, so that any concurrent move of it wins.
         let rank = |node| tree.edge_of(node).map_or(0, |edge| edge.rank).max(RANK_OF_SHIFT);
         let children = (start..end).filter_map(|index| tree.child_slot(parent, index));

@@ -52,15 +52,18 @@ impl LazyShape {
         if rank > 0 && shape.edge_of(node).is_some_and(|edge| graph.edge(edge).rank > rank) {
             return change(graph);
         }
+
         let mut loose = Vec::from([node]);
         loose.extend(shape.overruled.iter());
         if rank == 0 {
             loose.extend(shape.dependents(graph, graph.id(node)));
         }
+
         loose.iter().for_each(|node| shape.lift(graph, *node));
         change(graph);
         shape.seat_all(graph, loose);
         *self.upkeep.get_mut() += core::mem::take(&mut shape.steps);
+
         // By now it is cheaper to begin anew. So a merge never costs its edges times the depth of the tree.
         if *self.upkeep.get_mut() > 16 * graph.nodes.len() {
             *self = Self::default();
@@ -234,6 +237,7 @@ impl Shape {
                 self.waiting.insert((parent, node));
             }
         }
+
         if graph.edges_of(node).next_back().is_some_and(|top| Some(top) != seat.edge && !graph.edge(top).is_birth()) {
             self.unswept.insert(node);
         }
@@ -255,9 +259,11 @@ impl Shape {
                 way.push(core::mem::replace(&mut node, seat.parent));
                 continue;
             }
+
             if seat.walk < self.walks {
                 return;
             }
+
             let cycle = way.iter().rposition(|passed| *passed == node).expect("this walk came by")..way.len();
             self.steps += cycle.len();
             let mut is_worn = false;
@@ -266,11 +272,13 @@ impl Shape {
                 *cycles += 1;
                 is_worn |= *cycles > CYCLES_MAX;
             }
+
             let weight = |at: &usize| self.edge_of(way[*at]).map(|edge| graph.weight(edge));
             let loser = cycle.max_by_key(weight).expect("a cycle has a node");
             node = way[loser];
             way.drain(loser..).for_each(|passed| self.seats[row(passed)].walk = start);
             self.set_listed(graph, node, false);
+
             let overruled = if is_worn { graph.edges_of(node).next() } else { self.edge_of(node) };
             self.choose(graph, node, overruled);
             self.overruled.insert(node);

@@ -273,6 +273,7 @@ impl<M: Removable> DotStore for Forest<M> {
                 What::Data(data) => M::undo(data, None, None, undoing),
             };
         }
+
         match (&mut undoing.query, now.and_then(|tree| Some((&tree.graph, tree.graph.find(*node)?)))) {
             (Query::Basis(basis), _) => {
                 let is_birth = matches!(what, What::Edge(edge) if edge.is_birth());
@@ -308,6 +309,7 @@ impl<M: Removable> DotStore for Forest<M> {
             (Query::Removal(removal), None) => return removal.is_hidden = true,
             _ => {}
         }
+
         match what {
             What::Data(data) => {
                 let [now, removed] = [now, removed].map(|tree| tree?.stored(*node));

@@ -35,6 +35,7 @@ impl<M: Removable> Forest<M> {
                     && !is_tied
                     && !above.any(|it| self.edge_of(it).is_some_and(|edge| edge.rank >= own.rank))
         };
+
         let is_same =
             shown.is_some_and(|shown| shown == own || (shown.parent, own.parent) == (Parent::Bin, Parent::Bin));
         if own.rank <= super::edit::RANK_OF_SHIFT
@@ -43,6 +44,7 @@ impl<M: Removable> Forest<M> {
         {
             return;
         }
+
         let in_force = self.shape().edge_of(node).filter(|edge| weight(graph.edge(*edge)) > weight(own));
         in_force.into_iter().for_each(|edge| visibility.overrule(graph.dot(edge)));
         visibility.hidden = Some(if in_force.is_none() || is_tied { Hidden::Overruled } else { Hidden::Outranked });

@@ -39,6 +39,7 @@ pub(crate) fn grammar() -> Command {
     let flag = |name, short| Arg::new(name).long(name).short(short).action(ArgAction::SetTrue).exclusive(true);
     let mode = |name| config(name).long(name).num_args(0..=1).allow_hyphen_values(true).exclusive(true);
     let run = Arg::new("run").value_parser(|file: &str| (file != "-").then(|| PathBuf::from(file)).ok_or("no file"));
+
     // The name of a document may begin with a hyphen.
     let [document, file] = ["document", "file"].map(|name| Arg::new(name).required(true).allow_hyphen_values(true));
     let name = Arg::new("as").long("as").allow_hyphen_values(true).requires("document");
@@ -55,6 +56,7 @@ pub(crate) fn grammar() -> Command {
         .subcommand(Command::new("backup").arg(&file))
         .subcommand(Command::new("restore").args([file, document.clone().required(false), name, deletions]))
         .subcommand(Command::new("check").arg(document.required(false)));
+
     let replace = Command::new("replace").arg(Arg::new("voter").required(true)).arg(config("config").long("config"));
     Command::new("crdt-relay")
         .disable_help_flag(true)

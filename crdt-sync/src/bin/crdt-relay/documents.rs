@@ -36,11 +36,13 @@ pub(crate) fn export(config: &RelayConfig, called: &str, to: &str) -> Outcome {
     if to == "-" {
         return Ok(std::io::stdout().write_all(&bytes)?);
     }
+
     let mut options = std::fs::File::options();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let file = options.write(true).create_new(true).open(to);
     file.and_then(|mut file| file.write_all(&bytes)).map_err(|error| format!("{to}: {error}"))?;
+
     // The bytes have no place for it. This is the line that `sha256sum -c` reads.
     let sum: String = digest(&SHA256, &bytes).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
     let name = Path::new(to).file_name().unwrap_or_default().display();
@@ -82,10 +84,12 @@ pub(crate) fn check(config: &RelayConfig, called: Option<&str>) -> Outcome {
             }
         }
     }
+
     say!("{good} good, {damaged} damaged")?;
     if called.is_none() {
         config.check_store()?;
     }
+
     match (damaged, unread) {
         (0, 0) => Ok(()),
         (0, _) => Err("this version can't read some documents".into()),
@@ -117,14 +121,17 @@ pub(crate) fn backup(config: &RelayConfig, to: &str) -> Outcome {
     if Path::new(to).exists() {
         return Err(format!("{to} already exists, and a backup overwrites no file: choose another name").into());
     }
+
     let BackedUp { written, left_out, damaged_versions, .. } = config.backup_intact(to)?;
     say!("{written} documents written to {to}")?;
     for (id, error) in &left_out {
         say!("{id} was left out: {error}")?;
     }
+
     for id in &damaged_versions {
         say!("the versions of {id} were left out, as they are damaged")?;
     }
+
     match (left_out.len(), damaged_versions.len()) {
         (0, 0) => Ok(()),
         (0, count) => Err(format!("the backup lacks the versions of {count} documents").into()),
@@ -139,9 +146,11 @@ pub(crate) fn restore(config: &RelayConfig, from: &str, called: Option<&str>) ->
         let folder = config.data.display();
         say!("the new data folder belongs to root; if the relay runs as another user, run `chown -R USER {folder}`")?;
     }
+
     if deleted > 0 {
         say!("{deleted} documents were deleted for good, and stay so")?;
     }
+
     say!("{added} documents restored; {present} are there already, and were left as they are")?;
     if is_new && config.data.exists() {
         say!("they are in the new data folder {}; `--config FILE` chooses that of a relay", config.data.display())?;

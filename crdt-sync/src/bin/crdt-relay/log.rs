@@ -14,6 +14,7 @@ pub(crate) fn start(log: RelayLog) {
         LogLevel::Trace => LevelFilter::TRACE,
         _ => LevelFilter::INFO,
     };
+
     // At `info` an operator wants to know who came and went, and not what each replica did about it.
     let replicas = if level == LevelFilter::INFO { LevelFilter::WARN } else { level };
     let targets = Targets::new()

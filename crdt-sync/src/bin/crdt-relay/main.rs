@@ -125,6 +125,7 @@ async fn run(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
     allow_files(files);
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     memory::keep_giving_back();
+
     let listener = listen(address).await?;
     let scheme = if secure { "wss" } else { "ws" };
     say!("listening on {scheme}://{}", listener.local_addr()?)?;
@@ -133,6 +134,7 @@ async fn run(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
         say!("status on http://{}", listener.local_addr()?)?;
         tokio::spawn(status::serve(listener, relay.clone(), metrics));
     }
+
     let service = relay.serve(listener);
     systemd::ready();
     while let Signal::Reload = signals.next().await {
@@ -143,6 +145,7 @@ async fn run(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
         }
         systemd::ready();
     }
+
     info!("shutting down");
     systemd::stopping();
     let closed = tokio::select! {

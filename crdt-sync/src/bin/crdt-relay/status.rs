@@ -75,6 +75,7 @@ pub(crate) async fn serve(listener: TcpListener, relay: Arc<Relay>, numbers: Pro
             }
         }
     };
+
     let metrics = move || async move {
         numbers.run_upkeep();
         ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], numbers.render())

@@ -65,6 +65,7 @@ impl Recovery {
                     Err(error) => _ = report.failed.insert(*id, error),
                 }
             }
+
             let since = |label: &Label| self.seen.get(label).copied().unwrap_or_else(Instant::now);
             self.seen = found.iter().map(|label| (label.clone(), since(label))).collect();
             for (label, since) in &self.seen {

@@ -50,6 +50,7 @@ impl<S: Participant> Scope for Typed<S> {
                 Some(Work::Release) => S::release(data, &part),
                 None => {}
             }
+
             let mut all = S::transactions(data);
             match after {
                 Some(stage) => all.entry(label.id).write(InFlight { stage, scopes: label.scopes.clone(), part }),

@@ -59,6 +59,7 @@ fn kill_everywhere(
             banks[victim].die_after(writes);
             let told = coordinate(transaction(&banks, parts));
             recovery(&banks, Duration::ZERO).run(LONG).wait();
+
             let has_died = banks[victim].restart();
             let report = recovery(&banks, Duration::ZERO).run(LONG).wait();
             let gains = gains(&banks);
@@ -137,6 +138,7 @@ fn a_hasty_recovery_aborts_transactions_and_breaks_none() {
                 Err(error) => panic!("{error}"),
             }
         });
+
         assert_eq!(gains(&banks), PARTS.map(|part| part * (committed % 2)));
         if committed >= 10 && overtaken >= 10 {
             break;

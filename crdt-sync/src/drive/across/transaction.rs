@@ -83,6 +83,7 @@ impl Transaction {
         if let Some(at) = (1..ids.len()).find(|at| ids[..*at].contains(&ids[*at])) {
             return Later::ready(Err(AcrossError::SameScope(ids[at])));
         }
+
         Later::new(async move {
             let mut flow = Flow::begin(self.scopes.len());
             let mut failure = None;
@@ -101,6 +102,7 @@ impl Transaction {
                     }
                 }
             }
+
             match flow.commits {
                 Some(true) => Ok(Committed { unfinished }),
                 _ => Err(failure.unwrap_or(AcrossError::Overtaken)),

@@ -19,6 +19,7 @@ impl Driver {
         if due == clock.set.map(|(due, _)| due) {
             return;
         }
+
         let new = due.and_then(|due| {
             let at = self.started.checked_add(Duration::from_millis(due.0))?;
             let core = self.this.clone();
@@ -29,6 +30,7 @@ impl Driver {
             };
             Some((due, self.workers.at(at, wake)))
         });
+
         if let Some((_, old)) = std::mem::replace(&mut clock.set, new) {
             self.workers.cancel(old);
         }

@@ -109,6 +109,7 @@ impl Disk {
         if let Some(storage) = ready {
             return self.commit_here(storage, task);
         }
+
         // An errand may own a node, so it is dropped outside the lock.
         let mut task = Some(task);
         self.change(|waiting| {

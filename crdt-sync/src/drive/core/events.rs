@@ -36,6 +36,7 @@ impl Driver {
         if let Event::Answered { call, outcome } = event {
             return machine.calls.answered(call, outcome);
         }
+
         #[cfg(feature = "tracing")]
         super::tell::event(machine.replica.id(), &event);
         machine.observers.iter_mut().for_each(|observer| observer.event(&event));
@@ -92,10 +93,12 @@ impl Driver {
             }
             _ => {}
         }
+
         let is_kept = matches!(event, Event::RolledBack { .. } | Event::Reissued { .. } | Event::Contested { .. });
         if is_kept && machine.subscribers.is_empty() {
             machine.opening.push(event.clone());
         }
+
         machine.subscribers.retain(|subscriber| match subscriber.upgrade() {
             Some(queue) => {
                 queue.update(|events| events.push(event.clone()));

@@ -30,19 +30,23 @@ impl Driver {
             if self.was_closed() {
                 return Ok(Err(NodeError::Closed));
             }
+
             // A caller may hear of a failed store before the replica does.
             if self.has_failed() {
                 return Ok(Err(NodeError::Refused(EditError::Failed)));
             }
+
             // Whoever tries again after an error would else make the same edit many times.
             if self.durable.read(|durable| durable.is_stalled) {
                 return Ok(Err(NodeError::Refused(EditError::Busy)));
             }
+
             let edit = || f(&mut machine.replica, now).map_err(NodeError::Refused);
             let outcome = catch_unwind(AssertUnwindSafe(edit));
             if outcome.is_err() && returned.get() {
                 self.fail(machine, "an edit panicked".to_owned());
             }
+
             self.changes.update(|count| *count += 1);
             outcome
         });

@@ -150,14 +150,17 @@ impl Meter {
             let health = replica.health(now);
             let is_well = health.is_well();
             self.ready.set(u64::from(health.is_ready()));
+
             // Steps that floats add up exactly, as the gauge is a sum.
             let behind = health.behind.unwrap_or_default();
             self.behind.set_exactly((behind.as_secs_f64() * 1_024.0).round() / 1_024.0);
             self.lag_stale = behind > LAG_EVERY;
+
             // Where nobody asks the voters, the age only says how long ago somebody did.
             if let Some(age) = replica.config().keep_fresh.and(health.voters).and_then(|voters| voters.age) {
                 histogram!("crdt_sync_lag_seconds").record(age);
             }
+
             let [well, unwell] = &mut self.health;
             well.set(u64::from(is_well));
             unwell.set(u64::from(!is_well));
@@ -174,22 +177,27 @@ impl Meter {
                 add(&ways.messages[tier], new[tier].messages, old[tier].messages);
             }
         }
+
         for (counter, (new, old)) in self.repairs.iter().zip(stats.repairs.iter().zip(told.repairs)) {
             add(counter, *new, old);
         }
+
         add(&self.repairs_failed, stats.repairs_failed, told.repairs_failed);
         let [pushed, fresh, repeated] = &self.records;
         add(pushed, stats.records_pushed, told.records_pushed);
         add(fresh, stats.records_fresh, told.records_fresh);
         add(repeated, stats.records_repeated, told.records_repeated);
+
         let [push, parked] = &self.dropped;
         add(push, stats.pushes_dropped, told.pushes_dropped);
         add(parked, stats.parked_dropped, told.parked_dropped);
         add(&self.frames_refused, stats.frames_refused, told.frames_refused);
+
         let violations = by_kind(stats.violations).into_iter().zip(by_kind(told.violations));
         for (counter, ((_, new), (_, old))) in self.violations.iter().zip(violations) {
             add(counter, new, old);
         }
+
         let [records, bytes] = &mut self.parked;
         records.set(stats.parked_records as u64);
         bytes.set(stats.parked_bytes as u64);

@@ -111,12 +111,14 @@ impl Jobs {
             if state.is_stopped {
                 return state.ready.pop_front();
             }
+
             let place = state.idle.iter().position(|idle| idle.id() == me.id());
             // Timers queue up with the other jobs, so neither kind can starve the other.
             while let Some(timer) = state.timers.first_entry().filter(|timer| timer.key().0 <= now) {
                 let job = timer.remove();
                 state.ready.push_back(job);
             }
+
             if let Some(job) = state.ready.pop_front() {
                 state.idle.retain(|idle| idle.id() != me.id());
                 // This job may take long, so somebody else has to watch the timers and do what is left.
@@ -125,9 +127,11 @@ impl Jobs {
                 heir.iter().for_each(Thread::unpark);
                 return Some(job);
             }
+
             if place.is_none() {
                 state.idle.push(me.clone());
             }
+
             let due = state.due().filter(|_| state.idle[0].id() == me.id());
             drop(state);
             due.map_or_else(thread::park, |due| thread::park_timeout(due - now));

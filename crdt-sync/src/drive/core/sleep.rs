@@ -222,6 +222,7 @@ impl Driver {
             self.wake_with(machine, loaded);
             return false;
         }
+
         while let Resident::Asleep(sleeping) = &mut machine.replica {
             if let Some(transmit) = sleeping.poll_transmit() {
                 self.transmit(machine, transmit);
@@ -264,6 +265,7 @@ impl Driver {
                 None
             }
         };
+
         let _turns = self.sleep.update(|status| {
             status.is_asleep = false;
             status.is_needed = false;
@@ -271,6 +273,7 @@ impl Driver {
             status.loaded = None;
             std::mem::take(&mut status.turns)
         });
+
         self.disk.pause_links(false);
         let now = self.now();
         machine.idle.iter_mut().for_each(|idle| idle.since = now.steady);
@@ -293,12 +296,14 @@ impl Driver {
         if machine.replica.is_asleep() || !is_due(machine) {
             return;
         }
+
         self.drain(machine);
         let (held_at, is_held) = self.sleep.read(|status| (status.held_at, status.is_held()));
         machine.idle.iter_mut().for_each(|idle| idle.since = idle.since.max(held_at));
         if !is_due(machine) || !is_held && self.try_to_sleep(machine, now) {
             return;
         }
+
         // A document that can't sleep tries ever more seldom.
         if let Some(idle) = &mut machine.idle {
             idle.retry_at = now.steady + ((now.steady - idle.since) / 4).max(RETRY_MIN);
@@ -316,9 +321,11 @@ impl Driver {
             status.asked_at = status.asked_at.filter(|_| !status.is_asleep);
             status.is_asleep
         });
+
         if !may_sleep {
             return false;
         }
+
         let changes = self.changes.read(|count| *count);
         machine.observers.iter_mut().for_each(|observer| observer.falls_asleep(&machine.replica, changes));
         let Resident::Awake(replica) = std::mem::replace(&mut machine.replica, Resident::Moving) else {
@@ -328,6 +335,7 @@ impl Driver {
         machine.idle.iter_mut().for_each(|idle| (idle.is_asked, idle.sleeps) = (false, idle.sleeps + 1));
         machine.links.values().for_each(super::link::Outgoing::shrink);
         self.disk.push(Task::CompactIdle);
+
         let core = self.this.clone();
         let sleep = machine.sleeps();
         self.disk.run(Box::new(move |_| {

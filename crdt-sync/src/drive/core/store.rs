@@ -149,6 +149,7 @@ impl Driver {
         if machine.clock.stopped {
             return;
         }
+
         self.closed.store(true, Ordering::SeqCst);
         machine.tell_stopped();
         machine.links.values().for_each(Outgoing::cut);
@@ -156,6 +157,7 @@ impl Driver {
         for subscriber in machine.subscribers.iter().filter_map(Weak::upgrade) {
             subscriber.update(|events| events.closed = true);
         }
+
         self.has_ended.update(|has_ended| *has_ended = true);
         machine.clock.stopped = true;
         self.set_clock(&mut machine.clock, None);

@@ -97,6 +97,7 @@ fn a_peer_that_goes_on_under_a_fresh_id_is_one_peer() {
     assert!(!spread(&node, 1), "nobody who is there has said so");
     other.has(&node, received.clone());
     assert!(spread(&node, 1) && !spread(&node, 2));
+
     // One that went away still has it on its disk.
     node.core.link_down(other.peer);
     let mut third = Other::up(&node);
@@ -112,6 +113,7 @@ fn what_spread_under_an_id_that_was_lost_meanwhile_has_spread() {
     let mut other = Other::up(&node);
     other.is(&node, 1);
     other.has(&node, received.clone());
+
     let me = node.id();
     let mut forged = DotSet::new();
     forged.insert_run(me, 1, 9);

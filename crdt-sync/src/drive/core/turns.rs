@@ -58,10 +58,12 @@ impl Turns {
         if self.load.is_none() {
             return link.push(frame, bytes_max);
         }
+
         let kind = frame.get(1).copied();
         let waits = link.push_quietly(frame, bytes_max);
         self.has_pushed |= kind == Some(PUSH);
         self.pushes += usize::from(kind == Some(PUSH));
+
         // Nothing waits on a link that was cut.
         if waits == 0 || waits > GATHERED_BYTES_MAX {
             link.wake();

@@ -69,6 +69,7 @@ impl<S: Schema> Doc<S> {
                 });
             }
         };
+
         let history = Mutex::new(History::new(UNDO_STEPS_MAX));
         let inner = Arc::new(Inner {
             node: node.typed(),
@@ -78,6 +79,7 @@ impl<S: Schema> Doc<S> {
             migrations: Migrations::default(),
             documents: documents.clone(),
         });
+
         inner.running.register(Some(Arc::downgrade(&inner) as _));
         Ok(Self(inner))
     }
@@ -279,10 +281,12 @@ impl<S: Schema> Doc<S> {
                 returned.set(true);
                 noted
             };
+
             let edited =
                 with_editor::<S, Erased, _, _, _, _>(edit, |editor| self.0.running.edit(replica, editor, origin, now))?;
             Ok(edited.map(|(noted, ticket)| (if step == Step::Joined { noted.join() } else { noted.keep() }, ticket)))
         });
+
         let pending = edited.map_err(Error::from).and_then(|edited| Ok(self.node().pending(Ok(edited?))));
         Later::new(async { Ok(pending?.await?) })
     }

@@ -74,6 +74,7 @@ impl Running {
             unheard: Arc::clone(&storage.unheard),
             is_in_background: false,
         }));
+
         let node = AnyNode::start(data, &registry.workers, Box::new(storage), Config::new(ScopeId::named(&name)))?;
         let mut opening = node.core.subscription();
         std::iter::from_fn(|| opening.wait(Duration::ZERO)).for_each(|event| tracker.event(&event));
@@ -124,6 +125,7 @@ impl Running {
             if server.is_some() && self.tracker.read(|tracker| tracker.status <= Status::Syncing) {
                 return;
             }
+
             *link = None;
             self.tracker
                 .update(|tracker| tracker.unlink(if server.is_some() { Status::Connecting } else { Status::Offline }));
@@ -185,12 +187,14 @@ impl Tracker {
         if self.status == Status::Closed {
             return;
         }
+
         let has_come_online = link == Status::Synced && self.link != link;
         self.link = if self.link == Status::StorageFailed { self.link.max(link) } else { link };
         let status = if is_unsent && self.peer.is_some() { self.link.max(self.sending) } else { self.link };
         if (status, is_unsent) == (self.status, self.is_unsent) && !has_come_online {
             return;
         }
+
         self.registry.state.update(|state| {
             state.open.get_mut(&self.name).into_iter().for_each(|slot| slot.status = status);
             if is_unsent {
@@ -202,6 +206,7 @@ impl Tracker {
                 state.retry(|failed| failed == Status::Offline);
             }
         });
+
         self.is_unsent = is_unsent;
         if std::mem::replace(&mut self.status, status) != status {
             self.subscribers.tell(DocEvent::Status(status));

@@ -58,6 +58,7 @@ impl Seed<'_> {
             }
             _ => return self.write(around, path, &|planner| planner.assign(empty, None, data)).map(drop),
         };
+
         for (step, data) in entries.iter().filter_map(|(name, data)| Some((empty.step(name)?, data))) {
             let (Some(inner), below) = (shape.below(&step), [path, std::slice::from_ref(&step)].concat()) else {
                 continue;
@@ -98,6 +99,7 @@ impl Seed<'_> {
             });
             written.map(|_| state)
         };
+
         let draft = String::from_iter(by([1; 16])?.encode().iter().map(|byte| format!("{byte:02x}")));
         let mut writer = ScopeId::named(&draft).to_bytes();
         writer[..LOW_BYTES].fill(0);

@@ -37,6 +37,7 @@ pub(super) async fn run(registry: Arc<Registry>) {
                 is_in_vain.store(true, Relaxed);
             }
         };
+
         futures_util::stream::iter(names).for_each_concurrent(AT_ONCE, &attempt).await;
         let woken = registry.state.when(|state| (state.wakes != wakes).then_some(()));
         if registry.state.read(|state| waiting(state, true).is_empty()) {
@@ -45,6 +46,7 @@ pub(super) async fn run(registry: Arc<Registry>) {
             retry_at = Instant::now();
             continue;
         }
+
         if retries {
             retry_at = Instant::now() + pause;
             pause = (2 * pause).min(PAUSE_MAX);
@@ -76,6 +78,7 @@ async fn send(registry: &Arc<Registry>, name: String) -> Option<Status> {
                 .inspect(|running| running.register(None)),
         )
     });
+
     let running = opening.await.ok()??.ok();
     let end = match &running {
         Some(running) => timeout(ATTEMPT_MAX, end_of(running)).await.unwrap_or(Some(Status::Syncing))?,

@@ -118,6 +118,7 @@ impl MarkingStorage {
             }
             Ok((storage.expect("it was held or created"), sqlite))
         })?;
+
         let sent = Arc::new(Watch::new(Sent { sqlite, id, dots: DotSet::new(), is_marked }));
         Ok(Self { storage, sent, unheard: Arc::default(), claim })
     }

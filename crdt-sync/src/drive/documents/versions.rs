@@ -67,6 +67,7 @@ impl<S: Schema> Versions<S> {
                 .id)
             });
         }
+
         // A version must not hold edits that a crash can take from the document.
         let state = self.doc.node().read_causal(Causal::clone);
         let stored = self.doc.node().edit(|_| ());
@@ -210,6 +211,7 @@ async fn request(
         .as_ref()
         .ok_or_else(|| Error::new(ErrorKind::Offline, "there is no server: pass one to `Documents::new`"))?;
     let name = utf8_percent_encode(plain, NON_ALPHANUMERIC);
+
     // A proxy may decode these in a path. Older relays lack the parameter, so other names do without it.
     let path = if plain.contains('/') || matches!(plain, "." | "..") {
         format!("/v1/documents/-/versions{below}{}name={name}", if below.contains('?') { '&' } else { '?' })
@@ -221,6 +223,7 @@ async fn request(
     if (200..300).contains(&status) {
         return Ok(body);
     }
+
     let problem: Json = serde_json::from_slice(&body).unwrap_or_default();
     let kind = match (status, problem["code"].as_str()) {
         (_, Some("not_found" | "no_version")) => ErrorKind::NotFound,
@@ -234,6 +237,7 @@ async fn request(
         (502.., _) => ErrorKind::Offline,
         _ => ErrorKind::Incompatible,
     };
+
     Err(Error::new(
         kind,
         problem["detail"].as_str().map_or_else(|| format!("status {status}: the relay may lack [api]"), str::to_owned),

@@ -150,11 +150,13 @@ impl Nats {
             "storage": "file",
             "num_replicas": self.copies,
         });
+
         if let Some(bytes) = self.max_bytes {
             // By default, a full stream drops its oldest messages, and the snapshot is the oldest.
             stream["max_bytes"] = bytes.into();
             stream["discard"] = "new".into();
         }
+
         let answer = self.call("STREAM.CREATE", scope, &stream).await?;
         if answer["error"]["err_code"] != STREAM_EXISTS {
             accepted(answer)?;

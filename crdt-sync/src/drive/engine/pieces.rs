@@ -54,10 +54,12 @@ impl Pieces {
             let whole = Vec::from_iter(self.notes.remove(at).pieces.into_values()).concat();
             return if xxh3_128(&whole) == piece.note { Joined::Whole(whole) } else { Joined::Lost };
         }
+
         if note.bytes > self.bytes_max {
             self.notes.remove(at);
             return Joined::TooLarge;
         }
+
         let mut joined = Joined::Waiting;
         while self.notes.len() > NOTES_MAX || self.bytes() > self.bytes_max {
             // The newest goes: where many nodes append at once, the first note must get through.

@@ -22,6 +22,7 @@ impl Rider {
             Cursor { number: *number, hash: xxh3_64(last), ..progress.ledger.cursor.clone() }
                 .save(&self.hint.core.driver());
         }
+
         let mut messages = messages.iter();
         while messages.len() > 0 {
             self.hint.room().await;
@@ -39,6 +40,7 @@ impl Rider {
                     replica.end_hints(now);
                 })
             });
+
             turn.map_err(EngineError::new)?;
             self.report.count(Count::ReceivedBytes, bytes);
             self.report.count(Count::Refused, refused);
@@ -89,6 +91,7 @@ impl Rider {
             }
             None => false,
         };
+
         if !is_intact {
             ledger.miss(ledger.cursor.number);
         }

@@ -88,9 +88,11 @@ impl Rider {
             in_time(self.engine.trim(self.report.scope, through)).await?;
             self.report.count(Count::Snapshots, 1);
         }
+
         if ledger.pieces.expire(PIECE_WITHIN * patience) {
             ledger.miss(ledger.cursor.number);
         }
+
         let is_older =
             |since: Option<Instant>, times: u32| since.is_some_and(|since| since.elapsed() >= times * patience);
         // A note that is arriving may be the very thing that this node would append.
@@ -101,6 +103,7 @@ impl Rider {
         if std::mem::take(&mut repair.is_full) && ledger.has_read_all() && self.refill(ledger, repair).await? {
             return Ok(());
         }
+
         let cursor = &ledger.cursor;
         let gaps = [repair.wanted.since, ledger.missed.map(|(_, since)| since)];
         // A node that can't read a message could not read the answer either.

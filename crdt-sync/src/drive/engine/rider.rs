@@ -152,15 +152,18 @@ impl Rider {
                     None if !page.is_end => continue,
                     _ => return Ok(Gone),
                 };
+
                 self.read(messages, progress).await?;
                 if let Err(reason) = progress.count_pieces().await {
                     // To wait longer with the pieces could block other documents for ever. No stored cursor lies within a note.
                     *progress = self.start_at(Cursor::load(&self.hint.core).await);
                     return Err(EngineError::without_memory(reason));
                 }
+
                 if page.is_end && !is_at_end {
                     self.hint.core.ask(|replica, _, _| replica.log_read(self.hint.peer)).map_err(EngineError::new)?;
                 }
+
                 is_same_log = true;
                 is_at_end = page.is_end;
                 heard = Instant::now();
@@ -168,6 +171,7 @@ impl Rider {
             } else if heard.elapsed() >= ANSWER_WITHIN {
                 return Err(silent());
             }
+
             // Only a node that has read all of the log knows what it lacks.
             if is_at_end && Instant::now() >= look_at {
                 let began = Instant::now();

@@ -70,6 +70,7 @@ impl Backoff {
                 if is_limited { LIMITED_LONGEST } else { LONGEST }
             }
         };
+
         let whole = self.next.min(longest);
         self.next = (whole * 2).min(longest);
         whole.mul_f64(0.5 + jitter)
@@ -103,6 +104,7 @@ mod tests {
                 }
                 pause
             };
+
             let pauses: Vec<Duration> = (0..200).map(last_pause).collect();
             let [least, reaches, most] =
                 ["leastMs", "reachesMs", "mostMs"].map(|name| Duration::from_millis(case[name].as_u64().unwrap()));

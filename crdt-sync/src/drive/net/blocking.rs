@@ -123,6 +123,7 @@ fn run(core: &Driver, stream: &TcpStream, stopped: &AtomicBool) -> io::Result<()
             // The reader below is woken by this.
             let _ = stream.shutdown(Shutdown::Both);
         });
+
         let ended = read_frames(stream, core, stopped, |frame| {
             // A refused frame is a strike against the peer; the machine closes the link when there are too many.
             let _ = core.receive(peer, frame);
@@ -146,11 +147,13 @@ fn read_frames(stream: &TcpStream, core: &Driver, stopped: &AtomicBool, mut take
         core.disk.wait_room(core.limits.held_bytes_max);
         let mut head = [0; HEAD_BYTES];
         fill(stream, &mut head, stopped, greeting)?;
+
         // Checked before a byte of the frame is buffered.
         let Some(place) = place(head, core.limits.frame_bytes_max) else {
             take(&[]);
             return Err(io::ErrorKind::InvalidData.into());
         };
+
         frame.clear();
         frame.extend(head);
         frame.resize(place.end, 0);

@@ -124,9 +124,11 @@ impl Swim {
         config.probe_rtt = paced(config.probe_rtt);
         config.probe_period = paced(config.probe_period);
         config.suspect_to_down_after = paced(config.suspect_to_down_after);
+
         for params in [&mut config.periodic_announce, &mut config.periodic_gossip] {
             params.iter_mut().for_each(|params| params.frequency = paced(params.frequency));
         }
+
         // Former members have no links. The table of members dials them.
         config.periodic_announce_to_down_members = None;
         config.max_packet_size = NonZeroUsize::new(BYTES_MAX).unwrap_or(NonZeroUsize::MIN);
@@ -177,11 +179,13 @@ impl Swim {
         if !self.make_room(&mut known, header.src.addr, true) {
             return None;
         }
+
         let mut admitted = Admitted { from: header.src.addr, bytes: bytes.to_vec(), is_farewell: false };
         let Some((count, mut members)) = rest.split_first_chunk() else { return Some(admitted) };
         let kept = &mut admitted.bytes;
         let place = bytes.len() - rest.len();
         kept.truncate(place + 2);
+
         let mut kept_count = 0_u16;
         for _ in 0..u16::from_be_bytes(*count) {
             let before = members;
@@ -194,6 +198,7 @@ impl Swim {
                 kept_count += 1;
             }
         }
+
         kept.get_mut(place..place + 2)?.copy_from_slice(&kept_count.to_be_bytes());
         kept.extend(members);
         Some(admitted)

@@ -288,6 +288,7 @@ pub(crate) async fn run<T: Throttle>(
     let Some((up, link)) = up.await.flatten() else { return Ok(()) };
     #[cfg(feature = "relay")]
     drop(awake);
+
     let peer = up.peer;
     throttle.link_up(&link);
     let read = async {
@@ -302,6 +303,7 @@ pub(crate) async fn run<T: Throttle>(
             if is_cheap && frame.get(1) == Some(&PUSH) {
                 core.expect_answer_here();
             }
+
             let taken = core.call_or_run(is_cheap || is_notice(&frame), move |core| {
                 // A refused frame is a strike against the peer; the machine closes the link when there are too many.
                 let _ = core.receive(peer, &frame);
@@ -311,15 +313,18 @@ pub(crate) async fn run<T: Throttle>(
                 drop(permit);
                 core.records_from(peer)
             });
+
             turn.end_frame(began).await;
             // tokio would end the turn after a fixed number of operations.
             next = unconstrained(incoming.next()).await;
+
             // By now the worker is mostly done, and need not wake this task.
             (counted, brought) = (brought, unconstrained(taken).await.unwrap_or(brought));
             core.disk.room(core.limits.held_bytes_max).await;
         }
         Ok(())
     };
+
     let write = async {
         while let Some(frame) = link.next().await {
             let was_backlog = core.backlog(frame.len() + link.bytes()) > 0;
@@ -333,12 +338,14 @@ pub(crate) async fn run<T: Throttle>(
         }
         timeout(WRITE_WITHIN, outgoing.close()).await?
     };
+
     let ended = tokio::select! {
         ended = read => ended,
         ended = write => ended,
         () = link.gone() => Ok(()),
     };
     drop(up);
+
     let refusal = link.refusal();
     if refusal.is_some_and(Refusal::is_told) {
         // A peer that finds the socket closed under what it writes may not have read why, or may never: some systems

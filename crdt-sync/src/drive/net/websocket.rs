@@ -206,6 +206,7 @@ pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>)
             // In a box, so that a link does not keep the memory of its handshake.
             let opened = Box::pin(open_with(&route, &*greeting, &core.limits, was_reached)).await;
             was_reached = opened.is_ok();
+
             let ended = match opened {
                 Ok(link) => carry(&core, link, &*greeting).await,
                 Err(error) => Err(error),
@@ -214,12 +215,14 @@ pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>)
             if error.is_some_and(|error| greeting.gives_up(error)) {
                 return;
             }
+
             if let Err(error) = &ended {
                 let refusal =
                     Some(kind_of_link(error)).filter(|kind| *kind != ErrorKind::Offline && greeting.is_to_home());
                 core.refusal.update(|known| *known = refusal);
                 greeting.failed(error);
             }
+
             super::trace_link(&address, &ended);
             pause(&core, backoff.ended(&ended)).await;
         }

@@ -127,6 +127,7 @@ impl Turn {
             if by <= now {
                 return Ok(false);
             }
+
             let is_gone = |turns: &mut Turns| (!turns.waiting.contains_key(&other)).then_some(());
             let time = self.core.alarm(by.min(lapses))?;
             poll_fn(|context| match self.core.turns.poll(context, is_gone) {
@@ -438,6 +439,7 @@ async fn decide(
             CommitError::NoMajority
         });
     }
+
     let mut times = 0;
     let mut is_up_to_date = false;
     loop {
@@ -448,12 +450,14 @@ async fn decide(
             drafted(replica);
             Ok(proposed.map(|call| call.map(|call| (call, calls.expect(call)))))
         });
+
         if matches!(proposed, Ok(Err(EditError::NoOrder))) && !is_up_to_date && !core.read(AnyReplica::is_sequenced) {
             // A relay may still announce voters.
             catch_up(core, by).await?;
             is_up_to_date = true;
             continue;
         }
+
         let refused = |error: EditError| CommitError::Node(NodeError::Refused(error));
         let (call, answering) = match proposed.map_err(CommitError::Node)?.map_err(refused)? {
             Some(Some(proposed)) => proposed,
@@ -468,6 +472,7 @@ async fn decide(
                 continue;
             }
         };
+
         match answering.outcome().await {
             Outcome::Committed(own) => {
                 core.show_commit().await.map_err(CommitError::Node)?;
@@ -485,6 +490,7 @@ async fn decide(
             Outcome::Closed => return Err(CommitError::Node(core.end())),
             _ => return Err(CommitError::Unknown { call }),
         }
+
         if core.now().steady >= by {
             return Err(CommitError::Contended { times });
         }

@@ -294,6 +294,7 @@ where
                 continue;
             }
         }
+
         let mut asked = Moment::now();
         let replica = core.read(AnyReplica::id);
         let claim = |cursor: &mut S::Cursor<'_>| {
@@ -306,6 +307,7 @@ where
             (place.leases)(cursor).entry(place.name.as_str()).write(mine);
             Ok(())
         };
+
         let mut before = 0;
         let mut drafted = |replica: &AnyReplica| before = replica.dots_of_earlier_groups();
         match commit_seeing::<S, _, _>(core, by, Rank::Usual, claim, &mut drafted).await {
@@ -319,11 +321,13 @@ where
                     term: Arc::clone(&term),
                     data: PhantomData,
                 };
+
                 let keeper = Arc::new(keeper);
                 let fence = before.saturating_add(own.map_or(0, |own| own.last));
                 let thread = thread::Builder::new().name("crdt-sync lease".to_owned());
                 let kept = Arc::clone(&keeper);
                 thread.spawn(move || kept.keep()).map_err(|error| LeaseError::Node(NodeError::Store(error.into())))?;
+
                 let give_back = Box::new(move |within| {
                     let keeper = Arc::clone(&keeper);
                     Later::new(async move { keeper.give_back(within).await })

@@ -276,6 +276,7 @@ pub(crate) fn read<'a, S: Data, R: Send + 'a>(
     if let Some(achieved) = core.read_at_once(&level, session.as_deref_mut(), &mut |state| value = look(state)) {
         return Later::ready(Ok(Answer::new(value.expect(WAS_READ), achieved)));
     }
+
     let core = Arc::clone(core);
     let reader =
         Reader { level, rest: level, by: core.now().steady + within, session, heard: Vec::new(), missed: None };
@@ -327,22 +328,27 @@ impl Shared {
             if self.was_closed() || replica.check_level(level).is_err() || replica.is_fenced() {
                 return None;
             }
+
             // Only the age depends on the time, and there is none without voters.
             let now = if replica.config().voters.is_some() { self.now() } else { Now::default() };
             let achieved = replica.achieved(session.as_ref().map(|session| session.seen()), now);
             if !achieved.meets(level) {
                 return None;
             }
+
             if let Some(session) = session {
                 session.note_read(newest, replica.received());
             }
+
             f(replica.model_state());
             Some((achieved, replica.is_confirmation_due(now)))
         })?;
+
         if is_due {
             // Any input sets the timer.
             self.with_replica(|_, _| ());
         }
+
         #[cfg(feature = "metrics")]
         self.reads.count_met(level, &achieved);
         Some(achieved)
@@ -396,6 +402,7 @@ impl<'s> Reader<'s> {
                 missed => self.missed = Some(missed),
             }
         }
+
         let (mut answer, ticket, confirming) = loop {
             let look = core.ask(|replica, calls, now| self.look(replica, calls, now, f));
             match look.map_err(ReadError::Node)?.map_err(ReadError::Level)? {
@@ -408,6 +415,7 @@ impl<'s> Reader<'s> {
                 },
             }
         };
+
         // A crash must not take back what somebody was shown.
         core.reach(ticket).await.map_err(ReadError::Node)?;
         for answering in confirming {
@@ -424,6 +432,7 @@ impl<'s> Reader<'s> {
                 _ => return Err(ReadError::Node(core.end())),
             }
         }
+
         let Some(missed) = self.missed else { return Ok(answer) };
         let best = Box::new(answer);
         Err(match missed {
@@ -446,12 +455,14 @@ impl<'s> Reader<'s> {
         let token = self.session.as_ref().map(|session| session.seen());
         let linearizable = self.level.is_linearizable() && (!self.heard.is_empty() || !self.rest.asks_quorum());
         let mut achieved = Achieved { quorum: self.heard.clone(), linearizable, ..replica.achieved(token, now) };
+
         // A fenced voter knows the age of its data only by a batch.
         if self.level.age().is_some() {
             replica.fence(now);
         } else if replica.is_fenced() && self.heard.is_empty() {
             achieved.age = None;
         }
+
         let is_met = achieved.meets(&self.level.before_reading());
         // The rest may have come a moment too late, and still before the read.
         self.missed.take_if(|_| is_met);
@@ -459,6 +470,7 @@ impl<'s> Reader<'s> {
             let call = replica.ask(&self.rest, token, self.by, now)?;
             return Ok(Look::Wait(calls.expect(call)));
         }
+
         let (value, ticket) = match &mut self.session {
             Some(session) => session.read_anyway(replica, f),
             None => (f(replica.model_state()), replica.shown_with()),

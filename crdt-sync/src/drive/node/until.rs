@@ -75,6 +75,7 @@ pub(super) async fn wait_until<R>(
         if let Some(found) = f().map_err(ReadError::Node)? {
             return Ok(Some(found));
         }
+
         let ended = poll_fn(|context| match time.poll(context, Option::take) {
             Poll::Ready(ended) => Poll::Ready(Some(ended)),
             Poll::Pending => changes.poll(context, |count| (*count != seen).then_some(None)),

@@ -67,6 +67,7 @@ mod tests {
                     assert!(changed.replace(now).is_none_or(|changed| now - changed >= dwell));
                 }
             }
+
             bottoms += u32::from(step.at + 1 == levels);
             (1..levels as u32).for_each(|calm| step.follow(&adapt, levels, 0.0, now + calm * dwell));
             assert_eq!(step.at, 0);

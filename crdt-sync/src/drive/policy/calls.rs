@@ -87,6 +87,7 @@ impl<'a, S: Data> Governed<'a, S> {
                 },
                 branch => self.edit(rule.policy, branch, time, f).await,
             };
+
             let is_full = match &written {
                 Ok(written) => Some(written.achieved == rule.policy.write),
                 Err(error) => matches!(error, PolicyWriteError::Refused(_)).then_some(true),
@@ -135,6 +136,7 @@ impl<'a, S: Data> Governed<'a, S> {
         if policy.levels.iter().map(Level::guarantees).all(|kept| kept.monotonic_writes || kept.writes_follow_reads) {
             session.arrived(session.node.core.now().steady + time.left()).await.map_err(PolicyWriteError::Edit)?;
         }
+
         let edited = session.edit_at_once(f).await.map_err(|error| PolicyWriteError::Edit(WriteError::Node(error)))?;
         let value = edited.map_err(PolicyWriteError::Refused)?;
         let achieved = match policy.write {

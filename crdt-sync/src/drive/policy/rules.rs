@@ -40,6 +40,7 @@ impl Rules {
         if self.0.len() > Self::COUNT_MAX {
             return Err(PolicyError::TooMany);
         }
+
         let refuse = |at: usize, flaw| PolicyError::Rule { number: at + 1, pattern: self.0[at].0.clone(), flaw };
         for (at, (pattern, policy)) in self.0.iter().enumerate() {
             if !pattern.is_valid() {
@@ -52,9 +53,11 @@ impl Rules {
             }
             policy.check(core).map_err(|flaw| refuse(at, flaw))?;
         }
+
         if on("*").operations().any(|operation| self.first("*", operation, None).is_none()) {
             return Err(PolicyError::Incomplete);
         }
+
         for (Pattern { data, .. }, _) in &self.0 {
             let reader = self.find(data, Operation::Reads, |policy| policy.levels.iter().any(Level::is_linearizable));
             let editor = self.find(data, Operation::Writes, |policy| policy.write != Write::Commit);

@@ -121,6 +121,7 @@ mod tests {
             was_kept = is_kept;
             breaks = breaks + u32::from(has_broken);
         }
+
         let count =
             |is_full, ms: &[u64]| calls.iter().filter(|call| call.0 == is_full && ms.contains(&call.1)).count() as u64;
         let Report { met, late, weaker, failed, .. } = counts.report(on("*"), Level::eventual(), sla);

@@ -119,10 +119,12 @@ impl Policy {
             _ if self.cut_off != CutOff::Wait => Level::linearizable(),
             _ => Level::session(),
         };
+
         if !core.read(|replica| replica.config().voters.is_some()) && least.needs_voters() {
             // Without voters it would take itself for cut off, and never ask. A closed node fails each call anyway.
             let _ = core.ask(|replica, _, now| replica.seek_voters(now));
         }
+
         // Each alone: a sequencer answers linearizable reads where there is no quorum.
         let mut all = self.levels.iter().chain([&least]);
         core.read(|replica| all.try_for_each(|level| replica.check_level(level))).map_err(Flaw::Level)?;
@@ -134,6 +136,7 @@ impl Policy {
                 return Err(Flaw::NoWeaker);
             }
         }
+
         if self.cut_off == CutOff::Answer
             && (self.write == Write::Commit || self.levels.last().is_some_and(asks_others))
         {

@@ -104,6 +104,7 @@ impl Etcd {
         if let Some(token) = self.token.as_ref().filter(|token| !token.is_empty()) {
             request = request.header("authorization", token);
         }
+
         let mut response = request.send_json(body).map_err(|error| failed(&error))?;
         let status = response.status();
         match response.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_json::<Value>() {

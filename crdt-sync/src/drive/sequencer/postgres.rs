@@ -130,6 +130,7 @@ impl Postgres {
             let rows = session.query("", sql, values).await.map_err(|error| explain(&error))?;
             session.check_replicated().map(|()| (rows, session))
         };
+
         let why = match runtime.block_on(async { tokio::time::timeout(within, query).await }) {
             Ok(Ok((rows, session))) => {
                 self.connection = Some((runtime, session));
@@ -138,6 +139,7 @@ impl Postgres {
             Ok(Err(why)) => why,
             Err(_) => format!("no answer within {within:?}"),
         };
+
         // To drop it would wait for the lookup of a name that hangs.
         runtime.shutdown_background();
         Err(SequencerError::Unavailable(why))
@@ -180,6 +182,7 @@ impl Sequencer for Postgres {
         let Some(row) = rows.first() else { return Ok(Page::default()) };
         let head: i64 = row.try_get(0).map_err(SequencerError::damaged)?;
         let head = head.try_into().map_err(|_| SequencerError::damaged("the head is negative"))?;
+
         // A write that waited for the standby is visible after a restart, even if the standby never got it.
         let has_standby: bool = row.try_get(2).map_err(SequencerError::damaged)?;
         if has_standby && self.replicated != Some((scope, head)) {

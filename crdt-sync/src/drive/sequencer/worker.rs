@@ -37,6 +37,7 @@ pub(super) fn start(core: Arc<Shared>, sequencer: Box<dyn Sequencer>) -> Result<
         replica.config().scope
     })?;
     core.observe(Proposals(Arc::clone(&core.wishes)))?;
+
     let worker = Worker {
         core,
         sequencer,
@@ -46,6 +47,7 @@ pub(super) fn start(core: Arc<Shared>, sequencer: Box<dyn Sequencer>) -> Result<
         wins: 0,
         yields_until: Instant::now(),
     };
+
     let started = thread::Builder::new().name("crdt-sync sequencer".to_owned()).spawn(|| worker.run());
     started.map(drop).map_err(|error| NodeError::Store(error.into()))
 }
@@ -86,6 +88,7 @@ impl Worker {
             if self.with(|replica, _| replica.note_sequencer(went.clone())).is_err() {
                 return;
             }
+
             if went.is_ok() {
                 let is_wanted = |wishes: &mut Wishes| (wishes.append || wishes.asked > wishes.answered).then_some(());
                 pause = PAUSE_MIN;
@@ -107,10 +110,12 @@ impl Worker {
         if must_read || is_asked {
             self.catch_up()?;
         }
+
         while let Some(first) = self.core.read(AnyReplica::unsettled) {
             self.read_again(first)?;
             self.with(|replica, now| replica.give_up_slot(first, now))?;
         }
+
         if let Some(entry) = self.core.read(AnyReplica::next_entry) {
             self.append(entry)?;
         }
@@ -129,6 +134,7 @@ impl Worker {
         if head > crdt_core::COUNTER_MAX {
             return Err(SequencerError::damaged("the head is above all counters"));
         }
+
         self.core.wishes.update(|wishes| (wishes.answered, wishes.head) = (asked, head));
         loop {
             let before = std::mem::replace(&mut here, self.core.read(AnyReplica::head));
@@ -156,14 +162,17 @@ impl Worker {
             // After a crash, this node would use the dots of edits again that were not on its disk.
             Later::new(self.core.reach(ticket)).wait().map_err(SequencerError::unavailable)?;
         }
+
         if !self.with(|replica, now| replica.let_out(&entry.record, now))? {
             return Ok(());
         }
+
         let sent = Instant::now();
         if !self.sequencer.append(self.scope, at, to, &entry.encode(), ANSWER_WITHIN)? {
             self.wins = 0;
             return self.catch_up();
         }
+
         self.wins = (self.wins + 1) % WINS_MAX;
         if self.wins == 0 {
             self.yields_until = Instant::now() + PAUSE_MAX.min(YIELD_TRIPS * sent.elapsed());

@@ -163,6 +163,7 @@ impl Rules {
         if token.is_some_and(|token| self.servers.contain(token)) {
             return Verdict::Known(Ok(Pass::listed(Access::Serve)));
         }
+
         let name = self.name_of(document).or(name).filter(|name| self.wildcards && ScopeId::named(name) == document);
         let listed = match self.documents.get(&document) {
             None => (self.others || self.others_if_local && is_local).then_some(Access::Write),
@@ -173,6 +174,7 @@ impl Rules {
             }
             Some((_, access)) => token.and_then(|token| access.of(token)),
         };
+
         if let Some(access) =
             self.above(name).filter_map(|access| access.of(token?)).max().filter(|access| Some(*access) > listed)
         {
@@ -183,10 +185,12 @@ impl Rules {
                 ..Pass::listed(access)
             }));
         }
+
         if let Some(access) = listed {
             let by_token = self.documents.get(&document).is_some_and(|(_, listed)| listed.needs_token());
             return Verdict::Known(Ok(Pass { by_token, ..Pass::listed(access) }));
         }
+
         let signed = self.signed.as_ref().zip(token).map(|(signed, token)| signed.read(token, document, name));
         match signed {
             Some(Ok(pass)) => return Verdict::Known(Ok(pass)),

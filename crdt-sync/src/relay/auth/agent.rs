@@ -40,6 +40,7 @@ impl Agent {
             Some(path) => vec![read_authority(path).map_err(|error| RelayConfigError::File(path.to_owned(), error))?],
             None => is_encrypted.then(system_roots).into_iter().flatten().chain([RootCerts::WebPki]).collect(),
         };
+
         // A proxy would reach its own computer instead.
         let proxy = Proxy::try_from_env().filter(|proxy| !is_on_this_computer(url) && !proxy.is_no_proxy(&uri));
         let proxy = if is_encrypted { proxy } else { proxy.and_then(|_| proxy_for_plain_http()) };

@@ -193,10 +193,12 @@ impl Clients {
             if refused.is_some() && used.refusals >= REFUSALS_MAX {
                 return None;
             }
+
             used.refusals += usize::from(refused.is_some());
             used.connections += 1;
             table.connections += 1;
             table.arrivals += 1;
+
             let arrival = table.arrivals;
             if refused.is_none() {
                 used.silent.insert(arrival);
@@ -302,6 +304,7 @@ impl ConnectionPermit {
         if who == self.share.who {
             return Ok(());
         }
+
         self.keep();
         let refused = self.share.clients.table.update(|table| {
             let refused = table.make_room_for(who, limits);
@@ -313,9 +316,11 @@ impl ConnectionPermit {
             }
             refused
         });
+
         if let Some(refused) = refused {
             return Err(refused);
         }
+
         self.share = Share { clients: Arc::clone(&self.share.clients), who, document: None };
         Ok(())
     }
@@ -350,9 +355,11 @@ impl Share {
             *used.documents.entry(document).or_default() += 1;
             true
         });
+
         if !opened {
             return Err(self.who.either(CloseReason::ADDRESS_DOCUMENTS, CloseReason::TOKEN_DOCUMENTS));
         }
+
         self.document = Some(document);
         Ok(())
     }

@@ -115,6 +115,7 @@ fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Result<Pass, Clo
         }
         other => return Err(format!("status {other}")),
     }
+
     let answer: Answer = body.read_json().map_err(|error| error.to_string())?;
     let access = match answer.access {
         Answered::None => return Ok(Err(CloseReason::UNAUTHORIZED)),
@@ -124,6 +125,7 @@ fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Result<Pass, Clo
     if answer.expires.is_some_and(is_in_milliseconds) {
         return Err("`expires` must be in seconds since 1970, not in milliseconds".to_owned());
     }
+
     let user = answer.user.map(|user| match user {
         User::Name(name) => name,
         User::Number(number) => number.to_string(),

@@ -30,6 +30,7 @@ pub(crate) fn parse(algorithm: TokenAlgorithm, file: &[u8]) -> Result<Vec<Key>, 
     if matches!(file, [0xFF, 0xFE, _, 0, ..] | [0xFE, 0xFF, 0, _, 0, ..] | [_, 0, _, 0, _, 0, _, 0, ..]) {
         return Err("this is UTF-16: save it as UTF-8".to_owned());
     }
+
     let file = file.strip_prefix("\u{feff}".as_bytes()).unwrap_or(file);
     let text = String::from_utf8_lossy(file);
     let text = text.trim();
@@ -41,10 +42,12 @@ pub(crate) fn parse(algorithm: TokenAlgorithm, file: &[u8]) -> Result<Vec<Key>, 
         TokenAlgorithm::ES256 => of_pem(text, DecodingKey::from_ec_pem),
         TokenAlgorithm::RS256 => of_pem(text, DecodingKey::from_rsa_pem),
     }?;
+
     let is_short = |key: &Key| key.key.try_get_as_bytes().is_ok_and(|secret| secret.len() < SECRET_BYTES_MIN);
     if algorithm == TokenAlgorithm::HS256 && keys.iter().any(is_short) {
         return Err(format!("the secret must have at least {SECRET_BYTES_MIN} bytes"));
     }
+
     let fitting = keys.into_iter().map(|key| check_size(algorithm, &key.key).map(|()| key));
     let keys = usable(fitting)?;
     if keys.is_empty() { Err(format!("the file has no key for {algorithm:?}")) } else { Ok(keys) }
@@ -150,6 +153,7 @@ fn of_set(algorithm: TokenAlgorithm, text: &str) -> Result<Vec<Key>, String> {
         | (AlgorithmParameters::RSA(_), TokenAlgorithm::RS256) => true,
         _ => false,
     };
+
     let key = |json| match read_jwk(json) {
         None => Some(Err("a key of the set is no JWK".to_owned())),
         Some(jwk) if !signs(&jwk) || !fits(&jwk) => None,

@@ -33,6 +33,7 @@ pub(crate) fn forwarded_for(headers: &HeaderMap, peer: IpAddr, proxies: &[Networ
     if !is_proxy(&peer) {
         return None;
     }
+
     let lines: Vec<&str> = headers.get_all("x-forwarded-for").iter().filter_map(|line| line.to_str().ok()).collect();
     let hops = lines.iter().flat_map(|line| line.split(','));
     let mut client = None;

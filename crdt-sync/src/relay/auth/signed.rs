@@ -80,17 +80,20 @@ impl Signed {
             let unfit = |why| RelayConfigError::Contradiction(format!("`signed_tokens.secret`: {why}"));
             keys.extend(keys::parse(config.algorithm, secret.as_bytes()).map_err(unfit)?);
         }
+
         if keys.is_empty() {
             let file = |error| RelayConfigError::File(config.key.clone(), error);
             let unfit = |why: String| file(std::io::Error::new(std::io::ErrorKind::InvalidData, why));
             keys = keys::parse(config.algorithm, &std::fs::read(&config.key).map_err(file)?).map_err(unfit)?;
         }
+
         let mut validation = Validation::new(match config.algorithm {
             TokenAlgorithm::HS256 => Algorithm::HS256,
             TokenAlgorithm::EdDSA => Algorithm::EdDSA,
             TokenAlgorithm::ES256 => Algorithm::ES256,
             TokenAlgorithm::RS256 => Algorithm::RS256,
         });
+
         validation.leeway = LEEWAY.as_secs();
         if let Some(audience) = &config.audience {
             validation.set_audience(&[audience]);
@@ -191,6 +194,7 @@ impl Verifier<Vec<u8>> for ByRing {
                 .verify(&signature::RSA_PKCS1_2048_8192_SHA256, message, signed)
                 .map_err(|_| SignatureError::new());
         }
+
         let key = self.key.try_get_as_bytes().map_err(|_: TokenError| SignatureError::new())?;
         let by: &dyn signature::VerificationAlgorithm = match self.algorithm {
             Algorithm::HS256 => {
@@ -280,6 +284,7 @@ gwIDAQAB
             let pair = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &der, &random).unwrap();
             pair.sign(&random, message).unwrap().as_ref().to_vec()
         };
+
         let secret = format!("{SECRET}\n");
         let cases = [
             (TokenAlgorithm::HS256, secret.as_str(), token("HS256", claims, by_secret(SECRET)), Access::Read),
@@ -287,12 +292,14 @@ gwIDAQAB
             (TokenAlgorithm::ES256, &p256.public_key_pem(), token("ES256", claims, by_p256), Access::Read),
             (TokenAlgorithm::RS256, RSA_KEY, RSA_TOKEN.to_owned(), Access::Write),
         ];
+
         for (algorithm, key, token, access) in &cases {
             let checks = signed(*algorithm, key).unwrap();
             let pass = checks.read(token, ScopeId::named("board"), None).unwrap();
             assert_eq!((pass.access, pass.user.as_deref()), (*access, Some("alice")), "{algorithm:?}");
             assert_eq!(pass.until, Some(UNIX_EPOCH + Duration::from_secs(IN_9999) + LEEWAY));
             assert_eq!(checks.read(token, ScopeId::named("other"), None), Err(Unfit::OtherDocument));
+
             // One letter of the claims, and all tokens that others signed.
             let (head, rest) = token.split_once('.').unwrap();
             let forged = format!("{head}.{}{}", if rest.starts_with('e') { "f" } else { "e" }, &rest[1..]);
@@ -313,15 +320,18 @@ gwIDAQAB
             |claims: &str| checks.read(&token("HS256", claims, by_secret(SECRET)), ScopeId::named("board"), None);
         assert!(read(r#"{"exp":253402300799,"documents":"*","access":"write"}"#).is_ok());
         assert_eq!(read(r#"{"exp":1000000000,"documents":"*","access":"write"}"#), Err(Unfit::Expired));
+
         let unfit = [
             r#"{"documents":"*","access":"write"}"#,
             r#"{"exp":253402300799,"access":"write"}"#,
             r#"{"exp":253402300799,"documents":"*"}"#,
             r#"{"exp":"253402300799","documents":"*","access":"write"}"#,
         ];
+
         for claims in unfit {
             assert!(matches!(read(claims), Err(Unfit::Invalid(_))), "{claims}");
         }
+
         let unsigned = token("none", r#"{"exp":253402300799,"documents":"*","access":"write"}"#, |_| Vec::new());
         assert!(matches!(checks.read(&unsigned, ScopeId::named("board"), None), Err(Unfit::Invalid(_))));
     }
@@ -340,6 +350,7 @@ gwIDAQAB
         let modulus = URL_SAFE_NO_PAD.encode(&rsa.try_get_as_bytes().unwrap()[9..265]);
         let mut for_encryption = jwk(&keys[2]);
         for_encryption["use"] = "enc".into();
+
         let set = serde_json::json!({ "keys": [
             { "kty": "RSA", "kid": "2026", "use": "sig", "alg": "RS256", "n": modulus, "e": "AQAB" },
             { "kty": "oct", "k": URL_SAFE_NO_PAD.encode(SECRET.as_bytes()) },
@@ -350,6 +361,7 @@ gwIDAQAB
             let checks = signed(TokenAlgorithm::EdDSA, file).unwrap();
             assert_eq!(tokens.each_ref().map(|token| opens(&checks, token)), [true, true, false]);
         }
+
         assert!(opens(&signed(TokenAlgorithm::RS256, &set).unwrap(), RSA_TOKEN));
         assert!(opens(&signed(TokenAlgorithm::HS256, &set).unwrap(), &token("HS256", claims, by_secret(SECRET))));
         assert!(signed(TokenAlgorithm::ES256, &set).is_err(), "it has no such key");

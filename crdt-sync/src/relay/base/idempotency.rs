@@ -106,6 +106,7 @@ mod tests {
             keys.write(&mut batch);
             batch.feed.len() - 1
         };
+
         assert!((0..KEPT_MAX).all(|number| dropped_by(number, 0) == 0));
         assert_eq!(dropped_by(KEPT_MAX, KEPT_SECONDS), 1);
         assert_eq!(dropped_by(KEPT_MAX + 1, KEPT_SECONDS + 1), KEPT_MAX - 1);

@@ -70,6 +70,7 @@ fn cgroup_files(own: &str, mounts: &str) -> Vec<std::path::PathBuf> {
         let mount = (kind == "cgroup2", mount.next()?, mount.next()?);
         (mount.0 || kind == "cgroup" && has_memory(options)).then_some(mount)
     });
+
     let mut files = Vec::new();
     for (is_unified, root, folder) in listed.chain(usual) {
         let cgroup = own.lines().find_map(|line| {

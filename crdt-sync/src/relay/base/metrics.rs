@@ -47,15 +47,18 @@ pub(crate) fn register() {
     ] {
         counter!(format!("crdt_relay_{name}")).increment(0);
     }
+
     let labelled = [
         ("crdt_relay_entered", "access", "read write"),
         ("crdt_relay_refused", "reason", REASONS),
         ("crdt_relay_requests", "status", STATUSES),
         ("crdt_relay_webhooks", "outcome", "delivered failed"),
     ];
+
     for (name, label, values) in labelled {
         values.split(' ').for_each(|value| counter!(name, label => value).increment(0));
     }
+
     for name in [
         "connections",
         "documents_open",
@@ -67,12 +70,15 @@ pub(crate) fn register() {
     ] {
         gauge!(format!("crdt_relay_{name}")).increment(0);
     }
+
     for name in ["backlog", "failing", "paused"] {
         gauge!(format!("crdt_relay_webhooks_{name}")).increment(0);
     }
+
     for name in ["limit", "account", "used"] {
         gauge!(format!("crdt_relay_memory_{name}_bytes")).increment(0);
     }
+
     for name in ["store", "store_duration", "request", "request_duration"] {
         let _ = histogram!(format!("crdt_relay_{name}_seconds"));
     }
@@ -82,9 +88,11 @@ fn describe() {
     for name in ["crdt_relay_store_seconds", "crdt_relay_store_duration_seconds"] {
         describe_histogram!(name, Unit::Seconds, "The time until a write is durable.");
     }
+
     for name in ["crdt_relay_request_seconds", "crdt_relay_request_duration_seconds"] {
         describe_histogram!(name, Unit::Seconds, "The time until an HTTP request is answered.");
     }
+
     describe_gauge!("crdt_relay_leases", Unit::Count, "Relays that have a lease in the database.");
     describe_counter!("crdt_relay_leases_lost", Unit::Count, "Leases that this relay has lost.");
     describe_gauge!("crdt_relay_connections", Unit::Count, "Open connections.");

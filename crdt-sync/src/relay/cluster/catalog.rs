@@ -101,6 +101,7 @@ impl Cluster {
         timeout(GREETING_WITHIN, progress.state.when(|state| state.status()))
             .await
             .map_err(|_| CloseReason::STORE_FAILED)?;
+
         let all =
             self.documents.repository.run(Repository::all_documents).await.map_err(|_| CloseReason::STORE_FAILED)?;
         unlisted.update(|unlisted| unlisted.extend(all));
@@ -112,6 +113,7 @@ impl Cluster {
             };
             let Some(Message::Text(asked)) = asked else { return Ok(()) };
             admit()?;
+
             let theirs: Status = serde_json::from_str(&asked).map_err(|_| CloseReason::NOT_OURS)?;
             let status = progress.state.update(|state| {
                 state.membership.as_mut()?.hear_of_seats(&theirs.seats);
@@ -124,6 +126,7 @@ impl Cluster {
                 .run(move |repository| next_page(repository, &waiting))
                 .await
                 .map_err(|_| CloseReason::STORE_FAILED)?;
+
             let page = Page { status: status.unwrap_or_default(), documents, more: !unlisted.read(BTreeSet::is_empty) };
             if link.send(json(&page)).await.is_err() {
                 return Ok(());
@@ -147,6 +150,7 @@ fn next_page(repository: &Repository, unlisted: &Watch<BTreeSet<ScopeId>>) -> Re
     if next.is_empty() {
         return Ok(Vec::new());
     }
+
     let unreadable: Vec<_> = next.iter().copied().filter(|document| repository.migrate(*document).is_err()).collect();
     repository.catalog(|store| {
         let start = Instant::now();
@@ -170,6 +174,7 @@ fn next_page(repository: &Repository, unlisted: &Watch<BTreeSet<ScopeId>>) -> Re
                 });
             }
         }
+
         unlisted.update(|unlisted| unlisted.extend(next));
         Ok(page)
     })

@@ -74,6 +74,7 @@ impl Cluster {
         }) else {
             return;
         };
+
         let factor = 1 << failures.min(DOUBLINGS_MAX);
         let done = timeout(PATIENCE * factor, self.copy(document, name, needs_deletion)).await;
         self.documents.open.close_if_left(document).await;
@@ -99,6 +100,7 @@ impl Cluster {
             self.peers.progress.state.update(|state| state.tasks.remove(&document));
             return Ok(());
         }
+
         // This stores the name.
         let _place = self.documents.claim(document, name, false).await.map_err(|refused| refused.to_string())?;
         let guest = self.documents.open.enter(document, Who::Copier).await?.ok_or("the relay has no room for it")?;
@@ -120,6 +122,7 @@ impl Cluster {
                 (replica.received().clone(), has_vote && !replica.awaits_decision(), replica.shown_with())
             })
         });
+
         let (received, has_vote, ticket) = look.await?.ok()?;
         node.core.reach(ticket).await.ok()?;
         Some(self.peers.progress.state.update(|state| {

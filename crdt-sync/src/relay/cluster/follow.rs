@@ -64,10 +64,12 @@ impl Cluster {
         while self.count_peers().is_empty() {
             let _ = settings.changed().await;
         }
+
         while let Err(error) = self.read_membership().await {
             warn!(%error, "the relay can't compare its store with those of its peers");
             sleep(SILENCE).await;
         }
+
         let _copying = Service::spawn(Arc::clone(self).run_tasks());
         let mut followed = BTreeMap::new();
         let mut told = None;
@@ -77,6 +79,7 @@ impl Cluster {
             for address in addresses {
                 followed.entry(address.clone()).or_insert_with(|| Service::spawn(Arc::clone(self).follow(address)));
             }
+
             let (now, is_replaced) = state.update(|state| (state.conclude(), state.is_replaced()));
             self.peers.progress.tell_seats();
             if let Some(new) = now.clone().filter(|_| state.read(|state| now != state.written)) {
@@ -85,9 +88,11 @@ impl Cluster {
                     Err(error) => warn!(%error, "the relay could not store what it knows of its peers"),
                 }
             }
+
             if is_replaced {
                 return;
             }
+
             self.tell_of_cluster(&mut told);
             let _ = timeout(ASK_EVERY, state.when(|state| (state.conclude() != now).then_some(()))).await;
         }
@@ -106,6 +111,7 @@ impl Cluster {
             let doubted = if store.has_votes { Default::default() } else { repository.all_documents()? };
             Ok((store, doubted))
         });
+
         let copies = self.settings.borrow().config.copy_documents;
         let (store, doubted) = read.await?;
         self.peers.progress.state.update(|state| {
@@ -131,6 +137,7 @@ impl Cluster {
                 Ok(Some(CloseCode::Library(_))) => (Contact::Down, REFUSED_PAUSE),
                 _ => (Contact::Down, ASK_EVERY),
             };
+
             // It may have turned out to be this relay.
             self.count_peers();
             self.note_contact(&address, contact);
@@ -178,6 +185,7 @@ impl Cluster {
                 .run(move |repository| compare(repository, documents, copies))
                 .await
                 .map_err(io::Error::other)?;
+
             if is_first && state.read(|state| !state.is_seated() && state.me.is_some() && state.me == status.id) {
                 state.update(|state| state.has_met_rival = true);
                 error!(
@@ -185,6 +193,7 @@ impl Cluster {
                     "this peer is the voter that was to be replaced; turn it off and restart, or empty this data folder and name another id"
                 );
             }
+
             // No vote can have been lost on a document that is listed later.
             let is_old = !is_listed;
             is_listed |= !more;
@@ -192,6 +201,7 @@ impl Cluster {
                 if std::mem::take(&mut is_first) {
                     state.forget_catalog(address);
                 }
+
                 for (document, listing, is_lacking) in compared {
                     let needs_vote = is_old
                         && !state.has_met_voters
@@ -199,6 +209,7 @@ impl Cluster {
                         && self.electorate.may_vote_on(document);
                     state.note_listing(address, document, listing, is_lacking, needs_vote);
                 }
+
                 state.membership.iter_mut().for_each(|store| store.hear_of_seats(&status.seats));
                 // Under other lists it may decide documents without this relay.
                 let id = status.id.filter(|_| is_listed && state.is(|store| store.lists == status.lists));
@@ -208,11 +219,13 @@ impl Cluster {
                     peer.listed_as = id;
                     peer.is_current = true;
                 }
+
                 let has_met = |voter: &u128| {
                     state.me == Some(*voter) || state.peers.values().any(|peer| peer.listed_as == Some(*voter))
                 };
                 state.has_met_voters |= state.voters.iter().all(has_met);
             });
+
             // Nothing is asked, so whatever comes is the end of the link.
             if !more && timeout(ASK_EVERY, next_word(&mut link)).await.is_ok() {
                 return Ok(None);

@@ -44,6 +44,7 @@ impl Membership {
             let was_complete = has_old_files || store.has_served();
             return Ok(Self { epoch, lists, was_complete, ..Self::default() });
         };
+
         let old: Self = serde_json::from_slice(&bytes).unwrap_or_default();
         let was_complete = old.was_complete && store.is_original(old.epoch);
         Ok(Self {
@@ -89,16 +90,19 @@ impl RelayConfig {
         if !is_voter(old) || self.peers.is_empty() {
             return no(format!("{old} is not among the voters of this configuration, or that has no peers"));
         }
+
         let present = self.id()?;
         if present != old && is_voter(present) {
             return no(format!("this data folder is that of the voter {present}: run the command at the new relay"));
         }
+
         let take_seat = || {
             let seated = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
             Membership::default().write(&self.data)?;
             write_file(&self.data, SEAT, &seated)?;
             Ok(write_file(&self.data, ID, &old)?)
         };
+
         while_stopped(&self.data, take_seat).or_else(|error| match error.fault() {
             StorageFault::InUse => no("a relay runs on this data folder: stop it first".to_owned()),
             fault => Err(RelayConfigError::File(

@@ -39,6 +39,7 @@ impl Cluster {
             let answer = timeout(ANSWER_WITHIN, answer).await.ok().flatten();
             (address, answer)
         };
+
         let mut answers = join_all(self.peers.addresses().into_iter().map(of_peer)).await;
         // One of them may have turned out to be this relay.
         answers.retain(|(address, _)| self.peers.addresses().contains(address));

@@ -84,6 +84,7 @@ impl Cluster {
                     .run(move || repository.find(document))
                     .await
                     .map_err(|_| CloseReason::STORE_FAILED)?;
+
                 let member = match found.map_err(|error| store_refusal(document, error))? {
                     Owner::Here(tenure) => return Ok(Way::Here { _tenure: Some(tenure) }),
                     Owner::There(member) => member,
@@ -105,6 +106,7 @@ impl Cluster {
                 }
             }
         };
+
         let way = tokio::select! {
             way = timeout_at(end, Box::pin(search)) => way,
             _ = closing.wait_for(|closing| *closing) => return Err(CloseReason::SHUTDOWN),

@@ -74,6 +74,7 @@ impl Electorate {
             folder: config.data.as_path().into(),
             written: Arc::new(Once::new()),
         });
+
         // A file that can't be read is no reason not to start: each document remembers the id that has claimed it.
         let own = || {
             config
@@ -81,6 +82,7 @@ impl Electorate {
                 .inspect_err(|error| warn!(%error, "the relay has a temporary id"))
                 .unwrap_or_else(|_| fresh_id())
         };
+
         let known = shared.or(new_id.as_ref().map(|new| new.id));
         let mandate = if config.vote_alone == Some(true) { Mandate::All } else { Mandate::Free };
         let alone = (config.vote_alone != Some(false)).then(|| Alone { store: known.unwrap_or_else(own), mandate });
@@ -90,15 +92,18 @@ impl Electorate {
         if voters.is_empty() {
             return Ok(Self { me: None, voters, later: None, alone, new_id, folder, has_peers, is_fenced, warnings });
         }
+
         let id = config.id()?;
         if voters.values().any(|voters| voters.ids() == [id]) {
             return Err(RelayConfigError::Contradiction(ONE_VOTER.to_owned()));
         }
+
         if voters.values().any(|voters| voters.contains(id)) {
             info!(%id, "this relay is a voter");
         } else {
             warn!(%id, "this relay has no vote on new documents: its id is not among the voters; see `crdt-relay voters replace`");
         }
+
         Ok(Self {
             me: Some(id),
             voters,
@@ -177,6 +182,7 @@ impl Electorate {
         if let Some(new) = &self.new_id {
             node.core.observe(new.clone())?;
         }
+
         let Some(me) = self.me else { return Ok(()) };
         node.core.ask(|replica, _, now| {
             if replica.electorate().is_some() {

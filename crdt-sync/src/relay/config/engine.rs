@@ -58,6 +58,7 @@ impl RelayEngine {
         if self.certificate.is_some() != self.key.is_some() {
             return no("`certificate` and `key` need each other");
         }
+
         match &self.domain {
             Some(domain) => nats.domain(domain).map_err(invalid),
             None => Ok(nats),

@@ -34,6 +34,7 @@ impl RelayConfig {
                 return Err(RelayConfigError::Text(format!("{variable} means {lower:?}, not {name:?}: {SPELLING}")));
             }
         }
+
         config.source.warnings = given.warnings;
         Ok(config)
     }
@@ -90,6 +91,7 @@ impl Variables {
         else {
             return Ok(());
         };
+
         let lower = document.to_ascii_lowercase();
         if document != lower {
             let why = format!("{name} means the document {lower:?}: {SPELLING}");
@@ -116,6 +118,7 @@ impl Variables {
                 }
             }
         })?;
+
         config.source.sets_wildcards = sets_wildcards;
         config.follow_memory(&settings);
         Ok(config)

@@ -20,6 +20,7 @@ pub(crate) fn find(config: &RelayConfig) -> Option<String> {
              `*`; to allow all pages, leave `origins` out"
         ));
     }
+
     if let Some(peer) = config.peers.iter().find(|peer| !is_host_and_port(&peer.address) && !is_url(&peer.address)) {
         return Some(format!("the address of a peer must be HOST:PORT or wss://HOST:PORT, not {:?}", peer.address));
     }
@@ -30,12 +31,14 @@ pub(crate) fn find(config: &RelayConfig) -> Option<String> {
     if let Some(mistake) = config.postgres.as_ref().and_then(|postgres| postgres.mistake(config)) {
         return Some(mistake);
     }
+
     if let Some(setting) = setting_with_placeholder(config) {
         return Some(format!("a token of {setting} {GUESSABLE}"));
     }
     if config.servers.iter().any(|token| token.len() < 16) {
         return Some("a token of `servers` opens every document: make one with `openssl rand -hex 32`".to_owned());
     }
+
     if let Some(api) = &config.api {
         if api.admins.iter().any(|token| token.len() < 16) {
             return Some(
@@ -46,6 +49,7 @@ pub(crate) fn find(config: &RelayConfig) -> Option<String> {
             return Some("a limit must not be 0: raise `body_bytes_max` or `idle_seconds` of [api]".to_owned());
         }
     }
+
     if config.signed_tokens.as_ref().is_some_and(|signed| signed.key.as_os_str().is_empty() == signed.secret.is_empty())
     {
         return Some("[signed_tokens] needs either `key`, the path of a file, or `secret`".to_owned());
@@ -73,6 +77,7 @@ fn wildcard_mistake(config: &RelayConfig) -> Option<String> {
     if config.wildcards && config.engine.is_some() {
         return Some("`wildcards` needs the names of documents, which [engine] does not carry".to_owned());
     }
+
     for (prefix, access) in config.prefixes() {
         if config.others == Some(true) {
             return Some(format!("with `others = true`, a client that names no document would get past \"{prefix}*\""));
@@ -81,12 +86,14 @@ fn wildcard_mistake(config: &RelayConfig) -> Option<String> {
             return Some(format!("\"{prefix}*\" stands for many documents, so it needs tokens, and can't have voters"));
         }
     }
+
     let seems_to_guard = |pattern: &str| {
         // With `wildcards`, the operator knows where `*` is special, and has no word to say that this one is meant.
         let has_open = !config.wildcards
             && config.documents.keys().any(|name| seems_to_match(pattern, name) && is_open(config, name));
         config.documents[pattern].needs_token() && (config.allows_others() || has_open)
     };
+
     let pattern = literal_patterns(config).find(|pattern| seems_to_guard(pattern))?;
     Some(format!("everybody can edit documents that {pattern:?} seems to guard: {}", wildcard_advice(pattern)))
 }
@@ -121,6 +128,7 @@ pub(crate) fn warnings(config: &RelayConfig) -> Vec<String> {
         let advice = "to open them to everybody, set `others = true`; to keep them closed, `others = false`";
         warnings.push(format!("unlisted documents are closed, also to clients on this computer: {advice}"));
     }
+
     warnings.extend(literal_patterns(config).map(wildcard_advice));
     for (name, access) in &config.documents {
         if is_open(config, name) && config.others != Some(true) {
@@ -148,6 +156,7 @@ pub(crate) fn check_key_files(config: &RelayConfig) -> Result<(), RelayConfigErr
         ("engine.certificate", engine.and_then(|engine| engine.certificate.as_ref()), ""),
         ("engine.key", engine.and_then(|engine| engine.key.as_ref()), ""),
     ];
+
     for (setting, path, advice) in files {
         let is_file_name =
             |path: &Path| path.extension().is_some_and(|end| KEY_FILES.iter().any(|known| end == *known));

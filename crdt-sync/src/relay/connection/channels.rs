@@ -37,6 +37,7 @@ impl Connections {
         let mut connections = FuturesUnordered::new();
         let running = pin!(Arc::clone(&mux).run(socket, Some(first)));
         let mut running = when_woken(running);
+
         // Without channels, the socket has the permit of the last one, until the client has read why that has ended.
         let mut first_permit = Some(permit);
         let mut spare = None::<ConnectionPermit>;
@@ -52,6 +53,7 @@ impl Connections {
                 () = &mut running => break,
                 () = sleep(FAREWELL_WITHIN), if connections.is_empty() => return,
             };
+
             drop(spare.take());
             let settings = self.settings.borrow().clone();
             let limits = &settings.config.limits;
@@ -65,6 +67,7 @@ impl Connections {
             } else {
                 self.clients.arrive(caller.address, limits, most)
             };
+
             let Some(mut permit) = permit else {
                 count_refused(CloseReason::CONNECTIONS.why);
                 channel.abort(CloseReason::CONNECTIONS.frame());
@@ -73,6 +76,7 @@ impl Connections {
                 }
                 continue;
             };
+
             let caller = Caller {
                 address: caller.address,
                 asked: caller.asked.on_channel(label),
@@ -94,6 +98,7 @@ impl Connections {
             });
             connections.push(row(serve, needs_task));
         }
+
         // They take in what has arrived.
         while connections.next().await.is_some() {}
     }

@@ -74,6 +74,7 @@ impl Connections {
             user,
             token,
         } = said;
+
         let document = ScopeId::from_bytes(document);
         let limits = &settings.config.limits;
         let pass = Pass { user, name: in_token, by_prefix, by_token, ..Pass::listed(access) };
@@ -81,6 +82,7 @@ impl Connections {
         tracing::Span::current().record("document", called).record("user", pass.user.as_deref());
         permit.is_for(address, limits)?;
         permit.keep();
+
         let by_token = self.count(document, false, &pass, (address, token.as_ref()), permit, limits)?;
         let who = Who::Client;
         let open = open.into();
@@ -128,6 +130,7 @@ pub(super) async fn carry(
         user: pass.user.clone(),
         token: connection.token.clone().filter(|_| pass.user.is_none()),
     };
+
     metrics::counter!("crdt_relay_forwarded").increment(1);
     info!(owner = owner.member.address, "client forwarded");
     send_json(&mut owner.channel, &introduction).await;
@@ -151,6 +154,7 @@ pub(super) async fn carry(
         let _ = to_owner.close().await;
         None
     };
+
     let backlog = Backlog::new(budget);
     let down = async {
         while let Some(Ok(message)) = from_owner.next().await {
@@ -165,6 +169,7 @@ pub(super) async fn carry(
         }
         Some(CloseReason::MOVED)
     };
+
     tokio::select! {
         reason = up => reason,
         reason = down => reason,

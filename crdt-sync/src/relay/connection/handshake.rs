@@ -93,6 +93,7 @@ pub(crate) fn check<'a>(
         if let Some(refusal) = relays.refuse_own(headers) {
             return Err(refusal);
         }
+
         match owner::is_for(secret, headers) {
             Some(false) => {
                 let mut refusal = ErrorResponse::new(Some("this is not the relay that was meant".to_owned()));
@@ -101,6 +102,7 @@ pub(crate) fn check<'a>(
             }
             shown => asked.is_forwarded = shown.is_some(),
         }
+
         let origin = headers.get(header::ORIGIN).map(|origin| String::from_utf8_lossy(origin.as_bytes()));
         let is_ours = |origin: &str| origins.iter().any(|ours| as_sent(ours) == as_sent(origin));
         if let Some(origin) = origin.filter(|origin| !origins.is_empty() && !is_ours(origin)) {
@@ -111,11 +113,13 @@ pub(crate) fn check<'a>(
             *refusal.status_mut() = StatusCode::FORBIDDEN;
             return Err(refusal);
         }
+
         asked.forwarded_for = forwarded_for(headers, peer, &config.proxies);
         asked.seats = headers
             .contains_key(FROM_RELAY)
             .then(|| Arc::new(Seats::read(headers.get(SEATS).map(|seats| seats.as_bytes()))));
         asked.relay = headers.get(FROM_RELAY).map(|why| comes_as(why.as_bytes()));
+
         let bearer = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
         asked.bearer = bearer.map(|token| percent_decode_str(token).decode_utf8_lossy().into_owned());
         asked.is_local = is_local(headers, peer, origins);
@@ -123,6 +127,7 @@ pub(crate) fn check<'a>(
             Some(name) => format!("/{name}").into(),
             None => request.uri().path().into(),
         };
+
         let mut response = echo_protocol(request, response)?;
         asked.has_channels = agree_on(mux::PROTOCOL, request, &mut response);
         asked.has_protocol = response.headers().contains_key(header::SEC_WEBSOCKET_PROTOCOL);

@@ -50,11 +50,13 @@ impl Changes {
             Ok(()) = self.refresh.changed(), if !connection.is_forwarded => {}
             () = after(due) => {}
         }
+
         let now = self.settings.borrow_and_update().clone();
         self.refresh.mark_unchanged();
         if now.config.trust_writers != connection.trusts_writers {
             return Err(CloseReason::RULES_CHANGED);
         }
+
         let Connection { document: scope, ref name, ref token, address, is_local, .. } = *connection;
         // In a box, as most connections never get here.
         Box::pin(now.rules.admit_again(Question { scope, name: name.clone(), token: token.clone(), address, is_local }))

@@ -45,6 +45,7 @@ pub(super) fn when_woken<F: Future + Unpin>(mut future: F) -> impl Future<Output
                 return Poll::Ready(output);
             }
         }
+
         signal.task.register(context.waker());
         if signal.is_woken.load(SeqCst) {
             context.waker().wake_by_ref();

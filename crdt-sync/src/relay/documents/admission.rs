@@ -96,6 +96,7 @@ impl Admission {
         let most = stored.saturating_mul(BYTES_PER_STORED_BYTE);
         let mut size = known_size.or(earlier.and_then(|earlier| earlier.size));
         size = size.or((most <= self.budget.max() / UNSURVEYED_PART).then_some(most));
+
         let shortage = match self.reserve(document, stored, &mut size, since).await? {
             Ok((rows, state)) => {
                 self.forget_refusal(document);
@@ -103,9 +104,11 @@ impl Admission {
             }
             Err(shortage) => shortage,
         };
+
         if shortage == Shortage::Limit && earlier.is_none_or(|earlier| earlier.shortage != shortage) {
             warn!(%document, stored_bytes = stored, "{}", CloseReason::MEMORY_LIMIT);
         }
+
         self.refused.update(|all| {
             if all.len() >= REFUSALS_MAX {
                 all.pop_first();
@@ -143,6 +146,7 @@ impl Admission {
             since += began.elapsed();
             *size.insert(surveyed)
         };
+
         let bytes = known + EMPTY_BYTES;
         if let Err(shortage) = check(bytes) {
             return Ok(Err(shortage));
@@ -229,6 +233,7 @@ fn survey(repository: &Repository, document: ScopeId) -> Result<usize, StorageEr
         }
         Ok(())
     };
+
     repository.ask(|backend| backend.scan(document, &mut take))?;
     Ok(state.memory_bytes() + staged.memory_bytes())
 }

@@ -41,6 +41,7 @@ impl Documents {
             info!(%document, "document deleted");
             Ok(true)
         };
+
         let deleted = self.open.while_closed(document, delete).await;
         self.admission.forget(document);
         deleted.unwrap_or_else(|| Err(std::io::Error::other("the relay is closed").into()))

@@ -189,10 +189,12 @@ impl Opened {
         };
         self.left.take_if(|_| held.is_some());
         self.clients_left.take_if(|_| who == Who::Client);
+
         let needed = self.needed_links();
         if who != Who::Copier && (needed == Some(Who::Relay) || self.links.0.is_none()) {
             self.link(needed);
         }
+
         Guest {
             node: Arc::clone(&self.node),
             statistics: self.statistics.clone(),
@@ -329,6 +331,7 @@ pub(super) fn opener(
         let Some(store) = repository.take(document, Box::new(move || rooms.name_of(document)))? else {
             return Ok(None);
         };
+
         let tenure = store.tenure.clone();
         let read_only = store.read_only.clone();
         let start = |mut config: Config| {
@@ -336,10 +339,12 @@ pub(super) fn opener(
             config.limits.links_max = usize::MAX;
             config.limits.log_memory_bytes_max = LOG_MEMORY_BYTES;
             config.limits.log_bytes_max = config.limits.log_bytes_max.min(versions.budget.max() / LOG_PART);
+
             // A batch gathers acknowledgements already. If they leave with its edits, a client wakes up once for both.
             config.timing.announce_after = Duration::ZERO;
             let node =
                 AnyNode::start(data_type::<Document, _>(), &workers, Box::new(store), config)?.typed::<Document>();
+
             // A cluster has few relays, and the heartbeats of a group would wake their documents.
             node.core.with_replica(|replica, _| replica.stay_out_of_groups());
             if let Some(tenure) = &tenure {
@@ -352,6 +357,7 @@ pub(super) fn opener(
             }
             Ok(node)
         };
+
         let node = replication.start(document, Box::new(start))?;
         let share = versions.budget.document_max() as u64;
         node.core.with_replica(|replica, _| replica.limit_memory(share, own_limits().seed));
@@ -469,6 +475,7 @@ impl OpenDocuments {
                 self.0.dirty.mark(document);
                 continue;
             };
+
             locked.iter_mut().for_each(|opened| opened.rest(idle));
             let stays = locked.as_mut().is_some_and(|opened| !opened.is_over(idle));
             let Some(opened) = locked.as_mut().filter(|_| stays) else {
@@ -477,15 +484,18 @@ impl OpenDocuments {
                 over.push(document);
                 continue;
             };
+
             let is_weighed = opened.statistics.refresh(&opened.node);
             let is_saved = opened.history.as_ref().is_none_or(|history| history.tick(&opened.node, &opened.loader));
             if !is_weighed || !is_saved || opened.clients_left.is_some() {
                 self.0.dirty.mark(document);
             }
+
             let weight = opened.statistics.known().weight();
             opened.weight.set(weight);
             left.extend(opened.left.filter(|_| !opened.has_unsent()).map(|since| (since, document, weight)));
         }
+
         let mut bytes = self.0.bytes.load(Ordering::Relaxed);
         left.sort_unstable();
         for (_, document, weight) in left {
@@ -494,6 +504,7 @@ impl OpenDocuments {
                 over.push(document);
             }
         }
+
         self.0.free_by_sleep(bytes.saturating_sub(bytes_max));
         // Each in a task of its own, as it may be busy, or panic.
         let close = |document| {
@@ -502,6 +513,7 @@ impl OpenDocuments {
                 tokio::spawn(crate::drive::core::aside::task(async move { table.close_unused(document).await }));
             async move { drop(tokio::time::timeout(CLOSING_AWAITED, closing).await) }
         };
+
         stream::iter(over).for_each_concurrent(CLOSING_MAX, close).await;
         bytes
     }
@@ -611,15 +623,18 @@ impl Table {
         if let Some(opened) = place.as_mut().filter(|opened| !opened.node.core.is_closed()) {
             return Ok(Some(opened.welcome(who, &self.dirty)));
         }
+
         if let Some(gone) = place.take() {
             // Its store failed, or somebody who was in it has closed it. What was durable is opened anew.
             drop(end(gone).await);
         }
+
         let Some(room) = self.room().await else {
             // An earlier lack of memory is not the reason for this refusal.
             self.admission.get().iter().for_each(|admission| admission.forget_refusal(scope));
             return Ok(None);
         };
+
         let _loading = match self.admission.get() {
             Some(admission) => match admission.admit(scope, None, since).await? {
                 None => return Ok(None),
@@ -627,6 +642,7 @@ impl Table {
             },
             None => None,
         };
+
         let opener = Arc::clone(&self.opener);
         let marker = self.dirty.marker(scope);
         let open =
@@ -681,6 +697,7 @@ async fn end(opened: Opened) -> (OwnedSemaphorePermit, Result<(), NodeError>) {
     if let Err(error) = &outcome {
         store_failed(opened.document, error);
     }
+
     if let Some(history) = &opened.history {
         history.close(&opened.node, outcome.is_ok() && awake.is_some()).await;
     }

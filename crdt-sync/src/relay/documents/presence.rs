@@ -71,6 +71,7 @@ impl Presence {
         if bytes.len() > BYTES_MAX || self.known.contains(&hash) {
             return false;
         }
+
         self.sweep_at.get_or_insert(now + RETENTION);
         match Note::decode(bytes).filter(|note| note.run.len() <= RUN_BYTES_MAX) {
             Some(note) if self.runs.get(&note.run).is_some_and(|run| run.number >= note.number) => {
@@ -192,6 +193,7 @@ impl Presence {
                 is_complete = false;
             }
         }
+
         if !is_complete {
             self.wait_for_answers(to);
         }

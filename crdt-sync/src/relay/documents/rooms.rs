@@ -95,6 +95,7 @@ impl Rooms {
         if repository.has_tombstone(document).map_err(failed)? {
             return Err(CloseReason::DELETED);
         }
+
         let shared = self.room(repository, document)?;
         let is_stored = pass.by_prefix && repository.has(document).map_err(failed)?;
         let mut room = lock(&shared);
@@ -103,10 +104,12 @@ impl Rooms {
             warn!(%document, "a prefix does not open a document whose name is unknown: read it once by name as an admin");
             return Err(CloseReason::UNAUTHORIZED);
         }
+
         if !names.all(|name| room.claims.claim_name(name)) {
             warn!(%document, "a document with another name has the same id");
             return Err(CloseReason::UNAUTHORIZED);
         }
+
         match pass.access {
             Access::Serve => {}
             _ if room.readers + room.writers >= places => return Err(CloseReason::DOCUMENT_CONNECTIONS),
@@ -114,6 +117,7 @@ impl Rooms {
             Access::Read => room.readers += 1,
             Access::Write => room.writers += 1,
         }
+
         let user = pass.user.as_deref().map(User::named);
         let marker = self.dirty.marker(document);
         Ok(Place { room: Arc::clone(&shared), access: pass.access, user, marker })
@@ -137,6 +141,7 @@ impl Rooms {
             let Some(room) = lock(&self.rooms).get(&document).filter(|room| is_due(&lock(room))).cloned() else {
                 continue;
             };
+
             let was_open = is_open(document);
             match repository.is_in_backend(document) {
                 Ok(true) if repository.is_read_only() => continue,
@@ -148,10 +153,12 @@ impl Rooms {
                 // They are kept until the store is back.
                 Err(_) => continue,
             }
+
             lock(&room).claims.is_unsaved = false;
             let claims = lock(&room).claims.encode();
             let tenure = lock(&room).tenure.clone();
             let dirty = self.dirty.clone();
+
             // This keeps the room until its claims can be read from the store.
             let done = move |written| {
                 if let Err(error) = written {
@@ -160,11 +167,13 @@ impl Rooms {
                     dirty.mark(document);
                 }
             };
+
             match tenure {
                 Some(tenure) => tenure.backend.set_claims(document, claims, Box::new(done)),
                 None => repository.set_claims(document, claims, Box::new(done)),
             }
         }
+
         for document in dirty {
             let mut rooms = lock(&self.rooms);
             let Some(shared) = rooms.get(&document) else { continue };
@@ -172,10 +181,12 @@ impl Rooms {
             let is_unsaved = room.claims.is_unsaved;
             let is_used = Arc::strong_count(shared) > 1 || is_open(document);
             let stays = !room.is_stale() && (is_used || is_unsaved && !never_stored.contains(&document));
+
             // A client marks it when it leaves.
             if stays && (is_unsaved || room.readers + room.writers == 0) {
                 self.dirty.mark(document);
             }
+
             drop(room);
             if !stays {
                 rooms.remove(&document);

@@ -78,6 +78,7 @@ impl Statistics {
         if node.core.is_asleep() {
             return true;
         }
+
         let changes = node.core.changes.read(|count| *count);
         let known = self.known();
         let written = node.core.disk.bytes_written();
@@ -121,6 +122,7 @@ impl Statistics {
         let mut staged = replica.unmerged();
         staged.bytes += replica.unfinished_bytes();
         self.charge.settle(bytes, staged);
+
         let next = Instant::now() + PAUSE_MAX.min(start.elapsed() * PAUSE_FACTOR);
         self.known.update(|known| {
             known.bytes = bytes;

@@ -143,10 +143,12 @@ impl Webhook {
             // Its row is damaged, so only the id is known.
             self.post(&WebhookPayload::changed(document, None, &DotSet::new()).encode())?
         };
+
         if answer.status.is_success() {
             self.throttle.update(|throttle| (throttle.retries_until, throttle.backoff) = (None, Duration::ZERO));
             return Ok(repository.ask(|backend| wait(|done| backend.delivered(document, body, done)))?);
         }
+
         // A handler that reads a deleted document may pass on the relay's own 410.
         if answer.status == StatusCode::GONE && !repository.has_tombstone(document)? {
             error!("the receiver of webhooks has answered 410; it gets no more of them until a reload");
@@ -183,11 +185,13 @@ impl Deliveries {
         while let Some(ended) = self.posts.try_join_next() {
             self.end(ended.ok());
         }
+
         let start = Instant::now();
         let only_counts = webhook.throttle().pauses_all();
         if only_counts && self.recount_at > Some(start) {
             return Ok(());
         }
+
         let retries = self.send_first_attempts(repository, webhook).await?;
         self.recount_at = only_counts.then(|| start + RECOUNT_FACTOR * start.elapsed());
         // The next first attempts wait for no retry that hangs.
@@ -225,11 +229,13 @@ impl Deliveries {
                 if since + pause > start || self.posting.contains(&document) {
                     continue;
                 }
+
                 let report = Report { document, body, pause };
                 if !pause.is_zero() {
                     retries.push((since + pause, report));
                     continue;
                 }
+
                 if self.posts.len() >= POSTS_MAX {
                     let ended = self.posts.join_next().await;
                     self.end(ended.and_then(Result::ok));
@@ -238,6 +244,7 @@ impl Deliveries {
                     self.begin(repository, webhook, report);
                 }
             }
+
             retries.sort_by_key(|(due, _)| *due);
             retries.truncate(RETRIES_MAX);
             if after.is_none() {
@@ -310,11 +317,13 @@ pub(crate) async fn deliver(
             deliveries.pauses.clear();
             last.clone_from(&webhook);
         }
+
         if let Some(webhook) = &webhook
             && let Err(error) = deliveries.round(&repository, webhook).await
         {
             warn!(%error, "the webhooks that are due can't be read");
         }
+
         deliveries.tell(webhook.as_deref(), &warnings);
         tokio::select! {
             () = sleep(webhook.map_or(Duration::MAX, |webhook| webhook.interval)) => {}

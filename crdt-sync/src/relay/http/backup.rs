@@ -43,6 +43,7 @@ impl Api {
         } else {
             None
         };
+
         let _copies = self.documents.budget.held(COPY_BYTES);
         let budget = self.documents.budget.clone();
         let write = move |repository: &Repository| {
@@ -55,9 +56,11 @@ impl Api {
         for (document, error) in &left_out {
             error!(%document, %error, "a backup lacks a document");
         }
+
         for document in &damaged_versions {
             error!(%document, "a backup lacks the versions of a document, as they are damaged");
         }
+
         let pieces = try_unfold((file, (turn, memory)), |(file, held)| async move {
             let read = move || {
                 let mut piece = Vec::new();
@@ -66,6 +69,7 @@ impl Api {
             };
             spawn_blocking(read).await?
         });
+
         let headers = [
             ("content-type", "application/octet-stream".to_owned()),
             ("content-length", bytes.to_string()),
@@ -90,12 +94,14 @@ fn write_anywhere(config: &RelayConfig, budget: &Budget) -> Result<(Written, Opt
         Err(error) if may_lack_room(&error) => error,
         written => return written.map(|written| (written, None)),
     };
+
     // Each relay has one name, so that it finds what a kill has left.
     let relay = format!("{} {:?}", config.address, std::path::absolute(&config.data));
     let name = format!("crdt-relay-{:016x}-{FOLDER}", xxh3_64(relay.as_bytes()));
     if let Ok(written) = write(config, &std::env::temp_dir().join(&name)) {
         return Ok((written, None));
     }
+
     // Pages that are not full add to the size of the documents.
     let stored = config.kept().map(|all| all.iter().map(|document| document.bytes + 1_024).sum::<u64>() / 2 * 3);
     let bytes = stored.ok().and_then(|bytes| usize::try_from(bytes).ok());

@@ -50,6 +50,7 @@ impl<'r> Caller<'r> {
             // Its connection has passed this limit already.
             limits.address.sockets_max = usize::MAX;
         }
+
         let shares = vec![relay.clients.share(Who::address(address), &limits)?];
         Ok(Self { relay, settings, api, permit, address, is_local, token: token.transpose()?, shares })
     }

@@ -46,6 +46,7 @@ impl Write {
             self.keys.when(|all| all.committing.insert(key).then_some(())).await;
             _lock = Some(KeyLock(Arc::clone(&self.keys), key));
         }
+
         self.wait(&mut session, level).await?;
         let core = Arc::clone(&session.node.core);
         if let Some(new) = self.key
@@ -57,6 +58,7 @@ impl Write {
             core.ask(|replica, _, _| session.inner.note_all_written(replica))?;
             return Ok(Written::replayed(&session.token().await?).reply(Results::default()));
         }
+
         // A trial checks the quota, and lets a patch fail before it has written anything.
         let (stamp, has_existed) = core.change(|replica, now| {
             replica.set_quota(self.quota);
@@ -68,6 +70,7 @@ impl Write {
             })?;
             Ok(trial.map(|_| (stamp, current.exists())))
         })??;
+
         self.store_key(&session, begun).await?;
         let is_lone_create = !has_existed && core.read(AnyReplica::votes_alone);
         let within = if is_lone_create { self.within.max(LONE_CREATE_WITHIN) } else { self.within };
@@ -78,6 +81,7 @@ impl Write {
             let results = patch.apply(root, stamp)?;
             Ok::<_, Reply>((results, Current::of_data(root.view(), true)))
         });
+
         let committed = committed.await;
         let refusal = match committed {
             Ok((results, current)) => {
@@ -103,6 +107,7 @@ impl Write {
                 not_yet("other commits came first, so nothing was committed")
             }
         };
+
         self.store_key(&session, |_| UNUSED).await?;
         Err(refusal)
     }

@@ -62,6 +62,7 @@ impl Api {
                 pending().await
             }
         });
+
         let service = service_fn(|request: Request<Incoming>| {
             has_asked.store(true, Ordering::Relaxed);
             head.has_arrived();
@@ -74,6 +75,7 @@ impl Api {
                 let _ = upgrade.try_send(head_of(&request));
                 return pending().boxed();
             }
+
             let start = Instant::now();
             let answered = move |_: &_| {
                 head.expect_next();
@@ -81,12 +83,14 @@ impl Api {
             };
             self.respond(request, permit, peer).inspect(answered).map(Ok::<_, Infallible>).boxed()
         });
+
         let mut connection = http1::Builder::new()
             .timer(TokioTimer::new())
             .header_read_timeout(idle.unwrap_or(GREETING_WITHIN))
             .max_buf_size(HEAD_BYTES_MAX)
             .max_headers(HEADERS_MAX)
             .serve_connection(TokioIo::new(Impatient::new(stream, head)), service);
+
         let mut closing = self.closing.clone();
         let mut is_closing = false;
         let ended = loop {
@@ -102,6 +106,7 @@ impl Api {
             }
             Pin::new(&mut connection).graceful_shutdown();
         };
+
         // A client that still sends a refused body would lose the answer if the socket were closed at once.
         let mut stream = connection.into_parts().io.into_inner();
         head.has_arrived();
@@ -112,6 +117,7 @@ impl Api {
             let _ = stream.shutdown().await;
             copy(&mut stream, &mut sink()).await
         };
+
         if !is_closing {
             let _ = timeout(FAREWELL_WITHIN, linger).await;
         }

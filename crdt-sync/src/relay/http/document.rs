@@ -127,6 +127,7 @@ impl Api {
                 if !patch.only_removes() {
                     guest.room_to_grow(0).await?;
                 }
+
                 let memory = guest.charge().growth_within(memory);
                 let write = Write { condition, ..self.write(id, key, &body, majority, within)? };
                 let work = in_session(guest, token, move |session| {
@@ -143,6 +144,7 @@ impl Api {
                     };
                     work.boxed()
                 });
+
                 // It goes on if the caller leaves: the edit keeps its memory until it is stored, and a commit must settle its key.
                 tokio::spawn(aside::task(work)).await.map_err(Reply::unavailable)?
             }
@@ -182,6 +184,7 @@ impl Api {
         } else {
             check(&State::new())?;
         }
+
         let is_deleted =
             self.documents.delete_if(id, name, Some(Box::new(move |state: &State| check(state).is_ok()))).await?;
         if is_deleted { Ok(Reply::DONE) } else { Err(super::condition::failed()) }
@@ -274,12 +277,14 @@ async fn read(
         memory.resize(json.len());
         Some((json, Current::of_data(Some(data), has_existed), memory))
     };
+
     let (data, current, _memory) =
         session.read(level, within, show).await.map_err(unread)?.value.ok_or(Shortage::Busy)?;
     let token = session.token().await?;
     if !current.exists() && !core.read(|replica| current.is_emptied(replica.data::<Document>())) {
         return Err(not_found());
     }
+
     let tag = current.into_tag();
     let body = format!(r#"{{"data":{data},"etag":{},"session":{}}}"#, json!(tag), json!(token.to_string()));
     Ok(Reply::json(body).with_tag(Some(tag)))
@@ -352,6 +357,7 @@ impl Write {
             if earlier == Some(false) {
                 return Ok(Err(key_reused()));
             }
+
             if earlier.is_none() {
                 if !self.condition.is_empty()
                     && let Err(refusal) = self.condition.check_write(&Current::of(replica.data::<Document>()))
@@ -365,9 +371,11 @@ impl Write {
                     Err(refusal) => return Ok(Err(refusal)),
                 }
             }
+
             session.inner.note_all_written(replica);
             Ok(Ok(earlier.is_none().then(|| Current::of(replica.data::<Document>()))))
         })??;
+
         // This waits for the disk, also if an earlier request has made the edit.
         let token = session.token().await?;
         if self.majority && session.acked(Ack::Majority, self.within).await.is_err() {
@@ -391,6 +399,7 @@ pub(super) async fn in_session(
             self.0.notify_one();
         }
     }
+
     let driver = guest.node().core.driver();
     let woken = Arc::new(Woken(Notify::new()));
     let mut work = async move { work(guest.node().resume(token).map_err(bad_session)?).await }.boxed();

@@ -23,6 +23,7 @@ impl Api {
         let limit = query.number("limit", 1..=1_000)?.unwrap_or(100) as usize;
         let after = query.take("after", "the `next` of an earlier page", read_cursor)?;
         query.end()?;
+
         let repository = std::sync::Arc::clone(&self.documents.repository);
         let list = move || {
             let stored;
@@ -37,6 +38,7 @@ impl Api {
             };
             repository.ask(|backend| backend.list(&prefix, after, limit + 1)).map_err(Reply::from)
         };
+
         let found = self.listing.run(list).await.map_err(Reply::unavailable)??;
         let next = (found.len() > limit).then(|| cursor(&found[limit - 1]));
         let documents = found.iter().take(limit).map(|Listed { id, name, size_and_time }| {

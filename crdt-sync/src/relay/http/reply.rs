@@ -125,6 +125,7 @@ impl IntoResponse for Reply {
                 .map_err(Self::unavailable)
                 .into_response();
         }
+
         let kind = if self.status < 400 { "application/json" } else { "application/problem+json" };
         let tag = self.tag.map(|tag| [(header::ETAG, tag)]);
         let advice = match self.status {
@@ -135,6 +136,7 @@ impl IntoResponse for Reply {
             429 | 503 => Some([(header::RETRY_AFTER, "1")]),
             _ => None,
         };
+
         let status = StatusCode::from_u16(self.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
         (status, [(header::CONTENT_TYPE, kind)], advice, tag, guarded(self.body, self.memory)).into_response()
     }

@@ -92,6 +92,7 @@ pub(super) async fn admit(
     if called.len() > NAME_BYTES_MAX {
         return Err(Reply::bad(format_args!("a name has at most {NAME_BYTES_MAX} bytes")));
     }
+
     let (id, name) = if query.is("by", "id")? {
         (query::id(&called).ok_or_else(|| Reply::bad("an id has 32 hexadecimal digits, in lower case"))?, None)
     } else {
@@ -132,11 +133,13 @@ pub(super) async fn patch(
     if pass.access == Access::Read {
         return Err(Reply::problem(403, "forbidden", "this token may only read"));
     }
+
     let majority = query.is("ack", "majority")?;
     let key = key(&call.head, pass.user.as_deref())?;
     query.end()?;
     let condition = Condition::parse(&call.head.headers)?;
     caller.count(request.document(), &pass, true).await?;
+
     let (body, memory) = body::read(call, caller, body).await?;
     caller.afford(body.len()).await;
     let is_strong = document::level(request.level.as_deref(), request.age_ms)?.asks_quorum();

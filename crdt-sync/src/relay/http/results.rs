@@ -32,6 +32,7 @@ impl Results {
                     report[name] = data.to_json();
                 }
             }
+
             self.conflict_bytes += report.to_string().len();
             if self.conflict_bytes > CONFLICT_BYTES_MAX {
                 return Err(Reply::too_large(format!("ops[{op}]: the conflicts take over 32 MiB: read a new base")));

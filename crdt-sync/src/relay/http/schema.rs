@@ -83,6 +83,7 @@ impl Type {
             Self::WholeList(item) => (WholeList, Some(item)),
             Self::Tree(item) => (Of(Kind::Tree), Some(item)),
         };
+
         let mut shape = match item {
             Some(item) => Shape::around(of, item.shape(of != Of(Kind::GMap))?),
             None => Shape::new(of),

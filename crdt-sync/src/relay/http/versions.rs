@@ -53,6 +53,7 @@ impl Api {
                 .boxed()
         })
         .await?;
+
         let history = guest.history.clone().ok_or(Trouble::Off)?;
         match wish {
             Wish::List => {
@@ -84,6 +85,7 @@ impl Api {
                     Arc::clone(&kept),
                 )
                 .await?;
+
                 let count =
                     self.documents.erase(document, move |saved, state| erase(saved, state, &path, force)).await?;
                 let kept = kept.get().filter(|kept| !kept.is_empty()).map(|kept| ("kept", json::paths(kept)));
@@ -102,6 +104,7 @@ impl Api {
                     )
                 }
                 .unzip();
+
                 let _growth = memory.map(|memory| guest.charge().growth_within(memory));
                 restore(guest, token, write, old, except).await
             }
@@ -258,6 +261,7 @@ fn erase(saved: &mut Saved, state: &State, below: &[Json], force: bool) -> Resul
             "versions have edits that the document lacks; `force` erases all of those",
         ));
     }
+
     let has_index = Cell::new(false);
     let is_same = |(given, step): (&Json, &Step)| {
         has_index.set(has_index.get() || given.is_number() && matches!(step, Step::Item { .. }));

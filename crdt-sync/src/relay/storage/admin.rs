@@ -57,6 +57,7 @@ impl RelayConfig {
             let postgres = self.postgres.clone();
             kept.insert(id, KeptDocument { id, name, bytes: bytes.unwrap_or(0), changed, folder, postgres });
         };
+
         for id in store.folder().map(files::list).transpose()?.unwrap_or_default() {
             match std::fs::metadata(Files::of(&self.data, id).store) {
                 Ok(about) => {
@@ -67,9 +68,11 @@ impl RelayConfig {
                 Err(error) => return Err(error),
             }
         }
+
         if store.exists().map_err(io::Error::other)? {
             store.list().map_err(io::Error::other)?.into_iter().for_each(add);
         }
+
         let mut kept = Vec::from_iter(kept.into_values());
         kept.sort_by_key(|document| std::cmp::Reverse(document.changed));
         Ok(kept)
@@ -130,6 +133,7 @@ impl KeptDocument {
             fresh_seed(),
             Now::default(),
         );
+
         let replica = opened.map_err(|error| NodeError::Open { store: Some(path), error })?;
         Ok(replica.model_state().encode())
     }
@@ -156,6 +160,7 @@ impl KeptDocument {
             return RedbStorage::rescue(&file)
                 .inspect(|rescued| rescued.iter().for_each(|_| give_to_folder_owner(&file)));
         }
+
         let mut rescued = None;
         self.store().change_with(self.id, &mut |store| {
             if let Err(StorageFault::Damaged(_)) = store.claims(self.id) {

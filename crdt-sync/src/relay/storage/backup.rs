@@ -95,6 +95,7 @@ fn copy(from: &dyn Reading, to: &mut Tables<'_>, document: ScopeId) -> Stored<St
             Err(fault) => Ok(Err(fault)),
         };
     }
+
     let mut versions = None;
     let mut claims = None;
     let read = to.create_from(document, |each| {
@@ -157,6 +158,7 @@ impl RelayConfig {
                 }
                 backup.set_origins(&all_stores(folder))?;
             }
+
             let mut copy_all = |from: &dyn Reading| {
                 for document in from.documents()? {
                     unread.remove(&document);
@@ -172,10 +174,12 @@ impl RelayConfig {
                 }
                 from.tombstones()?.into_iter().try_for_each(|document| backup.tombstone(document, None)).map_err(at(to))
             };
+
             if store.exists()? {
                 store.check_newest()?;
                 store.read_with(&mut |from| copy_all(from).map_err(at(store.path())))?;
             }
+
             let count = backup.state.documents as usize;
             backup.commit()?;
             Ok::<_, StorageError>(BackedUp { written: count, left_out: unread, damaged_versions })
@@ -246,6 +250,7 @@ impl RelayConfig {
             if name.is_empty() || copy == original {
                 return refuse("the copy needs a name of its own");
             }
+
             let Moved { entries, versions, .. } = Moved::read(backup, original)?;
             // All else is about the original: its writer, its vote, its peers and its idempotency keys.
             let Loaded { rows, seen, received, frontier, .. } = replayed(&entries)?.loaded();
@@ -253,6 +258,7 @@ impl RelayConfig {
             if voters.values().chain(&self.later_voters).flat_map(|voters| voters.ids()).any(|id| seen.last(*id) > 0) {
                 return refuse("the document has edits that a voter made under its own id");
             }
+
             let entries = Content::without_log(Loaded { rows, seen, received, frontier, ..Loaded::default() }).encode();
             let moved = Moved { entries, claims: Some(Claims::named(name.to_owned()).encode()), versions };
             self.add_documents(&[copy], &[], |_| Ok(moved.clone()))
@@ -278,6 +284,7 @@ impl RelayConfig {
         {
             problem = go_on(error)?;
         }
+
         for &document in documents {
             match read(document).map(|copy| store.add(document, copy)) {
                 Ok(Ok(Added::Now)) => restored.added += 1,
@@ -357,6 +364,7 @@ fn rebuild(path: &Path) -> Stored<Rebuilt> {
             Moved { entries: content.encode(), claims: old.claims(document).unwrap_or(None), versions }
                 .write(&mut new, document)?;
         }
+
         old.tombstones().0.into_iter().try_for_each(|document| match new.head(document)? {
             None => new.tombstone(document, None),
             Some(_) => Ok(()),
@@ -364,10 +372,12 @@ fn rebuild(path: &Path) -> Stored<Rebuilt> {
         for (document, due) in old.due(None, usize::MAX).unwrap_or_default() {
             new.set_due(document, Some(&due))?;
         }
+
         rebuilt.copied = new.state.documents as usize - rebuilt.damaged.len();
         rebuilt.lost = had.map(|had| had.saturating_sub(new.state.documents) as usize);
         new.commit()
     })?;
+
     file::replace(path, new, &rebuilt.set_aside)?;
     Ok(rebuilt)
 }

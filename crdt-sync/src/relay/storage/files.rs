@@ -69,10 +69,12 @@ impl Files {
         if let Trust::Copied { commits_missing: commits @ 1.. } = trust {
             warn!(document = %self.id, commits, "the store lacks commits that it once had");
         }
+
         let entries = content.encode();
         if !backend.has(self.id)? {
             wait(|done| backend.create(self.id, entries.clone(), trust, WriteMetadata::default(), done))?;
         }
+
         let locked = wait(|done| backend.lock(self.id, done))?;
         let mut copy = Replay::default();
         let read =
@@ -83,10 +85,12 @@ impl Files {
                        delete the document and put the file back";
             return Err(StorageError::from(io::Error::new(io::ErrorKind::AlreadyExists, why)).at(&self.store));
         }
+
         if let Some(claims) = self.whole_claims()? {
             wait(|done| backend.set_claims(self.id, claims, done))?;
             remove_if_there(&self.claims)?;
         }
+
         // Elsewhere, a file that is open can't be replaced.
         let _old = cfg!(unix).then_some(old);
         Ok(self.set_aside()?)

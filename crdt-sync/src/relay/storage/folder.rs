@@ -175,6 +175,7 @@ impl Direct for Folder {
         if had_file && !self.path.exists() {
             return Ok(files.delete_remains()?);
         }
+
         let remove = |Moment { tables, path, .. }: &mut Moment<'_>| {
             if had_file && matches!(tables.head(document), Ok(None)) {
                 return Ok(());
@@ -184,6 +185,7 @@ impl Direct for Folder {
             tables.set_versions(document, None)?;
             tables.note_dropped(document)
         };
+
         let mut is_removed = false;
         room::with_reserve(&self.path, || {
             if !is_removed {
@@ -235,6 +237,7 @@ impl Adding for Opened {
             copy.write(&mut store, document)?;
             store.commit().map(|()| Added::Now)
         };
+
         let added = add().map_err(at(path));
         // SQLite has no queue of writers. A running relay gets its turn only if the store is free when it looks.
         std::thread::sleep(start.elapsed());

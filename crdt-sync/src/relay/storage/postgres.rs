@@ -76,6 +76,7 @@ impl Leased {
             Attempt::Open(_) => metrics::counter!("crdt_relay_leases_lost").increment(1),
             Attempt::Failed(..) => {}
         }
+
         let opened = Postgres::open(&self.database);
         *last = match &opened {
             Ok(backend) => Attempt::Open(Arc::clone(backend)),
@@ -231,6 +232,7 @@ fn keep_lease(queue: &Watch<Queue>, lease: &Lease) {
         lease.database.offer.wait(Some(Instant::now() + every), has_moved);
         let owned = queue.read(|queue| (!queue.is_closed).then_some(queue.owned.len()));
         let Some(owned) = owned else { return lease.others().clear() };
+
         // A connection that has gone silent must leave time for another one. That one gets the usual time.
         let fault = match lease.renew(owned, (!has_missed).then_some(lease.database.lease / 3)) {
             Ok(None) => {
@@ -247,6 +249,7 @@ fn keep_lease(queue: &Watch<Queue>, lease: &Lease) {
                 continue;
             }
         };
+
         if !queue.read(|queue| queue.is_closed) {
             writer::fail(queue, Vec::new(), &fault);
         }

@@ -62,6 +62,7 @@ impl Fallback {
         if let Some(current) = self.current.read(Clone::clone) {
             return Ok(Arc::clone(&current.backend));
         }
+
         // The lock is not kept, so that commands can delete the documents which the failed writer had open.
         drop(file::lock(path)?);
         let open = || Sqlite::open_to_read(path);

@@ -130,6 +130,7 @@ impl Repository {
         if let Some(shared) = &self.shared {
             return Ok(shared.backend()?);
         }
+
         let mut backend = self.backend.lock().unwrap_or_else(PoisonError::into_inner);
         // The last connection would delete the index of the write-ahead log, and readers may find no room for a new one.
         let _connection = backend.take_if(|backend| backend.has_failed()).map(|failed| {
@@ -139,6 +140,7 @@ impl Repository {
             self.fallback.note_disruption();
             connection
         });
+
         match &*backend {
             Some(open) => Ok(Arc::clone(open)),
             None if self.is_closed.load(Ordering::SeqCst) => Err(std::io::Error::other("the relay is closed").into()),
@@ -264,6 +266,7 @@ impl Repository {
         if self.shared.is_some() {
             return self.write_tombstone(document, due);
         }
+
         // A new store gets its reserve. If this fails, so does the first attempt below.
         drop(self.backend_to_delete());
         let alone = self.deleting.lock().unwrap_or_else(PoisonError::into_inner);
@@ -273,6 +276,7 @@ impl Repository {
             self.named(room::shrink(&self.path, Duration::ZERO))
         });
         drop(alone);
+
         match shrunk {
             // Other deletions do not queue behind this wait.
             Err(error) if room::is_busy(error.fault()) => self.named(room::shrink(&self.path, room::READERS_WAIT)),
@@ -323,10 +327,12 @@ impl Repository {
             room: None,
             repository: Arc::clone(self),
         };
+
         if store.storage.is_none() {
             if self.has_tombstone(document)? {
                 return Ok(None);
             }
+
             // A marker without its store says that one is missing.
             let old = Files::of(&self.folder, document).store;
             if file::exists(&old).map_err(|fault| StorageError::from(fault).at(&old))? {
@@ -334,6 +340,7 @@ impl Repository {
                     "the document was migrated, but the store lacks it; restore it, or delete this file to start empty";
                 return Err(StorageError::from(StorageFault::Damaged(why.to_owned())).at(old));
             }
+
             store.room = Some(Promise(Arc::clone(&self.promised), document));
             let promised = self.promised.update(|promised| {
                 promised.insert(document);
@@ -422,14 +429,17 @@ impl Store {
             self.metadata.write(&mut batches, false);
             return done(if batches.iter().any(is_worth_keeping) { Err(read_only::refusal()) } else { Ok(()) });
         }
+
         let done = self.repository.metadata.store_lag.of(done);
         if self.tenure.is_some() && batches.iter().all(Batch::is_empty) {
             return self.confirm(done);
         }
+
         let metadata = self.metadata.write(&mut batches, self.storage.is_none());
         if let Some(storage) = &mut self.storage {
             return storage.commit(batches, metadata, done);
         }
+
         // Without it, the first write has failed.
         let Some(room) = self.room.take() else { return done(Err(StorageFault::Poisoned)) };
         batches.insert(0, Batch { meta: self.said.take(), ..Batch::default() });
@@ -439,6 +449,7 @@ impl Store {
             self.room = Some(room);
             return self.confirm(done);
         }
+
         let done: Done<()> = Box::new(move |created| {
             drop(room);
             done(created);

@@ -113,6 +113,7 @@ fn database(config: &RelayConfig) -> Result<Option<Arc<Database>>, RelayConfigEr
             config.data.display()
         )));
     }
+
     if let Some(file) = &postgres.authority {
         std::fs::read(file)
             .and_then(|pem| trust::roots(&pem))

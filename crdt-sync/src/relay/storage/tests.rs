@@ -119,14 +119,17 @@ fn documents_agree_with_memory_over_random_batches_folds_sweeps_and_restarts() {
             let store = stores[at].get_or_insert_with(|| open(&repository, at as u64).0);
             let model = &mut models[at];
             assert_eq!(store.engine_cursor().unwrap(), model.engine_cursor().unwrap());
+
             for store in [store as &mut dyn Storage, model] {
                 store.commit(&batches).unwrap();
                 store.set_engine_cursor(&[counter as u8]).unwrap();
             }
+
             let mut asked: DotSet = AnyBatch::arbitrary(g).0.seen;
             asked.insert_run(ReplicaId::from_u128(9), 2, 5);
             let all = model.records(&asked, usize::MAX).unwrap();
             assert!(store.records(&asked, usize::MAX).unwrap() == all);
+
             let some = store.records(&asked, 20).unwrap();
             assert!(some.iter().all(|record| all.contains(record)) && some.is_empty() == all.is_empty());
             assert!(some.len() <= 1 || some.iter().map(|record| record.bytes.len()).sum::<usize>() <= 20);
@@ -136,9 +139,11 @@ fn documents_agree_with_memory_over_random_batches_folds_sweeps_and_restarts() {
                 _ => {}
             }
         }
+
         let state = Tables::read(&folder.sql("")).unwrap().state;
         swept += u32::from(state.last - state.swept < 200);
     }
+
     assert!(swept > 0, "a full journal is swept");
     assert!(folder.config().kept().unwrap().iter().all(|kept| kept.bytes < 2_100_000), "entries are folded");
 }
@@ -166,6 +171,7 @@ fn what_waits_shares_one_flush_and_is_not_acknowledged_before() {
     for (store, tell) in stores.iter_mut().zip(std::iter::repeat(tell)) {
         store.start_commit(vec![edit(1, 9)], Box::new(move |outcome| tell.send(outcome).unwrap()));
     }
+
     assert!(told.try_recv().is_err());
     drop(busy);
     assert_eq!(told.iter().flatten().count(), 100);
@@ -181,6 +187,7 @@ fn a_log_that_is_cut_anywhere_keeps_what_was_acknowledged_by_then() {
         store.commit(&[edit(2 * counter - 1, 900), edit(2 * counter, 900)]).unwrap();
         ends.push(fs::metadata(folder.log()).unwrap().len());
     }
+
     for cut in (0..ends[3]).step_by(2_999).chain(ends.iter().flat_map(|end| [end - 1, *end])) {
         let image = folder.image();
         fs::File::options().write(true).open(image.log()).unwrap().set_len(cut).unwrap();
@@ -213,12 +220,14 @@ fn a_large_fold_takes_many_flushes_and_leaves_nothing_if_it_is_cut_short() {
     let (mut store, _) = open(&repository, 0);
     store.commit(&[edit(1, 9)]).unwrap();
     folder.sql("CREATE TRIGGER cut BEFORE DELETE ON chunks BEGIN SELECT RAISE(FAIL, 'cut'); END");
+
     let commits = || Tables::read(&folder.sql("")).unwrap().state.commits;
     let before = commits();
     store.commit(&Vec::from_iter((2..=20).map(|counter| edit(counter, 70_000)))).unwrap();
     drop(store);
     assert!(commits() >= before + 5);
     folder.sql("DROP TRIGGER cut");
+
     for counter in 21..=23 {
         let (mut store, loaded) = open(&repository, 0);
         assert_eq!(loaded.rows.len() as u64, counter - 1);
@@ -241,6 +250,7 @@ fn a_turned_bit_is_refused_or_changes_nothing() {
     let _open = three(&folder.repository());
     let image = folder.image();
     image.sql("PRAGMA journal_mode = DELETE");
+
     let path = image.file();
     let mut refused = 0;
     let bytes = fs::read(&path).unwrap();
@@ -281,6 +291,7 @@ fn damage_to_one_document_stops_no_other_and_is_rescued_while_the_relay_runs() {
         );
         assert_eq!(open(&repository, 0).1.rows.len(), 3);
         assert!(image.config().backup(image.0.path().join("backup")).is_err());
+
         let repository = if damage.contains("heads") {
             assert!(image.config().kept().unwrap().iter().any(|kept| kept.rescue().is_err()), "the relay may hold it");
             drop(repository);
@@ -288,6 +299,7 @@ fn damage_to_one_document_stops_no_other_and_is_rescued_while_the_relay_runs() {
         } else {
             repository
         };
+
         let rescued: Vec<_> = image.config().kept().unwrap().iter().filter_map(|kept| kept.rescue().unwrap()).collect();
         assert!(rescued.len() == 1 && rescued[0].entries >= 2, "{damage}: {rescued:?}");
         assert_eq!(content(open(&repository, 1).1), Loaded::default(), "nothing counts as deleted");
@@ -359,14 +371,17 @@ fn a_file_is_migrated_with_all_its_fields_and_its_verdict_also_at_the_second_att
         old.set_engine_cursor(b"here").unwrap();
         drop(old);
         fs::write(&files.claims, r#"{"name":"board"}"#).unwrap();
+
         match number {
             0 => fs::remove_file(files.store.with_extension("redb.marker")).unwrap(),
             1 => forget_memo(&files.store),
             _ => {}
         }
+
         let before = RedbStorage::open(&files.store).unwrap().load().unwrap();
         let aside = folder.0.path().join(format!("migrated/{}.redb", id(number)));
         folder.repository().migrate(id(number)).unwrap();
+
         // As if the relay had been killed before the last step.
         fs::rename(&aside, &files.store).unwrap();
         assert_eq!(folder.config().backup(aside.with_extension("backup")).unwrap() as u64, number + 1);
@@ -383,6 +398,7 @@ fn a_file_is_migrated_with_all_its_fields_and_its_verdict_also_at_the_second_att
         assert_eq!(trust(&RedbStorage::look(&files.store).unwrap()), Trust::COPIED, "nothing vouches for the old file");
         fs::rename(&files.store, &aside).unwrap();
     }
+
     folder.config().kept().unwrap().into_iter().for_each(|kept| kept.delete().unwrap());
     assert_eq!(open(&folder.repository(), 2).1, Loaded::default());
     assert!(super::files::list(&folder.0.path().join("migrated")).unwrap().is_empty());

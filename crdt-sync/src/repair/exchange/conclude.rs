@@ -48,6 +48,7 @@ impl<S: Model> Exchange<S> {
         if work.link.one_way {
             return self.keep_own(RepairTier::Log, work);
         }
+
         let missing = received.difference(&theirs.received);
         let joined = received.clone();
         if missing.is_empty() || work.view.can_push(&missing) && work.may_push(&missing) {
@@ -58,6 +59,7 @@ impl<S: Model> Exchange<S> {
             self.phase = Phase::Told { sketched: None, joined, check: None, tier: RepairTier::Log };
             return Step::Goes;
         }
+
         self.told = Arc::new(Told::now(work.view));
         match self.tell(&theirs, Plan::Sketch, None, work) {
             Ok((plan, sketched)) => {
@@ -176,10 +178,12 @@ impl<S: Model> Exchange<S> {
         if !leg.may_be_whole() {
             return Step::Goes;
         }
+
         let Some(finish) = &leg.finish else { return Step::Goes };
         let mut seen = theirs.seen.clone();
         seen.union_with(&finish.since);
         seen.union_with(&finish.since_ahead);
+
         let check = finish.check;
         let frontier = finish.frontier.clone();
         let whole = *plan == Plan::Whole;
@@ -187,6 +191,7 @@ impl<S: Model> Exchange<S> {
         joined.union_with(&finish.since);
         work.link.had = Some((self.id, joined.clone()));
         joined.union_with(&self.told.received);
+
         // Edits of the roster leave no entries. The answer belongs to what was told here and to no earlier moment, or its
         // frontier would leave out what it never heard of.
         let received_hash = work.view.sketch.key().set(&joined);
@@ -198,9 +203,11 @@ impl<S: Model> Exchange<S> {
             Outcome::Mismatch => return Step::Diverges,
             Outcome::Wait | Outcome::More { .. } => return Step::Goes,
         };
+
         if !is_frontier(&frontier, &joined, work.view) {
             return Step::Cancels(CancelReason::OutOfTurn);
         }
+
         let tier = tier_of(*plan);
         self.commit(verdict.delta, joined.clone(), frontier, joined, check, tier, work)
     }

@@ -113,6 +113,7 @@ pub(super) fn run<S: Edited>(seed: u64, fault: Option<Fault>, reached: &mut Reac
         Some(Plan::LiveSet),
         Some(Plan::Whole),
     ];
+
     let frame = *random.pick(&[1 << 20, 60]);
     let lossy = random.percent(40);
     let own_plan = random.percent(50);
@@ -124,12 +125,14 @@ pub(super) fn run<S: Edited>(seed: u64, fault: Option<Fault>, reached: &mut Reac
         config.limits.whole_bytes_max = 0;
         config.faults = fault.map(Into::into).unwrap_or_default();
     };
+
     let mut world = World::<S>::new(3, configure);
     if own_plan {
         for node in &mut world.nodes {
             node.config.plan = *random.pick(&plans);
         }
     }
+
     let mut opened = BTreeMap::<(usize, usize), DotSet>::new();
     for step in 0..80 {
         let at = random.below(3);
@@ -161,11 +164,13 @@ pub(super) fn run<S: Edited>(seed: u64, fault: Option<Fault>, reached: &mut Reac
             96..98 => world.nodes[at].log.0.clear(),
             _ => {}
         }
+
         for at in 0..3 {
             if let Some(fault) = world.fault(at) {
                 return Err(format!("step {step}: {fault}"));
             }
         }
+
         for (at, other, tier) in core::mem::take(&mut world.ended) {
             *reached.tiers.entry(tier).or_default() += 1;
             // A repair that the opener saw end brought the other what it had opened with.
@@ -206,6 +211,7 @@ fn settle<S: Edited>(world: &mut World<S>) -> Result<(), String> {
     for (a, b) in pairs {
         world.cut(a, b);
     }
+
     for _ in 0..6 {
         world.wait(20_000);
         for (a, b) in pairs {
@@ -218,15 +224,18 @@ fn settle<S: Edited>(world: &mut World<S>) -> Result<(), String> {
             }
         }
     }
+
     let merged = world.merged();
     if let Some(at) = (0..3).find(|at| world.nodes[*at].state != merged) {
         return Err(format!("node {at} is not the merge of all: {:?}", world.nodes[at].received));
     }
+
     world.ended.clear();
     for (a, b) in pairs {
         world.open(a, b);
         world.drain();
     }
+
     match world.ended.iter().find(|(.., tier)| *tier != Some(RepairTier::Same)) {
         None if world.diverged == 0 => Ok(()),
         None => Err("a sum was wrong".into()),
@@ -241,12 +250,14 @@ fn histories<S: Edited>(count: u64, salt: u64) {
             panic!("seed {seed}: {what}");
         }
     }
+
     let tier = |tier| reached.tiers.get(&tier).copied().unwrap_or(0) as u64;
     let all =
         [None, Some(RepairTier::Same), Some(RepairTier::Log), Some(RepairTier::Sketch), Some(RepairTier::LiveSet)];
     for wanted in all.into_iter().chain([Some(RepairTier::Whole)]) {
         assert!(tier(wanted) > count / 20, "{wanted:?}: {reached:?}");
     }
+
     let Reached { cut, lost, more, kept, since, named, base, ahead, chunks, cancels, .. } = reached;
     let seldom = [more, kept, since, named, base];
     assert!(seldom.iter().all(|times| *times as u64 > count / 200), "{seldom:?}");

@@ -161,6 +161,7 @@ impl Model for Bounds {
                 }
             }
         }
+
         let busy = state.world.links.iter().filter(|(_, queue)| !queue.is_empty());
         for ((from, to), _) in busy {
             actions.push(Act::Deliver(*from, *to));
@@ -206,6 +207,7 @@ impl Model for Bounds {
                 world.links.get_mut(&(from, to))?.pop_front();
             }
         }
+
         world.ended.clear();
         Some(next.described())
     }

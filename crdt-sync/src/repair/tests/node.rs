@@ -154,6 +154,7 @@ impl<S: DotStore> World<S> {
         if delta.is_empty() {
             return;
         }
+
         let sketch = Arc::make_mut(&mut node.sketch);
         sketch.change(&node.state.live_within(delta.own()), delta.retired());
         let own = delta.own().clone();
@@ -172,6 +173,7 @@ impl<S: DotStore> World<S> {
         if record.own.is_subset(&node.received) {
             return;
         }
+
         let (replica, first, last) = record.own.runs().next().expect("a record makes dots");
         let previous = (first > 1).then(|| Dot::new(replica, first - 1)).flatten();
         let in_order = previous.is_none_or(|dot| node.received.contains(dot));
@@ -183,6 +185,7 @@ impl<S: DotStore> World<S> {
         if !ready {
             return;
         }
+
         let delta = record.delta.clone();
         let mut built_on = record.after.clone();
         built_on.extend(previous);
@@ -190,6 +193,7 @@ impl<S: DotStore> World<S> {
         if node.received.intersection(&record.own).is_empty() {
             node.frontier.extend(Dot::new(replica, last));
         }
+
         node.received.union_with(&record.own);
         node.log.0.insert(index, record.own.clone());
         node.merge(&delta);

@@ -21,14 +21,17 @@ fn a_first_repair_brings_both_to_the_merge() {
                 set.insert(n);
             });
         }
+
         world.open(0, 1);
         world.drain();
         let merged = world.merged();
         assert_eq!(world.nodes[0].state, merged, "{plan:?}");
         assert_eq!(world.nodes[1].state, merged, "{plan:?}");
+
         for at in 0..2 {
             assert_eq!(world.fault(at), None);
         }
+
         let tiers: BTreeSet<_> = world.ended.iter().map(|(.., tier)| *tier).collect();
         assert_eq!(tiers.len(), 1, "{tiers:?}");
         assert!(!tiers.contains(&None), "{plan:?}");
@@ -49,17 +52,20 @@ fn a_repair_that_is_cut_anywhere_changes_nothing_by_itself() {
                     set.insert(n);
                 });
             }
+
             let before = [world.nodes[0].state.clone(), world.nodes[1].state.clone()];
             world.open(0, 1);
             let done = (0..cut_after).all(|_| world.deliver(0, 1) | world.deliver(1, 0));
             world.cut(0, 1);
             world.wait(1_000);
+
             for (at, before) in before.iter().enumerate() {
                 assert_eq!(world.fault(at), None);
                 // All of the repair or nothing of it.
                 let state = &world.nodes[at].state;
                 assert!(state == before || *state == world.merged(), "{plan:?} cut after {cut_after}");
             }
+
             world.open(1, 0);
             world.drain();
             assert!(
@@ -195,6 +201,7 @@ fn entries_of_a_cut_repair_do_not_travel_again() {
         // The live dots form 50 runs, and a summary can just list them.
         (0..2_000u64).step_by(40).for_each(|n| _ = set.remove(&(n << 32)));
     });
+
     let mut rounds = 0;
     // Each connection lives for ten messages.
     while world.nodes[0].state != world.merged() {
@@ -209,6 +216,7 @@ fn entries_of_a_cut_repair_do_not_travel_again() {
         world.wait(2_000);
         assert_eq!(world.fault(0), None);
     }
+
     assert!(rounds > 3, "{rounds} connections");
     // They are forgotten after a while, and the next one starts anew.
     world.wait(700_000);
@@ -229,6 +237,7 @@ fn more_than_one_repair_may_copy_comes_in_several() {
             }
         });
     }
+
     world.open(0, 1);
     world.drain();
     let failed = world.ended.iter().filter(|(.., tier)| tier.is_none()).count();
@@ -245,6 +254,7 @@ fn equal_dots_and_different_state_are_told_and_made_equal() {
         });
         world.receive(1, n as usize);
     }
+
     // A disk lost an entry and kept its dot.
     let lost = world.nodes[1].state.live().iter().take(1).collect::<DotSet>();
     world.nodes[1].merge(&Delta::retiring(DotSet::new(), lost));
@@ -267,6 +277,7 @@ fn one_dot_with_two_values_is_found_by_the_content_and_made_equal() {
             set.insert(value);
         });
     }
+
     // Two memories wrote under one id.
     world.records.push(twin.records.remove(0));
     world.receive(1, 1);
@@ -274,11 +285,13 @@ fn one_dot_with_two_values_is_found_by_the_content_and_made_equal() {
     world.open(0, 1);
     world.drain();
     assert_ne!(world.nodes[0].state, world.nodes[1].state, "dots alone can't show it");
+
     for _ in 0..2 {
         world.wait(700_000);
         world.open(0, 1);
         world.drain();
     }
+
     assert_eq!(world.nodes[0].state, world.nodes[1].state);
     assert!(world.nodes[0].state.contains(&9), "the greater value wins, from whichever side");
     assert!(world.diverged > 0);
@@ -294,12 +307,14 @@ fn more_differences_than_were_guessed_take_a_second_window() {
     });
     world.receive(1, 0);
     world.nodes.iter_mut().for_each(|node| node.log.0.clear());
+
     // Overwriting retires and adds with one dot, which the counts can't tell from doing nothing.
     for n in 0..400u64 {
         world.edit(0, |set| {
             set.insert(n * 3);
         });
     }
+
     world.nodes[0].log.0.clear();
     world.open(0, 1);
     // The answering side edits on: later windows must show the moment of the first.
@@ -311,9 +326,11 @@ fn more_differences_than_were_guessed_take_a_second_window() {
     });
     world.drain();
     assert!(world.ended.iter().all(|(.., tier)| *tier == Some(RepairTier::Sketch)), "{:?}", world.ended);
+
     for at in 0..2 {
         assert_eq!(world.fault(at), None);
     }
+
     world.open(1, 0);
     world.drain();
     assert_eq!(world.nodes[0].state, world.nodes[1].state);
@@ -345,6 +362,7 @@ fn altered_messages_change_nothing_or_nothing_wrong() {
             config.plan = Some(plan);
         });
         world.liars = true;
+
         let before: Vec<_> = world.nodes.iter().map(|node| node.state.clone()).collect();
         world.open(0, 1);
         for _ in 0..20 {
@@ -356,6 +374,7 @@ fn altered_messages_change_nothing_or_nothing_wrong() {
             };
             world.take(link.0, link.1, item);
         }
+
         for (node, before) in world.nodes.iter().zip(&before) {
             assert_eq!(node.state.validate(), Ok(()), "seed {seed}");
             refused += u64::from(node.state == *before);

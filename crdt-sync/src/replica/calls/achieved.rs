@@ -33,6 +33,7 @@ impl Calls {
         if evidence == Evidence::Gossip {
             self.confirmation.request();
         }
+
         Achieved {
             guarantees: Guarantees {
                 read_your_writes: writes,
@@ -61,6 +62,7 @@ impl Calls {
                 vouched += usize::from(self.ages.get(&id).is_some_and(|age| view.frontier.is_subset(&age.vouched)));
             }
         }
+
         if !view.voting.is_quorum(announced) {
             Evidence::None
         } else if view.voting.is_quorum(vouched)
@@ -137,12 +139,14 @@ impl Calls {
                     let of = view.config.voters.as_ref().map_or(1, |voters| voters.majority());
                     return Outcome::NoMajority { heard: heard.clone(), of, best };
                 }
+
                 if !Self::has(view, &waiting.need) {
                     let missing = waiting.need.difference(view.received);
                     let ended = |replica, last| view.roster.retired().get(&replica).is_some_and(|end| last > *end);
                     let retired = missing.runs().any(|(replica, _, last)| ended(replica, last));
                     return Outcome::NotYet { missing, retired, best };
                 }
+
                 let (by, age) = self.oldest(view, now).unwrap_or((view.id(), None));
                 Outcome::TooOld { age, by, best }
             }

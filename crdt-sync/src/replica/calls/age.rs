@@ -83,6 +83,7 @@ impl Calls {
             };
             (*voter, age)
         });
+
         let heard = ages.filter(|(_, age)| age.is_some() || !faulty!(view.config, SilentVoterSkipped));
         // Never is older than any time.
         heard.max_by_key(|(_, age)| (age.is_none(), *age))
@@ -116,9 +117,11 @@ impl Calls {
         for age in self.ages.values_mut().filter(|age| age.awaited[0].is_some()) {
             moved |= age.advance(view.received);
         }
+
         if !moved {
             return;
         }
+
         // The data is as old as the slowest voter says: what the others say helps nobody.
         let voters = view.config.voters.iter().through(|voters| voters.ids()).filter(|voter| !view.is_me(**voter));
         let covered = voters.map(|voter| self.ages.get(voter).and_then(|age| age.covered)).min().flatten();

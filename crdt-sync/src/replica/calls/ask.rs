@@ -32,10 +32,12 @@ impl Calls {
             // It asks when a home has announced some.
             return;
         }
+
         if voters.is_some() && cx.view.voting.is_sealed() {
             // The end of the change asks again.
             return;
         }
+
         let far = voters.map_or_else(Vec::new, |voters| cx.view.far_voters(voters));
         let is_asked = |peer: &Peer| match (&peer.open, passed, voters) {
             (Some(open), ..) if open.features & Open::ASKS == 0 => false,
@@ -43,6 +45,7 @@ impl Calls {
             (Some(open), _, Some(voters)) => voters.contains(open.replica) || peer.is_home && !far.is_empty(),
             _ => peer.member().is_some(),
         };
+
         let links = cx.view.partners(|link, peer| is_asked(peer) && !waiting.told.contains_key(&link));
         let within = u32::try_from((waiting.by - now.steady).as_millis()).unwrap_or(u32::MAX);
         let ask = Ask {
@@ -54,22 +57,27 @@ impl Calls {
             slot: matches!(waiting.aim, Aim::Read { level, .. } if level.is_linearizable()),
             pass_to: Vec::new(),
         };
+
         let ask = match passed {
             Some(passed) => Ask { call: ask.call, within_ms: ask.within_ms, ..passed.ask.clone() },
             None => ask,
         };
         self.repeat(cx.view, call, now);
+
         // Where it names more than is here, it may be what a client made up, and the ids in it those of others.
         if !ask.need.is_subset(cx.view.received) {
             return;
         }
+
         // A peer may have other edits under dots that can still be issued again, and would say yes.
         if (cx.reissuable)().runs().any(|(id, first, _)| ask.need.last(id) >= first) {
             return;
         }
+
         if let Some(waiting) = self.waiting.get_mut(&call) {
             links.iter().for_each(|link| waiting.told.insert(*link, false));
         }
+
         for link in links {
             let is_home = cx.view.peers.get(&link).is_some_and(|peer| peer.is_home);
             let pass_to = if is_home { far.clone() } else { Vec::new() };
@@ -142,6 +150,7 @@ impl Calls {
                 waiting.again = Some(now.steady);
             }
         }
+
         self.covered = None;
         self.wake_at(now.steady);
     }
@@ -184,16 +193,19 @@ impl Calls {
         let first_only = faulty!(cx.view.config, FirstAnswerOnly);
         let from_arrival = faulty!(cx.view.config, AgeFromAnswer);
         let Some(waiting) = self.waiting.get_mut(&call) else { return false };
+
         // A no is no answer: it is asked again after a while.
         if answer.verdict != Verdict::Yes {
             waiting.told.remove(&from);
             return false;
         }
+
         // What a home passes on counts also where it has said no for itself.
         if answer.of.is_none() {
             let Some(helped) = waiting.told.get_mut(&from).filter(|helped| !**helped) else { return false };
             *helped = true;
         }
+
         let asked = if from_arrival { Some(now.steady) } else { waiting.asked };
         let mut is_told = !matches!(waiting.aim, Aim::Acked { .. });
         let mut passed_on = None;
@@ -225,6 +237,7 @@ impl Calls {
             #[cfg(feature = "drive")]
             Aim::Synced { .. } => {}
         }
+
         if let Some((to, answer)) = passed_on {
             cx.actions.push(Action::Answer(to, answer));
         }
@@ -238,6 +251,7 @@ impl Calls {
                 age.vouched = if is_told { &answer.frontier } else { &waiting.need }.clone();
             }
         }
+
         self.woken.push(call);
         is_told
     }

@@ -58,10 +58,12 @@ impl Calls {
         if is_asked_already || self.evidence_of_commit(cx.view) != Evidence::Gossip {
             return None;
         }
+
         self.confirmation.confirmed = self.confirmation.confirmed.intersection(frontier);
         // The rest of a frontier that is too long for one question waits for the next poll.
         let need = frontier.difference(&self.confirmation.confirmed).iter().take(config.limits.ask_dots_max).collect();
         self.confirmation.not_before = now.steady + config.timing.ask_again;
+
         // The call may end at once.
         self.confirmation.asked = Some(self.upcoming());
         Some(self.begin_ack(cx, need, Ack::Majority, now.steady + 8 * config.timing.ask_again, now))

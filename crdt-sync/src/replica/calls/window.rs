@@ -48,22 +48,26 @@ impl Calls {
         if cx.view.config.window.is_none() || self.window.asked.is_some() {
             return None;
         }
+
         let voters = cx.view.config.voters.as_ref();
         let is_behind_home =
             |voters| cx.view.peers.values().any(|peer| peer.is_home) && !cx.view.far_voters(voters).is_empty();
         if !cx.view.has_far_links() && !voters.is_some_and(is_behind_home) {
             return None;
         }
+
         let new = cx.view.written().intersection(cx.view.on_disk).difference(&self.window.confirmed);
         let has_room = |window: u64| new.difference(cx.view.roster.stable()).len() < window.div_ceil(2).max(1);
         if new.is_empty() || cx.view.has_far_links() && cx.view.config.window.is_some_and(has_room) {
             return None;
         }
+
         let need = new
             .runs()
             .filter_map(|(writer, ..)| Dot::new(writer, new.last(writer)))
             .take(cx.view.config.limits.ask_dots_max)
             .collect();
+
         // The call may end at once.
         self.window.asked = Some(self.upcoming());
         let ack = if voters.is_some() { Ack::Majority } else { Ack::Active };
@@ -83,9 +87,11 @@ impl Calls {
                 .max()
                 .unwrap_or(0);
         };
+
         let others = view.roster.active().filter(|(id, _)| voters.contains(*id) && !view.is_me(*id));
         let mut each: Vec<u64> = others.map(|(_, known)| known.lacking(&own).len()).collect();
         each.extend(view.votes().then(|| own.difference(view.on_disk).len()));
+
         // In causal order whoever has an edit has those before it: what so many voters have is what the last of them has.
         each.order();
         each.get(voters.majority() - 1).copied().unwrap_or_else(|| own.len())

@@ -105,6 +105,7 @@ impl Gaps {
         let in_turn = (turn..turn + holders.len()).map(|at| holders[at % holders.len()]);
         let holders = in_turn.filter_map(|link| Some((link, view.peers.get(&link)?)));
         let mut unclaimed = holders.clone().fold(wanted.clone(), |left, (_, peer)| left.difference(&peer.acked));
+
         // Who has what a call waits for may not have said so yet: whoever's turn it is may know.
         let mut needed = needs.intersection(&unclaimed);
         let mut parts = Vec::new();

@@ -56,6 +56,7 @@ pub(crate) fn missing_cause<S: Model>(record: &Record<S>, received: &DotSet, mod
     if mode == Mode::Immediate {
         return None;
     }
+
     let own = record.own;
     if own.first > 1 {
         let previous = Dot::new(own.replica, own.first - 1)?;
@@ -63,6 +64,7 @@ pub(crate) fn missing_cause<S: Model>(record: &Record<S>, received: &DotSet, mod
             return Some(previous);
         }
     }
+
     match mode {
         Mode::Causal if !record.after.is_subset(received) => record.after.difference(received).iter().next(),
         _ => None,
@@ -106,11 +108,13 @@ impl<S: Model> Inbox<S> {
         if self.parked.contains_key(&own) {
             return true;
         }
+
         let len = len + OVERHEAD + CAUSE_BYTES * record.after.run_count().saturating_sub(1);
         let of_writer = self.per_writer.get(&own.replica).copied().unwrap_or(0);
         if of_writer >= limits.inbox_records_max || self.bytes + len > limits.inbox_bytes_max {
             return false;
         }
+
         self.per_writer.insert(own.replica, of_writer + 1);
         self.bytes += len;
         self.waiting.insert((missing, own));
@@ -141,6 +145,7 @@ impl<S: Model> Inbox<S> {
             let waiting = self.waiting.range((first, lowest)..).take_while(|(missing, _)| *missing <= last);
             woken.extend(waiting.map(|(_, own)| *own));
         }
+
         let mut ready = Vec::new();
         for own in woken {
             let Some(parked) = self.parked.get_mut(&own) else { continue };

@@ -31,11 +31,13 @@ impl Ways {
         if peer.kind == LinkKind::Hint || writer == view.voting.group() {
             return false;
         }
+
         // The next record will not come this way.
         #[cfg(feature = "drive")]
         if !peer.carries_edits_of(writer) {
             return false;
         }
+
         let leads_there = |way: PeerId| view.peers.get(&way).is_some_and(|peer| peer.is(writer));
         let is_better = match self.ways.get(&writer) {
             None => true,

@@ -183,6 +183,7 @@ impl<S: Model> Replica<S> {
         if !self.voting.has_order() {
             return Some(records);
         }
+
         let mut unvouched = DotSet::new();
         let mut tampers = false;
         records.retain(|record| {
@@ -200,10 +201,12 @@ impl<S: Model> Replica<S> {
             unvouched.union_with(&causes);
             causes.is_empty()
         });
+
         if tampers {
             self.refuse(from, kind, RefuseReason::Forbidden);
             return None;
         }
+
         self.delivery.withheld.withhold(from, unvouched, now);
         Some(records)
     }
@@ -217,6 +220,7 @@ impl<S: Model> Replica<S> {
             self.refuse(from, kind, RefuseReason::Forbidden);
             return false;
         }
+
         // One that cannot be decided would keep its place for a minute, here and at the leader.
         let is_early = record.own.first > self.journal.received().last(record.own.replica) + 1
             || !record.after.is_subset(self.journal.received());

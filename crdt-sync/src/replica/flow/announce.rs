@@ -104,6 +104,7 @@ impl<S: Model> Replica<S> {
         if !self.voting.seeks() {
             return;
         }
+
         self.voting.read_claim(self.state.untyped(), &self.config, self.order.claimed_as());
         let view = view!(self);
         let said = match self.voting.alone() {
@@ -115,6 +116,7 @@ impl<S: Model> Replica<S> {
                 Told::Outdated | Told::NoVoters => None,
             },
         };
+
         if said.as_ref() != self.voting.announcement() {
             let group = self.voting.group();
             self.voting.adopt(said.clone(), self.state.untyped(), self.journal.received(), &mut self.config);
@@ -124,6 +126,7 @@ impl<S: Model> Replica<S> {
             self.voting.followers().into_iter().for_each(|link| self.send(link, Message::Voters(said.clone())));
             self.ask_present_voters(now);
         }
+
         if !self.view().may_have_voters() {
             self.calls.give_up_on_voters(now);
         }

@@ -66,12 +66,14 @@ impl<S: Model> Replica<S> {
         if DECIDES {
             self.look_at_change(now);
         }
+
         self.with_rights(|rights, cx| rights.look_at_rights(cx, now));
         self.look_at_withheld(now);
         self.look_at_quota(now);
         if !self.journal.has_disk() {
             self.confirm_here(now);
         }
+
         #[cfg(feature = "drive")]
         self.with_calls(|calls, cx| calls.look_at_lag(cx, now));
         self.with_calls(|calls, cx| calls.look_at_woken(cx, now));
@@ -98,6 +100,7 @@ impl<S: Model> Replica<S> {
             self.seek_voters(now);
             self.fence(now);
         }
+
         self.check_level(level)?;
         let mut need = DotSet::new();
         let Guarantees { read_your_writes, monotonic_reads, monotonic_writes, writes_follow_reads } =
@@ -110,6 +113,7 @@ impl<S: Model> Replica<S> {
             ];
             parts.into_iter().filter(|(wanted, _)| *wanted).for_each(|(_, dots)| _ = need.union_with(dots));
         }
+
         let knows = if level.is_linearizable() {
             self.order.knows_order(&self.view())
         } else {
@@ -155,6 +159,7 @@ impl<S: Model> Replica<S> {
             }
             return Ok(());
         }
+
         if DECIDES && self.order.take_handover(&view!(self), from, &answer)
             || self.with_calls(|calls, cx| calls.count_answer(cx, from, &answer, now))
         {
@@ -173,6 +178,7 @@ impl<S: Model> Replica<S> {
         if !ask.pass_to.is_empty() {
             self.with_calls(|calls, cx| calls.ask_for_peer(cx, from, &ask, now));
         }
+
         let refusal = match ask.voters {
             stamp if self.view().is_for_others(stamp) => Some(Verdict::OtherVoters),
             // Only the handover asks for a sealed revision.
@@ -185,6 +191,7 @@ impl<S: Model> Replica<S> {
             None if !self.journal.has_disk() && !ask.need.is_empty() => Some(Verdict::NoVote),
             _ => None,
         };
+
         if let Some(verdict) = refusal {
             // Those to whom it is passed on may say yes. But a voter is asked again only after a no, and its vote may be needed.
             if ask.pass_to.is_empty() || verdict == Verdict::NoVote && self.view().votes() {
@@ -192,6 +199,7 @@ impl<S: Model> Replica<S> {
             }
             return Ok(());
         }
+
         let mut asked = ask.clone();
         // Nobody can send that yet, so it is no gap.
         asked.need.extend(self.order.open_slot(&self.view()).filter(|_| ask.slot));
@@ -199,6 +207,7 @@ impl<S: Model> Replica<S> {
             self.answer_peer(from, &asked, now);
             return Ok(());
         }
+
         let named = self.view().credible(from, &ask.need);
         self.check_identity(&named, now);
         self.delivery.gaps.hear(&named);
@@ -214,6 +223,7 @@ impl<S: Model> Replica<S> {
         if self.view().is_for_others(asked.voters) {
             return self.send(to, Message::Answer(Answer { call, of: None, verdict: Verdict::OtherVoters, frontier }));
         }
+
         #[cfg(feature = "drive")]
         self.announce_ahead_of(to, asked, now);
         if asked.tell {
@@ -222,6 +232,7 @@ impl<S: Model> Replica<S> {
             frontier = self.in_few_dots(self.journal.frontier().clone(), now);
             self.fence(now);
         }
+
         let fits = frontier.run_count() <= self.config.limits.ask_dots_max;
         let (verdict, frontier) = if fits { (Verdict::Yes, frontier) } else { (Verdict::Busy, DotSet::new()) };
         self.send(to, Message::Answer(Answer { call, of: None, verdict, frontier }));
@@ -332,6 +343,7 @@ impl<S: Model> Replica<S> {
         if most < 2 || !is_due && token.encode().len() <= Token::BYTES_MAX {
             return token;
         }
+
         let Ok((dot, _)) = self.fold(now) else { return token };
         self.journal.note_folded(&self.config, now);
         let cover = |dots: &DotSet| {

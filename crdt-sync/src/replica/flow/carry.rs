@@ -58,12 +58,14 @@ impl<S: Model> Replica<S> {
         else {
             return Err(ParcelError::Contradictory);
         };
+
         let asked = self.with_repairs(None, now, |_, view| Asked::read(*summary, view));
         let asked = asked.map_err(|reason| ParcelError::of(reason, &self.config))?;
         // A replica that was put back hears of its own dots here.
         self.screen_carried(&Shown { openings: &messages.openings, ..Shown::of(asked.received()) }, now);
         self.check_identity(asked.received(), now);
         self.with_rescue(|rescue, cx| rescue.check_unshown(cx, asked.received()));
+
         // Whoever asks may be allowed only to read. So nothing that it says of others is kept.
         messages.openings.iter().for_each(|opening| self.judge_opening(*opening, now));
         let ids = [open.replica, open.former.unwrap_or(open.replica)];
@@ -110,6 +112,7 @@ impl<S: Model> Replica<S> {
             // It was read against the old dots.
             return self.import(parcel, now);
         }
+
         let Carried { received, frontier, news, retirements } = carried;
         let fresh = received.difference(self.journal.received());
         self.with_rescue(|rescue, cx| rescue.check_unshown(cx, &received));
@@ -121,6 +124,7 @@ impl<S: Model> Replica<S> {
             CarriedNews::Merge(None) => return Err(ParcelError::Gap),
             CarriedNews::Merge(Some(delta)) => self.take_told(Cow::Owned(delta), &received, &frontier, None, now),
         }
+
         self.check_identity(&received, now);
         self.take_carried_openings(unpacked.open.replica, &unpacked.messages.openings, now);
         retirements.iter().for_each(|(replica, last)| self.check_used(*replica, *last, now));
@@ -214,6 +218,7 @@ impl<S: Model> Replica<S> {
         let rows: Vec<_> = self.retired().collect();
         let parts = rows.chunks((frame / 2 / RETIREMENT_BYTES).max(1)).map(|part| Message::Retirements(part.to_vec()));
         messages.extend(parts);
+
         // A message system carries many small parcels for all. Its readers have seen the postmarks themselves.
         let is_passed_on = !asker.is_empty() || asked.received().is_empty();
         let others = if is_passed_on { self.rescue.openings_for_parcel(&self.view(), asker) } else { Vec::new() };

@@ -25,10 +25,12 @@ impl<S: Model> Replica<S> {
             self.events.push_back(Event::Close { peer });
             return;
         }
+
         self.links.add(&self.config, peer, kind, now);
         self.rescue.add_link(peer, kind);
         #[cfg(feature = "drive")]
         self.offer_group(peer);
+
         // What is said of this replica is durable before it is said.
         self.commit(now);
         if kind != LinkKind::Hint {
@@ -60,6 +62,7 @@ impl<S: Model> Replica<S> {
         if replica.is_some() && !self.links.peers().values().any(Peer::is_open) {
             self.set_checkpoint_now(now);
         }
+
         #[cfg(feature = "drive")]
         self.with_calls(|calls, cx| calls.unlink_lag(cx, now));
         #[cfg(feature = "drive")]
@@ -143,6 +146,7 @@ impl<S: Model> Replica<S> {
         if let Some(reason) = self.objection(from, &open, now) {
             return self.refuse(from, 0, reason);
         }
+
         let owners = self.links.get(from).and_then(|peer| peer.owners.as_ref());
         if owners.is_some_and(|owners| !owners.claim(open.replica)) {
             // Two users may share a device. For this reason every client takes a fresh id, and keeps its edits.
@@ -150,11 +154,13 @@ impl<S: Model> Replica<S> {
             self.send(from, Message::Refuse(Refuse { reason: RefuseReason::RetiredId, kind: OPEN, detail }));
             return self.links.close_link(&mut self.events, from, RefuseReason::IdInUse);
         }
+
         let open = Open { former: open.former.filter(|id| owners.is_none_or(|owners| owners.claim(*id))), ..open };
         let in_use = open.former.is_some_and(|former| self.view().is_linked_with_another(former, open.instance));
         if in_use {
             self.say_refused(from, OPEN, RefuseReason::Busy);
         }
+
         self.with_rescue(|rescue, cx| rescue.remember_opening(cx, from));
         self.meet_guarded(&open, now);
         let Some(peer) = self.links.get(from) else { return };
@@ -162,6 +168,7 @@ impl<S: Model> Replica<S> {
             let is_bounded = peer.rank != Rank::Server && self.quota.bytes_max().is_none();
             self.delivery.repairs.make_paced(from, is_bounded, now.steady);
         }
+
         let goes_on = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
         let replica = open.replica;
         let former = open.former.filter(|_| !in_use && !peer.only_reads());
@@ -173,6 +180,7 @@ impl<S: Model> Replica<S> {
         if !(same && goes_on) {
             self.with_rescue(|rescue, cx| rescue.meet_opening(cx, from, replica));
         }
+
         if same {
             if self.links.note_repeated_open(from, now) {
                 self.greet(from);
@@ -180,9 +188,11 @@ impl<S: Model> Replica<S> {
             }
             return;
         }
+
         if let Some(temporary) = before.filter(|_| is_back) {
             self.roster.rename(temporary, replica);
         }
+
         // One that goes by another name is not two that count.
         let gone = before.filter(|before| goes_on || self.state.seen().last(*before) == 0);
         former.into_iter().chain(gone).for_each(|gone| self.roster.forget(gone));
@@ -190,6 +200,7 @@ impl<S: Model> Replica<S> {
         if let Some(member) = peer.member() {
             self.roster.heard(member, &DotSet::new(), now.steady, &self.config.limits);
         }
+
         self.identity.hear_lent(replica, now);
         self.events.push_back(Event::PeerOpened { peer: from, replica });
         self.with_rescue(|rescue, cx| rescue.tell_opening(cx, from));
@@ -201,6 +212,7 @@ impl<S: Model> Replica<S> {
             // It may read on; to write, it needs a fresh id.
             self.say_refused(from, 0, RefuseReason::RetiredId);
         }
+
         if first {
             self.begin_first_repair(from, replica, now);
         }
@@ -228,10 +240,12 @@ impl<S: Model> Replica<S> {
         if let Some(reason) = self.misfit(open) {
             return Some(reason);
         }
+
         // Not `IdInUse`: a true voter with a client's token would give up its id, and its vote with it.
         if !open.names().all(|id| self.view().may_go_by(from, id)) {
             return Some(RefuseReason::Forbidden);
         }
+
         if open.replica == self.id() {
             // A link to oneself, or a copy of this store.
             if open.instance != self.identity.instance() {
@@ -239,6 +253,7 @@ impl<S: Model> Replica<S> {
             }
             return Some(RefuseReason::IdInUse);
         }
+
         let certificate = self.links.get(from).and_then(|peer| peer.certificate.as_deref());
         let applicant = Applicant { peer: from, open, certificate };
         let may = self.config.authorise.as_ref().is_none_or(|authorise| authorise.allows(&applicant));
@@ -298,12 +313,14 @@ impl<S: Model> Replica<S> {
             }
             return error;
         }
+
         let kind_of_link = peer.kind;
         // Before the two have agreed on a version, another one is no mistake, and there is none in common.
         if matches!(error, FrameError::Version(_)) && !peer.is_open() {
             self.refuse(from, kind, RefuseReason::Version);
             return error;
         }
+
         // Data can't be skipped as a message can, so nothing gets through until one end is updated.
         let is_newer = matches!(error, FrameError::Version(_) | FrameError::Malformed(_)) && error.is_newer();
         if error == FrameError::Outdated || is_newer && kind_of_link != LinkKind::Hint {
@@ -313,12 +330,14 @@ impl<S: Model> Replica<S> {
             self.links.close_link(&mut self.events, from, reason);
             return error;
         }
+
         // Whoever speaks of what came later does nothing wrong.
         let reason = match error {
             FrameError::Unsupported(_) => RefuseReason::Unsupported,
             _ => RefuseReason::Malformed,
         };
         let over = self.links.count_strike(&self.config, from, reason);
+
         // On somebody else's message system everybody would hear it, and have it to refuse.
         if kind_of_link != LinkKind::Hint {
             let detail = error.to_string();

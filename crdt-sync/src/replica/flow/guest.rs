@@ -36,15 +36,18 @@ impl Replica<Erased> {
                 Err(refuse("a document of that name exists"))
             });
         }
+
         // A voter has one id in all documents. It would take these edits for a sign that it has lost its store.
         let voters = self.config.voters.iter().flat_map(|voters| voters.ids().iter().copied());
         if voters.chain([self.id()]).any(|id| state.seen().last(id) > 0) {
             return Ok(Err(refuse("the version has edits that a voter made under its own id; patch its data instead")));
         }
+
         let delta = Erased::from_delta(state.into_delta());
         if let Err(over) = self.check_delta(&delta) {
             return Ok(Err(over.into()));
         }
+
         match self.merge_foreign(Cow::Owned(delta), &DotSet::new(), &DotSet::new(), now) {
             Ok(true) => Ok(Ok(())),
             Ok(false) => Err(EditError::Failed),
@@ -96,6 +99,7 @@ impl Replica<Erased> {
         let is_usable = |(id, _): &(ReplicaId, u64)| !self.roster.retired().contains_key(id);
         let spare = self.identity.spare_ids(self.state.seen(), self.journal.received()).find(is_usable);
         let (replica, last) = spare.unwrap_or((fresh, 0));
+
         // The edit is tried out and taken back. Then it arrives like that of a peer.
         let mut writer = Writer::resume(replica, last);
         let effect = Effect::RollBack { bytes_max: self.entry_bytes_max() };
@@ -105,6 +109,7 @@ impl Replica<Erased> {
             Ok(((), delta)) => delta,
             Err(error) => return Ok(Err(error)),
         };
+
         let next = Own { replica, first: last + 1, last: last + 1 };
         let (own, delta) = match own_of::<Erased>(&delta) {
             Some(own) => (own, delta),

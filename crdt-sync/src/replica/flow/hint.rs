@@ -26,6 +26,7 @@ impl<S: Model> Replica<S> {
         let Message::Push(records) = message else {
             return Err(FrameError::OutOfTurn(frame.get(1).copied().unwrap_or_default()));
         };
+
         self.journal.count_frame(frame.len());
         self.rescue.remember_postmark(&view!(self), from, postmark);
         records.iter().try_for_each(|record| self.view().check_record(record))?;

@@ -157,6 +157,7 @@ impl<S: Model> Replica<S> {
         if self.identity.is_frozen() || self.journal.has_failed() || self.identity.former().is_none() {
             return;
         }
+
         // What is open was written under the id of this run, and stays so.
         self.commit(now);
         if let Some(former) = self.identity.former() {
@@ -172,6 +173,7 @@ impl<S: Model> Replica<S> {
             let delta = self.data_type().retiring(dots, DotSet::new());
             self.take_told(std::borrow::Cow::Owned(delta), &received, &newest, None, now);
         }
+
         let Some(mut former) = self.identity.take_former() else { return };
         self.journal.save_meta();
         if !self.roster.retired().contains_key(&former.replica) {
@@ -183,6 +185,7 @@ impl<S: Model> Replica<S> {
             self.journal.restart_lease(0);
             self.introduce_again();
         }
+
         // Nobody writes under these any more. In a group, distant members wait even for one that never has.
         #[cfg(feature = "drive")]
         let is_in_group = self.group.has_links();
@@ -269,6 +272,7 @@ impl<S: Model> Replica<S> {
             self.identity.switch_to(self.journal.received(), Writer::resume(replica, last));
             self.with_rescue(Rescue::keep_dots);
         }
+
         self.journal.restart_lease(self.identity.writer().last());
         self.journal.save_clean(false);
         self.identity.set_frozen(false);
@@ -304,9 +308,11 @@ impl<S: Model> Replica<S> {
         let Some((replica, last)) = loan.flatten() else {
             return self.say_refused(to, 22, RefuseReason::Busy);
         };
+
         if let Some(owners) = self.links.get(to).and_then(|peer| peer.owners.as_ref()) {
             owners.lend(replica);
         }
+
         // That it is out is durable before the tab hears of it.
         self.journal.save_meta();
         self.commit(now);
@@ -341,6 +347,7 @@ mod tests {
         };
         let mut store = MemoryStorage::new();
         store.commit(&[open(Loaded::default(), config.clone(), 70).poll_persist().unwrap().batch]).unwrap();
+
         let voters = Voters::new([1, 2, 3].map(id)).ok();
         let mut replica = open(Loaded { is_newest: false, ..store.load().unwrap() }, Config { voters, ..config }, 71);
         replica.stand_as(id(1));

@@ -68,6 +68,7 @@ impl<S: Model> Replica<S> {
         if self.journal.has_failed() {
             return;
         }
+
         #[cfg(feature = "drive")]
         {
             if self.defer_repair(peer, now) {
@@ -75,6 +76,7 @@ impl<S: Model> Replica<S> {
             }
             self.introduce_members(peer);
         }
+
         // A repair speaks of closed records alone.
         self.commit(now);
         let mut actions = Vec::new();
@@ -140,6 +142,7 @@ impl<S: Model> Replica<S> {
         if summary.base.is_none() {
             self.check_home(from, &summary.received);
         }
+
         let (count, theirs) = summary.retired;
         self.links.note_retirements(from, theirs);
         // Tables that differ are made equal first: summaries leave out what both know. Whoever has more rows may know how
@@ -189,6 +192,7 @@ impl<S: Model> Replica<S> {
         if !peer.and_then(|peer| self.links.get(peer)).is_some_and(|peer| peer.kind == LinkKind::Hint) {
             self.journal.wake_sketch(&self.state);
         }
+
         let lossy = peer.and_then(|peer| self.links.get(peer)).is_some_and(|peer| peer.kind == LinkKind::Datagram);
         let timing = &self.config.timing;
         let peers = self.links.peers();
@@ -241,6 +245,7 @@ impl<S: Model> Replica<S> {
                 RepairAction::Diverged { peer } => self.events.push_back(Event::Diverged { peer }),
             }
         }
+
         self.commit_received(now);
         if self.config.durability == Durability::Memory {
             // What was committed is as durable as it gets, and nobody comes to say so.
@@ -285,6 +290,7 @@ impl<S: Model> Replica<S> {
         if !faulty!(self.config, VotersBesideState) {
             self.follow_voters(now);
         }
+
         self.delivery.inbox.drop_received(self.journal.received());
         self.wake_parked(&news.received.clone(), from, &mut news, now);
         self.tell(news);
@@ -308,19 +314,23 @@ impl<S: Model> Replica<S> {
         {
             return Ok(false);
         }
+
         if self.screen_carried(&Shown { entries: Some(&delta), ..Shown::of(&received) }, now) {
             return self.merge_foreign(delta, seen, frontier, now);
         }
+
         self.with_rescue(|rescue, cx| rescue.check_unshown(cx, &received));
         self.check_identity(&received, now);
         if received.is_subset(self.journal.received()) && self.state.moves_of(&delta) == Moves::default() {
             return Ok(true);
         }
+
         // As in a repair: what is open was made before this.
         self.commit(now);
         let last = last_dots(&received);
         let frontier = if !frontier.is_empty() && frontier.is_subset(&last) { frontier } else { &last };
         self.take_told(delta, &received, frontier, None, now);
+
         // At once, even if the disk is busy. A store that makes its rows from the state would otherwise write the batch above
         // with the removals of this one, and without their replacements.
         self.commit(now);
@@ -333,11 +343,13 @@ impl<S: Model> Replica<S> {
         if !found.missing.is_empty() {
             return self.give_up_repair(peer, now);
         }
+
         let in_memory = !found.records.is_empty();
         if in_memory && self.push(peer, found.records).is_empty() {
             // Too much is on its way there already.
             return self.drop_repair(peer, now);
         }
+
         if found.on_disk.is_empty() {
             self.send(peer, then);
         } else {
@@ -368,11 +380,13 @@ impl<S: Model> Replica<S> {
         let is_first = self.links.get(peer).is_some_and(|peer| !peer.is_repaired);
         let bytes = self.links.end_repair(&mut self.events, peer, tier.is_some());
         self.with_rescue(|rescue, cx| rescue.tell_opening_again(cx, peer));
+
         let Some(tier) = tier else {
             self.stats.repairs_failed += 1;
             self.events.push_back(Event::RepairFailed { peer, bytes });
             return;
         };
+
         self.stats.repaired(tier);
         #[cfg(feature = "drive")]
         self.calls.review_catch_up(&view!(self), now);
@@ -381,10 +395,12 @@ impl<S: Model> Replica<S> {
         self.end_hold(peer, now);
         self.rescue.watch_mut().repaired(peer);
         self.events.push_back(Event::Repaired { peer, by: tier, bytes });
+
         let Some(link) = self.links.get(peer) else { return };
         if let Some(member) = link.member() {
             self.roster.caught_up(member, now.steady);
         }
+
         self.push_held_back(peer);
         self.peek_for_watch(peer, now);
         self.ask_for_former(peer, now);
@@ -417,6 +433,7 @@ impl<S: Model> Replica<S> {
         if !self.roster.is_due(self.links.peers().len()) {
             return;
         }
+
         #[cfg(any(test, feature = "sim"))]
         if faulty!(self.config, StableSkipsOne) {
             let skipped = self.roster.active().next().map(|(replica, _)| replica);
@@ -428,11 +445,13 @@ impl<S: Model> Replica<S> {
             // Not worth a commit of its own: what is on disk of it holds less, which is true as well.
             self.events.push_back(Event::Stable(self.roster.share_stable()));
         }
+
         // Who counts is kept: after a restart it must still hold back what it lacks.
         if self.roster.admit() {
             self.journal.save_meta();
             self.calls.wake_active();
         }
+
         for replica in self.roster.settle() {
             // What showed it is stored, so that it is reported once.
             self.journal.save_meta();

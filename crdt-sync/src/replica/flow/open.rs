@@ -105,6 +105,7 @@ impl<S: Model> Replica<S> {
         if meta.is_some_and(|meta| meta.scope != config.scope) {
             return Err(OpenError::OtherScope);
         }
+
         let voting = Voting::open(state.untyped(), &mut config);
         // Not of the seed alone: a copy of this store may be opened with the same one.
         let mut unlike = Draw::new(seed_with(seed, fresh));
@@ -114,6 +115,7 @@ impl<S: Model> Replica<S> {
         if identity.stands(&config) && !may_vote(&config) {
             return Err(OpenError::MayNotVote);
         }
+
         let mut roster =
             meta.map(|meta| Roster::load(&meta.acked, &loaded.retired, &meta.stable, now.steady)).unwrap_or_default();
         roster.note_met(identity.past().peers());
@@ -145,12 +147,14 @@ impl<S: Model> Replica<S> {
             voting,
             draw,
         };
+
         #[cfg(feature = "drive")]
         {
             // Own edits alone are not the group's data.
             let has_met_others = replica.roster.known().next().is_some() || !replica.identity.past().peers().is_empty();
             replica.calls.note_opened(has_met_others && !loaded.received.is_empty());
         }
+
         #[cfg(feature = "feed")]
         if let Some(bytes_max) = replica.config.feed_bytes_max {
             replica.journal.open_feed(loaded, bytes_max, instance)?;
@@ -158,6 +162,7 @@ impl<S: Model> Replica<S> {
         if let (Some(meta), commits @ 1..) = (meta, loaded.commits_missing) {
             replica.events.push_back(Event::RolledBack { was: meta.replica, commits });
         }
+
         // The id and the new marker are on disk before the first dot is shown.
         replica.commit(now);
         Ok(replica)
@@ -228,13 +233,16 @@ impl Loaded {
             entries += row.entry_count();
             state.merge_owned(row);
         }
+
         if entries != state.live_len() {
             return Err(OpenError::Inconsistent("an entry lies in two rows"));
         }
+
         let live = state.live();
         if !live.is_subset(&self.seen) || !self.received.is_subset(&self.seen) {
             return Err(OpenError::Inconsistent("an entry or a record is missing from the seen dots"));
         }
+
         state.merge_owned(data.retiring(self.seen.difference(&live), DotSet::new()));
         Ok(state)
     }

@@ -43,9 +43,11 @@ impl<S: Model> Replica<S> {
         if self.order.is_contradicted() {
             return Err(EditError::Contradicted);
         }
+
         if self.view().lacks_a_slot() {
             return Err(EditError::Busy);
         }
+
         // It comes after all that is here, which others have to have before they accept it.
         self.commit(now);
         let limits = &self.config.limits;
@@ -72,10 +74,12 @@ impl<S: Model> Replica<S> {
         if self.view().may_not_commit() {
             return Err(EditError::Forbidden);
         }
+
         let own = Own { replica, first, last };
         let after = self.journal.frontier().iter().filter(|dot| dot.replica() != replica).collect();
         let record =
             Record { own, after, time: self.stamp(now), payload: Payload::Edit(delta), extensions: Vec::new() };
+
         // On some links no repair succeeds.
         let has_waited = |(link, peer): (&PeerId, &Peer)| {
             peer.member().is_some() && !peer.only_reads() && self.rescue.tries_left(*link) == 0
@@ -107,6 +111,7 @@ impl<S: Model> Replica<S> {
         if self.config.voters.is_none() || self.is_sequenced() || is_for_others {
             return self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Dropped }));
         }
+
         if hops == 0 && record.own.replica == self.voting.group() {
             // Whoever made it has all that it was made on.
             let mut has = record.after.clone();
@@ -114,6 +119,7 @@ impl<S: Model> Replica<S> {
             self.note_peer_has(from, &has, now);
             self.notice_gaps(now);
         }
+
         // Either this replica made the proposal, or it names lost edits with the same dots. The first repair shows which.
         if self.rescue.names_unshown(&self.view(), &record) {
             return self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Busy }));
@@ -138,6 +144,7 @@ impl<S: Model> Replica<S> {
             self.with_order(now, |order, cx| order.pass_on(cx, now));
             return false;
         }
+
         if self.view().slot() == 0 {
             self.begin_group(now);
         }
@@ -150,6 +157,7 @@ impl<S: Model> Replica<S> {
             self.look_at_voters(now);
             return true;
         }
+
         self.with_order(now, Order::take_early_offer);
         let durable = self.journal.durable_ticket();
         let was_doubted = !self.order.knows_order(&self.view());
@@ -158,14 +166,17 @@ impl<S: Model> Replica<S> {
             // Reads that began without this vote count it now.
             self.ask_present_voters(now);
         }
+
         if let Some(record) = self.order.take_chosen(&view!(self)) {
             self.take_chosen(record, now);
             return true;
         }
+
         self.with_order(now, |order, cx| order.pass_on(cx, now));
         if self.with_order(now, |order, cx| order.campaign(cx, now)) {
             self.with_order(now, |order, cx| order.offer_next(cx, now));
         }
+
         self.with_order(now, |order, cx| order.ask_voters(cx, now));
         false
     }
@@ -234,10 +245,12 @@ impl<S: Model> Replica<S> {
         let Some(voters) = self.config.voters.as_ref().filter(|_| self.view().decides()) else { return Ok(()) };
         let Some(voter) = member.filter(|id| voters.contains(*id)) else { return Ok(()) };
         let hash = voters.hash();
+
         // It is not heard, but its link stays: ordinary edits go on.
         if self.order.is_absurd(&message) {
             return Ok(());
         }
+
         match message {
             SlotMessage::Accept { value, .. }
             | SlotMessage::Promise { promise: Promise { accepted: Some((_, value)), .. }, .. }
@@ -283,6 +296,7 @@ impl<S: Model> Replica<S> {
             // A voter of another set, or one that is to be asked and not heard.
             _ => {}
         }
+
         self.notice_gaps(now);
         Ok(())
     }
@@ -350,12 +364,14 @@ impl<S: Model> Replica<S> {
                 self.ask_present_voters(now);
             }
         }
+
         let Some(sealed) = self.with_order(now, |order, cx| order.follow_change(cx, now)) else { return };
         if let Some((ask, links)) = self.order.take_question(&view!(self), &sealed, now) {
             // This pushes the seal ahead of the question.
             self.commit(now);
             links.into_iter().for_each(|link| self.send(link, Message::Ask(ask.clone())));
         }
+
         let slot = self.view().slot();
         if let Some((end, by)) = self.order.end_of_change(&self.view(), &sealed, now)
             && self.propose_step(&end, false, by, now).is_ok()

@@ -28,6 +28,7 @@ impl<S: Model> Replica<S> {
             }
             return false;
         }
+
         if self.rescue.is_screening(&self.view()) && self.holds_back(from, message, now) {
             self.decline(from, message, now);
             // A hint can't wait, as no repair brings it again.
@@ -36,6 +37,7 @@ impl<S: Model> Replica<S> {
             }
             self.rescue.guard_mut().stop_asking();
         }
+
         if let Some(other_run) = self.rescue.take_missed().filter(|dot| dot.replica() == self.id()) {
             self.identity_lost(Some(other_run), now);
         }
@@ -47,6 +49,7 @@ impl<S: Model> Replica<S> {
         if !self.rescue.is_screening(&self.view()) {
             return false;
         }
+
         let is_reissued = match self.examine(shown, now) {
             Finding::Nothing | Finding::Same => false,
             Finding::Clash(first) => self.reissue(first, now),
@@ -83,6 +86,7 @@ impl<S: Model> Replica<S> {
         if dots.is_empty() || self.links.get(from).is_none() {
             return false;
         }
+
         if let (Message::NotInLog(missing), Some((first, due))) = (message, self.rescue.proof_of(from))
             && missing.contains(first)
         {
@@ -91,6 +95,7 @@ impl<S: Model> Replica<S> {
             }
             return self.do_without_proof(from, now);
         }
+
         let mut named = DotSet::new();
         if self.view().may_witness(from, self.id()) {
             named.extend(dots.runs().filter_map(|(id, ..)| Dot::new(id, self.last_named(from, message, id))));
@@ -98,6 +103,7 @@ impl<S: Model> Replica<S> {
         if self.rescue.guard().is_asking() {
             return is_repair || !named.is_empty();
         }
+
         let records = if let Message::Push(records) = message { &records[..] } else { &[] };
         let openings = if let Message::Heard(heard) = message { core::slice::from_ref(heard) } else { &[] };
         let openings = if named.is_empty() { &[] } else { openings };
@@ -157,6 +163,7 @@ impl<S: Model> Replica<S> {
             Message::Summary(_) | Message::Same(_) => self.give_up_repair(from, now),
             _ => {}
         }
+
         // The link is not to blame, so the edits go on waiting.
         self.rescue.set_tries_left(from, tries_left);
         if self.reissued().is_some() {
@@ -199,6 +206,7 @@ impl<S: Model> Replica<S> {
         if !self.links.get(link).is_some_and(|peer| can_prove(peer.kind)) {
             return false;
         }
+
         let Some((due, is_new)) = self.rescue.await_proof(link, first, now) else { return false };
         if is_new || now.steady < due && again {
             if has_record {
@@ -218,6 +226,7 @@ impl<S: Model> Replica<S> {
         if !self.links.get(link).is_some_and(|peer| peer.kind == LinkKind::Stream) {
             return false;
         }
+
         self.commit(now);
         let mut doubted = self.rescue.reissuable(&self.state);
         let may_move = doubted.contains(first);
@@ -226,13 +235,16 @@ impl<S: Model> Replica<S> {
             first.counter(),
             self.journal.received().last(first.replica()).max(first.counter()),
         );
+
         let Message::Summary(mut summary) = self.with_repairs(Some(link), now, |_, view| ask(&doubted, view)) else {
             return false;
         };
+
         let repair = self.rescue.begin_peek(&mut self.draw, link, first, may_move);
         summary.repair = repair;
         summary.plan = Plan::LiveSet;
         let received_hash = self.journal.sketch().key().set(&summary.received);
+
         // A peer that has just these dots would take an equal hash and another state for a fault.
         let hello =
             Hello { repair, received_hash: !received_hash, state_hash: 0, summary: Some(summary), content_hash: None };

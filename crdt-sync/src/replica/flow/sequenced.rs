@@ -86,6 +86,7 @@ impl<S: Model> Replica<S> {
         if record.own.replica != self.voting.group() || !matches!(record.payload, Payload::Edit(_)) {
             return Err(SequencerError::damaged("an entry is no commit of this scope"));
         }
+
         self.view().check_record(record).map_err(SequencerError::damaged)?;
         // Causes that seem to be here may be lost edits with the dots of unshown ones.
         if !entry.causes.is_empty()
@@ -97,6 +98,7 @@ impl<S: Model> Replica<S> {
                 Err(error) => return Err(SequencerError::damaged(error)),
             }
         }
+
         self.check_named(record, now);
         let mut news = News::default();
         if record.own.is_within(self.journal.received()) {
@@ -105,6 +107,7 @@ impl<S: Model> Replica<S> {
             self.take_fresh(Arc::clone(record), None, &mut news, now);
             self.notice_gaps(now);
         }
+
         self.tell(news);
         self.commit(now);
         self.look_at_calls(now);

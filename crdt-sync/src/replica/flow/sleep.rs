@@ -109,6 +109,7 @@ impl<S: Model> Replica<S> {
         if self.group.due().is_some() {
             return false;
         }
+
         let timers = [self.links.due(), self.order.due(), self.rights.due(), self.quota.due()];
         let has_other_voters =
             self.config.voters.as_ref().is_some_and(|voters| voters.ids().iter().any(|id| *id != self.id()));
@@ -160,10 +161,12 @@ impl<S: Model> Replica<S> {
             mut events,
             stats,
         } = self;
+
         journal.unload();
         links.shrink();
         delivery.shrink();
         events.shrink_to_fit();
+
         let mut sleeping = Sleeping {
             data: state.data_type(),
             state: version,
@@ -190,6 +193,7 @@ impl<S: Model> Replica<S> {
             events,
             stats,
         };
+
         sleeping.plan_known();
         sleeping
     }

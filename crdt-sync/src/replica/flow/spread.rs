@@ -20,6 +20,7 @@ impl<S: Model> Replica<S> {
         if news.is_empty() {
             return;
         }
+
         #[cfg(feature = "drive")]
         self.push_directly(&records);
         let is_leaf = self.view().is_leaf();
@@ -27,6 +28,7 @@ impl<S: Model> Replica<S> {
             let pushed = self.push_new(to, &records);
             self.links.plan_announcement(&self.config, to, news.difference(&pushed), is_leaf, now);
         }
+
         // They are due now, and need no timer.
         if cfg!(not(crdt_small)) && self.config.timing.announce_after.is_zero() {
             self.send_announcements(now);
@@ -52,6 +54,7 @@ impl<S: Model> Replica<S> {
         if peer.takes_nothing {
             return none;
         }
+
         let lacking: Vec<Arc<Record<S>>> = records
             .iter()
             .filter(|(record, origin)| {
@@ -86,9 +89,11 @@ impl<S: Model> Replica<S> {
             self.stats.pushes_dropped += records.len() as u64;
             return pushed;
         }
+
         for record in &records {
             pushed.insert_run(record.own.replica, record.own.first, record.own.last);
         }
+
         self.links.note_sent(to, &pushed);
         #[cfg(any(test, feature = "sim"))]
         if faulty!(self.config, SentIsAcked)
@@ -96,11 +101,13 @@ impl<S: Model> Replica<S> {
         {
             self.roster.believe(member, &pushed);
         }
+
         #[cfg(any(test, feature = "sim"))]
         if faulty!(self.config, HintIsAcked) && self.links.get(to).is_some_and(|peer| peer.kind == LinkKind::Hint) {
             let members: Vec<_> = self.roster.active().map(|(member, _)| member).collect();
             members.into_iter().for_each(|member| self.roster.believe(member, &pushed));
         }
+
         for frame in self.in_frames(records, self.view().frame_bytes_max(to)) {
             self.send(to, Message::Push(frame));
         }
@@ -112,6 +119,7 @@ impl<S: Model> Replica<S> {
         if records.len() == 1 {
             return Vec::from([records]);
         }
+
         // The head and the new ids of the frame take some of it.
         let room = frame_bytes_max.saturating_sub(frame_bytes_max / 8).max(1);
         let limits = &self.config.limits;
@@ -131,10 +139,12 @@ impl<S: Model> Replica<S> {
                 bytes = 0;
                 dots = 0;
             }
+
             bytes += len;
             dots += count;
             frame.push(record);
         }
+
         frames.extend((!frame.is_empty()).then_some(frame));
         frames
     }
@@ -174,6 +184,7 @@ impl<S: Model> Replica<S> {
         for record in &records {
             came.insert_run(record.own.replica, record.own.first, record.own.last);
         }
+
         let complete = wanted.dots.is_subset(&came);
         self.push(wanted.peer, records);
         match wanted.then {

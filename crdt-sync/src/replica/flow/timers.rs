@@ -44,23 +44,27 @@ impl<S: Model> Replica<S> {
         if self.journal.has_failed() {
             return;
         }
+
         self.calls.notice_sleep(now);
         self.release_conflicts(now.steady);
         if self.journal.record_due().is_some_and(|due| due <= now.steady) {
             self.commit(now);
         }
+
         self.commit_awaited(now);
         self.send_announcements(now);
         self.links.take_unheard(now).into_iter().for_each(|link| self.greet(link));
         if self.identity.end_wait(now) {
             self.look_at_former(true, now);
         }
+
         if self.delivery.gaps.due().is_some_and(|due| due <= now.steady) {
             self.look_at_gaps(now);
         }
         if self.delivery.repairs.deadline().is_some_and(|due| due <= now.steady) {
             self.repairs_timeout(now);
         }
+
         if self.delivery.rounds.is_repair_due(now) {
             self.with_rescue(Rescue::remember_openings);
             self.with_rescue(|rescue, cx| rescue.pass_on_openings(cx, now));
@@ -73,13 +77,16 @@ impl<S: Model> Replica<S> {
                 self.state.forget_removed();
             }
         }
+
         while let Some(replica) = self.identity.take_vanished(&self.config, now) {
             self.write_retirement(replica, now);
         }
+
         for replica in self.roster.fall_dormant(now.steady, self.config.timing.dormant_after) {
             self.events.push_back(Event::Dormant(replica));
             self.journal.save_meta();
         }
+
         self.advance_stable();
         self.commit_received(now);
         self.with_calls(|calls, cx| calls.calls_timeout(cx, now));
@@ -99,6 +106,7 @@ impl<S: Model> Replica<S> {
         if self.loads_from(now).is_some() {
             return;
         }
+
         let mut rest = self.delivery.rounds.rest;
         let repairs = rest.begin(&self.view(), &self.stats, now);
         self.delivery.rounds.rest = rest;
@@ -110,6 +118,7 @@ impl<S: Model> Replica<S> {
             let is_dormant = || peer.member().and_then(|id| self.roster.standing(id)) == Some(Standing::Dormant);
             (checks_all && (peer.is_near() || is_dormant()) || !peer.is_in_step()) && !is_busy && is_due(peer)
         });
+
         #[cfg(feature = "drive")]
         free.retain(|link| !self.awaits_first_repair(*link));
         // Peers for which pushes were dropped come first.
@@ -118,6 +127,7 @@ impl<S: Model> Replica<S> {
         if !behind.is_empty() {
             free = behind;
         }
+
         if !free.is_empty() {
             let chosen = free[self.draw.below(free.len())];
             self.repair_with(chosen, now);
@@ -167,10 +177,12 @@ impl<S: Model> Replica<S> {
             let late = self.group.patience.late(&view!(self), &self.delivery.ways, &missing, now.steady);
             self.delivery.gaps.excuse(&late);
         }
+
         let (wanted, gives_up) = self.delivery.gaps.look(&view!(self), &missing, now);
         if wanted.is_empty() {
             return;
         }
+
         if gives_up {
             if faulty!(self.config, HoleVoid) {
                 self.journal.note_all_received(&wanted);
@@ -182,6 +194,7 @@ impl<S: Model> Replica<S> {
                 self.repair_with(chosen, now);
             }
         }
+
         for (holder, part) in
             self.delivery.gaps.share_out(&self.view(), wanted, &self.delivery.inbox.dots(), &self.needs())
         {
@@ -195,6 +208,7 @@ impl<S: Model> Replica<S> {
         if partners.is_empty() {
             return;
         }
+
         let chosen = partners[self.draw.below(partners.len())];
         // Announcements and repairs tell the peer that, too, and name only the writers that are new.
         let own = Some(self.journal.durably_received())
@@ -207,6 +221,7 @@ impl<S: Model> Replica<S> {
             rows.into_iter().filter(|(id, _)| !(self.group.has_link(chosen) && self.group.aggregates(*id))).collect();
         let start = self.draw.below(rows.len());
         let full = self.view().frame_bytes_max(chosen) / 2;
+
         // As much as fits a frame; from another place on each time, so that each row has its turn.
         let rows = (start..start + rows.len()).map(|at| rows[at % rows.len()]).collect::<Vec<_>>();
         let rows = self.links.take_untold(chosen, &rows, &self.roster, full);

@@ -81,6 +81,7 @@ impl Identity {
         if !is_shown || former.met.iter().filter(|id| **id != former.replica).filter(votes).count() < enough {
             return false;
         }
+
         let is_heard = |id| former.met.contains(id) || roster.retired().contains_key(id);
         let is_confirmed = has_waited || self.back.is_relay || former.witnesses.iter().all(is_heard);
         if !is_confirmed {

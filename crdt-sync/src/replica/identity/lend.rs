@@ -37,6 +37,7 @@ impl Identity {
         if config.role != Role::Replica || out >= config.limits.lent_ids_max {
             return None;
         }
+
         let back = |(replica, last): &(&ReplicaId, &Option<u64>)| {
             faulty!(config, LentAgain) || last.is_some_and(|last| is_within(**replica, last, on_disk))
         };

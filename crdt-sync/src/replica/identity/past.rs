@@ -42,6 +42,7 @@ impl Past {
                 past.switch(*id, present, received);
             }
         }
+
         past.switch(meta.replica, present, received);
         past
     }

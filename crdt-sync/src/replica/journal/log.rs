@@ -98,6 +98,7 @@ impl<S: Model> Log<S> {
         if self.items.contains_key(&own) {
             return false;
         }
+
         self.add(entry, Some(record));
         self.in_memory.push_back(own);
         self.memory_bytes += entry.len;

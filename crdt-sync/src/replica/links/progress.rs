@@ -58,6 +58,7 @@ impl<S: Model> Links<S> {
             // Nobody counts on what a tab has, so only those hear of it who may lack it.
             told = told.difference(&peer.acked);
         }
+
         peer.announce.union_with(&told);
         if !peer.announce.is_empty() {
             let can_wait = is_leaf && told.is_subset(&peer.acked);
@@ -98,6 +99,7 @@ impl<S: Model> Links<S> {
         if peer.told.len() > 2 * rows.len() {
             peer.told.retain(|replica, _| roster.standing(*replica).is_some());
         }
+
         let table = roster.retired_digest().1;
         for &(replica, known) in rows {
             let told = peer.told.get(&replica).copied();
@@ -105,6 +107,7 @@ impl<S: Model> Links<S> {
             if Some(replica) == peer.member() || told.is_some_and(|told| told.digests == digests) {
                 continue;
             }
+
             // The peer unites what it hears, and a stream loses nothing.
             let told = told.filter(|_| peer.kind == LinkKind::Stream);
             let has_base = told.is_some_and(|told| told.digests.0 == digests.0);

@@ -49,6 +49,7 @@ impl<S: Model> Links<S> {
             Message::Answer(_) if !peer.is_near() && peer.held > 0 => ticket.max(journal.last_ticket()),
             _ => ticket,
         };
+
         // Nothing overtakes the introduction.
         let ticket = ticket.max(peer.introduced);
         if matches!(message, Message::Open(_)) {
@@ -58,6 +59,7 @@ impl<S: Model> Links<S> {
             self.ready.push_back((to, message));
             return;
         }
+
         // Questions come again until they are answered, so they and their answers would pile up behind a slow disk.
         if peer.held > config.limits.link_bytes_max + QUESTIONS_BYTES_MAX {
             match message {
@@ -72,6 +74,7 @@ impl<S: Model> Links<S> {
                 _ => {}
             }
         }
+
         let len = len_of(&message, journal.log());
         peer.held += len;
         self.held_bytes += len;
@@ -134,17 +137,20 @@ impl<S: Model> Links<S> {
         {
             open.features |= Open::REPAIRS_FIRST;
         }
+
         #[cfg(feature = "drive")]
         if let Message::Open(open) = &mut message
             && link.may_form_group()
         {
             open.features |= Open::GROUPS;
         }
+
         link.writer.postmark = postmark;
         #[cfg(crdt_small)]
         let written = link.writer.try_write_all(&message, link.path_bytes_max);
         #[cfg(not(crdt_small))]
         let written = self.broadcast.write(&mut link.writer, &message, link.path_bytes_max, !self.ready.is_empty());
+
         // Too long for the other end: a repair, which sizes its parts, has to bring what it said.
         let Ok((frame, rest)) = written else {
             stats.frames_too_large += 1;
@@ -166,15 +172,18 @@ impl<S: Model> Links<S> {
             }
             return;
         };
+
         if link.takes_for_damage(&frame) {
             return self.ask_for_update(events, peer);
         }
+
         let bytes = frame.len() + rest.iter().map(Vec::len).sum::<usize>();
         self.pieces.extend(rest.into_iter().rev().map(|frame| Transmit { peer, frame }));
         stats.sent(&message, bytes);
         if Tier::of(&message) == Tier::Repair {
             link.repair_bytes += bytes as u64;
         }
+
         let limits = &config.limits;
         if link.kind != LinkKind::Datagram || frame.len() <= limits.datagram_bytes_max {
             return self.pieces.push(Transmit { peer, frame });

@@ -64,6 +64,7 @@ impl<S: Model> Order<S> {
             let wait = cx.draw.between(2 * cx.view.config.timing.ask_again, 4 * cx.view.config.timing.ask_again);
             self.overdue = Some((here.at, now.steady + wait));
         }
+
         // The voter that is ahead may fall silent before it sends the record, and its link may stay up for long. Each majority
         // has a voter that has accepted the record, and that one has it chosen once more.
         let awaits_record = || Self::is_behind(cx.view) && !self.is_overdue(now);
@@ -71,6 +72,7 @@ impl<S: Model> Order<S> {
         if !self.has_to_lead(cx.view, now) || awaits_record() || !self.reaches_majority(cx.view) {
             return false;
         }
+
         if !self.seat.is_campaigning() {
             if now.steady < self.rests_until {
                 return false;
@@ -126,6 +128,7 @@ impl<S: Model> Order<S> {
             self.again = None;
             return;
         }
+
         if self.again.is_some_and(|again| again <= now.steady) {
             self.again = None;
             self.asked.clear();
@@ -137,6 +140,7 @@ impl<S: Model> Order<S> {
                 return;
             }
         }
+
         let here = cx.view.here();
         let others = here.voters().iter().filter(|voter| **voter != here.me);
         let is_open = others.into_iter().any(|voter| self.seat.question(*voter, &here).is_some());
@@ -151,6 +155,7 @@ impl<S: Model> Order<S> {
                 cx.actions.push(Action::Send(link, Message::Slot(question)));
             }
         }
+
         let is_stuck = !self.seat.has_offered(&cx.view.here()) && self.has_to_lead(cx.view, now);
         if !is_open && !is_stuck {
             self.again = None;

@@ -181,6 +181,7 @@ impl<S: Model> Order<S> {
         // Two that do the same at the same moment are two: one of them is passed.
         let mark = cx.view.identity.instance().wrapping_add(call.0).to_le_bytes().to_vec();
         record.extensions.push(Extension { tag: MARK, bytes: mark });
+
         let encoded = record.encode();
         let bytes = encoded.len();
         let limits = &cx.view.config.limits;
@@ -188,6 +189,7 @@ impl<S: Model> Order<S> {
         if bytes > limits.record_bytes_max || Record::decode_as(cx.data, &encoded, limits).is_err() {
             return Err(EditError::TooLarge);
         }
+
         let origin = Origin::Here { name: call, waiting: is_awaited.then_some(call) };
         let own = self.proposals.waiting.iter().filter(|one| matches!(one.origin, Origin::Here { .. }));
         if is_awaited && own.count() >= limits.calls_max {
@@ -214,14 +216,17 @@ impl<S: Model> Order<S> {
             cx.actions.push(fate::answer(call, fate, own));
             return false;
         }
+
         let is_it = |one: &&mut Proposal<S>| matches!(one.origin, Origin::Here { name, .. } if name == commit);
         let Some(proposal) = self.proposals.waiting.iter_mut().find(is_it) else {
             cx.actions.push(Action::Answer(call, Outcome::Undecided));
             return false;
         };
+
         if let Origin::Here { waiting: Some(before), .. } = proposal.origin {
             cx.actions.push(Action::Answer(before, Outcome::Undecided));
         }
+
         proposal.origin = Origin::Here { name: commit, waiting: Some(call) };
         proposal.by = by;
         proposal.rests_until = now.steady;
@@ -245,6 +250,7 @@ impl<S: Model> Order<S> {
             known.by = by;
             return;
         }
+
         let bytes = record.encode().len();
         let others = self.proposals.waiting.iter().filter(|one| matches!(one.origin, Origin::Peer(..)));
         let (count, all) = others.fold((0, bytes), |(count, all), other| (count + 1, all + other.bytes));

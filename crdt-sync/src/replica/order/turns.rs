@@ -70,9 +70,11 @@ impl Turns {
                 Some(_) => {}
             }
         }
+
         if self.passed.len() == CALLERS_MAX {
             self.passed.remove(0);
         }
+
         self.passed.push(one);
         is_new
     }

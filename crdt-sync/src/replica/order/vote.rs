@@ -130,6 +130,7 @@ impl<S: Model> Order<S> {
             }
             return;
         }
+
         let is_known = self.seat.vote.open(slot).is_some_and(|accepted| accepted.ballot == ballot);
         let Some(reply) = self.seat.accept(ballot, at, record, &cx.view.here()) else { return };
         if matches!(reply, Reply::Accepted { .. }) && !is_known {

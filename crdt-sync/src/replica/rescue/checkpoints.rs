@@ -57,6 +57,7 @@ impl<S: Model> Checkpoints<S> {
             let numbers = [first.counter(), totals.len() as u64].map(u64::to_le_bytes);
             rows.push([&first.replica().to_bytes()[..], numbers.as_flattened(), &totals].concat());
         }
+
         rows.reverse();
         rows.concat()
     }

@@ -95,6 +95,7 @@ impl<S: Model> Rescue<S> {
         if !cx.view.has_disk() {
             return;
         }
+
         // A move rewrites all edits of a later id, so that id must be a new one.
         let goes_on = cx.view.identity.writer().last() == 0
             || unsent.last().is_some_and(|last| last.first.replica() == cx.view.id());
@@ -106,6 +107,7 @@ impl<S: Model> Rescue<S> {
                 checkpoints.push(restore::<S>(first, totals));
             }
         }
+
         self.unshown.has_stored_checkpoints = true;
         self.has_new_checkpoints = true;
         cx.actions.push(Action::SaveMeta);

@@ -63,6 +63,7 @@ impl Heard {
         if new.nonce == NO_OPENING || new.last <= known.map_or(0, |at| rows[at].last) {
             return false;
         }
+
         let mut place = known.unwrap_or(0);
         if let Some(at) = known {
             rows.remove(at);
@@ -79,6 +80,7 @@ impl Heard {
             }
             rows.remove(0);
         }
+
         rows.insert(if is_from_writer { rows.len() } else { place }, new);
         true
     }
@@ -114,12 +116,14 @@ impl Openings {
         let saves = Allowance::new(Steady(0));
         let mut openings = Self { own, heard, is_unsaved: false, saves, passed_on: now };
         let ids: Vec<_> = ids.collect();
+
         // A copy that takes a fresh id has the edits of its original, and may be the only one that has them.
         if let Some(was) = meta.map(|meta| meta.replica).filter(|was| ids.last().is_some_and(|(id, _)| id != was))
             && let Some(maker) = openings.maker_of(was, received.last(was))
         {
             openings.heard.add(maker, true);
         }
+
         ids.into_iter().for_each(|(replica, last)| openings.begin(Opening { replica, nonce, last }));
         openings
     }
@@ -309,6 +313,7 @@ impl<S: Model> Rescue<S> {
         if now.steady - self.openings.passed_on < cx.view.config.timing.content_hash_every {
             return;
         }
+
         self.openings.passed_on = now.steady;
         self.openings.heard.0.retain(|heard| !cx.view.roster.retired().contains_key(&heard.replica));
         let linked: Vec<ReplicaId> = cx.view.peers.values().filter_map(Peer::member).collect();

@@ -84,10 +84,12 @@ impl<S: Model> Rescue<S> {
             Message::Cancel { repair: of, .. } if *of == repair => false,
             _ => return None,
         };
+
         let peek = self.suspicion.peek.take()?;
         if is_whole {
             cx.actions.push(Action::Send(from, Message::Cancel { repair, reason: CancelReason::Busy }));
         }
+
         let theirs = peek.received.filter(|_| is_whole).unwrap_or_default();
         if !peek.may_move {
             // After a sync, both have the same entries under the same dots.
@@ -95,6 +97,7 @@ impl<S: Model> Rescue<S> {
             self.watch.merged(&DotSet::new(), peek.differs.or(only_here).as_slice(), cx.events);
             return Some(Sight::Nothing);
         }
+
         Some(match peek.differs {
             Some(dot) => Sight::Differs(dot),
             None if !theirs.contains(first) => Sight::Unclear,

@@ -158,6 +158,7 @@ impl<S: Model> Rescue<S> {
             shown.openings.iter().copied().filter(|heard| self.openings.is_behind(*heard)).collect();
         let lost_of = |id| lost.iter().filter(move |heard| heard.replica == id);
         let last_of = |id| lost_of(id).map(|heard| heard.last).fold(shown.dots.last(id), u64::max);
+
         // Whoever has an edit of a later id has the same edits of the earlier ones.
         let names = |first: Dot| Dot::new(first.replica(), last_of(first.replica())).filter(|last| *last >= first);
         let named = self.checkpoint_firsts(state).into_iter().rev().find_map(names)?;
@@ -171,6 +172,7 @@ impl<S: Model> Rescue<S> {
         if named.counter() > dots.last(id) || lost_of(id).next().is_some() || suspicion.made_elsewhere.is_some() {
             suspicion.other_run = suspicion.other_run.filter(is_of_id).max(Some(named));
         }
+
         suspicion.named = suspicion.named.filter(is_of_id).max(Some(named));
         suspicion.named
     }

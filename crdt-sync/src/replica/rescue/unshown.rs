@@ -101,6 +101,7 @@ impl<S: Model> Rescue<S> {
         if self.unshown.is_on && is_kept && waits && self.unshown.firsts.last(own.replica) == 0 {
             self.unshown.firsts.extend(Dot::new(own.replica, own.first));
         }
+
         if self.unshown.covers(own) {
             self.store_checkpoint_of(cx.state, own)
         } else {
@@ -168,6 +169,7 @@ impl<S: Model> Rescue<S> {
             if theirs < first.counter() {
                 continue;
             }
+
             if mine >= first.counter() {
                 let dots = Own { replica: id, first: first.counter(), last: mine }.to_dot_set();
                 let entries = cx.state.restrict(&dots).encode();
@@ -176,6 +178,7 @@ impl<S: Model> Rescue<S> {
                 cx.events.push_back(Event::Contested { dots, entries });
                 self.unshown.probes.extend(Dot::new(id, theirs.min(mine)));
             }
+
             let others = self.unshown.firsts.difference(&[first].into_iter().collect());
             self.show(cx);
             self.unshown.firsts = others;
@@ -192,6 +195,7 @@ impl<S: Model> Rescue<S> {
                 if !is_first || peer.only_reads() {
                     return;
                 }
+
                 let is_member = peer.member().is_some();
                 self.check_unshown(cx, received);
                 let probes = self.unshown.probes.intersection(received);
@@ -200,6 +204,7 @@ impl<S: Model> Rescue<S> {
                 if is_member {
                     probes.union_with(&self.watch.doubt(*from, received, cx.state, cx.log));
                 }
+
                 if is_member && !probes.is_empty() {
                     cx.actions.push(Action::Send(*from, Message::Want(probes)));
                 }

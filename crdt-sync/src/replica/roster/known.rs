@@ -93,9 +93,11 @@ impl Known {
         if writers > MANY_WRITERS && may_have_base && !dots.is_subset(&self.rest) {
             return self.rebase(dots, bases, room);
         }
+
         if runs > room {
             return None;
         }
+
         if let Some(whole) = self.whole.get_mut() {
             whole.union_with(dots);
         }

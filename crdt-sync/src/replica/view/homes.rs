@@ -31,6 +31,7 @@ impl View<'_> {
             heard += usize::from(answer.is_some() || home.open.is_some() && !Self::announces(home));
             all.extend(answer.and_then(Option::as_ref));
         }
+
         let claim = self.voting.claim();
         let is_settled = |said: &&Announcement| said.is_settled || claim.is_some_and(|claim| claim.group == said.group);
         if all.iter().any(is_settled) {
@@ -41,6 +42,7 @@ impl View<'_> {
         } else if !all.is_empty() && (claim.is_some() || self.seen.last(group_of(self.config.scope)) > 0) {
             return Told::Outdated;
         }
+
         let agree =
             |first: &&Announcement| all.iter().all(|said| said.group == first.group && said.voters == first.voters);
         all.first().copied().filter(agree).map_or(Told::NoVoters, Told::Voters)

@@ -65,6 +65,7 @@ fn history(text: &str) -> History<Register> {
                 (Ask::Swap(number(from), number(to)), number(found))
             }
         };
+
         let call = history.begin(client.as_bytes()[0].into(), begin.parse().unwrap(), ask);
         if end != "?" {
             history.end(call, end.parse().unwrap(), answer);
@@ -178,6 +179,7 @@ fn random(chance: &mut Chance, clients: usize, calls: usize, lost: u64, wrong: u
         Asked(usize, Ask),
         Done(usize, Answer),
     }
+
     let mut made = Random { history: History::new(), events: Vec::new() };
     let mut states: Vec<Client> = (0..clients).map(|_| Client::Idle).collect();
     let mut late = Vec::new();
@@ -218,6 +220,7 @@ fn random(chance: &mut Chance, clients: usize, calls: usize, lost: u64, wrong: u
                 Client::Idle
             }
         };
+
         if chance.percent(20)
             && let Some(ask) = late.pop()
         {

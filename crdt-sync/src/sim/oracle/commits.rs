@@ -82,11 +82,13 @@ impl<S: Enrolled> Oracle<S> {
         self.blind.holds(Check::OneCommit, in_doubt || before.is_none_or(|before| before == hash), || {
             format!("replica {node} takes another record for the slot of {own:?} than somebody before it")
         })?;
+
         // Whoever can speak in a caller's name can propose its record again.
         if self.deceived && self.commits.withdrawn.remove(&hash) {
             self.commits.dropped.remove(&hash);
             self.commits.told.begin_commit(hash, self.now, own.last - own.first + 1);
         }
+
         self.blind.holds(Check::CommitStays, in_doubt || !self.commits.dropped.contains(&hash), || {
             format!("replica {node} takes a record for {own:?} that somebody was told never takes effect")
         })?;
@@ -98,16 +100,19 @@ impl<S: Enrolled> Oracle<S> {
             }
             return Ok(());
         }
+
         self.commits.slots.insert(own.first, hash);
         let Some(Proposed { node: by, op, delta, visible }) = self.commits.proposed.remove(&hash) else {
             return self.blind.holds(Check::OneCommit, in_doubt, || {
                 format!("replica {node} takes a record for {own:?} that nobody has proposed")
             });
         };
+
         let dots = own.to_dot_set();
         self.bind(&dots, Named::Edit(self.edits.len()))?;
         self.execution.issue(number_of(own.replica), op, visible);
         dots.iter().for_each(|dot| _ = self.records.insert(dot, own));
+
         // Most voters have accepted it.
         self.safe.union_with(&dots);
         self.edits.push(Edit {

@@ -78,10 +78,12 @@ impl Told {
                 history.end(call, at, last);
             }
         }
+
         for (client, from, until, last) in &self.reads {
             let call = history.begin(*client as u64, *from, Ask::Read);
             history.end(call, *until, *last);
         }
+
         match history.linearizable(&Order::default()) {
             Err(impossible @ Unexplained::Impossible(_)) => Err(impossible),
             _ => Ok(()),

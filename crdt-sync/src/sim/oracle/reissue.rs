@@ -86,13 +86,16 @@ impl<S: Enrolled> Oracle<S> {
         if !could_reissue && self.nodes[node].provisional.names.is_empty() {
             return Ok(false);
         }
+
         let Some((from, to)) = replica.reissued() else {
             return self.keep_dots_before(node, &replica.checkpoint_firsts()).map(|()| false);
         };
+
         self.blind.holds(Check::OneDotOneEdit, self.rewound || self.deceived, || {
             format!("replica {node} issues {from:?} again as {to:?}, and no disk was put back unnoticed")
         })?;
         self.keep_dots_before(node, &[from.first()])?;
+
         let old = DotSet::from_iter([from]);
         let made = &self.nodes[node].provisional;
         if !made.copied.is_disjoint(&old) || self.tainted || !self.rewound {
@@ -104,6 +107,7 @@ impl<S: Enrolled> Oracle<S> {
         } else {
             self.rename(node, from, to)?;
         }
+
         self.renamed(node, replica.id());
         self.owed.take_if(|(debtor, ..)| *debtor == node);
         Ok(true)
@@ -128,19 +132,23 @@ impl<S: Enrolled> Oracle<S> {
         let first = checkpoints.into_iter().next().filter(|first| first.dots(&knowledge.model) == Some(from));
         let mut checkpoint = first.ok_or_else(unknown)?;
         names.iter().for_each(|(dot, _)| checkpoint.followed_by(dot.replica()));
+
         let old = DotSet::from_iter([from]);
         let fresh = to.first().replica();
         let again = checkpoint.reissue(&knowledge.model, fresh).ok_or_else(unknown)?;
         let totals = checkpoint.roll_back(&mut knowledge.model);
         knowledge.model.merge(totals);
         knowledge.model.merge(&again);
+
         for set in [&mut knowledge.received, &mut knowledge.durable, &mut knowledge.stable] {
             set.subtract(&old);
         }
+
         knowledge.received.insert_dots(to);
         knowledge.reissued = Some(to.first());
         knowledge.grew = true;
         self.withdrawn.union_with(&old);
+
         // A datagram that names the old dots may arrive after the one with the new id.
         self.truth.entry(fresh).or_default().union_with(&old);
         let mut new_dots = to.iter();

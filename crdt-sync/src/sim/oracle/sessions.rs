@@ -147,6 +147,7 @@ impl<S: Enrolled> Oracle<S> {
         if !self.has_clashed() {
             self.check_session(client, node, sight, promised)?;
         }
+
         // What is confirmed after the read is looked at where it is told.
         self.blind.holds(Check::Honest, achieved.meets(&level.before_reading()), || {
             format!("client {client} asked replica {node} for {level:?}, and got {achieved}")
@@ -158,17 +159,20 @@ impl<S: Enrolled> Oracle<S> {
                 let last = received.last(self.group());
                 self.commits.told.read(client, *asked, self.now, last);
             }
+
             let claims = achieved.committed || level.is_committed();
             self.blind.holds(Check::Honest, !claims || self.is_at_voters(received, false), || {
                 let missing = received.difference(&self.acknowledged_by_most());
                 format!("client {client} is told at replica {node} that all is committed, and {missing:?} is not")
             })?;
+
             let sees_all = achieved.quorum.is_empty() || acknowledged.is_subset(received);
             self.blind.holds(Check::QuorumSees, sees_all, || {
                 let missing = acknowledged.difference(received);
                 format!("client {client} reads by quorum at replica {node}, {at} ms, and misses {missing:?}")
             })?;
         }
+
         self.sessions.clients[client].read.union_with(received);
         Ok(())
     }
@@ -185,6 +189,7 @@ impl<S: Enrolled> Oracle<S> {
         let read = lacks_read.is_empty();
         self.blind.holds(Check::ReadYourWrites, own || !promised.read_your_writes, || story(&lacks_own, "written"))?;
         self.blind.holds(Check::MonotonicReads, read || !promised.monotonic_reads, || story(&lacks_read, "read"))?;
+
         let Guarantees { read_your_writes, monotonic_reads, monotonic_writes, writes_follow_reads } =
             achieved.guarantees;
         let claims_own = read_your_writes || monotonic_writes;

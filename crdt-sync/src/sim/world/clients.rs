@@ -82,14 +82,17 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         if self.clients.is_empty() {
             return Ok(None);
         }
+
         let number = client % self.clients.len();
         let client = &mut self.clients[number];
         if client.visit.as_ref().is_some_and(|visit| visit.life != self.nodes[visit.node].life) {
             client.visit = None;
         }
+
         let Some(replica) = self.nodes[node].replica.as_ref().filter(|_| client.visit.is_none()) else {
             return Ok(None);
         };
+
         let session = match Session::open(replica, client.token.clone(), client.guarantees) {
             Ok(session) => session,
             Err(SessionError::Level(_)) => return Ok(None),
@@ -100,6 +103,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                 return Ok(None);
             }
         };
+
         self.tally.visits += 1;
         self.tally.moves += u64::from(client.last.replace(node).is_some_and(|last| last != node));
         Ok(Some((number, session)))
@@ -118,6 +122,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let Ok(call) = session.ask(replica, &level, now.steady + Duration::from_millis(ms), now) else {
             return self.drain(node);
         };
+
         let acknowledged = self.oracle.acknowledged_by_most();
         let sight = Sight {
             received: crdt_core::DotSet::new(),
@@ -128,6 +133,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             level,
             achieved: crate::terms::Achieved::default(),
         };
+
         self.expect(node, call, ms);
         let life = self.nodes[node].life;
         self.clients[number].visit = Some(Visit { node, life, session, stage: Stage::Reading { call, sight } });
@@ -171,6 +177,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             format!("replica {node} answers {call:?} once more, or nobody asked: {outcome:?}")
         })?;
         place.map(|place| self.expected.swap_remove(place));
+
         match &outcome {
             Outcome::Acked(receipt) => {
                 self.tally.acked += 1;
@@ -187,6 +194,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             }
             _ => {}
         }
+
         self.commit_answered(node, call, &outcome)?;
         let waits = |visit: &Visit<S>| visit.node == node && visit.life == life && visit.waits_for(call);
         let Some(number) = self.clients.iter().position(|client| client.visit.as_ref().is_some_and(waits)) else {
@@ -235,6 +243,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         sight.at = at;
         sight.received = replica.received().clone();
+
         match outcome {
             Outcome::Here(achieved) => {
                 if achieved.stable {
@@ -255,6 +264,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             }
             _ => return Ok(()),
         }
+
         let acks = [(sight.level.is_committed(), Ack::Majority), (sight.level.is_stable(), Ack::Active)];
         let newest = replica.newest();
         let by = now.steady + CONFIRMED_WITHIN;
@@ -262,9 +272,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         for (_, ack) in acks.into_iter().filter(|(wanted, _)| *wanted) {
             calls.extend(replica.acknowledge(&newest, ack, by, now));
         }
+
         if calls.is_empty() {
             return self.wait_for_disk(number, node, session, News::Read(sight));
         }
+
         let ms = CONFIRMED_WITHIN.as_millis() as u64;
         calls.iter().for_each(|call| self.expect(node, *call, ms));
         self.clients[number].visit = Some(Visit { node, life, session, stage: Stage::Confirming { calls, sight } });
@@ -301,6 +313,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         // The same input may have brought edits that this one is based on.
         self.oracle.look(node, replica)?;
+
         let before = replica.data::<S>().summary();
         let received = replica.received().clone();
         let edited = with_editor::<S, M, _, _, _, _>(
@@ -319,6 +332,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                 return Check::Unchanged.holds(delta.is_empty(), || format!("a refused edit has written {delta:?}"));
             }
         };
+
         let dots = delta.own().clone();
         let call = ack.and_then(|ack| {
             let newest = replica.newest();
@@ -359,6 +373,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             let before = self.clients[number].token.as_ref().map(Token::dots).unwrap_or_default();
             self.oracle.handed_out(node, &token, &before)?;
             self.clients[number].token = Some(token);
+
             match news {
                 News::Read(sight) => {
                     self.tally.client_reads += 1;

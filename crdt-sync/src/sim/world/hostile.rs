@@ -19,6 +19,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         if self.nodes[node].replica.is_none() {
             return Ok(());
         }
+
         let mut chance = Chance::new(seed);
         let (kind, overheard) = self.overhear(&mut chance);
         if what == Hostile::Replay {
@@ -30,6 +31,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             }
             return self.leave(node, peer);
         }
+
         for _ in 0..chance.between(1, 4) {
             // On a link of its own, where nobody has been introduced: no bit of it may be believed.
             let peer = self.stranger(node, kind)?;
@@ -56,6 +58,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             self.tally.silent_links += 1;
             peers.push(peer);
         }
+
         let after = slots(self).unwrap_or(0);
         Check::Served
             .holds(after <= before, || format!("silent links hold {} slots of replica {node}", after - before))?;
@@ -113,10 +116,12 @@ fn spoil(overheard: &[Vec<u8>], what: Hostile, chance: &mut Chance) -> Vec<u8> {
     if overheard.is_empty() {
         return noise(chance);
     }
+
     let mut frame = chance.pick(overheard);
     if frame.is_empty() {
         return frame;
     }
+
     match what {
         Hostile::Noise | Hostile::Replay => return noise(chance),
         Hostile::Flipped => {

@@ -20,6 +20,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             let links = load.all_links_bytes;
             format!("replica {node} counts {all} bytes that wait for its disk, and {links} by link")
         })?;
+
         let record = limits.record_bytes_max;
         let frame = limits.frame_bytes_max;
         let each = [
@@ -32,6 +33,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             ("bytes of entries of cut repairs", load.staged_bytes, limits.staged_bytes_max),
             ("replicas in its roster", load.roster, limits.roster_max),
         ];
+
         each.into_iter().try_for_each(|(what, has, most)| {
             Check::Limits.holds(has <= most, || format!("replica {node} has {has} {what}; {most} are the most"))
         })

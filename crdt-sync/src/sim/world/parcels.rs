@@ -67,6 +67,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             None => replica.export_all(now),
         };
         let received = replica.received().clone();
+
         // A parcel may show edits before any peer has said what it has now.
         self.oracle.owe(None);
         self.tally.parcels_for_all += u64::from(of.is_none());
@@ -141,6 +142,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let was_reissued = replica.reissued().is_some();
         let taken = replica.import(&bytes, now);
         let after = (replica.data::<S>().encode(), replica.received().clone());
+
         // The parcel may have shown that the store was put back. The oracle checks what the state is then.
         let moved = replica.reissued().filter(|_| !was_reissued).map(|(from, _)| from);
         let had = before.1.difference(&DotSet::from_iter(moved));
@@ -170,6 +172,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                     ParcelError::Gap => of.is_some_and(|of| of != here),
                     _ => false,
                 };
+
                 Check::Carried.holds(excused || self.oracle.has_clashed(), || {
                     format!("replica {node} refuses a parcel of {received:?} that was packed for {of:?}: {error}")
                 })?;

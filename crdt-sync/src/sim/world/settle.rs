@@ -71,11 +71,13 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             // Commits that nobody has heard of yet may still take effect.
             self.run(COMMITS_MS)?;
         }
+
         let start = self.now;
         // Records that are still open close by then.
         self.run(self.profile.config.timing.flush_after.as_millis() as u64 + 100)?;
         self.until_equal()?;
         self.tally.settle_ms += self.now - start;
+
         // What was on its way all that time may still bring something: a record, say, of a writer that lost it.
         self.run(if self.tally.rescues > 0 { RESCUE_MS } else { REST_MS })?;
         self.until_equal()?;
@@ -83,21 +85,25 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         if self.oracle.has_reused_dots() && !self.have_equal_bytes() {
             self.reconcile()?;
         }
+
         self.await_report()?;
         self.tally.saved += u64::from(self.tally.reissues > 0 && !self.oracle.tainted);
         self.oracle.check_owed()?;
         self.look_closely()?;
         self.oracle.check_history()?;
+
         let first = self.nodes[0].replica.as_ref().map(|replica| replica.data::<S>().encode()).unwrap_or_default();
         for number in 0..self.nodes.len() {
             let Some(replica) = &self.nodes[number].replica else { continue };
             if self.tally.rescues > 0 {
                 self.oracle.check_removals(number, replica.data::<S>())?;
             }
+
             let bytes = replica.data::<S>().encode();
             Check::Converges.holds(bytes == first, || {
                 format!("replicas 0 and {number} have received the same and hold different bytes")
             })?;
+
             let top = replica.frontier().clone();
             let own = self.nodes[0].replica.as_ref().map(|first| first.frontier());
             // Where records come before their causes, so may the top.
@@ -164,6 +170,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         if up.is_empty() || self.oracle.tainted {
             return Ok(());
         }
+
         let link = self.chance.pick(&up);
         let side = self.chance.below(2) as usize;
         let end = self.links[link].ends[side];
@@ -171,6 +178,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         if let Some(peer) = end.peer {
             self.input(end.node, |replica, now| replica.repair_with(peer, now))?;
         }
+
         let start = self.now;
         loop {
             self.run(LOOK_EVERY_MS)?;
@@ -182,6 +190,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                 self.tally.rests += 1;
                 return Ok(());
             }
+
             Check::Same.holds(self.now - start <= ANSWER_MS, || {
                 format!(
                     "a repair between replicas that have received the same has no end, {ANSWER_MS} ms after its start"

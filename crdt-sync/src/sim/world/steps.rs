@@ -28,6 +28,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             Step::Crash(at, _) | Step::Close(at) | Step::Restart(at) => self.wake_up(at % count)?,
             _ => self.wake_all()?,
         }
+
         match step {
             Step::Edit(at, op) => self.edit(at % count, op.clone()).map(|_| ())?,
             Step::FailedEdit(at, op) => self.failed_edit(at % count, op)?,
@@ -96,6 +97,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                 self.client_writes(*client, at % count, op.clone(), *ack, *ms)?;
             }
         }
+
         // What has no delay belongs to the step.
         self.sleepers.are_expected = true;
         self.run(0)?;
@@ -115,6 +117,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             },
             |editor| replica.apply_edit(editor, now),
         );
+
         let after = (replica.data::<S>().summary(), replica.data::<S>().encode());
         Check::Unchanged.holds(!matches!(edited, Ok(Ok(_))) && before == after, || {
             format!("an edit that failed has changed replica {node}")
@@ -169,6 +172,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             self.tally.rewound += 1;
             self.oracle.rewound = true;
         }
+
         let disks: Vec<&DotSet> = self.nodes.iter().map(|node| node.disk.received()).collect();
         self.oracle.disks_replaced(&disks);
         let mut in_pages = DotSet::new();
@@ -176,10 +180,12 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         for (place, disk) in self.nodes.iter().zip(&disks) {
             if place.was_page { &mut in_pages } else { &mut elsewhere }.union_with(disk);
         }
+
         self.oracle.only_in_pages = in_pages.difference(&elsewhere);
         self.oracle.copied(disks[node]);
         let id = self.nodes[node].id;
         let all_have = |dot: &Dot| disks.iter().enumerate().all(|(other, disk)| other == node || disk.contains(*dot));
+
         // A message system takes edits without a word.
         let next = Dot::new(id, disks[node].last(id) + 1).filter(|dot| all_have(dot) && !self.profile.engine);
         self.oracle.owe(next.map(|dot| (node, dot)));
@@ -222,6 +228,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         if replica.retire(id, now).is_err() {
             return self.drain(node);
         }
+
         let took = replica.received().difference(&before);
         let read_after = replica.data::<S>().read();
         self.tally.retirements += 1;

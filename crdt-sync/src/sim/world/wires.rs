@@ -19,12 +19,14 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         if self.nodes[node].engine == Some(peer) {
             return self.hand_out(node, &frame);
         }
+
         let end_of =
             |link: &crate::sim::net::Link| link.ends.iter().position(|end| end.peer == Some(peer) && end.node == node);
         let found = self.links.iter().enumerate().find_map(|(number, link)| Some((number, end_of(link)?)));
         // To a stranger, who does not listen.
         let Some((number, side)) = found else { return };
         self.tally.frames += 1;
+
         let link = &mut self.links[number];
         let before = link.arrives_after[side];
         let fate = link.send(side, &frame, self.now, &self.profile.weather);
@@ -37,6 +39,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                 self.tally.overtaken += u64::from(at < before);
                 let link = &mut self.links[number];
                 link.arrives_after[side] = link.arrives_after[side].max(at);
+
                 let percent = self.profile.weather.damage_percent;
                 let is_damaged = percent > 0 && link.chance.percent(percent);
                 let arrives =
@@ -108,12 +111,14 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             self.raise(number, 500);
             return Ok(());
         }
+
         let ends = link.ends;
         if ends.iter().any(|end| self.nodes[end.node].replica.is_none()) {
             // It comes up when both are there.
             self.links[number].comes_up_at = None;
             return Ok(());
         }
+
         let kind = link.kind;
         self.links[number].comes_up_at = None;
         self.links[number].reset();
@@ -124,10 +129,12 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                 self.input(node, |replica, now| replica.peer_down(old, now))?;
             }
         }
+
         let fresh = [self.fresh_peer(), self.fresh_peer()];
         for (end, peer) in self.links[number].ends.iter_mut().zip(fresh) {
             end.peer = Some(peer);
         }
+
         for side in [first, 1 - first] {
             let is_to_client = ends[side].node < self.servers && ends[1 - side].node >= self.servers;
             let is_eager = self.has_eager_clients && ends[side].node > ends[1 - side].node;

@@ -32,6 +32,7 @@ pub(crate) fn repack<S: Model>(data: DataType<S>, rows: &[Row], seed: u64) -> Op
             bytes = 0;
         }
     }
+
     packed.extend(join::<S>(data, &window, seed)?);
     packed.sort_unstable_by_key(|(dot, _)| *dot);
     Some(packed)
@@ -42,6 +43,7 @@ fn join<S: Model>(data: DataType<S>, rows: &[&Row], seed: u64) -> Option<Vec<Row
     for (dot, row) in rows {
         state.merge_owned(read(data, *dot, row, seed).ok()?);
     }
+
     let dots = dots_of(rows.iter().copied());
     let mut joined = Rows::default();
     if rows.len() > 1 {
@@ -50,6 +52,7 @@ fn join<S: Model>(data: DataType<S>, rows: &[&Row], seed: u64) -> Option<Vec<Row
         let bytes_max = with_repeats(all.bytes.len());
         joined.put_within::<S>(&copy, all, bytes_max, Packing { only_text: false, row_bytes: PACKED_BYTES });
     }
+
     // The old rows may be the only copy of these entries, so the new ones are read back first.
     let reads_back = |(dot, row): &Row| {
         read(data, *dot, row, seed).is_ok_and(|entries| entries.equals(&state.restrict(entries.own())))

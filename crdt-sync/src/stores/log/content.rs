@@ -96,6 +96,7 @@ impl Content {
             is_newest: _,
             commits_missing: _,
         } = self.loaded;
+
         let none = Batch::default;
         let rows = pieces(rows, |(_, row)| row.len()).map(move |put| Batch { put, ..none() });
         let staged =

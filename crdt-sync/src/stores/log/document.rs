@@ -102,6 +102,7 @@ impl DocumentStorage {
             replay.apply(entry);
             Ok(())
         })?;
+
         self.outline = outline;
         let loaded = replay.loaded();
         Ok(match self.verdict {
@@ -160,6 +161,7 @@ impl DocumentStorage {
                 }
             }
         }
+
         let fits = |(index, record): &(usize, LogRecord)| {
             bytes += record.bytes.len();
             *index == 0 || bytes <= bytes_max
@@ -320,6 +322,7 @@ impl Outline {
         if entry.cursor.is_some() {
             self.cursor.clone_from(&entry.cursor);
         }
+
         let open = self.spans.pop_if(|span| span.bytes < PIECE_BYTES);
         let mut span = open.unwrap_or_else(|| Span { numbers: number..number, bytes: 0, logged: DotSet::new() });
         span.numbers.end = number + 1;

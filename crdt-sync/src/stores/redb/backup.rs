@@ -54,6 +54,7 @@ impl RedbStorage {
             // Windows flushes only what is open for writing.
             Ok(fs::File::options().write(true).open(copy.path())?.sync_all()?)
         })?;
+
         in_store(store, || {
             // The marker of a newer version is refused: its store may lie in other files.
             Marker::look(Marker::path_of(store))?;
@@ -103,6 +104,7 @@ impl Moment {
         copy_table(&self.read, &write, SMALL)?;
         copy_table(&self.read, &write, SUM)?;
         write.commit()?;
+
         // What is no longer as it was written makes no backup.
         load(&copy.begin_read()?, &Marker::look(Marker::path_of(new.path()))?)?;
         drop(copy);

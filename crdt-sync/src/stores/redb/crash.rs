@@ -242,6 +242,7 @@ fn edit(
         if let Some(gone) = &gone {
             ledger.kept.remove(gone);
         }
+
         let before = here.received().last(here.id());
         let (_, ticket) = here
             .edit(at, |set| {
@@ -251,6 +252,7 @@ fn edit(
                 }
             })
             .expect("nothing is in the way of an edit");
+
         here.flush(at);
         exchange(storage, here, peer, link, at)?;
         // A group of batches in one flush, too.
@@ -281,22 +283,27 @@ fn exchange(
             here.durable(last, at);
             quiet = false;
         }
+
         while let Some(persist) = peer.poll_persist() {
             peer.durable(persist.ticket, at);
             quiet = false;
         }
+
         while let Some(fetch) = here.poll_fetch() {
             here.fetched(fetch.id, storage.records(&fetch.dots, fetch.bytes_max)?, at);
             quiet = false;
         }
+
         while let Some(transmit) = here.poll_transmit() {
             peer.handle_message(PeerId(link), &transmit.frame, at).unwrap();
             quiet = false;
         }
+
         while let Some(transmit) = peer.poll_transmit() {
             here.handle_message(PeerId(link), &transmit.frame, at).unwrap();
             quiet = false;
         }
+
         for event in std::iter::from_fn(|| here.poll_event()).chain(std::iter::from_fn(|| peer.poll_event())) {
             let fault = matches!(
                 event,
@@ -304,6 +311,7 @@ fn exchange(
             );
             assert!(!fault, "{event:?}");
         }
+
         if quiet {
             return Ok(());
         }
@@ -373,6 +381,7 @@ fn a_store_whose_flush_failed_refuses_to_go_on() {
     let first = here.poll_persist().unwrap();
     let next = disk.image().operations + 1;
     disk.image().stop_at = Some(next);
+
     let fault_of = |outcome: Result<(), StorageError>| outcome.unwrap_err().to_string();
     assert!(fault_of(storage.commit(std::slice::from_ref(&first.batch))).contains("the disk was stopped"));
     // The disk is well again, and the store still does not trust itself.

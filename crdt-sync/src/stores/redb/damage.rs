@@ -57,6 +57,7 @@ fn written(marker: &Path, closed: bool) -> (Vec<u8>, Loaded) {
         openings: Vec::new(),
         heard: Vec::new(),
     };
+
     store.commit(&[Batch { meta: Some(meta), ..Batch::default() }]).unwrap();
     let all: Vec<Batch> = (1..=ENTRIES).map(batch).collect();
     all.chunks(100).for_each(|some| store.commit(some).unwrap());
@@ -94,6 +95,7 @@ fn refused_or_whole(closed: bool, damages: impl Fn(&[u8]) -> Vec<(String, Vec<u8
             }
         }
     }
+
     println!("closed: {closed}; {refused} refused or told, {unharmed} unharmed");
     (refused, unharmed)
 }
@@ -149,6 +151,7 @@ fn rows_that_were_lost_before_the_last_commit_are_missed_all_the_same() {
         write.commit().unwrap();
         drop(database.begin_read());
         drop(database);
+
         let outcome = opened(disk.bytes(), &marker);
         assert_eq!(outcome.is_ok(), fits);
         match outcome {

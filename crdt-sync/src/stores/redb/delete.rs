@@ -27,11 +27,13 @@ impl RedbStorage {
             if let Some(memo) = Memo::of(path) {
                 memo.forget();
             }
+
             // The marker first: alone it would stand for a store that is missing.
             match fs::remove_file(Marker::path_of(path)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
                 _ => fs::remove_file(path)?,
             }
+
             drop(held);
             Ok(sync_folder_of(path)?)
         })

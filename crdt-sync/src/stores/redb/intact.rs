@@ -51,6 +51,7 @@ impl Intact {
                 }
             }
         }
+
         let mut intact = Self { meta: unchecked(path, meta).flatten(), ..Self::default() };
         from_both_ends(path, ROWS, rows_max, |_, at, row| {
             match unseal(at, row) {
@@ -59,6 +60,7 @@ impl Intact {
             };
             Ok(())
         });
+
         if !is_current {
             from_both_ends(path, LOG_INDEX, rows_max, |read, at, entry| {
                 let record = log_record(&read.open_table(LOG)?, log_entry(*at, entry)?)?;

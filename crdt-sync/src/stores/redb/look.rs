@@ -51,6 +51,7 @@ impl RedbStorage {
             if let Err(DatabaseError::DatabaseAlreadyOpen) = held {
                 return Err(StorageFault::InUse);
             }
+
             let copy = temporary_copy(path)?;
             let database = checking().open(copy.path())?;
             let read = database.begin_read()?;
@@ -58,6 +59,7 @@ impl RedbStorage {
             if let Some(log) = table(&read, LOG)? {
                 loaded.log.iter().try_for_each(|entry| log_record(&log, *entry).map(drop))?;
             }
+
             match loaded.commits_missing {
                 0 => Ok(()),
                 missing => Err(StorageFault::Damaged(format!("its newest {missing} commits are missing"))),
@@ -117,6 +119,7 @@ pub(super) fn load(read: &ReadTransaction, marker: &Marker) -> Result<Loaded, St
     let Some((format, commits)) = Format::of(read)?.zip(commits(read)?) else {
         return Ok(Loaded { is_newest: true, ..Loaded::default() });
     };
+
     let (mut loaded, sum) = content(read, ROWS, format)?;
     let written = table(read, SUM)?.map(|table| table.get(())).transpose()?.flatten();
     match written {
@@ -124,6 +127,7 @@ pub(super) fn load(read: &ReadTransaction, marker: &Marker) -> Result<Loaded, St
         None if format == Format::Unsealed => {}
         None => return Err(StorageFault::Damaged("the sum over its rows is missing".to_owned())),
     }
+
     let inside = loaded.meta.as_ref().map(|meta| meta.marker);
     loaded.marker = marker.number(commits, inside);
     loaded.is_newest = !marker.restarted();
@@ -146,6 +150,7 @@ pub(super) fn content(
         loaded.rows.push((dot, bytes.to_vec()));
         Ok(())
     })?;
+
     each(read, SEEN, &mut sum, |at, last| runs::read(at, last, &mut loaded.seen))?;
     each(read, RECEIVED, &mut sum, |at, last| runs::read(at, last, &mut loaded.received))?;
     each(read, LOG_INDEX, &mut sum, |at, entry| {

@@ -60,9 +60,11 @@ impl RedbStorage {
             tables.seal(1, &write)?;
             write.commit()?;
             drop(database);
+
             let set_aside = free_name(path)?;
             fs::rename(path, &set_aside)?;
             new.take_name(path)?;
+
             // It tells of commits that the new store never had. Last, so that there is no moment without either: a kill before
             // this leaves a store that asks to be rescued again.
             match fs::rename(Marker::path_of(path), Marker::path_of(&set_aside)) {

@@ -27,6 +27,7 @@ fn add_run(table: &mut Runs<'_>, replica: ReplicaId, mut first: u64, mut last: u
             last = last.max(end.value());
         }
     }
+
     // Those that begin inside it, or right behind it.
     let mut inside = Vec::new();
     let next = key(replica, first.saturating_add(1));
@@ -36,6 +37,7 @@ fn add_run(table: &mut Runs<'_>, replica: ReplicaId, mut first: u64, mut last: u
         inside.push(*at.value());
         last = last.max(end.value());
     }
+
     for at in inside {
         table.remove(&at)?;
     }

@@ -76,10 +76,12 @@ impl<'t> Tables<'t> {
         for dot in &batch.remove {
             self.rows.remove(&key_of(*dot))?;
         }
+
         for (dot, bytes) in &batch.put {
             let at = key_of(*dot);
             self.rows.put(&at, &seal(&at, bytes))?;
         }
+
         runs::remove(&mut self.seen, &batch.withdrawn)?;
         runs::remove(&mut self.received, &batch.withdrawn)?;
         runs::add(&mut self.seen, &batch.seen)?;
@@ -87,23 +89,27 @@ impl<'t> Tables<'t> {
         if let Some(frontier) = &batch.frontier {
             self.small.put(FRONTIER, &frontier.encode())?;
         }
+
         for record in &batch.log_put {
             let at = key(record.own.replica, record.own.first);
             self.log.insert(&at, record.bytes.as_slice())?;
             let entry = record.entry();
             self.index.put(&at, (entry.own.last, entry.logged_ms, entry.len as u64, entry.hash))?;
         }
+
         for own in &batch.log_drop {
             let at = key(own.replica, own.first);
             self.log.remove(&at)?;
             self.index.remove(&at)?;
         }
+
         for (number, row) in &batch.feed {
             match row {
                 Some(row) => self.feed.put(*number, row)?,
                 None => self.feed.remove(*number)?,
             }
         }
+
         match &batch.stage {
             Some(Stage::Put(rows)) => {
                 rows.iter().try_for_each(|(dot, bytes)| self.staged.put(&key_of(*dot), bytes.as_slice()))?;
@@ -111,17 +117,20 @@ impl<'t> Tables<'t> {
             Some(Stage::Clear) => self.staged.clear()?,
             None => {}
         }
+
         for (replica, last) in &batch.retired {
             let id = replica.to_bytes();
             let known = self.retired.rows().get(&id)?.map_or(0, |row| row.value());
             self.retired.put(&id, known.max(*last))?;
         }
+
         if let Some(slot) = &batch.slot {
             self.small.put(SLOT, slot.as_slice())?;
         }
         if let Some(checkpoints) = &batch.checkpoints {
             self.small.put(CHECKPOINTS, checkpoints.as_slice())?;
         }
+
         if let Some(meta) = &batch.meta {
             self.small.put(META, &meta.encode())?;
         }
@@ -146,6 +155,7 @@ impl<'t> Tables<'t> {
             self.feed.change(),
             self.small.change(),
         ];
+
         let mut table = write.open_table(SUM)?;
         let before = table.get(())?.map_or_else(Sum::default, |sum| Sum::from_row(sum.value()));
         table.insert((), parts.into_iter().fold(before, Sum::with).to_row())?;

@@ -156,6 +156,7 @@ impl Marker {
         let _ = fs::remove_file(&new);
         let mut file = crate::stores::permissions::create_like(new.as_ref(), &self.path.with_extension(""))?;
         let id = FileId::of(&file.metadata()?);
+
         // That the machine was started since may be told only with the commit: until then the store is what it was before.
         let boot = self.file.as_ref().map_or_else(boot, |(_, lines)| lines.boot);
         let lines = Lines { number, before, file: id, boot, written: nanos(SystemTime::now()), commits };

@@ -152,6 +152,7 @@ mod tests {
             memo.write(written);
             assert_eq!(is_trusted(&path), trusted, "{story}");
         }
+
         memo.write(Written { started: third.started - 60, ..third });
         assert!(!is_trusted(&path), "a virtual machine was put back with its memory");
         memo.write(Written { started: third.started - 60, commits: third.commits + 2, ..third });

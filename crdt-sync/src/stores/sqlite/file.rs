@@ -117,12 +117,14 @@ fn connect_with(path: &Path, first: &str) -> Stored<Connected> {
     // Whoever only looks must not dispose of a log that may be damaged.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(fault)?;
     connection.busy_timeout(BUSY_MAX).and_then(|()| connection.execute_batch(first)).map_err(fault)?;
+
     let number = |name| connection.pragma_query_value(None, name, |row| row.get::<_, i32>(0)).map_err(fault);
     match (number("application_id")?, number("user_version")?) {
         (APPLICATION, 1..=VERSION) => {}
         (APPLICATION, version) => return Err(StorageFault::newer(format_args!("format {version} of a relay's store"))),
         _ => return Err(StorageFault::Foreign("it is not the store of a relay".to_owned())),
     }
+
     let settings =
         "PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; PRAGMA cell_size_check = ON; PRAGMA cache_size = -128;";
     connection.execute_batch(settings).map_err(fault)?;
@@ -167,10 +169,12 @@ fn enter(path: &Path) -> io::Result<Arc<()>> {
     let name = path.canonicalize()?;
     let mut users = USERS.lock().unwrap_or_else(PoisonError::into_inner);
     users.retain(|_, user| Arc::strong_count(user) > 1);
+
     let is_at_rest = || {
         let mut header = [0; 19];
         File::open(path).and_then(|mut file| io::Read::read_exact(&mut file, &mut header)).is_ok() && header[18] == 1
     };
+
     // Twice, as a relay may start or stop meanwhile.
     if !users.contains_key(&name) && is_at_rest() && has_log(path) && is_at_rest() {
         return Err(io::Error::other(format!(

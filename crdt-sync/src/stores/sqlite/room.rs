@@ -70,6 +70,7 @@ pub(crate) fn with_reserve<T>(
             spent = spent.max(Some(bytes));
         }
     }
+
     if let Some(bytes) = spent {
         let _ = open_reserve(store).and_then(|reserve| fill(&reserve, bytes.saturating_sub(reserve.metadata()?.len())));
     }

@@ -176,6 +176,7 @@ impl Tables<'_> {
         let mut last = self.state.swept;
         // An entry follows its length and its number.
         const ROWS: &str = "SELECT place, label, length(bytes), substr(bytes, 17, 64) FROM journal ORDER BY place";
+
         let read = self.query(ROWS, &[], &mut |row| {
             let [place, bytes] = [0, 2].map(|column| row.get(column).map_or(0, i64::cast_unsigned));
             if let Some((document, number)) = rows::read_label(place, blob(row, 1)) {
@@ -262,6 +263,7 @@ impl Tables<'_> {
                 Ok(())
             },
         );
+
         let tail = tail.iter().filter(|row| numbers.contains(&row.number));
         places.extend(tail.map(|row| (JOURNALED, row.place.cast_signed())));
         for (sql, place) in places {
@@ -328,6 +330,7 @@ impl Tables<'_> {
             "DELETE FROM chunks WHERE document = ? AND (first < ? OR first >= ?)",
             &[&key, &first.cast_signed(), &next.cast_signed()],
         )?;
+
         let mut head = Head { first, next, bytes: 0, ..head };
         self.query("SELECT length(bytes) FROM chunks WHERE document = ?", &[&key], &mut |row| {
             head.bytes += row.get(0).map_or(0, i64::cast_unsigned);

@@ -45,6 +45,7 @@ impl Tables<'_> {
         if !self.keeps_versions()? {
             return Ok(None);
         }
+
         let id = document.to_bytes();
         let damaged = || damaged_versions(document);
         let head = match self.one("SELECT bytes FROM version_heads WHERE document = ?", &[&id])? {
@@ -85,6 +86,7 @@ impl Tables<'_> {
             }
             self.run("REPLACE INTO version_heads VALUES (?, ?)", &[&id, &head.encode(&id)])?;
         }
+
         let sql = "DELETE FROM version_pieces
             WHERE rowid = (SELECT rowid FROM version_pieces WHERE document = ? AND (number < ? OR number >= ?))";
         self.run(sql, &[&id, &head.first.cast_signed(), &head.next.cast_signed()])

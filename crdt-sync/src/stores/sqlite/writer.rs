@@ -97,9 +97,11 @@ impl Writer {
         if let Trust::Copied { commits_missing: commits @ 1.. } = trust {
             tracing::warn!(target: crate::stores::log::LOG, path = %path.display(), commits, "the store lacks commits that it once had");
         }
+
         tables.state.judge(trust);
         tables.sweep()?;
         tables.upgrade()?;
+
         // The verdict is durable before the new marker wipes out the evidence.
         tables.commit()?;
         let marker = u64::from_le_bytes(random()).max(1);
@@ -120,14 +122,17 @@ impl Writer {
             let opens = jobs.iter().any(|job| matches!(job.change, Change::Lock));
             let next = pace.next_flush(jobs.iter().map(|job| job.document), opens);
             may_shrink |= jobs.iter().any(|job| matches!(job.change, Change::Compact(..)));
+
             match catch_unwind(AssertUnwindSafe(|| self.flush(&jobs))).unwrap_or(Err(StorageFault::Poisoned)) {
                 Ok(answers) => jobs.into_iter().zip(answers).for_each(|(job, answer)| (job.done)(answer)),
                 Err(fault) => return self.fail(jobs, &fault),
             }
+
             let is_wanted = || self.queue.read(|queue| queue.is_closed || !queue.jobs.is_empty());
             may_shrink = may_shrink && vacuum::until(&self.connection, is_wanted);
             std::thread::sleep(next.saturating_duration_since(Instant::now()));
         }
+
         // It only saves the next opening some work.
         let _ = Tables::write(&self.connection)
             .and_then(|mut tables| self.sweep(&mut tables).and_then(|()| tables.commit()));
@@ -154,12 +159,14 @@ impl Writer {
         if jobs.iter().any(|job| matches!(job.change, Change::Lock)) && self.witness.has_clock_jumped() {
             tables.state.judge(Trust::Doubted);
         }
+
         let answers = jobs.iter().map(|job| self.apply_all(&mut tables, job)).collect::<Stored<_>>()?;
         let is_full = self.tails.read(|tails| tails.bytes >= JOURNAL_BYTES_MAX)
             || jobs.iter().any(|job| matches!(job.change, Change::Sweep | Change::Delete(_)));
         if is_full {
             self.sweep(&mut tables)?;
         }
+
         tables.commit()?;
         if is_full {
             self.tails.update(std::mem::take);
@@ -167,6 +174,7 @@ impl Writer {
                 super::room::keep_reserve(&self.path);
             }
         }
+
         self.witness.committed(self.marker, commits)?;
         #[cfg(feature = "relay")]
         metrics::counter!("crdt_relay_flushes").increment(1);
@@ -199,6 +207,7 @@ impl Writer {
             Change::Create(..) if tables.has_tombstone(document)? => return Ok(Err(StorageFault::InUse)),
             _ => {}
         }
+
         let head = match tables.head(document) {
             Err(fault @ StorageFault::Damaged(_)) => return Ok(Err(fault)),
             head => head?,

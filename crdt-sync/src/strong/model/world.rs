@@ -181,23 +181,27 @@ impl World {
             if place.is_flushed || faulty!(config, VoteBeforeDisk) {
                 place.seat.count_own(&here);
             }
+
             if place.seat.recover(&here, |value| is_ready(value.by)) {
                 self.met[RECOVERED] = true;
                 self.store(at, config);
                 continue;
             }
+
             if let Some(value) = place.seat.take_chosen(&here) {
                 self.met[FINISHED] |= value.by != at;
                 self.is_contradicted |= value.at != here.at;
                 self.take_in(at, value.by, config);
                 continue;
             }
+
             let by = if place.reuses_ballot { at + VOTERS } else { at };
             let own = (place.log.len() < self.slots).then_some(Value { at: here.at, by });
             let offered = place.seat.offer(&here, own, |value| is_ready(value.by));
             if offered.is_some() && self.flaw == Some(Flaw::ChosenByNonVoter) {
                 place.seat.replied(id(VOTERS), place.seat.newest(), Reply::Accepted { at: here.at });
             }
+
             self.met[LED_ON] |= offered.is_some() && here.at > 0;
             let questions: Vec<_> = (0..VOTERS).map(|to| place.seat.question(id(to), &here)).collect();
             for (to, question) in questions.into_iter().enumerate().filter(|(to, _)| *to != at) {
@@ -205,6 +209,7 @@ impl World {
                     self.say(at, to, question, config);
                 }
             }
+
             if offered.is_none() {
                 return;
             }
@@ -245,6 +250,7 @@ impl World {
             }
             SlotMessage::Propose { .. } | SlotMessage::Proposed { .. } => None,
         };
+
         if place.seat.vote != before {
             self.store(at, config);
         }
@@ -327,24 +333,28 @@ impl World {
         world.left = [0; 4];
         world.is_calm = true;
         world.settle_disks(config);
+
         let left = &mut world.places[lost..];
         let has_cause = left.iter().any(|place| place.has_cause);
         left.iter_mut().for_each(|place| place.has_cause = has_cause);
         if lost > 0 {
             world.shown = left.iter().map(|place| place.log.len()).max().unwrap_or(0);
         }
+
         for leader in (lost..VOTERS).cycle().take(4 * VOTERS) {
             for at in lost..VOTERS {
                 while world.places[at].log.len() < world.shown {
                     world.take_in(at, world.decided[world.places[at].log.len()], config);
                 }
             }
+
             if world.is_contradicted {
                 return End::Contradicted;
             }
             if world.shown == self.slots {
                 return End::Settled;
             }
+
             world.sent.clear();
             world.campaign(leader, config);
             // Who gets no answer that helps asks the same again. Once is enough to see where it ends.

@@ -114,6 +114,7 @@ impl Model for Search {
         if state.shown.is_some() {
             return;
         }
+
         for operator in 0..self.wishes.len() {
             if state.steps.len() == 1 {
                 actions.push(Act::Seal(operator));
@@ -123,6 +124,7 @@ impl Model for Search {
                 actions.extend([Act::Fetch, Act::Activate, Act::Unseal, Act::Crash].map(|act| act(operator)));
             }
         }
+
         for at in 0..self.replicas {
             // The others matter only once they vote.
             let votes = |(step, _): &(Electorate, bool)| step.voters.contains(id(at));
@@ -175,10 +177,12 @@ impl Model for Search {
                 state.client.has_edit |= has_edit;
             }
         }
+
         if state.steps.len() > 2 {
             // No other end of the change can get the slot any more.
             state.places.iter_mut().for_each(|place| place.handover = Handover::default());
         }
+
         state.end_call();
         Some(state)
     }

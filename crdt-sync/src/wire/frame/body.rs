@@ -469,6 +469,7 @@ impl Ask {
                 | flag(3, self.slot)
                 | flag(4, !self.pass_to.is_empty()),
         );
+
         to.varint(u64::from(self.within_ms));
         if !self.need.is_empty() {
             to.few_dots(&self.need);
@@ -476,6 +477,7 @@ impl Ask {
         if let Some(voters) = self.voters {
             to.raw(&voters.to_le_bytes());
         }
+
         if !self.pass_to.is_empty() {
             to.varint(self.pass_to.len() as u64);
             self.pass_to.iter().for_each(|voter| to.id(*voter));
@@ -542,14 +544,17 @@ impl SummaryOf {
                 | flag(4, self.sketch_key != 0)
                 | flag(5, self.left_out.is_some()),
         );
+
         write_code(&PLANS, &self.plan, to);
         if let Some(base) = self.base {
             write_u64(base, to);
         }
+
         to.dot_set(&self.received);
         if !self.ahead.is_empty() {
             to.dot_set(&self.ahead);
         }
+
         write_frontier(&self.frontier, &self.received, to);
         to.varint(self.live_count);
         if !self.staged.is_empty() {
@@ -559,6 +564,7 @@ impl SummaryOf {
             to.varint(self.retired.0);
             write_u64(self.retired.1, to);
         }
+
         if self.sketch_key != 0 {
             write_u64(self.sketch_key, to);
         }
@@ -582,12 +588,14 @@ impl SummaryOf {
             let rows = (from.varint()?, read_u64(from)?);
             not_usual(rows, (0, 0), from)?
         };
+
         let sketch_key = if has & 16 == 0 {
             0
         } else {
             let key = read_u64(from)?;
             not_usual(key, 0, from)?
         };
+
         let left_out = if has & 32 == 0 { None } else { Some(from.dot_set()?) };
         Ok(Self { repair, plan, base, received, ahead, frontier, live_count, staged, retired, left_out, sketch_key })
     }
@@ -633,6 +641,7 @@ impl Finish {
                 }
             }
         }
+
         let [since, since_ahead, frontier, kept, retired] = sets;
         let (entry_count, entry_hash) =
             if has & 32 == 0 { (0, 0) } else { not_usual((from.varint()?, read_u64(from)?), (0, 0), from)? };
@@ -661,6 +670,7 @@ fn read_cells(limits: &Limits, from: &mut Decoder<'_>) -> Result<Vec<Cell>, Fram
         _ => return Err(from.error(DecodeErrorKind::TooShort).into()),
     };
     bounded(count, "window_cells_max", limits.window_cells_max)?;
+
     let mut cells = Vec::with_capacity(count);
     for _ in 0..count {
         let mut symbol = [0; 16];
@@ -668,6 +678,7 @@ fn read_cells(limits: &Limits, from: &mut Decoder<'_>) -> Result<Vec<Cell>, Fram
         let check = u32::from_le_bytes(from.raw(4)?.try_into().expect("four bytes"));
         cells.push(Cell { symbol: u128::from_le_bytes(symbol), check, count: from.byte()? });
     }
+
     if wide && cells.iter().all(|cell| cell.symbol >> 64 == 0) {
         return Err(from.error(DecodeErrorKind::NotCanonical).into());
     }

@@ -76,6 +76,7 @@ impl<S: Model> Broadcast<S> {
             let bare = self.0[0].replay(writer);
             return Ok((writer.finish(bare), Vec::new()));
         }
+
         let ids_known = writer.ids.len();
         let packed = writer.packer.is_some();
         let bare = writer.try_write_bare(message)?;

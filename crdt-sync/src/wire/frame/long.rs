@@ -52,6 +52,7 @@ impl FrameWriter {
         if !self.writes_long || !KINDS.contains(&message.kind()) {
             return None;
         }
+
         let limits = Limits { frame_bytes_max: self.bytes_max, dictionary_ids_max: self.ids_max, ..Limits::default() };
         let mut alone = Self::new(LinkKind::Hint, self.scope, &widened(&limits)).seeded(self.ids.seed());
         let frame = alone.try_write_bare(message).ok()?;
@@ -94,6 +95,7 @@ impl FrameReader {
         if frame.len() + bytes.len() > limits.frame_bytes_max {
             return Err(too_long(limits.frame_bytes_max));
         }
+
         frame.extend_from_slice(bytes);
         if let Some(kind) = frame.get(1).filter(|kind| !KINDS.contains(kind)) {
             return Err(FrameError::OutOfTurn(*kind));
@@ -102,6 +104,7 @@ impl FrameReader {
             self.parts = frame;
             return Ok(None);
         }
+
         self.earlier_bytes = frame.len() - bytes.len();
         Self::new(LinkKind::Hint, self.scope, &limits).seeded(self.seed).read_bare(data, &frame)
     }

@@ -68,18 +68,22 @@ impl Pieces {
         if index >= count || count > count_max || piece.len() > HEAD_BYTES + room(limits) {
             return Err(FrameError::too_large("datagram_bytes_max", limits.datagram_bytes_max as u64));
         }
+
         if index == 0 {
             self.kind = piece.get(HEAD_BYTES + 1).copied();
         }
+
         self.held.retain(|other| other[..HEAD_BYTES] != piece[..HEAD_BYTES]);
         if self.held.len() >= count_max {
             self.held.remove(0);
         }
+
         self.held.push(piece.to_vec());
         let belongs = |other: &Vec<u8>| other[..NAME_BYTES] == piece[..NAME_BYTES];
         if self.held.iter().filter(|other| belongs(other)).count() < count {
             return Ok(None);
         }
+
         let mut frame = Vec::new();
         for index in 0..count {
             if let Some(at) = self.held.iter().position(|other| belongs(other) && number(other, NAME_BYTES) == index) {

@@ -132,6 +132,7 @@ pub(crate) fn read_live(limits: &Limits, from: &mut Decoder<'_>) -> Result<DotSe
     if count > limits.set_replicas_max {
         return Err(FrameError::too_large("set_replicas_max", limits.set_replicas_max as u64));
     }
+
     let mut before = None;
     for _ in 0..count {
         let replica = from.replica()?;
@@ -169,6 +170,7 @@ fn read_row(row: &mut Row, from: &mut Decoder<'_>) -> Result<Option<()>, FrameEr
         if base == 0 || bits.first().is_none_or(|byte| byte & 1 == 0) || bits.last() == Some(&0) {
             return Err(from.error(DecodeErrorKind::NotCanonical).into());
         }
+
         let mut first = None;
         for at in 0..8 * count {
             match (bits[at / 8] >> (at % 8) & 1 == 1, first) {
@@ -182,6 +184,7 @@ fn read_row(row: &mut Row, from: &mut Decoder<'_>) -> Result<Option<()>, FrameEr
                 _ => {}
             }
         }
+
         if let Some(start) = first
             && row.push(base + start as u64, base + 8 * count as u64 - 1).is_none()
         {
@@ -205,6 +208,7 @@ fn read_row(row: &mut Row, from: &mut Decoder<'_>) -> Result<Option<()>, FrameEr
             at = last;
         }
     }
+
     let (as_runs, as_bits) = row_lens(&row.runs);
     if (as_bits < as_runs as u64) != is_bits {
         return Err(from.error(DecodeErrorKind::NotCanonical).into());

@@ -86,6 +86,7 @@ impl<S: Model> Record<S> {
         if !(ALONE..=VERSION_MAX).contains(&version) {
             return Err(DecodeError { at: 0, kind: DecodeErrorKind::NewerVersion(version) });
         }
+
         let count = from.count(16)?;
         let mut ids = Ids::default();
         for id in from.raw(16 * count)?.chunks_exact(16) {
@@ -95,6 +96,7 @@ impl<S: Model> Record<S> {
             }
             ids.insert(id);
         }
+
         let start = from.position();
         let parts = DecodeLimits {
             set_replicas_max: limits.set_replicas_max,
@@ -103,6 +105,7 @@ impl<S: Model> Record<S> {
             copied_bytes_max: limits.copied_bytes_max,
             ..DecodeLimits::default()
         };
+
         let mut from = Decoder::within(bytes, start, &ids, parts);
         let record = Self::read(data, &mut Before::default(), limits, &mut from).map_err(|error| match error {
             FrameError::Malformed(error) => error,
@@ -112,6 +115,7 @@ impl<S: Model> Record<S> {
         if from.remaining() > 0 {
             return Err(from.error(DecodeErrorKind::TooLong));
         }
+
         from.check_version(version)?;
         let mut used = Vec::new();
         record.each_id(&mut |id| used.push(id));
@@ -158,6 +162,7 @@ impl<S: Model> Record<S> {
                 | flag(AFTER, !self.after.is_empty())
                 | flag(EXTENSIONS, !self.extensions.is_empty()),
         );
+
         if !follows {
             to.id(self.own.replica);
             to.varint(self.own.first);
@@ -165,12 +170,14 @@ impl<S: Model> Record<S> {
         if !one {
             to.varint(self.own.last - self.own.first);
         }
+
         // Both take 48 bits.
         to.zigzag(self.time.ms().wrapping_sub(before.ms) as i64);
         to.varint(u64::from(self.time.counter()));
         if !self.after.is_empty() {
             to.few_dots(&self.after);
         }
+
         match &self.payload {
             Payload::Edit(delta) => {
                 debug_assert_eq!(*delta.own(), self.own.to_dot_set(), "a record creates the dots of its delta");
@@ -181,6 +188,7 @@ impl<S: Model> Record<S> {
                 to.varint(*last);
             }
         }
+
         if !self.extensions.is_empty() {
             write_extensions(&self.extensions, to);
         }
@@ -198,6 +206,7 @@ impl<S: Model> Record<S> {
         if head & !KNOWN != 0 {
             return Err(from.error(DecodeErrorKind::Unknown(head)).into());
         }
+
         let own = read_own(head, before, limits, from)?;
         let time = read_time(before.ms, from)?;
         let after = if head & AFTER == 0 { DotSet::new() } else { from.few_dots()? };
@@ -207,6 +216,7 @@ impl<S: Model> Record<S> {
         if head & AFTER != 0 && after.is_empty() {
             return Err(from.error(DecodeErrorKind::NotCanonical).into());
         }
+
         let payload = if head & RETIRE == 0 {
             Payload::Edit(data.read_from(own.to_dot_set(), from)?)
         } else {
@@ -216,6 +226,7 @@ impl<S: Model> Record<S> {
         if from.position() - start > limits.record_bytes_max {
             return Err(FrameError::too_large("record_bytes_max", limits.record_bytes_max as u64));
         }
+
         *before = Before { own: Some(own), ms: time.ms() };
         Ok(Self { own, after, time, payload, extensions })
     }
@@ -228,10 +239,12 @@ fn read_own(head: u8, before: &Before, limits: &Limits, from: &mut Decoder<'_>) 
         let before = before.own.ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?;
         (before.replica, before.last + 1)
     };
+
     let more = if head & ONE_DOT == 0 { from.varint()? } else { 0 };
     if head & ONE_DOT == 0 && more == 0 {
         return Err(from.error(DecodeErrorKind::NotCanonical).into());
     }
+
     let last = first.checked_add(more).filter(|last| first > 0 && *last <= COUNTER_MAX);
     let own = Own { replica, first, last: last.ok_or_else(|| from.error(DecodeErrorKind::Counter))? };
     if more >= limits.record_dots_max {
@@ -275,6 +288,7 @@ pub(crate) fn read_extensions(limits: &Limits, from: &mut Decoder<'_>) -> Result
     if count == 0 {
         return Err(from.error(DecodeErrorKind::NotCanonical).into());
     }
+
     let mut extensions = Vec::new();
     let mut bytes_left = limits.extension_bytes_max;
     for _ in 0..count {

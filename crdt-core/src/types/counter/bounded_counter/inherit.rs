@@ -127,6 +127,7 @@ mod tests {
                     3 => writers[at] = Writer::new(id(at, life)),
                     _ => _ = (states[at].merge(states[other].clone()), plain[at].merge(plain[other].clone())),
                 }
+
                 assert_eq!(states[at].available_to_lineage(me), plain[at].available(me));
                 (states[at].value(), states[at].available_to_all(&of_device(at)))
                     == (plain[at].value(), plain[at].available(me))

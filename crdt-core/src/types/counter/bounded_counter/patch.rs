@@ -33,10 +33,12 @@ impl BoundedCounter {
         if !grows {
             return None;
         }
+
         if self.totals.each_of(me).flat_map(Rights::transfers).nth(REPEATED_TRANSFERS_MAX).is_none() {
             row.join(&self.totals.of(me));
             return Some(self.totals.dots_of(me));
         }
+
         let is_covered = |old: &Rights| old.transfers().all(|(part, _)| row.amount(part) > 0);
         Some(holders.to_dots().into_iter().filter(|dot| self.totals.at(*dot).is_some_and(is_covered)).collect())
     }
@@ -55,10 +57,12 @@ impl BoundedCounter {
             all = totals.of(writer);
             Totals::reissue(&mut all, before, undoing);
         }
+
         let mut lacking = 0;
         all.each_part(|part, amount| {
             lacking += i128::from(amount) * if matches!(part, Part::Down | Part::Granted(_)) { 1 } else { -1 };
         });
+
         // The edits have used rights of the old id. Whoever reclaims the rest of them later must not get these.
         if lacking > 0 {
             row.raise(Part::Reclaimed(writer), u64::try_from(lacking).unwrap_or(u64::MAX));

@@ -110,12 +110,14 @@ mod tests {
             let (late, ()) = stock.clone().try_edit(&mut driver, |stock| stock.spend(2)).unwrap();
             let _ = stock.try_edit(&mut Writer::in_order(voters, 0), |stock| stock.reclaim(van, shop)).unwrap();
             stock.merge(late);
+
             let _ = stock.try_edit(&mut supplier, |stock| stock.mint(10)).unwrap();
             assert_eq!((stock.owed_by(van), stock.owed_by(shop)), (2, 0));
             if settles {
                 let _ = stock.try_edit(&mut clerk, |stock| stock.grant(van, 2)).unwrap();
                 assert_eq!((stock.owed_by(van), stock.available(van)), (0, 0));
             }
+
             let known = stock.clone();
             for mut seller in [clerk, supplier] {
                 let all = known.available(seller.id());
@@ -141,6 +143,7 @@ mod tests {
             let rows = Rights::read_column(1, &mut Decoder::new(&bytes, &ids));
             rows.inspect(|rows| assert_eq!(written(&rows[0]), bytes)).is_ok()
         };
+
         assert!(is_read([(2, &[5]), (1, &[0, 5])]) && is_read([(1, &[0, 5]), (2, &[0, 5])]));
         assert!(!is_read([(1, &[0, 5]), (2, &[5])]), "a grant after a reclaim");
         assert!(!is_read([(1, &[0, 5]), (1, &[0, 6])]), "one replica twice");

@@ -126,10 +126,12 @@ impl<V: Removable> Dated<V> {
         if self.parts.len() == 1 {
             return self.value.visit(&mut |dots, place| visit(dots, 0, place));
         }
+
         let mut ends = Vec::new();
         for (at, part) in self.parts.iter().enumerate() {
             ends.extend(part.dots.runs().map(|(replica, _, last)| (Dot::known(replica, last), at)));
         }
+
         ends.order_by_key(|(last, _)| *last);
         self.value.visit(&mut |dots, place| {
             let mut first = dots.first();
@@ -183,6 +185,7 @@ impl<V: Removable> Dated<V> {
                 self.value.graft_from(dots, &part, &place);
             }
         });
+
         if is_first {
             self.value = part;
         }
@@ -214,6 +217,7 @@ impl<V: Removable> DotStore for Dated<V> {
         if let Some(rows) = at.new_keys() {
             return edit.add_keys(rows, at.times);
         }
+
         if let (None, Op::Remove(Step::Key(key))) = (at.below(), at.op) {
             let key = touch::from_stored(element(key)?).ok_or(EditError::NoSuchNode)?;
             let dots = edit.view().and_then(|dated| {
@@ -223,6 +227,7 @@ impl<V: Removable> DotStore for Dated<V> {
             edit.retire_dots(&dots.unwrap_or_default());
             return Ok(None);
         }
+
         let (key, at) = at.below().ok_or(EditError::NoSuchNode)?;
         let key = touch::from_stored(element(&key)?).ok_or(EditError::NoSuchNode)?;
         V::write_plain(&mut edit.inside(key, |dated, key| dated.value_of(*key), |key, entry| (*key, entry)), at)

@@ -19,6 +19,7 @@ pub(super) fn convert(Block { attrs, content }: &mut Block) {
         [.., ["blockquote", _]] => Some("quote"),
         _ => None,
     };
+
     let parents = path.iter().filter(|[name, how]| name.ends_with("Item") && *how == "more");
     let groups = parents.flat_map(|_| [["blockContainer", "more"], ["blockGroup", "first"]]);
     let path = plain_path(&Vec::from_iter([["blockGroup", "more"]].into_iter().chain(groups)));
@@ -26,6 +27,7 @@ pub(super) fn convert(Block { attrs, content }: &mut Block) {
     if let Some(kind) = kind {
         attrs.entry("type".into()).or_insert(kind.into());
     }
+
     rename(attrs, [["taskItem^0.checked", "checked"], ["orderedList^0.start", "start"]]);
     for inline in content {
         match kind_of(&inline.embed) {

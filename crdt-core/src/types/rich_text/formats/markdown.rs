@@ -102,6 +102,7 @@ fn inlines(content: &[Inline], uses_signs: bool) -> String {
             _ => format!("<{tag}>{inner}</{tag}>"),
         }
     });
+
     // A `!` would turn the link behind it into an image.
     line = line.replace("!\0", "\\!").replace('\0', "");
     let digits = line.bytes().take_while(u8::is_ascii_digit).count();
@@ -111,6 +112,7 @@ fn inlines(content: &[Inline], uses_signs: bool) -> String {
     if let Some(last) = line.chars().next_back().filter(|last| last.is_whitespace() || *last == '#' && line != "\\#") {
         line.replace_range(line.len() - last.len_utf8().., &entity(last));
     }
+
     if let Some(first) = line.chars().next().filter(|first| first.is_whitespace()) {
         line.replace_range(..first.len_utf8(), &entity(first));
     }

@@ -64,6 +64,7 @@ fn add_leaves<'a>(parts: &mut Vec<Part<'a>>, Block { attrs, content }: &'a Block
         }
         _ => Part::Paragraph(content),
     };
+
     let mut start = 0;
     for (at, part) in content.iter().enumerate().filter_map(|(at, inline)| Some((at, as_block(inline)?))) {
         parts.extend((start < at).then(|| text(&content[start..at])).into_iter().chain([part]));
@@ -102,6 +103,7 @@ fn wrappers(attrs: &Attrs) -> Vec<(Wrapper, &str)> {
             _ => {}
         }
     }
+
     // In BlockNote, these are types of blocks.
     let (first, tick) = match kind_of(attrs) {
         "bulletListItem" | "toggleListItem" => (None, None),
@@ -110,6 +112,7 @@ fn wrappers(attrs: &Attrs) -> Vec<(Wrapper, &str)> {
         "quote" => return [(Wrapper::Quote, "new")].into(),
         _ => return wrappers,
     };
+
     let parents = path.iter().filter(|[name, _]| *name == "blockGroup").skip(1);
     wrappers.extend(parents.flat_map(|_| [(Wrapper::List(None), "more"), (Wrapper::Item(None), "more")]));
     wrappers.extend([(Wrapper::List(first), "first"), (Wrapper::Item(tick), "new")]);

@@ -34,6 +34,7 @@ pub(super) fn blocks(markdown: &str, names: &Names) -> Result<Vec<Block>, PlainE
         reader.end(TagEnd::CodeBlock);
         rest = after;
     }
+
     for event in Parser::new_ext(rest, options) {
         reader.take(event);
         if reader.state.wrappers.len() > WRAPPERS_MAX {
@@ -268,17 +269,20 @@ impl Reader<'_> {
         if self.state.is_open {
             self.close();
         }
+
         let state = &mut self.state;
         let mut path = Vec::from_iter(state.wrappers.iter().map(|wrapper| [self.names.get(wrapper.name), wrapper.how]));
         for level in (1..path.len()).filter(|level| state.wrappers[*level].name == "taskItem") {
             path[level - 1][0] = self.names.get("taskList");
         }
+
         for (level, wrapper) in state.wrappers.iter_mut().enumerate() {
             attrs.extend(
                 wrapper.attribute.take().map(|(name, value)| (key_of(&path, level, self.names.get(name)), value)),
             );
             wrapper.how = "more";
         }
+
         attrs.extend((!path.is_empty()).then(|| ("path".into(), plain_path(&path))));
         state.blocks.push(Block { attrs, content: Vec::new() });
         state.is_open = true;
@@ -323,6 +327,7 @@ impl Reader<'_> {
         if !self.state.is_open {
             self.open(Attrs::new());
         }
+
         let marks = MARKS.iter().zip(&self.state.marks);
         inline
             .marks
@@ -330,6 +335,7 @@ impl Reader<'_> {
         inline.text.extend((!inline.embed.is_empty()).then_some(EMBED));
         self.state.weight +=
             inline.marks.values().chain(inline.embed.values()).filter_map(|it| it.weigh(usize::MAX)).sum::<usize>();
+
         let Some(Block { content, .. }) = self.state.blocks.last_mut() else { return };
         match content.last_mut() {
             Some(last) if last.embed.is_empty() && inline.embed.is_empty() && last.marks == inline.marks => {

@@ -34,6 +34,7 @@ pub(super) fn specified(flow: &Flow) -> Vec<Letter> {
     for (at, character) in flow.text.chars().enumerate() {
         letters.push((spelled(&flow.order().name(flow.order().point_at(at).unwrap())), plain(character)));
     }
+
     let mut styles: Vec<_> = flow.styles.iter().map(|(_, held)| held).collect();
     styles.sort_by_key(|held| (held.style.rank, &held.style.value));
     for held in styles {

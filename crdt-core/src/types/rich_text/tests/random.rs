@@ -48,6 +48,7 @@ fn edit(all: &mut Edit<'_, RichText>, chance: &mut Chance) {
             marks.retain(|key, value| {
                 is_replaced || key == "a" || left.and(right).and_then(|right| right.get(key)) == Some(value)
             });
+
             let mut new: Vec<_> = text.chars().map(plain).collect();
             new.iter_mut()
                 .take_while(|letter| letter.character != '\n')
@@ -94,6 +95,7 @@ fn merge(state: &mut Causal<RichText>, delta: &Delta<RichText>) {
     {
         text.splice(splice.at.len..splice.at.len + splice.removed.len, splice.text.chars());
     }
+
     assert!(state.main().text().chars().eq(text));
     let mut ranges = Vec::from_iter(state.changed_since(revision).unwrap().into_iter().map(|(_, range)| range));
     let told = Vec::from_iter(ranges.iter().map(|range| state.main().excerpt(range.clone())));
@@ -101,6 +103,7 @@ fn merge(state: &mut Causal<RichText>, delta: &Delta<RichText>) {
         let is_told = told.iter().any(|(Passage { range, .. }, _)| range.start <= start && start <= range.end);
         assert!(is_told || before.get(&id).is_some_and(|(_, old)| *old == letters));
     }
+
     // A view joins the ranges that touch one block: a mark may have expanded over all their `\n`.
     ranges.sort_by_key(|range| range.start);
     ranges.dedup_by(|next, range| {
@@ -108,10 +111,12 @@ fn merge(state: &mut Causal<RichText>, delta: &Delta<RichText>) {
         range.end = if is_near { range.end.max(next.end) } else { range.end };
         is_near
     });
+
     for range in &mut ranges {
         let (blocks, goes_on) = state.main().excerpt(range.clone());
         range.end = if goes_on { blocks.range.end } else { range.end };
     }
+
     for (at, (id, letter)) in letters(state).into_iter().enumerate() {
         let is_told = ranges.iter().any(|range| range.contains(&at));
         assert!(is_told || old_letters.get(&id).is_some_and(|old| old.marks == letter.marks));
@@ -131,6 +136,7 @@ fn piles_of_marks_follow_the_specification() {
                 text.main().mark(at..=at, "a", value, Expand::After);
             }
         });
+
         for id in 3..20 {
             let (delta, ()) = state.clone().edit(&mut writer(id), |text| edit(text, &mut chance));
             merge(&mut state, &delta);
@@ -158,12 +164,14 @@ fn replicas_follow_the_specification_and_agree_in_any_order_of_deltas() {
             });
             all.iter_mut().for_each(|(.., inbox)| inbox.push(delta.clone()));
         }
+
         let [mut one, two, three] = all.map(|(mut state, _, _, inbox)| {
             inbox.iter().for_each(|delta| merge(&mut state, delta));
             state
         });
         assert!(one.encode() == two.encode() && *one == *three && one.validate().is_ok());
         marks += one.main().passage(..).marks.len();
+
         let _ = one.edit(&mut writer(4), |text| {
             text.main().insert(0, "x");
             text.main().remove(..);
@@ -188,12 +196,14 @@ fn undo_redo_and_a_new_id_give_the_same_texts_again() {
             let (delta, ()) = state.edit(&mut me, |text| history.record(text, |text| edit(text, &mut chance)).keep());
             past.extend((!delta.is_empty()).then(|| state.clone()));
         }
+
         for (is_undo, wanted) in
             past.iter().rev().skip(1).map(|old| (true, old)).chain(past.iter().skip(1).map(|old| (false, old)))
         {
             let _ = state.edit(&mut me, |text| if is_undo { history.undo(text) } else { history.redo(text) }.keep());
             assert_eq!(*state, **wanted, "seed {seed}");
         }
+
         let again = checkpoint.reissue(&state, ReplicaId::from_u128(1 + 2 * u128::from(seed % 2))).unwrap();
         let _ = checkpoint.roll_back(&mut state);
         state.merge(Delta::decode(&again.encode()).unwrap());
@@ -220,6 +230,7 @@ fn styles_that_no_writer_makes_read_the_same_everywhere_and_can_be_removed() {
             let (delta, ()) = state.clone().edit(&mut writer(5), |text| text.put(entry));
             merge(&mut state, &delta);
         }
+
         let _ = state.edit(&mut writer(6), |text| text.main().unmark(.., "a"));
         assert_eq!(state.main().passage(..).marks, []);
     }
@@ -243,6 +254,7 @@ fn the_ends_of_long_blocks_are_found() {
         if round == 100 {
             state = Causal::decode(&state.encode()).unwrap();
         }
+
         for at in [start.saturating_sub(1), start, chance.below(row.len() + 1)] {
             let first = row[..at].iter().rposition(|it| *it == '\n').map_or(0, |found| found + 1);
             let last = row[at..].iter().position(|it| *it == '\n').map_or(row.len(), |found| at + found);

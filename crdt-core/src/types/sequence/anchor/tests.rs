@@ -46,17 +46,20 @@ fn history(seed: u64) {
             }
             _ => *state = Causal::decode(&state.encode()).unwrap(),
         }
+
         let side = [Side::Before, Side::After][chance.below(2)];
         let index = chance.below(states[at].len() + 1);
         let anchor = states[at].anchor(index, side);
         assert_eq!(states[at].resolve(&anchor), index, "seed {seed}");
         anchors.push(Anchor::decode(&anchor.encode()).unwrap());
         assert_eq!(anchors.last(), Some(&anchor));
+
         for state in states.iter().filter(|_| anchors.len() % 8 == 0) {
             let found = anchors.iter().map(|anchor| state.resolve(anchor));
             assert!(found.eq(anchors.iter().map(|anchor| expected(anchor, state, &written))), "seed {seed}");
         }
     }
+
     let [mut one, mut other] = states;
     one.merge(&other);
     other.merge(&one);

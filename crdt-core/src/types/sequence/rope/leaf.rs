@@ -93,12 +93,14 @@ impl Leaf {
                 has_break: false,
             };
         }
+
         let mut count = 0;
         let mut len = 0;
         while count < rest.len().min(SPANS_MAX - SPANS_MAX / FEW) && len < LOADED_MAX {
             len += rest[count].shown();
             count += 1;
         }
+
         let mut spans = rest[..count].to_vec();
         let last = count - 1;
         let over = len.saturating_sub(LOADED_MAX);
@@ -169,6 +171,7 @@ impl Leaf {
             }
             at + 1
         };
+
         let stays = self.spans[..at].iter().map(Span::shown).sum();
         let byte = self.byte_at(stays);
         let text = Letters::Own(self.text.to_mut().split_off(byte));

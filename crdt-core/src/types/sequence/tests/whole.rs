@@ -79,6 +79,7 @@ fn past<S: Subject>(seed: u64, lags: bool, chance: &mut Chance) -> ([Writer; 3],
         if !lags && chance.below(6) == 0 {
             desk.state.forget_removed();
         }
+
         for other in (0..3).filter(|other| *other == who || !lags || chance.below(2) == 0) {
             desks[other] = desk.clone();
         }
@@ -116,10 +117,12 @@ pub(crate) fn a_retyped_word_keeps_its_place<S: Subject>() {
         let word = typed.start + chance.below(typed.len())..typed.end;
         let mut other = Desk { caret: word.end, ..one.clone() };
         one.caret = word.start;
+
         match chance.below(2) {
             0 => one.cut(&mut writers[0], word),
             _ => word.rev().for_each(|at| one.cut(&mut writers[0], at..at + 1)),
         }
+
         let new = one.type_passage(&mut writers[0], chance.below(4), chance);
         let behind = other.type_passage(&mut writers[1], chance.below(4), chance);
         let mut expected = one.state.elements();

@@ -92,6 +92,7 @@ impl Room {
         let workers = Workers::with_threads(2, 2).unwrap();
         let server = AnyNode::start(data_type::<Set, _>(), &workers, storage, config.clone()).unwrap().typed::<Set>();
         server.core.observe(PassesGossipOn).unwrap();
+
         let load = |core: &Arc<Driver>| core.post(|core| core.input_as_it_is(|machine, _| core.begin_load(machine)));
         server.core.allow_sleep(Box::new(|| None), Box::new(load));
         let join = |_| {

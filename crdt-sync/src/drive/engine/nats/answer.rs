@@ -51,6 +51,7 @@ impl Denials {
                 }
             }
         };
+
         let why = tokio::select! {
             done = work => return Ok(done),
             why = denied => why,

@@ -31,6 +31,7 @@ pub(super) fn pages(nats: &Nats, scope: ScopeId, from: u64) -> Pages<'_> {
             }
             Stage::Reading(mut reader) => return Ok(Some((reader.page(nats, client).await?, Stage::Reading(reader)))),
         };
+
         let (is_end, stage) = match Reader::create(nats, client, scope, from).await? {
             Some(reader) => (reader.left == 0, Stage::Reading(Box::new(reader))),
             None => (true, Stage::NoStream(created)),
@@ -75,6 +76,7 @@ impl Reader {
             num_replicas: 1,
             ..pull::Config::default()
         };
+
         let connects = connects(client);
         let mut context = jetstream::with_prefix(client.clone(), &nats.api);
         context.set_timeout(ANSWER_WITHIN);
@@ -113,6 +115,7 @@ impl Reader {
                 break;
             }
         }
+
         if pulled.is_empty() {
             self.batch = None;
             if is_new {
@@ -120,11 +123,13 @@ impl Reader {
                 self.left = 0;
             }
         }
+
         // Otherwise a batch that is refused for lack of memory would bring no progress.
         self.failure = pulled.pop_if(|last| last.is_err()).and_then(Result::err);
         if pulled.is_empty() {
             self.failure.take().map_or(Ok(()), Err)?;
         }
+
         let messages = pulled.into_iter().map(|message| self.take(message?)).collect::<Result<_, _>>()?;
         Ok(Page { messages, is_end: self.left == 0 })
     }
@@ -185,6 +190,7 @@ async fn pull_batch(
         }
         is_empty = false;
     }
+
     if start.elapsed() < PULL_FOR + GRACE {
         Ok(())
     } else {

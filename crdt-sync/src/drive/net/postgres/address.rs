@@ -34,26 +34,31 @@ impl Address {
                 _ => drop(options.insert(key, value)),
             }
         }
+
         let passfile = options.remove("passfile");
         let checks_peer = options.remove("requirepeer").is_some();
         if let Some(name) = options.remove("fallback_application_name") {
             options.entry("application_name".to_owned()).or_insert(name);
         }
+
         let known = options.iter().map(|(key, value)| translate(key, value)).collect::<Result<String, _>>()?;
         let parse = |text: &str| text.parse::<Config>().map_err(|error| explain(&error));
         let lists = parse(&lists)?;
         let mut shared = parse(&known)?;
         shared.ssl_mode(tls.ssl_mode()).target_session_attrs(TargetSessionAttrs::ReadWrite);
+
         // As in libpq, `connect_timeout=0` means no limit.
         if !options.contains_key("connect_timeout") {
             // A host that is down must leave time for the next one.
             shared.connect_timeout(Duration::from_secs(1));
         }
+
         let mut hosts = each_host(&lists, &shared)?;
         // libpq, too, ignores it for TCP.
         if checks_peer && hosts.iter().any(|host| !matches!(host.get_hosts(), [Host::Tcp(_)])) {
             return Err(unsupported("requirepeer", "protect the socket by the rights of its folder"));
         }
+
         if !password.is_empty() {
             hosts.iter_mut().for_each(|host| _ = host.password(&password));
         } else if let Some(file) = passfile {
@@ -82,6 +87,7 @@ fn each_host(whole: &Config, shared: &Config) -> Result<Vec<Config>, String> {
     if count == 0 || !fits(hosts.len()) || !fits(addresses.len()) || !(fits(ports.len()) || ports.len() == 1) {
         return Err("the address needs a host, and its lists `host`, `hostaddr` and `port` must be equally long".into());
     }
+
     let one = |at: usize| {
         let mut config = shared.clone();
         match hosts.get(at) {
@@ -93,9 +99,11 @@ fn each_host(whole: &Config, shared: &Config) -> Result<Vec<Config>, String> {
             Some(Host::Unix(path)) => config.host_path(path).ssl_mode(SslMode::Disable),
             None => config.host(addresses[at].to_string()),
         };
+
         if let Some(address) = addresses.get(at) {
             config.hostaddr(*address);
         }
+
         config.port(*ports.get(at).or(ports.first()).unwrap_or(&5432));
         config
     };

@@ -27,6 +27,7 @@ pub(super) async fn connect<T: MakeTlsConnect<Socket> + Clone>(
         Ok(connected) => return Ok(connected),
         Err(error) => error,
     };
+
     // A wrong password, or a connection that ends after the handshake, is no reason to give up encryption.
     let may_be_tls =
         error.code().map_or(!error.is_closed(), |code| *code == SqlState::INVALID_AUTHORIZATION_SPECIFICATION);
@@ -34,6 +35,7 @@ pub(super) async fn connect<T: MakeTlsConnect<Socket> + Clone>(
     if !(is_optional && was_offered && may_be_tls) {
         return Err(why);
     }
+
     config.ssl_mode(SslMode::Disable);
     let connected = config.connect(tls).await.map_err(|error| format!("{why}; without TLS: {}", explain(&error)))?;
     warn_once(&why);

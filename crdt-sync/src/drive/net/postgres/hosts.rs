@@ -54,11 +54,13 @@ impl Hosts {
         let mut reasons = Vec::new();
         // The caller may give up before the second host has had its time.
         self.first = (first + 1) % count;
+
         for at in (first..count).chain(0..first) {
             let host = &mut self.each[at];
             let within =
                 host.get_connect_timeout().filter(|_| count > 1).map_or(Duration::MAX, |set| HANDSHAKE_MIN.max(*set));
             let opening = open(host.clone());
+
             // One name may have several addresses, of which the first is frozen.
             host.load_balance_hosts(LoadBalanceHosts::Random);
             match timeout(within, opening).await {
@@ -70,6 +72,7 @@ impl Hosts {
                 Err(_) => reasons.push((at, format!("no answer within {within:?}"))),
             }
         }
+
         reasons.sort();
         Err(Vec::from_iter(reasons.into_iter().map(|(_, why)| why)).join("; next host: "))
     }

@@ -30,6 +30,7 @@ fn of_url(url: &str) -> Option<Vec<Setting>> {
         ("port", ports.as_str()),
         ("dbname", database),
     ];
+
     let counts = |(key, value): &(&str, &str)| !value.is_empty() && !parameters.iter().any(|(other, _)| other == key);
     let decode = |(key, value): (&str, &str)| -> Setting {
         (percent_decode_str(key).decode_utf8_lossy().into_owned(), percent_decode_str(value).collect())

@@ -197,10 +197,12 @@ mod tests {
         let node = Node::<OrSet<u64>>::open(MemoryStorage::new(), config).unwrap();
         let mut membership = Membership::new(([127, 0, 0, 1], 1).into(), Vec::<String>::new());
         membership.probe_every = Duration::from_secs(3_600);
+
         let members = join(&node, membership, Security::Plain);
         tokio::task::yield_now().await;
         let core = Arc::downgrade(&node.core.driver());
         node.close().await.unwrap();
+
         let start = std::time::Instant::now();
         while core.upgrade().is_some() {
             assert!(start.elapsed() < Duration::from_secs(60), "it is kept");

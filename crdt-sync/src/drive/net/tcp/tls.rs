@@ -55,6 +55,7 @@ impl Tls {
             .with_client_cert_verifier(verifier.build().map_err(invalid)?)
             .with_single_cert(certificates(certificate)?, private_key(key)?)
             .map_err(invalid)?;
+
         let client = trust::client(roots, Some((certificate, key)))?;
         Ok(Self {
             acceptor: TlsAcceptor::from(Arc::new(server)),

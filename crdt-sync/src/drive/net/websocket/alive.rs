@@ -156,6 +156,7 @@ impl<T: AsyncRead + AsyncWrite + Unpin> Stream for Alive<T> {
             self.tick.as_mut().reset(due);
             return next;
         }
+
         while self.tick.as_mut().poll(context).is_ready() {
             let now = Instant::now();
             if self.gone_at() <= now {
@@ -165,6 +166,7 @@ impl<T: AsyncRead + AsyncWrite + Unpin> Stream for Alive<T> {
             let due = self.gone_at().min(now + self.pace.ping_every);
             self.tick.as_mut().reset(due);
         }
+
         match self.ping(context) {
             Poll::Ready(Err(error)) => Poll::Ready(Some(Err(error))),
             _ => Poll::Pending,
@@ -231,6 +233,7 @@ mod tests {
             page.send(Message::Binary(vec![7].into())).await.unwrap();
             page
         });
+
         let said = timeout(Duration::from_secs(20), async {
             loop {
                 match server.next().await {
@@ -239,6 +242,7 @@ mod tests {
                 }
             }
         });
+
         let said = said.await.expect("it is pinged").expect("it is still there").expect("nothing failed");
         assert_eq!(said, Message::Binary(vec![7].into()));
         drop(browser.await.unwrap());
@@ -281,6 +285,7 @@ mod tests {
             }
             there
         });
+
         let message = timeout(Duration::from_secs(20), server.next()).await.expect("it comes");
         assert_eq!(message.unwrap().unwrap(), Message::Binary((1..=10).collect::<Vec<u8>>().into()));
         drop(slowly.await.unwrap());

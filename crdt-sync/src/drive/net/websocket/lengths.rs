@@ -28,6 +28,7 @@ impl Lengths {
             if bytes.is_empty() {
                 return self.longest;
             }
+
             let known = self.header_len;
             let more = bytes.len().min(HEADER_BYTES_MAX - self.header_len);
             self.header[known..known + more].copy_from_slice(&bytes[..more]);
@@ -72,6 +73,7 @@ mod tests {
             (OpCode::Data(Data::Text), true, 3, 250),
             (OpCode::Data(Data::Binary), true, 70_000, 70_000),
         ];
+
         let mut stream = Vec::new();
         let mut longest_from = Vec::new();
         for (opcode, is_final, length, longest) in frames {
@@ -80,6 +82,7 @@ mod tests {
             longest_from.push((stream.len(), longest));
             stream.resize(stream.len() + length as usize, 0xff);
         }
+
         for size in (1..40).chain([500, 100_000]) {
             let mut lengths = Lengths::default();
             let mut read = 0;

@@ -95,12 +95,14 @@ impl Mux {
                 sleep(FAREWELL_WITHIN).await;
                 failed(error)
             };
+
             let ended = tokio::select! {
                 read = mux.read(&mut incoming) => read,
                 end = write => Ok(end),
             };
             let why = ended.as_ref().err().map(|rule| CloseFrame { code: CloseCode::Protocol, reason: (*rule).into() });
             mux.lock().finish(&ended.unwrap_or_else(failed));
+
             let close = async {
                 let _ = outgoing.send(Message::Close(why)).await;
                 while let Some(Ok(_)) = incoming.next().await {}
@@ -124,6 +126,7 @@ impl Mux {
             if next.is_ok() {
                 watchdog = Watchdog::default();
             }
+
             match next {
                 Ok(Some(Ok(Message::Binary(packet)))) => self.update(|switch| switch.receive(&packet))?,
                 Ok(Some(Ok(Message::Text(_)))) => return Err("a packet must be binary"),

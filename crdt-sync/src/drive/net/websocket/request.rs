@@ -37,6 +37,7 @@ impl Endpoint {
         if let Some(get) = self.token_source() {
             request = request.header(header::AUTHORIZATION, format!("Bearer {}", get().await?));
         }
+
         let (mut sender, connection) =
             hyper::client::conn::http1::handshake(TokioIo::new(self.route.line(&url).await?)).await?;
         let _connection = Service::spawn(async { drop(connection.await) });

@@ -60,6 +60,7 @@ impl Route {
             Some("wss") => return Err(invalid("wss:// needs the feature `tls` of crdt-sync")),
             _ => return Err(form()),
         };
+
         match url.authority().filter(|it| !it.host().is_empty() && !it.as_str().contains('@')) {
             Some(authority) if authority.port().is_some() => Ok(authority.to_string()),
             Some(authority) if authority.as_str() == authority.host() => Ok(format!("{authority}:{usual_port}")),

@@ -52,6 +52,7 @@ impl SharedSocket {
         {
             return Ok(channel);
         }
+
         match last.as_ref().filter(|(at, _)| *at > asked) {
             Some((_, Dialled::Failed(kind, why))) => return Err(io::Error::new(*kind, why.clone())),
             Some((_, Dialled::Plain)) => {}
@@ -63,6 +64,7 @@ impl SharedSocket {
                 }
             }
         }
+
         drop(last);
         Ok(route.open(headers, limits).await?.0)
     }

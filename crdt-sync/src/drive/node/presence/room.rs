@@ -81,15 +81,18 @@ impl Room {
         if now < self.due {
             return None;
         }
+
         let has_news = std::mem::take(&mut self.has_news);
         let is_answer = !has_news && now < self.repeat_at;
         if !is_answer {
             self.repeat_at = now + PAUSE.max(self.timeout / 3);
         }
+
         self.due = self.repeat_at;
         if has_news {
             self.paused = None;
         }
+
         let before = self.others.len();
         self.others.retain(|_, other| now <= other.until);
         self.changes += u64::from(self.others.len() < before);
@@ -118,6 +121,7 @@ impl Room {
             }
             return false;
         }
+
         let known = self.others.get(&note.run);
         match known {
             Some(known) if known.number >= note.number => return false,
@@ -125,6 +129,7 @@ impl Room {
             None => (self.due, self.paused) = (self.due.min(now + PAUSE), None),
             Some(_) => {}
         }
+
         let shown = note.state.map(|state| (note.replica, state.encode()));
         self.changes += u64::from(known.and_then(|known| known.shown.as_ref()) != shown.as_ref());
         let until = now + self.timeout.max(note.silent);

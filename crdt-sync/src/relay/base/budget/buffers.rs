@@ -28,9 +28,11 @@ impl Account for Budget {
             all.resident += if fits { bytes } else { 0 };
             fits
         });
+
         if is_taken {
             return Ok(());
         }
+
         let reason = CloseReason::from(self.refuse());
         count_refused(reason.why);
         info!(%reason, "input refused");

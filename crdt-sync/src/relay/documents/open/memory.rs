@@ -125,6 +125,7 @@ impl Table {
         if bytes == 0 {
             return;
         }
+
         let now = Instant::now();
         let mut left = Vec::new();
         let mut chosen = Vec::new();
@@ -138,6 +139,7 @@ impl Table {
                 }
             }
         }
+
         left.sort_unstable();
         for (_, document, size) in left {
             if bytes > 0 {
@@ -145,6 +147,7 @@ impl Table {
                 chosen.push(document);
             }
         }
+
         // Each in a task of its own, as it may be busy, or panic.
         let close = |document| {
             let closing = tokio::spawn(aside::task(Arc::clone(self).close_if_still_left(document)));

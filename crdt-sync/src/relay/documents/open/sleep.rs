@@ -86,11 +86,13 @@ impl Loader {
                 return Ok(None);
             }
         }
+
         let awake = core.keep_awake().await;
         if loading.is_some() {
             // The frames that have waited are answered under the node's lock, within this reservation.
             core.call(|core| core.read_if_awake(|_| ())).await;
         }
+
         drop(loading);
         awake.map(Some)
     }
@@ -138,6 +140,7 @@ impl Table {
         if bytes == 0 {
             return;
         }
+
         let awake = |(_, place): (ScopeId, Arc<Place>)| {
             let place = place.0.try_lock().ok()?;
             let opened = place.as_ref()?;
@@ -145,6 +148,7 @@ impl Table {
         };
         let mut awake: Vec<_> = self.all().into_iter().filter_map(awake).collect();
         awake.sort_unstable_by_key(|((since, _), _)| *since);
+
         for ((_, freed), core) in awake {
             if bytes > 0 && core.fall_asleep() {
                 bytes = bytes.saturating_sub(freed);

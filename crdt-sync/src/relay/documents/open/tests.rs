@@ -57,6 +57,7 @@ async fn a_slow_store_stops_nobody_else() {
         }
         in_memory(wanted)
     };
+
     let documents = Arc::new(OpenDocuments::new(Arc::new(opener), 3, Arc::new(Lone)));
     let first = soon(documents.enter(scope("open"), Who::Client)).await.unwrap().unwrap();
     let slow: Vec<_> = (0..2)
@@ -65,19 +66,23 @@ async fn a_slow_store_stops_nobody_else() {
             tokio::spawn(async move { documents.enter(scope("slow"), Who::Client).await })
         })
         .collect();
+
     tokio::time::sleep(Duration::from_millis(50)).await;
     let again = soon(documents.enter(scope("open"), Who::Client)).await.unwrap().unwrap();
     assert_eq!(first.node().id(), again.node().id(), "one store, one replica");
     let other = soon(documents.enter(scope("other"), Who::Client)).await.unwrap().unwrap();
+
     // The slow one has the third place.
     assert!(soon(documents.enter(scope("too many"), Who::Client)).await.unwrap().is_none());
     drop(other);
     assert!(soon(documents.enter(scope("in its place"), Who::Client)).await.unwrap().is_some());
     go.send(()).unwrap();
+
     let mut ids = Vec::new();
     for slow in slow {
         ids.push(soon(slow).await.unwrap().unwrap().unwrap().node().id());
     }
+
     assert_eq!(ids[0], ids[1], "both wait for one opening");
     soon(documents.close()).await.unwrap();
     assert!(soon(documents.enter(scope("open"), Who::Client)).await.unwrap().is_none());
@@ -122,12 +127,14 @@ async fn for_memory_the_document_that_was_left_first_is_closed_and_none_that_is_
         guest.node().edit(|document| document.register("a").write("b".repeat(100_000))).await.unwrap();
         guests.push(guest);
     }
+
     soon(async {
         while documents.close_idle(hour, 0).await < 600_000 {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     })
     .await;
+
     guests.remove(1);
     let all = documents.close_idle(hour, u64::MAX).await;
     guests.remove(1);
@@ -144,6 +151,7 @@ async fn tidying_passes_over_documents_in_which_nothing_happens() {
     for number in 0..100 {
         guests.push(documents.enter(scope(&number.to_string()), Who::Client).await.unwrap().unwrap());
     }
+
     let dirty_after_tidying = async || {
         let bytes = documents.close_idle(Duration::from_secs(3_600), u64::MAX).await;
         let dirty = documents.0.dirty.take();
@@ -151,6 +159,7 @@ async fn tidying_passes_over_documents_in_which_nothing_happens() {
         tokio::time::sleep(Duration::from_millis(5)).await;
         (Vec::from_iter(dirty), bytes)
     };
+
     let at_rest = async || loop {
         if let (dirty, bytes) = dirty_after_tidying().await
             && dirty.is_empty()
@@ -158,6 +167,7 @@ async fn tidying_passes_over_documents_in_which_nothing_happens() {
             break bytes;
         }
     };
+
     let before = soon(at_rest()).await;
     guests[7].node().edit(|document| document.register("a").write("b".repeat(100_000))).await.unwrap();
     assert!(soon(at_rest()).await > before + 100_000);

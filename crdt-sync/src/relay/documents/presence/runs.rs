@@ -114,6 +114,7 @@ impl Runs {
         if self.weights.remove(&link).is_none() {
             return farewells;
         }
+
         let mut departed = self.all().filter(|run| run.link.is_none()).count();
         self.by_name.retain(|name, run| {
             if run.link != Some(link) {

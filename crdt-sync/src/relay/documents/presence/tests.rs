@@ -180,6 +180,7 @@ fn beats_take_no_memory_and_all_but_direct_states_expires() {
         now = now + Duration::from_secs(10);
         assert!(presence.takes(LINK, &shown(1, number), now));
     }
+
     assert_eq!((presence.runs.all().count(), presence.known.capacity()), (2, 0));
     presence.takes(LINK, &shown(9, 1), now);
     presence.takes(LINK, b"no presence", now);

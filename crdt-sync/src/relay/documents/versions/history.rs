@@ -91,6 +91,7 @@ impl VersionHistory {
             found,
             stored_bytes: Cell::new(None),
         };
+
         let activity = Watch::new(Activity { changes: node.core.changes.read(|count| *count), ..Activity::default() });
         Arc::new(Self { all, document, store: Arc::new(Mutex::new(Some(store))), activity })
     }
@@ -236,6 +237,7 @@ impl VersionStore {
                     .map_or(0, |bytes| bytes.len()),
             )
         };
+
         self.stored_bytes.set(self.stored_bytes.get().or_else(read));
         let state = self.node.core.read(|replica| state_bytes(replica.data::<Document>()));
         let stored = self.stored_bytes.get().unwrap_or(0) + self.found.as_ref().map_or(0, |(_, bytes, _)| bytes.len());
@@ -279,6 +281,7 @@ impl VersionStore {
             })
             .map(|(version, _)| version.id)
             .collect();
+
         if !expired.is_empty() {
             expired.into_iter().for_each(|id| _ = saved.remove(id));
             self.write(&saved)?;
@@ -297,6 +300,7 @@ impl VersionStore {
         if !exists(state) {
             return Err(Trouble::Empty);
         }
+
         let newest = |saved: &Saved| saved.versions().last().map(|version| version.id);
         let mut saved = self.read()?;
         let before = newest(&saved);
@@ -307,10 +311,12 @@ impl VersionStore {
             // If it does not fit, the present state still may.
             let _ = self.add(&mut saved, &found, None, *time_ms);
         }
+
         self.add(&mut saved, state, name, now_ms())?;
         if newest(&saved) != before {
             self.write(&saved)?;
         }
+
         self.found = None;
         Ok(saved)
     }

@@ -148,6 +148,7 @@ pub(in crate::relay::http) async fn fork(call: Call, query: Query, body: Body) -
     if pass.access == Access::Read {
         return Err(forbidden("this token may not write the new document"));
     }
+
     caller.count(id, &pass, true).await?;
     let state = call.api().about_document(encode).await.into_base64()?;
     caller.afford(state.len()).await;
@@ -189,6 +190,7 @@ async fn admit(
         }
         _ => {}
     }
+
     request.read_waits(&mut query)?;
     caller.count(request.document(), &pass, false).await?;
     let (body, memory) = if call.head.method == Method::POST {
@@ -198,6 +200,7 @@ async fn admit(
     } else {
         (String::new(), None)
     };
+
     request.action = Action::Versions(wish(Given { query: &mut query, body: &body, user: pass.user.as_deref() })?);
     query.end()?;
     caller.afford(body.len()).await;

@@ -96,6 +96,7 @@ impl Database {
             VERSION => {}
             version => return Err(StorageFault::newer(format_args!("format {version} of a relay's database"))),
         }
+
         let tables = Tables(pool);
         let id = tables.id()?;
         if id != *self.id.get_or_init(|| id) {

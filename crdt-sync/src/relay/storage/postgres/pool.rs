@@ -173,6 +173,7 @@ impl Pool {
             }
             Err(_) => Err(Failure::Late(late())),
         };
+
         if rows.is_err() {
             drop(Object::take(session));
         }

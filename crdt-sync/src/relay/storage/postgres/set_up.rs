@@ -56,6 +56,7 @@ impl Database {
             );
             pool.query(create, Vec::new())?;
         }
+
         pool.query(CREATE, Vec::new())?;
         if let Err(error) = pool.query(UPDATE, Vec::new()) {
             warn!(%error, "the tables could not be updated: have their owner run schema.sql again, as docs/operation/postgres.md shows. Until then, a publication of them stops new documents");
@@ -70,6 +71,7 @@ impl Database {
                 "these roles have rights on the relay's tables, which hold all documents and the relays' secrets: revoke them"
             );
         }
+
         let row = pool.one(CONNECTIONS, Vec::new())?;
         let allowed = column::<i64>(&row, 0)?;
         let relays = column::<i64>(&row, 1)? + 1;

@@ -44,6 +44,7 @@ impl Tables {
         let Some(size) = column::<Option<i32>>(&row, 0)? else {
             return if column(&row, 1)? { Err(damaged_versions(document)) } else { Ok(None) };
         };
+
         let pool = self.0.for_bytes(size.unsigned_abs().into());
         let rows = pool.query("select bytes from crdt_versions where document = $1", vec![id(document)])?;
         let Some(row) = rows.first() else { return Ok(None) };
@@ -57,6 +58,7 @@ impl Postgres {
         if self.has_failed() {
             return Err(StorageFault::Poisoned);
         }
+
         let pool = self.tables.0.for_bytes(versions.len() as u64);
         pool.query(SET_UP, Vec::new())?;
         let [lease, epoch] = [self.lease.id, self.lease.epoch].map(|number| value(number, Type::INT8));

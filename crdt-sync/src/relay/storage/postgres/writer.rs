@@ -173,6 +173,7 @@ pub(super) fn apply(pool: &Pool, queue: &Watch<Queue>, lease: &Lease, mut jobs: 
             return std::thread::sleep(PAUSE_AFTER_FAILURE);
         }
     };
+
     match outcomes {
         Ok(outcomes) => jobs.into_iter().zip(outcomes).for_each(|(job, outcome)| (job.done)(Ok(outcome))),
         Err(fault) => return fail(queue, jobs, &fault),
@@ -237,11 +238,13 @@ fn flush(pool: &Pool, lease: &Lease, jobs: &mut [Job]) -> Result<Vec<Row>, Unwri
         each(jobs, Type::BYTEA_ARRAY, |_, change| change.metadata.due.clone()),
         each(jobs, Type::INT4_ARRAY, |_, change| change.entries.len() as i32),
     ];
+
     let mut entries = Vec::new();
     for Job { document, change, .. } in jobs {
         let numbered = (change.first..).zip(change.entries.drain(..));
         entries.extend(numbered.map(|(number, entry)| rows::seal(&rows::key(*document, number), &entry)));
     }
+
     values.push(value(entries, Type::BYTEA_ARRAY));
     lease.write(pool, "select * from crdt_flush($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)", values)
 }
@@ -251,6 +254,7 @@ fn outcome(queue: &Watch<Queue>, lease: &Lease, job: &Job, row: &Row) -> Stored<
     if owner != lease.id || job.change.kind == Kind::Disown {
         return Ok(Outcome::Refused { owner });
     }
+
     let pin = queue.update(|queue| {
         queue.unpinned.insert(job.document);
         Arc::clone(queue.owned.entry(job.document).or_default())

@@ -113,10 +113,12 @@ fn a_running_store_gives_back_the_pages_of_deleted_text() {
     page.paste(40, 20_000);
     drop(page);
     assert!(size(&folder) > 800_000);
+
     let repository = folder.repository();
     let mut page = Page::open(&repository, 0);
     page.splice(10..800_000, "");
     drop(page);
+
     let start = Instant::now();
     while size(&folder) > 250_000 {
         assert!(start.elapsed() < Duration::from_secs(30), "{}", size(&folder));

@@ -50,10 +50,12 @@ impl<S: Model> Sleeping<S> {
         if !self.links.get(from).is_some_and(Peer::is_open) {
             return;
         }
+
         let kind = frame.get(1).copied().unwrap_or_default();
         if self.needs_data || !matches!(kind, HAVE | HELLO | KNOWN | GOSSIP) {
             return self.defer(Input::Frame(from, frame.to_vec()));
         }
+
         let (message, postmark, bytes) = match self.links.read(self.data, &mut self.stats, from, frame) {
             Ok(Some(read)) => read,
             Ok(None) => return,
@@ -62,6 +64,7 @@ impl<S: Model> Sleeping<S> {
         #[cfg(feature = "drive")]
         self.calls.note_heard(&view!(self), from, now);
         self.note_alive(from, &DotSet::new(), now);
+
         let is_here = |dots: &DotSet| dots.is_subset(self.journal.received());
         match message {
             _ if postmark.is_some() => {}
@@ -134,10 +137,12 @@ impl<S: Model> Sleeping<S> {
         if !self.delivery.repairs.end_as_same(from, hello, &received, now.steady) {
             return false;
         }
+
         self.send(from, Message::Same(hello.repair));
         if let Some(summary) = &hello.summary {
             self.links.note_retirements(from, summary.retired.1);
         }
+
         self.links.count_repair_bytes(from, bytes);
         let bytes = self.links.end_repair(&mut self.events, from, true);
         self.stats.repaired(RepairTier::Same);
@@ -145,6 +150,7 @@ impl<S: Model> Sleeping<S> {
         if let Some(member) = self.links.get(from).and_then(Peer::member) {
             self.roster.caught_up(member, now.steady);
         }
+
         self.note_peer_has(from, &received, now);
         true
     }
@@ -190,6 +196,7 @@ impl<S: Model> Sleeping<S> {
             let untold = self.links.take_untold(link, &rows, &self.roster, full);
             news = (!untold.is_empty()).then_some((link, untold));
         }
+
         if let Some((link, rows)) = news {
             // There may be more than fits a frame.
             self.untold.push_back(link);

@@ -60,6 +60,7 @@ impl<S: Model> Order<S> {
         let Some(proposal) = self.proposals.waiting.iter_mut().find(asked) else { return };
         proposal.told.remove(&from);
         proposal.last_told.take_if(|(link, _)| *link == from);
+
         match fate {
             Fate::Busy => proposal.rests_until = now.steady + PATIENCE,
             Fate::Dropped if proposal.is_own_affair => {}
@@ -98,6 +99,7 @@ impl<S: Model> Order<S> {
             .copied()
             .filter(|_| own.replica == view.voting.group())
             .or_else(logged);
+
         match hash {
             _ if faulty!(view.config, PassedIsCommitted) => Some(Fate::Chosen),
             Some(hash) if hash == proposal.hash => Some(Fate::Chosen),
@@ -134,6 +136,7 @@ impl<S: Model> Order<S> {
                 _ => self.proposals.waiting.push(proposal),
             }
         }
+
         let is_kept = |one: &Proposal<S>| matches!(one.origin, Origin::Here { waiting: None, .. });
         let kept = self.proposals.waiting.iter().filter(|one| is_kept(one)).count();
         if kept > KEPT_MAX
@@ -149,11 +152,13 @@ impl<S: Model> Order<S> {
             Fate::Passed => self.line_up(cx, proposal, now),
             _ => self.proposals.turns.end(proposal.caller()),
         }
+
         let proposals = &mut self.proposals;
         // Whoever was asked last has done its work, although its answer may be lost.
         if let (Fate::Chosen, Some((link, _))) = (fate, proposal.last_told) {
             proposals.unanswered.remove(&link);
         }
+
         match proposal.origin {
             Origin::Here { waiting: Some(call), .. } => cx.actions.push(answer(call, fate, proposal.record.own)),
             Origin::Here { name, waiting: None } => {

@@ -65,6 +65,7 @@ impl<S: Model> Order<S> {
         if self.proposals.waiting.is_empty() || cx.view.voting.is_sequenced() {
             return;
         }
+
         let votes = cx.view.decides();
         let leader = self.leader_link(cx.view);
         for at in 0..self.proposals.waiting.len() {
@@ -77,6 +78,7 @@ impl<S: Model> Order<S> {
             {
                 continue;
             }
+
             let silent = leader.filter(|link| self.proposals.is_silent(*link, now));
             if votes
                 && !is_decided
@@ -92,6 +94,7 @@ impl<S: Model> Order<S> {
                 proposal.last_told = None;
                 continue;
             }
+
             let Some(to) = self.whom_to_ask(cx.view, proposal, is_decided, now) else { continue };
             let is_sure = cx.view.peers.get(&to).is_some_and(|peer| peer.kind == LinkKind::Stream);
             let given = proposal.told.get(&to).copied();
@@ -99,6 +102,7 @@ impl<S: Model> Order<S> {
                 // It has heard, and answers when its time is over.
                 continue;
             }
+
             let left = (proposal.by - now.steady).min(WITHIN_MAX);
             // So that the answer comes in time.
             let within_ms = u32::try_from((left * 7 / 8).as_millis()).unwrap_or(u32::MAX);
@@ -106,9 +110,11 @@ impl<S: Model> Order<S> {
             let hops = proposal.hops;
             let value = proposal.record.clone();
             self.keep_causes_of(cx, &value);
+
             let proposal = &mut self.proposals.waiting[at];
             // Who says nothing about it may have put it to the voters.
             proposal.is_out |= given.is_some_and(|until| until <= now.steady);
+
             // A datagram may arrive once more after its answer, so no answer takes it back.
             proposal.is_out |= !is_sure;
             proposal.asked += 1;
@@ -126,10 +132,12 @@ impl<S: Model> Order<S> {
             Origin::Peer(link, _) => Some(link),
             Origin::Here { .. } => None,
         };
+
         // Only its maker asks about a proposal of an earlier group, and only a home that knows of such groups.
         if from.is_some() && proposal.record.own.replica != view.voting.group() {
             return None;
         }
+
         // Voters that do not decide would pass it round in a circle.
         if (!DECIDES || view.lacks_a_slot()) && proposal.hops >= HOPS_MAX {
             return None;
@@ -137,6 +145,7 @@ impl<S: Model> Order<S> {
         if view.decides() && !is_decided {
             return self.leader_link(view).filter(|leader| Some(*leader) != from);
         }
+
         let last = proposal.last_told.map(|(link, _)| link);
         let mut links = view.voter_links();
         if links.is_empty() && proposal.hops < HOPS_MAX {
@@ -145,6 +154,7 @@ impl<S: Model> Order<S> {
         if view.voting.seeks() {
             links.retain(|link| view.voting.answer_of(*link).is_some_and(Option::is_some));
         }
+
         links.retain(|link| Some(*link) != from && !proposal.forgotten_by.contains(link));
         let next = match last {
             Some(last) => links.iter().find(|link| **link > last),
@@ -162,6 +172,7 @@ impl<S: Model> Order<S> {
         if own.replica != cx.view.voting.group() {
             return;
         }
+
         // A record without its causes could not have been offered, however early it came.
         let came = if after.is_subset(cx.view.received) { proposal.came } else { now.steady };
         let open = cx.view.slot() + 1;
@@ -175,6 +186,7 @@ impl<S: Model> Order<S> {
         {
             return;
         }
+
         let Some(to) = self.whom_to_ask(cx.view, proposal, false, now) else { return };
         let call = proposal.number;
         let hops = proposal.hops;

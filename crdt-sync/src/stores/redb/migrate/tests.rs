@@ -56,6 +56,7 @@ fn a_kill_or_a_full_disk_at_any_write_or_flush_loses_nothing() {
                 reached[step] += 1;
             }
         }
+
         eprintln!("{} writes and flushes; stopped before, between and after: {reached:?}", calm.operations());
         assert!(!reached.contains(&0));
     }

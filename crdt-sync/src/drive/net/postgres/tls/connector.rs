@@ -32,12 +32,14 @@ impl Tls {
                 algorithms: provider.signature_verification_algorithms,
             })),
         };
+
         let mut config = match (&self.certificate, &self.key) {
             _ if self.withholds_certificate => builder.with_no_client_auth(),
             (Some(chain), Some(key)) => builder.with_client_cert_resolver(Arc::new(identity(chain, key, &provider)?)),
             (None, None) => builder.with_no_client_auth(),
             _ => return Err(invalid("`sslcert` and `sslkey` need each other")),
         };
+
         config.enable_sni = !self.withholds_name;
         // `sslnegotiation=direct` needs it.
         config.alpn_protocols = vec![b"postgresql".to_vec()];

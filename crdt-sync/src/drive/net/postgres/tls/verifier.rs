@@ -49,6 +49,7 @@ impl Verifier {
             if roots.roots.iter().any(is_root) {
                 return Ok(());
             }
+
             let is_issuer = |issuer: &&Certificate<'_>| {
                 issuer.is_authority
                     && !issuer.is_not_for_signing
@@ -92,6 +93,7 @@ fn check_name(server: &Certificate<'_>, host: &ServerName<'_>, is_constrained: b
         }
         None => name.eq_ignore_ascii_case(text.trim_end_matches('.')),
     };
+
     if names.iter().any(matches) || address.as_ref().is_some_and(|address| server.ip_addresses.contains(address)) {
         return Ok(());
     }
@@ -114,6 +116,7 @@ impl ServerCertVerifier for Verifier {
         if server.is_not_for_handshakes {
             return Err(CertificateError::InvalidPurpose.into());
         }
+
         if server.is_version_3 && !server.is_authority {
             let parsed = certificate.try_into()?;
             let known = self.algorithms.all;
@@ -123,6 +126,7 @@ impl ServerCertVerifier for Verifier {
         } else {
             self.check_chain(&server, &chain, roots, now)?;
         }
+
         if self.checks_name {
             let is_constrained = chain.len() < intermediates.len()
                 || chain.iter().any(|issuer| issuer.has_name_constraints)

@@ -157,6 +157,7 @@ impl Group {
         if self.table.take_has_news() {
             self.publish();
         }
+
         while let Some(action) = self.table.poll_action() {
             match action {
                 Action::Dial(addr) => {

@@ -198,6 +198,7 @@ impl Table {
         let Some(addr) = self.swim.hear(bytes, now) else { return };
         link.heard = now;
         link.has_gossiped = true;
+
         let is_routed = link.addr == Some(addr) && self.routes.get(&addr).is_some_and(|(route, _)| *route == from);
         if !link.was_dialled && (!is_routed || self.next_look <= now) {
             self.next_look = now;
@@ -217,11 +218,13 @@ impl Table {
             self.send();
             return (now < at && !self.links().is_empty()).then_some(at);
         }
+
         self.swim.timeout(now);
         if self.next_look <= now {
             self.announce(now);
             self.routes = self.links.routes();
         }
+
         self.send();
         self.follow_swim(now);
         if self.next_look <= now {

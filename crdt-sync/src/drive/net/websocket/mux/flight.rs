@@ -77,9 +77,11 @@ impl Flight {
             // Far from the bound, it grows fourfold in a round trip.
             self.limit += ping.bytes * if took <= self.round_trip + DELAY_MAX / 4 { 3 } else { 1 };
         }
+
         if let Some(bytes) = ping.measures {
             self.limit = self.limit.max(self.measured_limit(bytes, took));
         }
+
         self.bytes -= ping.bytes;
         self.is_unanswered = false;
         Some(())

@@ -79,6 +79,7 @@ impl Lane {
         if self.received > WINDOW {
             return Err("a channel has sent more than its credit");
         }
+
         if let Err(reason) = self.memory.resize(self.memory.bytes() + bytes.len() + PIECE_COST) {
             let why = CloseFrame { code: CloseCode::Again, reason: reason.into() };
             self.inbox = VecDeque::new();
@@ -86,6 +87,7 @@ impl Lane {
             self.finish(End::Closed(why.clone()));
             return Ok(Some(Packet::Close(why)));
         }
+
         self.inbox.push_back((piece, bytes));
         wake(&mut self.reader);
         Ok(None)

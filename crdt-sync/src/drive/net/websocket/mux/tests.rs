@@ -33,6 +33,7 @@ fn unread_bytes_count_until_they_are_read_and_a_refused_channel_delivers_no_gap(
                 let (channel, _) = mux.accept().now_or_never().unwrap();
                 open.insert(step, Sent { channel, whole: Vec::new(), partial: 0, is_refused: false });
             }
+
             let chosen = draw % open.len();
             let (&number, sent) = open.iter_mut().nth(chosen).unwrap();
             let bytes = 1 + (draw >> 16) % (12 << 10);
@@ -56,6 +57,7 @@ fn unread_bytes_count_until_they_are_read_and_a_refused_channel_delivers_no_gap(
                     sent.whole.extend((piece == Piece::Binary).then(|| std::mem::take(&mut sent.partial)));
                 }
             }
+
             for packet in mux.update(Switch::round).unwrap() {
                 if let Some((number, Packet::Close(why))) = Packet::decode(&packet.into_data())
                     && why.code == CloseCode::Again
@@ -64,16 +66,20 @@ fn unread_bytes_count_until_they_are_read_and_a_refused_channel_delivers_no_gap(
                     refusals = refusals + 1;
                 }
             }
+
             if is_over {
                 open.remove(&number);
             }
+
             let waiting = open.values().filter(|sent| !sent.is_refused);
             let beyond_free = |sent: &Sent| (sent.whole.iter().sum::<usize>() + sent.partial).saturating_sub(8 << 10);
             assert!(waiting.map(beyond_free).sum::<usize>() <= account.used.load(SeqCst), "seed {seed}");
         }
+
         for sent in open.values_mut().filter(|sent| !sent.is_refused) {
             while sent.channel.next().now_or_never().is_some() {}
         }
+
         open.retain(|_, sent| !sent.is_refused && sent.partial == 0);
         assert_eq!(account.used.load(SeqCst), 0, "seed {seed}");
     }

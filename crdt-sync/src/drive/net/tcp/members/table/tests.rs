@@ -68,6 +68,7 @@ impl World {
         let mut membership = Membership::new(addr, ["pods:1"]);
         membership.probe_every = Duration::from_millis(PROBE_MS);
         membership.members_max = MEMBERS_MAX;
+
         let key = std::array::from_fn(|_| self.draw.next() as u8);
         let process = Process {
             table: Table::new(&membership, 1, key, Steady(self.now)),
@@ -81,6 +82,7 @@ impl World {
             dials: 0,
             may_retire_at: 0,
         };
+
         self.processes.insert(addr, process);
         addr
     }
@@ -143,15 +145,18 @@ impl World {
         if process.due == Steady(0) || self.now.is_multiple_of(5 * PROBE_MS) {
             process.inputs.push(Input::Resolved(0, self.seeds.clone().unwrap_or(running)));
         }
+
         if self.now < process.paused_until || process.inputs.is_empty() && now < process.due {
             return;
         }
+
         process.inputs.drain(..).for_each(|input| process.table.handle(input, now));
         let due = process.table.review(now);
         assert!(process.table.entries.len() <= 4 * MEMBERS_MAX, "the table grows");
         for action in Vec::from_iter(std::iter::from_fn(|| process.table.poll_action())) {
             self.act(addr, action);
         }
+
         match due {
             Some(due) => self.processes.get_mut(&addr).unwrap().due = due,
             None => self.kill(addr),
@@ -297,6 +302,7 @@ fn nobody_dials_a_member_that_has_left_and_a_lost_one_is_dialled_ever_more_rarel
         world.replace(true);
         world.reunite("clean replacements");
     }
+
     world.pass(10);
     assert_eq!(dials_in(&mut world, 100), 0);
     let lost = world.any();
