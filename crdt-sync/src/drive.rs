@@ -104,4 +104,4 @@ pub use self::node::{Closing, Node, Pending, Subscription};
 #[doc(no_inline)]
 pub use crate::relay;
 pub use crate::replica::ReplicaStatus;
-pub use crate::terms::{ErrorKind, NodeError};
+pub use crate::types::{ErrorKind, NodeError};

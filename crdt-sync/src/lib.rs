@@ -121,7 +121,7 @@ mod storage;
 #[cfg(feature = "redb")]
 mod stores;
 mod strong;
-mod terms;
+mod types;
 mod wire;
 
 pub use crdt_core;
@@ -140,19 +140,19 @@ pub mod prelude {
 
 /// Who may join a scope and write to it, and why a peer or an edit was refused; see [`Config::authorise`].
 pub mod access {
-    pub use crate::terms::{Applicant, Authorise, OverQuota, RefuseReason, Role};
+    pub use crate::types::{Applicant, Authorise, OverQuota, RefuseReason, Role};
 }
 
 /// What reads, acknowledgements and sessions have achieved, and the errors of [`Level`], [`Token`] and [`Voters`].
 pub mod consistency {
     pub use crate::strong::Electorate;
-    pub use crate::terms::{Achieved, Guarantees, LevelError, Receipt, SealError, TokenError, VotersError};
+    pub use crate::types::{Achieved, Guarantees, LevelError, Receipt, SealError, TokenError, VotersError};
 }
 
 /// Faults that a test switches on, to see that the checks of [`sim`] find them (feature `sim`).
 #[cfg(feature = "sim")]
 pub mod faults {
-    pub use crate::terms::{Fault, Faults};
+    pub use crate::types::{Fault, Faults};
 }
 
 /// The change feed: every change, kept in the store until a consumer has it (feature `feed`).
@@ -164,7 +164,7 @@ pub mod feed {
 /// The statistics of a replica, and the details of its [`Health`].
 pub mod monitoring {
     pub use crate::replica::{Standing, VotersHealth};
-    pub use crate::terms::{RepairTier, Transfer};
+    pub use crate::types::{RepairTier, Transfer};
     pub use crate::wire::{Stats, Tier, Traffic, Violations};
 }
 
@@ -173,7 +173,7 @@ pub mod store {
     pub use crate::storage::{Batch, FormerId, Loaded, LogEntry, LogRecord, Meta, Snapshot, Stage, Storage};
     #[cfg(feature = "redb")]
     pub use crate::stores::redb::Rescued;
-    pub use crate::terms::{StorageError, StorageFault};
+    pub use crate::types::{StorageError, StorageFault};
 }
 
 // The names that the first page shows. `cargo xtask ship "released API"` bounds their number.
@@ -181,7 +181,7 @@ pub use replica::Health;
 pub use storage::MemoryStorage;
 #[cfg(feature = "redb")]
 pub use stores::redb::RedbStorage;
-pub use terms::{Ack, Config, Durability, Event, Level, Limits, Mode, ScopeId, Timing, Token, Voters};
+pub use types::{Ack, Config, Durability, Event, Level, Limits, Mode, ScopeId, Timing, Token, Voters};
 
 // Released paths of names that the docs show in a module.
 #[cfg(feature = "feed")]
@@ -192,13 +192,13 @@ pub use storage::{Feed, FeedCursor, FeedEntry, FeedError};
 pub use stores::redb::Rescued;
 #[cfg(any(test, feature = "sim"))]
 #[doc(hidden)]
-pub use terms::{Fault, Faults};
+pub use types::{Fault, Faults};
 #[doc(hidden)]
 pub use {
     replica::{Replica, Session, SessionError, Standing, Transmit, Unsent, VotersHealth},
     storage::{Batch, Fetch, FormerId, Loaded, LogEntry, LogRecord, Meta, Persist, Snapshot, Stage, Storage},
     strong::Electorate,
-    terms::{
+    types::{
         Achieved, Applicant, Authorise, Call, EditError, FrameError, Guarantees, LevelError, LinkKind, Now, OpenError,
         Opening, Outcome, OverQuota, Own, PeerId, Receipt, RefuseReason, RepairTier, Role, SealError, Steady,
         StorageError, StorageFault, Ticket, TokenError, Transfer, VotersError, Wall,
@@ -208,7 +208,7 @@ pub use {
 
 // The messages of the protocol.
 #[doc(hidden)]
-pub use terms::{Ballot, Open, Plan};
+pub use types::{Ballot, Open, Plan};
 #[cfg(feature = "drive")]
 #[doc(hidden)]
 pub use wire::GroupMessage;

@@ -105,7 +105,7 @@ use self::listener::Listener;
 use self::storage::repository::Repository;
 use crate::drive::core::aside;
 use crate::drive::net::tcp::{Service, server_tls};
-use crate::terms::{NodeError, ScopeId};
+use crate::types::{NodeError, ScopeId};
 
 /// How often to look for documents that nobody is in.
 const TIDY_EVERY: Duration = Duration::from_secs(1);
@@ -375,7 +375,7 @@ impl Relay {
         let guest = self.documents.open.enter_as_it_is(ScopeId::named(name), Who::Client).await?;
         guest.ok_or_else(|| {
             let Some(why) = self.documents.admission.refusal(ScopeId::named(name)) else { return NodeError::Closed };
-            crate::terms::StorageError::from(std::io::Error::new(std::io::ErrorKind::OutOfMemory, why.to_string()))
+            crate::types::StorageError::from(std::io::Error::new(std::io::ErrorKind::OutOfMemory, why.to_string()))
                 .into()
         })
     }

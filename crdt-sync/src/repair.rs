@@ -42,8 +42,8 @@ use crdt_core::{Dot, DotSet, DotStore};
 
 use crate::model::{DataType, DeltaOf, Model, StateOf, StateOps as _, data_type};
 use crate::sketch::LiveSketch;
-use crate::terms::few::Few;
-use crate::terms::{Config, Now, PeerId, Plan, RepairTier, Steady, Transfer};
+use crate::types::few::Few;
+use crate::types::{Config, Now, PeerId, Plan, RepairTier, Steady, Transfer};
 use crate::wire::{CancelReason, Hello, Message, RepairId};
 use exchange::{Exchange, Likeness, Step};
 use link::Link;

@@ -59,7 +59,7 @@
 
 pub use crate::replica::{Replica, Session, SessionError, Transmit, Unsent};
 pub use crate::storage::{Fetch, Persist};
-pub use crate::terms::{
+pub use crate::types::{
     Call, EditError, FrameError, LinkKind, Now, OpenError, Opening, Outcome, Own, PeerId, Steady, Ticket, Wall,
 };
 pub use crate::wire::{DeltaCodec, ParcelError};

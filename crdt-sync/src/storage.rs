@@ -20,7 +20,7 @@ use crdt_core::small::{BTreeMap, xxh3_64};
 use crdt_core::{Dot, DotSet, ReplicaId};
 
 use crate::storage::rows::dots_of;
-use crate::terms::{Opening, Own, ScopeId, StorageError, StorageFault, Ticket};
+use crate::types::{Opening, Own, ScopeId, StorageError, StorageFault, Ticket};
 
 /// A batch to commit. Afterwards, call [`Replica::durable`](crate::Replica::durable) with its ticket.
 #[derive(Clone, PartialEq, Debug)]

@@ -39,7 +39,7 @@ pub use voters::Electorate;
 
 use crdt_core::ReplicaId;
 
-use crate::terms::Config;
+use crate::types::Config;
 
 /// What a voter knows when it votes.
 #[derive(Clone, Copy)]
@@ -56,7 +56,7 @@ impl Here<'_> {
     }
 
     pub(crate) fn majority(&self) -> usize {
-        let majority = self.config.voters.as_ref().map_or(usize::MAX, crate::terms::Voters::majority);
+        let majority = self.config.voters.as_ref().map_or(usize::MAX, crate::types::Voters::majority);
         if faulty!(self.config, MinorityDecides) { majority - 1 } else { majority }
     }
 

@@ -58,8 +58,8 @@ use self::turns::Turns;
 use self::watch::Watch;
 use self::workers::Workers;
 pub(crate) use crate::platform::{load, random, watch};
-use crate::terms::NodeError;
-use crate::terms::{Durability, Event, Limits, Now, PeerId, Steady, Ticket};
+use crate::types::NodeError;
+use crate::types::{Durability, Event, Limits, Now, PeerId, Steady, Ticket};
 
 /// Data that a [`Node`](crate::drive::Node) can share between threads. All data types of `crdt-core` implement it.
 pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static {}
@@ -80,7 +80,7 @@ pub(crate) struct Driver {
     /// Whether it was closed, or its store has failed.
     pub(crate) has_ended: Watch<bool>,
     /// See [`Health::refusal`](crate::Health::refusal).
-    pub(crate) refusal: Watch<Option<crate::terms::ErrorKind>>,
+    pub(crate) refusal: Watch<Option<crate::types::ErrorKind>>,
     /// How often the data has changed.
     pub(crate) changes: Watch<u64>,
     this: Weak<Driver>,

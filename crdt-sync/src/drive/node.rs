@@ -47,7 +47,7 @@ use crate::drive::core::{Data, Durable, Events};
 use crate::model::{Erased, Holds as _, data_type, with_editor};
 use crate::replica::Health;
 use crate::storage::Storage;
-use crate::terms::{Config, Event, NodeError, StorageError, Ticket};
+use crate::types::{Config, Event, NodeError, StorageError, Ticket};
 use crate::wire::Stats;
 
 /// A running replica: a [`Replica`](crate::Replica) with its store, its clock and its links (feature `drive`). This is the type that

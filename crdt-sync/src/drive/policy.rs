@@ -35,19 +35,19 @@
 
 mod adapt;
 mod calls;
+mod definition;
 mod error;
 mod file;
 mod pattern;
 mod policies;
 mod rules;
 mod sla;
-mod terms;
 
 pub use adapt::Adapt;
 pub use calls::{Governed, PolicyWriteError, Written};
+pub use definition::{CutOff, Policy, Write};
 pub use error::{Flaw, PolicyError};
 pub use pattern::{Pattern, on};
 pub use policies::{Choice, Policies};
 pub use rules::Rules;
 pub use sla::{Report, Sla};
-pub use terms::{CutOff, Policy, Write};

@@ -22,7 +22,7 @@ mod worker;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use crate::terms::SequencerError;
+pub use crate::types::SequencerError;
 #[cfg(feature = "sequencer-etcd")]
 pub use etcd::Etcd;
 #[cfg(feature = "sequencer-postgres")]
@@ -31,7 +31,7 @@ pub use postgres::Postgres;
 use crate::drive::core::Data;
 use crate::drive::node::Node;
 use crate::storage::Storage;
-use crate::terms::{Config, NodeError, ScopeId};
+use crate::types::{Config, NodeError, ScopeId};
 
 /// A log for each scope, with compare-and-append.
 ///

@@ -4,7 +4,7 @@ use crdt_core::{Delta, DotStore, EditOptions, Report, Reporting, Writer};
 
 use super::delta::fits;
 use super::{Holds, Model};
-use crate::terms::EditError;
+use crate::types::EditError;
 
 /// Whether an edit stays in the state. In both cases, it is refused if an entry takes more than so many bytes.
 pub(crate) enum Effect<'r> {

@@ -46,7 +46,7 @@ use crate::relay::config::{RelayConfig, RelayConfigError};
 use crate::relay::documents::Documents;
 use crate::relay::storage::repository::Repository;
 use crate::replica::Mandate;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// This relay among others. A lone one has no peers, and owns all of its documents.
 pub(crate) struct Cluster {

@@ -29,7 +29,7 @@ pub use self::tokens::Tokens;
 pub use self::versions::{Audience, RelayVersions};
 pub use self::webhook::RelayWebhook;
 use crate::relay::base::memory_limit::MemoryLimit;
-use crate::terms::{ScopeId, Voters};
+use crate::types::{ScopeId, Voters};
 
 pub(crate) const ONE_VOTER: &str = "a relay can't vote alone by a list: remove `voters`, or name two voters or more";
 

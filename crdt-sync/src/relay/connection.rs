@@ -48,7 +48,7 @@ use crate::relay::documents::open::memory::Trusted;
 use crate::relay::documents::open::{Guest, Who};
 use crate::relay::documents::rooms::Place;
 use crate::relay::storage::store_failed;
-use crate::terms::{Limits, ScopeId};
+use crate::types::{Limits, ScopeId};
 use crate::wire::frame::{outdated, scope_opened};
 
 /// The question for access has a copy of the token.

@@ -36,7 +36,7 @@ use crate::relay::base::memory_limit::MemoryLimit;
 use crate::relay::base::token_bucket::{Rate, TokenBucket};
 use crate::relay::config::RelayConfig;
 use crate::relay::storage::repository::Repository;
-use crate::terms::{Config, NodeError, ScopeId};
+use crate::types::{Config, NodeError, ScopeId};
 
 /// The node of one document in a relay.
 pub type RelayNode = Node<Document>;

@@ -27,7 +27,7 @@ pub(crate) use self::postgres::{Member, Owner, Reports, Tenure};
 use crate::relay::base::close_reason::CloseReason;
 pub(crate) use crate::stores::log::*;
 use crate::stores::sqlite;
-use crate::terms::{NodeError, ScopeId, StorageError, StorageFault};
+use crate::types::{NodeError, ScopeId, StorageError, StorageFault};
 
 pub(crate) fn store_failed(document: ScopeId, error: &NodeError) {
     counter!("crdt_relay_stores_failed").increment(1);

@@ -10,7 +10,7 @@ use super::send::Sender;
 use super::stage::Staged;
 use super::{RepairAction, Theirs, Told, View};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
-use crate::terms::{PeerId, Plan};
+use crate::types::{PeerId, Plan};
 use crate::wire::parcel::Messages;
 use crate::wire::{CancelReason, Finish, Message, ParcelError, Record, RepairId, SummaryOf};
 

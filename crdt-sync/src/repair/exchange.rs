@@ -14,7 +14,7 @@ use super::stage::Amount;
 use super::transfer::{Giving, Taking};
 use super::{RepairAction, Theirs, Told, Work};
 use crate::model::{DataType, Model, StateOps as _};
-use crate::terms::{PeerId, Plan, RepairTier, Steady, Transfer};
+use crate::types::{PeerId, Plan, RepairTier, Steady, Transfer};
 use crate::wire::{CancelReason, Hello, Message, RepairId, SummaryOf, TransferMessage};
 
 /// An honest peer needs two at most, unless its frames come twice.
@@ -474,7 +474,7 @@ impl<S: Model> Exchange<S> {
 
 fn united_before_finish<S: Model>(repair: RepairId, theirs: &Theirs, work: &mut Work<'_, '_, S>) {
     #[cfg(any(test, feature = "sim"))]
-    if work.view.config.faults.has(crate::terms::Fault::UnitedBeforeFinish) {
+    if work.view.config.faults.has(crate::types::Fault::UnitedBeforeFinish) {
         work.out.push(RepairAction::Commit {
             peer: work.peer,
             repair,
@@ -489,7 +489,7 @@ fn united_before_finish<S: Model>(repair: RepairId, theirs: &Theirs, work: &mut 
 
 fn united_per_chunk<S: Model>(repair: RepairId, entries: &S::Delta, work: &mut Work<'_, '_, S>) {
     #[cfg(any(test, feature = "sim"))]
-    if work.view.config.faults.has(crate::terms::Fault::UnitedPerChunk) {
+    if work.view.config.faults.has(crate::types::Fault::UnitedPerChunk) {
         work.out.push(RepairAction::Commit {
             peer: work.peer,
             repair,

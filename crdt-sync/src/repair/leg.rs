@@ -8,8 +8,8 @@ use super::told::{Theirs, Told};
 use super::{View, told};
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, take_delta};
 use crate::sketch::{Alphabet, edges, peel, subtract};
-use crate::terms::few::Few;
-use crate::terms::{Limits, Plan};
+use crate::types::few::Few;
+use crate::types::{Limits, Plan};
 use crate::wire::{CancelReason, Cell, Finish};
 
 /// No repair sends more cells: above this, it sends the set of live dots.
@@ -384,7 +384,7 @@ fn whole_of<S: Model>(came: S::Delta, kept: S::Delta, retired: DotSet) -> S::Del
 /// Whether a Finish is believed without proof, as a test may want it to be.
 fn is_credulous<S: Model>(view: &View<'_, S>) -> bool {
     #[cfg(any(test, feature = "sim"))]
-    return view.config.faults.has(crate::terms::Fault::FinishWithoutProof);
+    return view.config.faults.has(crate::types::Fault::FinishWithoutProof);
     #[cfg(not(any(test, feature = "sim")))]
     {
         let _ = view;

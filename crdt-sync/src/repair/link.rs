@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 
 use crdt_core::DotSet;
 
-use crate::terms::schedule::Allowance;
-use crate::terms::{Plan, Steady};
+use crate::types::schedule::Allowance;
+use crate::types::{Plan, Steady};
 use crate::wire::RepairId;
 
 /// A frame that comes again is not that late.

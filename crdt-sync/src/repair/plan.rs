@@ -6,7 +6,7 @@ use super::leg::CELLS_MAX;
 use super::{Theirs, View, told};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::sketch::{Alphabet, cell_bytes, window};
-use crate::terms::Plan;
+use crate::types::Plan;
 
 /// What one missing dot costs a sketch, about: cells at 1.4 per difference.
 const SKETCH_BYTES_PER_DOT: u64 = 18;

@@ -11,7 +11,7 @@ use super::plan::Choice;
 use super::{RepairAction, View};
 use crate::model::{Model, StateOps as _};
 use crate::sketch::{Alphabet, LiveSketch, SketchKey, cell_bytes, cells_of, edges, peel, subtract};
-use crate::terms::{PeerId, Plan};
+use crate::types::{PeerId, Plan};
 use crate::wire::{CancelReason, Cell, Message, RepairId, TransferMessage};
 
 /// Cells kept for windows to come.
@@ -241,7 +241,7 @@ impl Sketched {
 /// The live dots but these.
 fn sketched_dots<S: Model>(view: &View<'_, S>, without: &DotSet) -> DotSet {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::terms::Fault::SketchOverLive) {
+    if view.config.faults.has(crate::types::Fault::SketchOverLive) {
         return view.state.live();
     }
     view.state.live().difference(without)
@@ -249,7 +249,7 @@ fn sketched_dots<S: Model>(view: &View<'_, S>, without: &DotSet) -> DotSet {
 
 fn kept<S: Model>(sketch: &LiveSketch, without: &DotSet, alphabet: &Alphabet, view: &View<'_, S>) -> Vec<Cell> {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::terms::Fault::SketchOverLive) {
+    if view.config.faults.has(crate::types::Fault::SketchOverLive) {
         return sketch.first(KEPT, &DotSet::new(), alphabet, sketch.key(), || view.state.live());
     }
     sketch.first(KEPT, without, alphabet, sketch.key(), || view.state.live().difference(without))

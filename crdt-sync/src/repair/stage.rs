@@ -5,7 +5,7 @@ use crdt_core::{Dot, DotSet};
 use super::{RepairAction, View};
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, take_delta};
 use crate::storage::rows;
-use crate::terms::{Durability, Steady};
+use crate::types::{Durability, Steady};
 
 /// So many entries, in so many bytes.
 #[derive(Clone, Copy, Debug, Default)]

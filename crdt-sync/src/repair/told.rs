@@ -6,7 +6,7 @@ use crdt_core::DotSet;
 
 use super::{View, join_frontiers};
 use crate::model::{Model, StateOps as _};
-use crate::terms::Plan;
+use crate::types::Plan;
 use crate::wire::prefix::from_the_first;
 use crate::wire::{CancelReason, RepairId, SummaryOf};
 
@@ -107,7 +107,7 @@ fn left_out_blindly<S: Model>(view: &View<'_, S>) -> bool {
 /// What counts as received.
 pub(super) fn received_of<'v, S: Model>(view: &View<'v, S>) -> &'v DotSet {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::terms::Fault::ReceivedIsSeen) {
+    if view.config.faults.has(crate::types::Fault::ReceivedIsSeen) {
         return view.state.seen();
     }
     view.received

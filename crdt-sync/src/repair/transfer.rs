@@ -21,7 +21,7 @@ use super::exchange::Step;
 use super::send::Sender;
 use super::stage::Amount;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
-use crate::terms::Plan;
+use crate::types::Plan;
 use crate::wire::{CancelReason, Message, RepairId, TransferMessage};
 
 /// The window is sent in so many portions, so that the line stays busy while the first ones are stored.

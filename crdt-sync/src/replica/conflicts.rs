@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use crdt_core::{Conflict, ConflictWatch, Dot, Path};
 
-use crate::terms::Steady;
+use crate::types::Steady;
 
 /// So long the first report from a live link waits for a second write: a few frames.
 const START: Duration = Duration::from_millis(60);

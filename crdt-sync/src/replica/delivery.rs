@@ -23,7 +23,7 @@ use super::view::View;
 use crate::model::{DataType, Model};
 use crate::repair::Repairs;
 use crate::storage::Loaded;
-use crate::terms::{Config, Now, PeerId, Steady};
+use crate::types::{Config, Now, PeerId, Steady};
 use crate::wire::Record;
 
 /// A record, and the link that it came by.

@@ -6,7 +6,7 @@ use crdt_core::{DotSet, ReplicaId};
 
 use crate::model::Model;
 use crate::replica::Replica;
-use crate::terms::{EditError, Now, OverQuota, Transfer};
+use crate::types::{EditError, Now, OverQuota, Transfer};
 use crate::wire::Violations;
 
 /// The health of a replica. [`is_well`](Self::is_well) sums it up, and a node's `is_ready` does so for a load balancer.
@@ -21,7 +21,7 @@ pub struct Health {
     pub voters: Option<VotersHealth>,
     /// Whether the [sequencer](crate::drive::sequencer) can be used, or why not; none if the node has none.
     #[cfg(feature = "drive")]
-    pub sequencer: Option<Result<(), crate::terms::SequencerError>>,
+    pub sequencer: Option<Result<(), crate::types::SequencerError>>,
     /// The number of edits made here that no other replica is known to have on disk. They are lost if this disk is.
     pub unshared: u64,
     /// Whether commits are stopped here: [`EditError::Contradicted`].
@@ -37,7 +37,7 @@ pub struct Health {
     /// Why the server has refused the last attempt to connect, if trying again will not help. A node without other links is not
     /// well then.
     #[cfg(feature = "drive")]
-    pub refusal: Option<crate::terms::ErrorKind>,
+    pub refusal: Option<crate::types::ErrorKind>,
     /// Whether this replica has had all edits of all its linked peers at some time since it was opened. A node that joins a group
     /// first waits for links to all members. If it finds none in time, it counts as the first one, and has caught up.
     #[cfg(feature = "drive")]

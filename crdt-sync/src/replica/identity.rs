@@ -14,8 +14,8 @@ pub(super) use self::past::NO_OPENING;
 use self::past::Past;
 use super::roster::Roster;
 use crate::storage::{FormerId, Loaded};
-use crate::terms::few::Few;
-use crate::terms::{Config, Durability, Event, Now, Role, Steady};
+use crate::types::few::Few;
+use crate::types::{Config, Durability, Event, Now, Role, Steady};
 
 /// Forged dots must not burn ids without end.
 const FRESH_ID_EVERY: Duration = Duration::from_secs(60);

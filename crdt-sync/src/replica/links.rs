@@ -14,8 +14,8 @@ use std::collections::VecDeque;
 use self::peer::{GREET_EVERY, Peer, Rank};
 use self::queue::Held;
 use crate::model::Model;
-use crate::terms::few::Few;
-use crate::terms::{Config, Event, LinkKind, Now, Open, PeerId, RefuseReason, Steady};
+use crate::types::few::Few;
+use crate::types::{Config, Event, LinkKind, Now, Open, PeerId, RefuseReason, Steady};
 use crate::wire::Message;
 
 pub(super) struct Links<S: Model> {

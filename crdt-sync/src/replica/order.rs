@@ -24,9 +24,9 @@ use super::journal::log::Log;
 use super::view::View;
 use crate::model::{DataType, Model};
 use crate::strong::{Seat, Vote};
-use crate::terms::few::Few;
-use crate::terms::schedule::Draw;
-use crate::terms::{Ballot, Call, DECIDES, Now, OpenError, Outcome, PeerId, Steady, Ticket};
+use crate::types::few::Few;
+use crate::types::schedule::Draw;
+use crate::types::{Ballot, Call, DECIDES, Now, OpenError, Outcome, PeerId, Steady, Ticket};
 use crate::wire::{Message, Record};
 
 pub(super) struct Order<S: Model> {

@@ -15,8 +15,8 @@ use self::gauge::Measure;
 use self::limit::Limit;
 use crate::model::{DeltaOps as _, Model};
 use crate::repair::Amount;
-use crate::terms::few::Few;
-use crate::terms::{Now, OverQuota, PeerId, Steady};
+use crate::types::few::Few;
+use crate::types::{Now, OverQuota, PeerId, Steady};
 #[cfg(feature = "relay")]
 use crate::wire::RepairId;
 

@@ -27,9 +27,9 @@ use super::journal::log::Log;
 use super::view::View;
 use crate::model::{Model, StateOps as _};
 use crate::storage::Loaded;
-use crate::terms::few::Few;
-use crate::terms::schedule::Draw;
-use crate::terms::{Event, LinkKind, Now, PeerId, Steady};
+use crate::types::few::Few;
+use crate::types::schedule::Draw;
+use crate::types::{Event, LinkKind, Now, PeerId, Steady};
 use crate::wire::Message;
 
 pub(super) struct Rescue<S: Model> {

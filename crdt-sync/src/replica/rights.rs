@@ -19,9 +19,9 @@ use super::delivery::ways::Ways;
 use super::links::peer::Peer;
 use super::view::View;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
-use crate::terms::few::Few;
-use crate::terms::schedule::Draw;
-use crate::terms::{Call, Event, Now, Outcome, PeerId, Steady};
+use crate::types::few::Few;
+use crate::types::schedule::Draw;
+use crate::types::{Call, Event, Now, Outcome, PeerId, Steady};
 use crate::wire::AskRights;
 
 /// How often a question may be passed on.

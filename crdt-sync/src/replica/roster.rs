@@ -15,8 +15,8 @@ use crdt_core::{DotSet, ReplicaId};
 
 use self::known::Base;
 pub(crate) use self::known::Known;
-use crate::terms::few::Few;
-use crate::terms::{Limits, Own, Steady};
+use crate::types::few::Few;
+use crate::types::{Limits, Own, Steady};
 
 /// Whether a replica counts for [`Event::Stable`](crate::Event::Stable).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -7,7 +7,7 @@ use crdt_core::{Dot, DotSet, DotStore};
 
 use crate::model::{Editor, Model, with_editor};
 use crate::replica::Replica;
-use crate::terms::{Call, EditError, Guarantees, Level, LevelError, Now, Steady, Ticket, Token, TokenError};
+use crate::types::{Call, EditError, Guarantees, Level, LevelError, Now, Steady, Ticket, Token, TokenError};
 
 /// A session on a [`Replica`], for those who build their own driver. A `drive::Node` has a `drive::Session` instead.
 ///
@@ -56,7 +56,7 @@ impl Session {
         token: Option<Token>,
         guarantees: Guarantees,
     ) -> Result<Self, SessionError> {
-        if replica.config().mode != crate::terms::Mode::Causal {
+        if replica.config().mode != crate::types::Mode::Causal {
             return Err(SessionError::Level(LevelError::NeedsCausal));
         }
         let token = token.unwrap_or_else(|| Token::new(replica.config().scope));
@@ -202,7 +202,7 @@ impl Session {
     }
 
     /// Records a commit of this client. The commit comes after everything that the replica had.
-    pub fn note_commit<S: Model>(&mut self, replica: &Replica<S>, own: crate::terms::Own) {
+    pub fn note_commit<S: Model>(&mut self, replica: &Replica<S>, own: crate::types::Own) {
         let writes = with_missing([own.last_dot()].into_iter().collect(), self.token.writes(), replica.received());
         self.token = Token::of(self.token.scope(), self.token.reads(), &writes);
     }

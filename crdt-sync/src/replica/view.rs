@@ -14,8 +14,8 @@ use super::links::peer::Peer;
 use super::roster::{Roster, Standing};
 use super::voting::Voting;
 use crate::model::{DeltaOps as _, Model};
-use crate::terms::few::Few;
-use crate::terms::{Config, Durability, FrameError, LinkKind, Open, PeerId};
+use crate::types::few::Few;
+use crate::types::{Config, Durability, FrameError, LinkKind, Open, PeerId};
 use crate::wire::{Payload, Record};
 
 pub(super) struct View<'a> {

@@ -8,9 +8,9 @@ use crdt_core::{Document, DotSet, ReplicaId};
 
 use crate::strong::{Claim, Electorate};
 #[cfg(feature = "drive")]
-use crate::terms::SequencerError;
-use crate::terms::few::Few;
-use crate::terms::{Config, DECIDES, Durability, Mode, PeerId, Role, group_of};
+use crate::types::SequencerError;
+use crate::types::few::Few;
+use crate::types::{Config, DECIDES, Durability, Mode, PeerId, Role, group_of};
 use crate::wire::Announcement;
 
 pub(super) struct Voting {

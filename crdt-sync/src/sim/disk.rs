@@ -10,7 +10,7 @@ use crdt_core::DotSet;
 
 use super::chance::Chance;
 use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Persist, Storage};
-use crate::terms::Ticket;
+use crate::types::Ticket;
 
 /// What lies on a disk: kept as a backup, or copied to another machine.
 #[derive(Clone, Debug, Default)]

@@ -1,7 +1,7 @@
 //! Links between replicas: delay, loss, repetition, reordering, cuts, and links that break.
 
 use super::chance::Chance;
-use crate::terms::{LinkKind, PeerId};
+use crate::types::{LinkKind, PeerId};
 
 /// What the network does to frames.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -22,7 +22,7 @@ use super::violation::{Blind, Check, Violation};
 use crate::model::Holds;
 use crate::replica::Replica;
 use crate::storage::Meta;
-use crate::terms::{Mode, Own, Ticket};
+use crate::types::{Mode, Own, Ticket};
 
 /// What a dot names.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -16,7 +16,7 @@ use super::tally::Tally;
 use super::violation::{Check, Violation};
 use super::world::{Transcript, World};
 use crate::model::{Erased, Holds};
-use crate::terms::{Faults, Limits};
+use crate::types::{Faults, Limits};
 
 /// All of one run: who takes part, and what happens.
 #[derive(Clone, Debug)]
@@ -389,7 +389,7 @@ mod tests {
     #[test]
     fn a_failing_schedule_names_all_that_it_takes_to_run_it_again() {
         let plan = Plan {
-            faults: crate::terms::Fault::VersionPrefix.into(),
+            faults: crate::types::Fault::VersionPrefix.into(),
             seed: 7,
             steps: 12,
             ..Plan::from_environment(500)

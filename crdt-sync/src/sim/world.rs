@@ -30,8 +30,8 @@ use super::violation::{Check, Violation};
 use crate::model::{Holds, data_type, with_editor};
 use crate::replica::Replica;
 use crate::storage::Fetch;
-use crate::terms::Fault;
-use crate::terms::{Config, Durability, EditError, Event, Now, PeerId, Ticket};
+use crate::types::Fault;
+use crate::types::{Config, Durability, EditError, Event, Now, PeerId, Ticket};
 
 /// A scope under simulation: take steps, look at replicas, let it settle.
 ///
@@ -131,7 +131,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let mut oracle = Oracle::new(profile.replicas, profile.config.mode, strict, profile.blind.clone());
         oracle.meet_clients(profile.clients, profile.config.voters.clone());
 
-        let has_only_streams = profile.links.iter().all(|kind| *kind == crate::terms::LinkKind::Stream);
+        let has_only_streams = profile.links.iter().all(|kind| *kind == crate::types::LinkKind::Stream);
         oracle.is_one_group = cfg!(feature = "drive") && has_only_streams && profile.tabs == 0;
         let clients = (0..profile.clients).map(clients::Client::new).collect();
         let nodes = (0..profile.replicas).map(|number| Node::new(number, oracle.fresh_identity())).collect();
@@ -451,9 +451,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             Event::BadFrame { peer, error } => {
                 let stranger = self.nodes[node].strangers.contains(&peer);
                 // A datagram may overtake the introduction that belongs before it.
-                let early = matches!(error, crate::terms::FrameError::OutOfTurn(_));
+                let early = matches!(error, crate::types::FrameError::OutOfTurn(_));
                 // Whether it was damaged is looked at where it arrives.
-                let damaged = error == crate::terms::FrameError::Damaged;
+                let damaged = error == crate::types::FrameError::Damaged;
                 self.oracle.blind.holds(Check::Peace, stranger || early || damaged || self.oracle.tainted, || {
                     format!("replica {node} refuses a frame of an honest peer: {error}")
                 })?;
@@ -524,7 +524,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.oracle.has_page_restarted |= self.nodes[node].was_page;
 
         // Tabs run natively, in pages with a store of their own, and in pages that share one.
-        if let (crate::terms::Role::Tab, kind @ 1..) = (self.role(node), seed[0] % 3) {
+        if let (crate::types::Role::Tab, kind @ 1..) = (self.role(node), seed[0] % 3) {
             self.nodes[node].was_page = true;
             replica.act_as_page(kind == 2);
             replica.flush(now);
@@ -586,11 +586,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.tally.pushes_dropped += stats.pushes_dropped;
         self.tally.repairs_failed += stats.repairs_failed;
         let by = |tier| stats.repairs_by(tier);
-        self.tally.repairs_same += by(crate::terms::RepairTier::Same);
-        self.tally.repairs_log += by(crate::terms::RepairTier::Log);
-        self.tally.repairs_sketch += by(crate::terms::RepairTier::Sketch);
-        self.tally.repairs_live_set += by(crate::terms::RepairTier::LiveSet);
-        self.tally.repairs_whole += by(crate::terms::RepairTier::Whole);
+        self.tally.repairs_same += by(crate::types::RepairTier::Same);
+        self.tally.repairs_log += by(crate::types::RepairTier::Log);
+        self.tally.repairs_sketch += by(crate::types::RepairTier::Sketch);
+        self.tally.repairs_live_set += by(crate::types::RepairTier::LiveSet);
+        self.tally.repairs_whole += by(crate::types::RepairTier::Whole);
     }
 
     /// Makes an edit.

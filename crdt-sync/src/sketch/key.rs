@@ -3,7 +3,7 @@
 use crdt_core::small::xxh3_64_with_seed;
 use crdt_core::{Dot, DotSet, ReplicaId};
 
-use crate::terms::Config;
+use crate::types::Config;
 
 /// Keys every hash of a repair. Under a key that is not known, nobody can craft dots that never decode or sets that
 /// look equal; under the scope's name, which outsiders may know, crafted dots cost a larger message, never a wrong one.

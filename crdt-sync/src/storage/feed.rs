@@ -17,7 +17,7 @@ use crdt_core::{Change, DecodeError, DecodeErrorKind, DotSet};
 
 pub use self::cursor::FeedCursor;
 pub use self::error::FeedError;
-use crate::terms::OpenError;
+use crate::types::OpenError;
 
 /// Every change of one replica, in the order in which it was applied there (feature `feed`). Use it to keep another system up
 /// to date, such as a search index. [`Config::feed_bytes_max`](crate::Config::feed_bytes_max) turns it on.

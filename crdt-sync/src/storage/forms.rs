@@ -1,7 +1,7 @@
 //! Ways to make a [`StorageError`] that stores written for release `b7c24c6` use. There it is an enum.
 
-use crate::terms::StorageError;
-use crate::terms::StorageFault;
+use crate::types::StorageError;
+use crate::types::StorageFault;
 
 #[allow(non_snake_case, non_upper_case_globals, reason = "they stand in for variants")]
 impl StorageError {

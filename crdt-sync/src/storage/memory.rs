@@ -6,7 +6,7 @@ use crdt_core::small::BTreeMap as SmallMap;
 use crdt_core::{Dot, DotSet, ReplicaId};
 
 use super::{Batch, Loaded, LogEntry, LogRecord, Meta, Stage, Storage};
-use crate::terms::{Own, StorageError};
+use crate::types::{Own, StorageError};
 
 /// A store that keeps everything in memory and loses it when it is dropped. Use it for tests, for replicas that only
 /// read, and as an example for your own [`Storage`].

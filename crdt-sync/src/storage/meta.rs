@@ -16,7 +16,7 @@
 use crdt_core::{Canonical as _, DotSet, ReplicaId};
 
 use super::{FormerId, Meta};
-use crate::terms::{Opening, ScopeId, StorageFault};
+use crate::types::{Opening, ScopeId, StorageFault};
 
 const OLDEST: u8 = 2;
 const VERSION: u8 = 5;

@@ -26,7 +26,7 @@ use crdt_core::{Canonical as _, Dot, DotSet, Kind, ReplicaId};
 
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _};
 use crate::storage::Batch;
-use crate::terms::OpenError;
+use crate::types::OpenError;
 use crate::wire::prefix::pieces;
 
 /// Entries have rows of their own if these take at most this many times what the entries take together …
@@ -450,10 +450,10 @@ mod tests {
     use super::*;
     use crate::replica::Replica;
     use crate::storage::{Loaded, MemoryStorage, Storage};
-    use crate::terms::{Config, Now, ScopeId};
+    use crate::types::{Config, Now, ScopeId};
     use crdt_core::{Causal, Counter, DotStore, List, MvRegister, OrMap, OrSet, Text, Value};
 
-    const NOW: Now = Now { steady: crate::terms::Steady(0), wall: crate::terms::Wall(1_780_000_000_000) };
+    const NOW: Now = Now { steady: crate::types::Steady(0), wall: crate::types::Wall(1_780_000_000_000) };
 
     /// A replica with its store.
     struct Kept<S: DotStore> {

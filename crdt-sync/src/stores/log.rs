@@ -20,7 +20,7 @@ mod tail;
 use std::ops::Range;
 use std::time::SystemTime;
 
-use crate::terms::{ScopeId, StorageFault};
+use crate::types::{ScopeId, StorageFault};
 
 /// Operators filter their logs by this target.
 pub(super) const LOG: &str = "crdt_sync::drive::relay::store";

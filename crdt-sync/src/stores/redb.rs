@@ -47,8 +47,8 @@ use self::tables::{ENGINE, LOG, LOG_INDEX, SMALL, Tables};
 use super::files::Unnamed;
 use super::restore_marker::{Marker, Memo, Written, held_against_memo};
 use crate::storage::{Batch, Loaded, LogRecord, Snapshot, Storage};
-use crate::terms::StorageError;
-use crate::terms::StorageFault;
+use crate::types::StorageError;
+use crate::types::StorageFault;
 
 /// A store in one file, with the embedded database [`redb`]. It needs the feature `redb`, which needs Rust 1.90.
 ///

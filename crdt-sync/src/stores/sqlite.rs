@@ -28,7 +28,7 @@ use super::log::{
     WriteMetadata, wait,
 };
 use crate::platform::watch::Watch;
-use crate::terms::{ScopeId, StorageFault};
+use crate::types::{ScopeId, StorageFault};
 
 /// Whose store it is. Only that of a relay has a reserve on the disk.
 #[derive(Clone, Copy, PartialEq)]

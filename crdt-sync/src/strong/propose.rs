@@ -3,8 +3,8 @@
 use crdt_core::ReplicaId;
 
 use super::{Here, Vote};
-use crate::terms::Ballot;
-use crate::terms::few::Few;
+use crate::types::Ballot;
+use crate::types::few::Few;
 use crate::wire::{Promise, Reply, SlotMessage};
 
 /// The seat of one voter: its vote, and the attempt that it leads, if it does. The attempt is memory only.
@@ -251,7 +251,7 @@ impl<V: Clone> Campaign<V> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::terms::{Config, ScopeId, Voters};
+    use crate::types::{Config, ScopeId, Voters};
 
     fn id(number: u128) -> ReplicaId {
         ReplicaId::from_u128(number)

@@ -8,7 +8,7 @@
 use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{DecodeErrorKind, ReplicaId};
 
-use crate::terms::{FrameError, Voters};
+use crate::types::{FrameError, Voters};
 
 pub(crate) const ASK_VOTERS: u8 = 48;
 pub(crate) const VOTERS: u8 = 49;

@@ -6,7 +6,7 @@ use crdt_core::{Canonical as _, DotSet};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::model::{DataType, Model};
-use crate::terms::{Limits, SequencerError};
+use crate::types::{Limits, SequencerError};
 use crate::wire::Record;
 
 const VERSION: u8 = 1;

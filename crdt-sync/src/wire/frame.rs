@@ -40,7 +40,7 @@ use crdt_core::{DecodeErrorKind, DotStore, ReplicaId};
 use pack::{Packer, Past};
 
 use crate::model::{DataType, Model, data_type};
-use crate::terms::{Config, DECIDES, FrameError, Limits, LinkKind, Open, ScopeId};
+use crate::types::{Config, DECIDES, FrameError, Limits, LinkKind, Open, ScopeId};
 use crate::wire::announcement::{ASK_VOTERS, VOTERS};
 use crate::wire::record::codec::read_extensions;
 use crate::wire::rights::ASK_RIGHTS;
@@ -167,7 +167,7 @@ pub struct FrameWriter {
     /// Whether the peer takes [`long`] frames.
     pub(crate) writes_long: bool,
     /// The postmark for the next frame.
-    pub(crate) postmark: Option<crate::terms::Opening>,
+    pub(crate) postmark: Option<crate::types::Opening>,
 }
 
 impl FrameWriter {
@@ -344,7 +344,7 @@ pub struct FrameReader {
     /// Reads damaged frames, for a fault.
     trusts: bool,
     /// The postmark of the last frame that was read.
-    pub(crate) postmark: Option<crate::terms::Opening>,
+    pub(crate) postmark: Option<crate::types::Opening>,
 }
 
 /// What stands before the body.

@@ -13,7 +13,7 @@
 use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{DecodeErrorKind, DotSet, ReplicaId};
 
-use crate::terms::{FrameError, Limits};
+use crate::types::{FrameError, Limits};
 
 pub(crate) const GROUP: u8 = 50;
 

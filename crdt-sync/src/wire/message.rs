@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crdt_core::{DotSet, ReplicaId};
 
 use crate::model::{DeltaOf, Model};
-use crate::terms::{Open, Opening, OverQuota, Plan, RefuseReason};
+use crate::types::{Open, Opening, OverQuota, Plan, RefuseReason};
 use crate::wire::{AskRights, Record, SlotMessage, TransferMessage};
 
 /// Identifies one repair between two peers. The peer that opens the repair chooses it.

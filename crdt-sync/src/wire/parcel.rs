@@ -21,7 +21,7 @@ use core::fmt;
 use crdt_core::small::xxh3_128;
 
 use crate::model::{DataType, Model};
-use crate::terms::{Config, FrameError, LinkKind, Open, RefuseReason};
+use crate::types::{Config, FrameError, LinkKind, Open, RefuseReason};
 use crate::wire::frame::outdated;
 use crate::wire::{CancelReason, FrameReader, FrameWriter, Message};
 
@@ -182,7 +182,7 @@ pub(crate) struct Messages<'b> {
     /// Whether release `b7c24c6` packed it, whose sums over dots are other ones.
     pub(crate) is_outdated: bool,
     /// The openings among the messages so far.
-    pub(crate) openings: Vec<crate::terms::Opening>,
+    pub(crate) openings: Vec<crate::types::Opening>,
 }
 
 impl Messages<'_> {
@@ -246,7 +246,7 @@ mod tests {
     use super::*;
     use crate::replica::Replica;
     use crate::storage::Loaded;
-    use crate::terms::{Limits, Now, ScopeId};
+    use crate::types::{Limits, Now, ScopeId};
     use crate::wire::{CancelReason, RepairId};
     use crdt_core::{OrSet, ReplicaId};
 

@@ -7,7 +7,7 @@ use core::fmt;
 use crdt_core::{Delta, DotSet, DotStore, ReplicaId, Timestamp};
 
 use crate::model::{DeltaOf, Model};
-use crate::terms::Own;
+use crate::types::Own;
 
 /// The content of a record.
 #[derive(Clone)]

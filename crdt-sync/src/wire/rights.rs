@@ -8,7 +8,7 @@ use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{DecodeErrorKind, ReplicaId};
 
 use crate::model::{DataType, DeltaOf, DeltaOps, Model};
-use crate::terms::FrameError;
+use crate::types::FrameError;
 
 /// The kind of its frame.
 pub(crate) const ASK_RIGHTS: u8 = 34;

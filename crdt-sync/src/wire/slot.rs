@@ -17,7 +17,7 @@ use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{DecodeErrorKind, ReplicaId};
 
 use crate::model::{DataType, Model};
-use crate::terms::{Ballot, DECIDES, FrameError, Limits, ScopeId, is_group};
+use crate::types::{Ballot, DECIDES, FrameError, Limits, ScopeId, is_group};
 use crate::wire::record::codec::{Before, read_last};
 use crate::wire::{Payload, Record};
 

@@ -4,7 +4,7 @@ use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{DecodeErrorKind, DotSet};
 
 use super::frame::sets::{read_live, write_live};
-use crate::terms::{FrameError, Limits};
+use crate::types::{FrameError, Limits};
 
 pub(super) const OFFER: u8 = 40;
 const KEPT: u8 = 41;

@@ -10,7 +10,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "",
         &[
-            "terms",
+            "types",
             "platform",
             "model",
             "wire",
@@ -171,7 +171,7 @@ fn only_the_stores_keep_files_and_sqlite_needs_no_redb() {
 fn a_wrong_import_is_found_however_it_is_spelled() {
     let module = ["replica", "journal", "batch"].map(String::from);
     for (code, is_allowed) in [
-        ("use crate::terms::{Config, few::{self as _, Few}};", true),
+        ("use crate::types::{Config, few::{self as _, Few}};", true),
         ("use super::super::roster::Roster;", true),
         ("use crate::Config;", false),
         ("use crate::replica::Replica;", false),

@@ -5,7 +5,7 @@ use crdt_core::{Element, MvRegister, OrMap, Value};
 
 use super::flow::Stage;
 use crate::drive::core::Data;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// Data that can take part in a [`Transaction`](super::Transaction).
 ///

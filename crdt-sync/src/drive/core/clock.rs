@@ -4,7 +4,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use super::Driver;
 use super::pool::Timer;
-use crate::terms::{Now, Steady, Wall};
+use crate::types::{Now, Steady, Wall};
 
 #[derive(Default)]
 pub(super) struct Clock {

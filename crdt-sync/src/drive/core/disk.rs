@@ -8,7 +8,7 @@ use std::task::{Context, Poll};
 use super::pool::Jobs;
 use super::watch::Watch;
 use crate::storage::{Batch, Fetch, LogRecord, Persist, Stage, Storage};
-use crate::terms::{StorageError, Ticket};
+use crate::types::{StorageError, Ticket};
 
 /// Something that wants the store for itself.
 pub(crate) type Errand = Box<dyn FnOnce(&mut dyn Storage) + Send>;

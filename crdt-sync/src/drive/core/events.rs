@@ -7,7 +7,7 @@ use super::random::fresh_id;
 use super::refusal::Refusal;
 use super::watch::Watch;
 use super::{Driver, Machine};
-use crate::terms::{Event, FrameError};
+use crate::types::{Event, FrameError};
 
 /// Events that wait for one subscriber; the oldest make room for new ones.
 const EVENTS_MAX: usize = 1_024;

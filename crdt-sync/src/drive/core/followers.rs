@@ -9,7 +9,7 @@ use crdt_core::{Step, Value};
 use super::Driver;
 use super::any::AnyReplica;
 use super::watch::Watch;
-use crate::terms::NodeError;
+use crate::types::NodeError;
 
 /// Counts the writes at the path of one follower, and the end of its node.
 pub(crate) struct Signal {

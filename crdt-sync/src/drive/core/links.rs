@@ -3,7 +3,7 @@
 use super::any::AnyReplica;
 use super::link::Outgoing;
 use super::{Driver, Machine};
-use crate::terms::{FrameError, LinkKind, Now, PeerId};
+use crate::types::{FrameError, LinkKind, Now, PeerId};
 
 impl Driver {
     /// A stream came up, and `prepare` tells the replica more about it. Returns `None` if there are too many links, or

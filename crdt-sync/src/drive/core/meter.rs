@@ -7,7 +7,7 @@ use core::time::Duration;
 use metrics::{Counter, Gauge, Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge, histogram};
 
 use super::any::AnyReplica;
-use crate::terms::{Now, RepairTier, Steady};
+use crate::types::{Now, RepairTier, Steady};
 use crate::wire::{Stats, Tier, Violations};
 
 /// The lag and the health cost a look at every active replica, so they are looked at no oftener.

@@ -2,7 +2,7 @@
 
 use std::{fmt, io};
 
-use crate::terms::{ErrorKind, RefuseReason};
+use crate::types::{ErrorKind, RefuseReason};
 
 /// Why one end refused the other, as far as it says when to try again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -7,7 +7,7 @@ use crdt_core::ReplicaId;
 use super::any::AnyReplica;
 use crate::model::Erased;
 use crate::replica::Sleeping;
-use crate::terms::{FrameError, Now, PeerId};
+use crate::types::{FrameError, Now, PeerId};
 
 /// `Driver::lock` wakes it, so its callers can treat it as a replica. After `Driver::lock_as_it_is`, only the methods here may be
 /// called.

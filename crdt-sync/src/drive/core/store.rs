@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 use super::disk::{Done, Report, Task};
 use super::link::Outgoing;
 use super::{Driver, Machine};
-use crate::terms::{NodeError, Ticket};
+use crate::types::{NodeError, Ticket};
 
 /// How far the disk is.
 #[derive(Debug, Default)]

@@ -8,7 +8,7 @@ use crdt_core::{Change, Conflict, Document, Migration, Mismatch, Step};
 
 use super::Status;
 use crate::drive::core::watch::Watch;
-use crate::terms::Event;
+use crate::types::Event;
 
 const WAITING_MAX: usize = 1_024;
 

@@ -15,7 +15,7 @@ use crate::drive::core::watch::Watch;
 use crate::drive::core::workers::Workers;
 use crate::drive::net::websocket::Endpoint;
 use crate::drive::node::error::Error;
-use crate::terms::NodeError;
+use crate::types::NodeError;
 
 pub(super) struct Registry {
     pub(super) store: Store,

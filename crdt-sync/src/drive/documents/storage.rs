@@ -16,7 +16,7 @@ use crate::storage::{Batch, Loaded, LogRecord, Snapshot, Storage};
 use crate::stores::log::document::DocumentStorage;
 use crate::stores::log::{Backend as _, Catalog as _, Done, Outbox as _, Stored, WriteMetadata, wait};
 use crate::stores::sqlite::{Host, Sqlite, file};
-use crate::terms::{PeerId, ScopeId, StorageError};
+use crate::types::{PeerId, ScopeId, StorageError};
 
 /// It has no content, as a damaged one reads.
 const MARK: Vec<u8> = Vec::new();

@@ -13,7 +13,7 @@ use super::{Doc, Documents, Promise, Schema};
 use crate::drive::core::later::Later;
 use crate::drive::node::error::Error;
 use crate::stores::log::Catalog as _;
-use crate::terms::{ErrorKind, NodeError, ScopeId};
+use crate::types::{ErrorKind, NodeError, ScopeId};
 
 /// So long a call waits for edits to reach the relay, or this device.
 const SYNC_WITHIN: Duration = Duration::from_secs(5);

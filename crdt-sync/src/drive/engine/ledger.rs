@@ -13,7 +13,7 @@ use super::cursor::Cursor;
 use super::pieces::Pieces;
 use crate::model::Erased;
 use crate::replica::{Inbox, missing_cause};
-use crate::terms::Config;
+use crate::types::Config;
 use crate::wire::Record;
 
 pub(super) struct Ledger {

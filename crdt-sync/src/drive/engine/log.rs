@@ -5,7 +5,7 @@ use std::pin::Pin;
 
 use futures_util::Stream;
 
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// A message system that keeps a log for each scope. Implement it to ride on your own.
 ///

@@ -17,7 +17,7 @@ use tokio_util::bytes::Bytes;
 use self::answer::{Denials, accepted, disconnected, unanswered};
 use super::{Engine, EngineError, Pages, Reply};
 use crate::drive::net::buffers::Buffers;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// NATS JetStream (feature `engine-nats`). It needs a server of version 2.9 or later. Clones share one connection.
 ///

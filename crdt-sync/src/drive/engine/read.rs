@@ -10,7 +10,7 @@ use super::rider::{Progress, Rider, aside};
 use super::status::Count;
 use super::wire::{Message, Note};
 use crate::drive::core::any::AnyReplica;
-use crate::terms::{FrameError, Now};
+use crate::types::{FrameError, Now};
 use crate::wire::ParcelError;
 
 impl Rider {

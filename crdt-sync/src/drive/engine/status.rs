@@ -7,7 +7,7 @@ use crdt_core::DotSet;
 
 use super::EngineError;
 use crate::drive::core::watch::Watch;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// How a ride is doing, and what it has done since it began.
 #[derive(Clone, Debug, Default)]

@@ -8,7 +8,7 @@ use super::*;
 use crate::drive::core::watch::Watch;
 use crate::drive::net::buffers::testing::{Bounded, NO_ROOM};
 use crate::storage::MemoryStorage;
-use crate::terms::{Config, ScopeId};
+use crate::types::{Config, ScopeId};
 
 const LONG: Duration = Duration::from_secs(60);
 

@@ -13,8 +13,8 @@ use foca::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::terms::Steady;
-use crate::terms::schedule::Draw;
+use crate::types::Steady;
+use crate::types::schedule::Draw;
 
 /// So many bytes of one message: it fits a datagram beside the head of its frame.
 pub(super) const BYTES_MAX: usize = 1_100;

@@ -37,7 +37,7 @@ use crate::drive::core::link::Outgoing;
 use crate::drive::core::refusal::Refusal;
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::terms::{Limits, Now, PeerId};
+use crate::types::{Limits, Now, PeerId};
 use crate::wire::frame::{PUSH, is_notice};
 
 /// How a link is encrypted and authenticated.

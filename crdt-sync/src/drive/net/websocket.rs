@@ -42,7 +42,7 @@ use super::tcp::{Prepare, Service, accept, pause, run, sockets_max};
 use crate::drive::core::refusal::{DELETED, Goodbye, Refusal, kind_of_link};
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::terms::{ErrorKind, Limits};
+use crate::types::{ErrorKind, Limits};
 
 /// The subprotocol of version 1 of the frames.
 const PROTOCOL: &str = "crdt.v1";

@@ -11,7 +11,7 @@ use super::Node;
 use crate::drive::core::Data;
 use crate::drive::core::watch::Watch;
 use crate::storage::Snapshot;
-use crate::terms::NodeError;
+use crate::types::NodeError;
 
 /// # Backups
 ///

@@ -5,7 +5,7 @@ use crdt_core::DotSet;
 use super::shared::Shared;
 use super::{Node, Pending};
 use crate::drive::core::Data;
-use crate::terms::{NodeError, Ticket};
+use crate::types::{NodeError, Ticket};
 use crate::wire::ParcelError;
 
 /// # Without a link

@@ -10,7 +10,7 @@ use crate::drive::core::Data;
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::later::Later;
 use crate::storage::{FeedCursor, FeedEntry, FeedError};
-use crate::terms::Now;
+use crate::types::Now;
 
 impl<S: Data> Node<S> {
     /// Waits for entries of the [`Feed`](crate::Feed) after a cursor. It resolves to the oldest ones, at most `count_max`,

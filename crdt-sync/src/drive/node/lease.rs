@@ -33,7 +33,7 @@ use crate::drive::core::later::Later;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::model::{Erased, with_editor};
-use crate::terms::{NodeError, Outcome, Steady};
+use crate::types::{NodeError, Outcome, Steady};
 
 /// Leases by their names, each with its holder. Declare a field of this type in a [`Red`](crdt_core::Red) for
 /// [`Node::lease`].
@@ -113,7 +113,7 @@ impl LeaseError {
             CommitError::Refused(()) => None,
             CommitError::NoMajority => Some(Self::NoMajority),
             CommitError::Unknown { .. } => Some(Self::Unknown),
-            CommitError::OverQuota(_) => Some(Self::Node(NodeError::Refused(crate::terms::EditError::TooLarge))),
+            CommitError::OverQuota(_) => Some(Self::Node(NodeError::Refused(crate::types::EditError::TooLarge))),
             CommitError::Node(error) => Some(Self::Node(error)),
             CommitError::Contended { .. } | CommitError::Busy | CommitError::NotYet => Some(Self::Busy),
         }
@@ -425,7 +425,7 @@ fn is_final(error: &CommitError<()>) -> bool {
 mod tests {
     use super::*;
     use crate::storage::MemoryStorage;
-    use crate::terms::{Config, EditError, ScopeId};
+    use crate::types::{Config, EditError, ScopeId};
 
     crdt_core::fields! { struct Office { jobs: crdt_core::Red<Leases> } }
 

@@ -6,7 +6,7 @@ use metrics::{Counter, counter, histogram};
 
 use super::commit::CommitError;
 use super::reading::{Answer, ReadError};
-use crate::terms::{Achieved, Guarantees, Outcome, Own};
+use crate::types::{Achieved, Guarantees, Outcome, Own};
 
 /// The parts of a level, the most costly first.
 const PARTS: [&str; 6] = ["stable", "committed", "quorum", "bounded", "session", "eventual"];
@@ -19,7 +19,7 @@ pub(super) struct Reads {
 }
 
 impl Reads {
-    pub(super) fn count<R>(&self, level: &crate::terms::Level, read: &Result<Answer<R>, ReadError<R>>) {
+    pub(super) fn count<R>(&self, level: &crate::types::Level, read: &Result<Answer<R>, ReadError<R>>) {
         let missed = match read {
             Ok(answer) => return self.count_met(level, &answer.achieved),
             Err(missed) => missed,
@@ -36,25 +36,25 @@ impl Reads {
     }
 
     #[inline]
-    pub(super) fn count_met(&self, level: &crate::terms::Level, got: &Achieved) {
+    pub(super) fn count_met(&self, level: &crate::types::Level, got: &Achieved) {
         let part = part_achieved(got);
         self.met[part_asked(level)][part].get_or_init(|| reads(level, PARTS[part], "met")).increment(1);
         record_age(level, got);
     }
 }
 
-fn reads(level: &crate::terms::Level, achieved: &'static str, outcome: &'static str) -> Counter {
+fn reads(level: &crate::types::Level, achieved: &'static str, outcome: &'static str) -> Counter {
     counter!("crdt_sync_reads", "level" => PARTS[part_asked(level)], "achieved" => achieved, "outcome" => outcome)
 }
 
-fn record_age(level: &crate::terms::Level, got: &Achieved) {
+fn record_age(level: &crate::types::Level, got: &Achieved) {
     if let Some(age) = level.age().and(got.age) {
         histogram!("crdt_sync_read_age_seconds").record(age);
     }
 }
 
 #[inline]
-fn part_asked(level: &crate::terms::Level) -> usize {
+fn part_asked(level: &crate::types::Level) -> usize {
     let session = level.guarantees() != Guarantees::NONE;
     most_costly([level.is_stable(), level.is_committed(), level.asks_quorum(), level.age().is_some(), session])
 }

@@ -21,7 +21,7 @@ use crate::drive::core::observer::Observer;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::drive::core::{Data, Driver};
-use crate::terms::{NodeError, PeerId, Steady};
+use crate::types::{NodeError, PeerId, Steady};
 
 /// The most that somebody may show.
 const STATE_BYTES_MAX: usize = 4_096;

@@ -13,7 +13,7 @@ use crate::drive::core::any::{AnyReplica, AnyState, typed};
 use crate::drive::core::calls::{Answering, Calls};
 use crate::drive::core::later::Later;
 use crate::replica::Session;
-use crate::terms::{Achieved, Ack, Level, LevelError, NodeError, Now, Outcome, Steady, Ticket};
+use crate::types::{Achieved, Ack, Level, LevelError, NodeError, Now, Outcome, Steady, Ticket};
 
 /// What a read returned, and what it may rely on.
 ///

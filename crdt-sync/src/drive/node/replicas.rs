@@ -11,7 +11,7 @@ use super::{Node, Pending};
 use crate::drive::core::Data;
 use crate::drive::core::later::Later;
 use crate::replica::ReplicaStatus;
-use crate::terms::{EditError, NodeError, Outcome, Receipt, Ticket};
+use crate::types::{EditError, NodeError, Outcome, Receipt, Ticket};
 
 impl<S: Data> Node<S> {
     /// Lists the other replicas that this node knows of, without the retired ones.

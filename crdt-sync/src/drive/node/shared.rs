@@ -17,7 +17,7 @@ use crate::drive::core::any::{AnyEditor, AnyReplica};
 use crate::drive::core::watch::Watch;
 use crate::model::{DeltaOps as _, ErasedDelta};
 use crate::replica::Health;
-use crate::terms::{NodeError, Ticket};
+use crate::types::{NodeError, Ticket};
 use crate::wire::Stats;
 
 /// The core of a node, and the state that only its callers need. Holding this does not keep the node running.

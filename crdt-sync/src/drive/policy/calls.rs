@@ -3,8 +3,8 @@
 use std::fmt;
 use std::time::{Duration, Instant};
 
+use super::definition::asks_others;
 use super::pattern::Operation;
-use super::terms::asks_others;
 use super::{Choice, CutOff, Policy, Write};
 use crate::drive::core::Data;
 use crate::drive::core::later::Later;
@@ -12,7 +12,7 @@ use crate::drive::node::acking::{AckError, Home as _, receipt};
 use crate::drive::node::commit::CommitError;
 use crate::drive::node::reading::{Answer, ReadError, read};
 use crate::drive::node::session::{Session, WriteError};
-use crate::terms::{Ack, Level};
+use crate::types::{Ack, Level};
 
 impl<S: Data> Session<S> {
     /// Makes the next read or write as the rules say.

@@ -6,7 +6,7 @@ use super::pattern::Operation;
 use super::{Flaw, Pattern, Policies, Policy, PolicyError, Write, on};
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::terms::Level;
+use crate::types::Level;
 
 /// Rules that are not checked yet. The first one that matches a call decides.
 #[derive(Clone, PartialEq, Debug)]

@@ -13,7 +13,7 @@ use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
 
 use super::{Page, Sequencer};
 use crate::drive::net::crypto;
-use crate::terms::{ScopeId, SequencerError};
+use crate::types::{ScopeId, SequencerError};
 
 const ANSWER_BYTES_MAX: u64 = 64 << 20;
 

@@ -14,7 +14,7 @@ use crate::drive::core::watch::Watch;
 use crate::drive::node::shared::Shared;
 use crate::drive::node::wishes::Wishes;
 use crate::model::Erased;
-use crate::terms::{NodeError, Now, ScopeId, SequencerError, Steady};
+use crate::types::{NodeError, Now, ScopeId, SequencerError, Steady};
 use crate::wire::Entry;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);

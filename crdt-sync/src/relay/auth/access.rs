@@ -10,7 +10,7 @@ use super::hook::{Hook, Question};
 use super::signed::{Signed, Unfit};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::config::{DocumentAccess, RelayConfig, RelayConfigError, Tokens};
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// So many open connections are judged again at a time.
 const RECHECKS_MAX: usize = 16;

@@ -20,7 +20,7 @@ use super::access::{Access, Pass, is_in_milliseconds, moment};
 use super::agent::Agent;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::config::{RelayConfigError, RelayHook};
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// Questions at a time: each holds a thread.

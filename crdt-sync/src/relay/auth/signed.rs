@@ -13,7 +13,7 @@ use serde::Deserialize;
 use super::access::{Access, Pass, is_in_milliseconds, moment};
 use super::keys::{self, Key};
 use crate::relay::config::{RelayConfigError, SignedTokens, TokenAlgorithm};
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// Clocks of servers differ by this much.
 const LEEWAY: Duration = Duration::from_secs(30);

@@ -9,7 +9,7 @@ use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::Observer;
 use crate::relay::base::warnings::{Topic, Warnings};
 use crate::replica::Mandate;
-use crate::terms::Steady;
+use crate::types::Steady;
 
 /// Why a store with this mandate does not vote on a document, and which setting changes that.
 pub(super) fn reason(mandate: Option<Mandate>) -> &'static str {

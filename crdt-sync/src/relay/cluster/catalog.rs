@@ -20,7 +20,7 @@ use crate::drive::net::websocket::Link;
 use crate::relay::auth::clients::ConnectionPermit;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::storage::repository::Repository;
-use crate::terms::{ScopeId, StorageError};
+use crate::types::{ScopeId, StorageError};
 
 /// Together they keep a page below the size of a message.
 const PAGE_MAX: usize = 64;

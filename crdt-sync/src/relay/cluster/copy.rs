@@ -13,7 +13,7 @@ use super::peers::FOR_CLIENTS;
 use super::progress::{Contact, LOOK_EVERY, Peer, ReplicationTask, State};
 use crate::relay::documents::RelayNode;
 use crate::relay::documents::open::Who;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 const AT_ONCE: usize = 8;
 /// The time for a document, and the pause after a failure. Both double with each failure, so often.

@@ -19,7 +19,7 @@ use crate::drive::net::buffers::Buffers;
 use crate::relay::config::{RelayConfigError, RelayEngine};
 use crate::relay::documents::charge::Charge;
 use crate::relay::documents::{Outbox, RelayNode};
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// The least that a request must know of a document's log, if the end of the log is out of reach.
 #[derive(Clone, Copy, PartialEq, Eq)]

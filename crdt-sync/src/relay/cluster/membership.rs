@@ -12,7 +12,7 @@ use crate::relay::config::{RelayConfig, RelayConfigError};
 use crate::relay::storage::Stored;
 use crate::relay::storage::catalog::{Catalog, set_membership, while_stopped};
 use crate::relay::storage::identity::{ID, write_file};
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 /// The file with [`Membership::seated`]. It lies beside the id, so it outlasts a rebuild of the store, too.
 const SEAT: &str = "relay.seat";

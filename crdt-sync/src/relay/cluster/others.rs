@@ -10,7 +10,7 @@ use super::Cluster;
 use super::owner::read_json;
 use crate::drive::net::websocket::Link;
 use crate::relay::storage::Member;
-use crate::terms::Limits;
+use crate::types::Limits;
 
 /// What the status page shows of a relay.
 pub(crate) const STATUS: &str = "status";

@@ -25,7 +25,7 @@ use crate::relay::base::budget::Shortage;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::config::Tokens;
 use crate::relay::storage::{Member, Owner, Tenure, store_refusal};
-use crate::terms::{Limits, ScopeId};
+use crate::types::{Limits, ScopeId};
 
 /// The purposes of such channels.
 pub(crate) const CLIENT: &str = "client";

@@ -20,7 +20,7 @@ use crate::drive::net::websocket::{self, Greeting, Route, SharedSocket};
 use crate::relay::config::{RelayConfigError, RelayPeer};
 use crate::relay::documents::RelayNode;
 use crate::relay::documents::rooms::Rooms;
-use crate::terms::{Limits, ScopeId};
+use crate::types::{Limits, ScopeId};
 
 /// What a relay says of itself when it connects to another one, in the head of the request. With a token that no peer has
 /// it would else pass for a client, and each of the two keep a document open for the other.

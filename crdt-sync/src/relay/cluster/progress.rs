@@ -11,7 +11,7 @@ use super::catalog::{Newest, Status};
 use super::membership::Membership;
 use crate::drive::core::watch::Watch;
 use crate::relay::storage::repository::Repository;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// How long a document waits for peers of which nothing is known yet.
 const GRACE: Duration = Duration::from_secs(1);

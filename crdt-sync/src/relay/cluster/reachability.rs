@@ -20,7 +20,7 @@ use super::others::STATUS;
 use crate::drive::core::watch::Watch;
 use crate::relay::base::warnings::Topic;
 use crate::relay::storage::{Member, Reports};
-use crate::terms::StorageError;
+use crate::types::StorageError;
 
 const LOOK_EVERY_MAX: Duration = Duration::from_secs(1);
 const PROBE_WITHIN: Duration = Duration::from_secs(3);

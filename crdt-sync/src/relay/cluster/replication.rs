@@ -12,7 +12,7 @@ use crate::relay::documents::charge::Charge;
 use crate::relay::documents::open::Who;
 use crate::relay::documents::{Outbox, RelayNode, Replication, Start};
 use crate::relay::storage::repository::Repository;
-use crate::terms::{NodeError, ScopeId};
+use crate::types::{NodeError, ScopeId};
 
 pub(super) struct Replicator {
     pub(super) repository: Arc<Repository>,

@@ -18,7 +18,7 @@ use crate::relay::config::{ONE_VOTER, RelayConfig, RelayConfigError};
 use crate::relay::documents::RelayNode;
 use crate::relay::storage::identity::{ID, former_stores, write_file};
 use crate::replica::{Alone, Mandate};
-use crate::terms::{Config, NodeError, ScopeId, Steady, Voters};
+use crate::types::{Config, NodeError, ScopeId, Steady, Voters};
 
 /// The voters of each document.
 pub(crate) struct Electorate {

@@ -19,7 +19,7 @@ use crate::relay::base::budget::{Budget, guarded};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::cluster::owner::{ToOwner, read_json, send_json};
 use crate::relay::documents::open::Who;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// Who a forwarded client is, and what it may do.
 #[derive(Serialize, Deserialize)]

@@ -16,7 +16,7 @@ use crate::relay::cluster::peers::{FOR_CATALOG, FOR_VOTE, FROM_RELAY, Peers};
 use crate::relay::cluster::{SEATS, Seats, owner};
 use crate::relay::config::RelayConfig;
 use crate::relay::documents::open::Who;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// The slashes of a document's name that are looked for in a path. Each costs a hash of the path.
 const SLASHES_MAX: usize = 16;

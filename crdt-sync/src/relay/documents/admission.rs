@@ -19,7 +19,7 @@ use crate::relay::storage::Stored;
 use crate::relay::storage::entry::Entry;
 use crate::relay::storage::repository::Repository;
 use crate::storage::{Stage, rows};
-use crate::terms::{ScopeId, StorageError};
+use crate::types::{ScopeId, StorageError};
 
 /// A load holds the stored bytes twice beside the state.
 const LOAD_COPIES: usize = 2;

@@ -10,7 +10,7 @@ use crate::drive::core::watch::Watch;
 use crate::model::footprint::VALUE_BYTES;
 use crate::relay::base::budget::{Budget, Holding, Reservation};
 use crate::repair::Amount;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// The end of an upload holds its weight as entries, as rows, and on its way to the store.
 const UPLOAD_COPIES: usize = 3;

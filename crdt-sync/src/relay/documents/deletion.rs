@@ -9,7 +9,7 @@ use crate::relay::base::webhook_payload::WebhookPayload;
 use crate::relay::storage::Tenure;
 use crate::relay::storage::document::DocumentStorage;
 use crate::relay::storage::repository::Repository;
-use crate::terms::{ScopeId, StorageError};
+use crate::types::{ScopeId, StorageError};
 
 /// Says whether a document with this stored state may be deleted.
 pub(crate) type Guard = Box<dyn FnOnce(&State) -> bool + Send>;

@@ -34,7 +34,7 @@ use crate::model::data_type;
 use crate::relay::base::blocking::Blocking;
 use crate::relay::storage::repository::Repository;
 use crate::relay::storage::store_failed;
-use crate::terms::{Config, NodeError, ScopeId, StorageFault};
+use crate::types::{Config, NodeError, ScopeId, StorageFault};
 
 /// Opens the store of a document; none if too many are kept.
 type Opener = dyn Fn(ScopeId) -> Result<Option<Started>, NodeError> + Send + Sync;

@@ -19,7 +19,7 @@ use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::{Addressed, Observer};
 use crate::drive::node::presence::note::Note;
 use crate::relay::base::token_bucket::{Rate, TokenBucket};
-use crate::terms::{PeerId, Steady};
+use crate::types::{PeerId, Steady};
 
 /// 4 KiB of what somebody shows, and around it who that is.
 const BYTES_MAX: usize = 4_096 + 256;

@@ -12,7 +12,7 @@ use crate::relay::storage::claims::{Claims, User};
 use crate::relay::storage::repository::Repository;
 use crate::relay::storage::{Backend as _, Catalog as _, Tenure, store_refusal};
 use crate::replica::Owners;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// Readers leave one of so many places to writers.
 const FOR_WRITERS: usize = 4;

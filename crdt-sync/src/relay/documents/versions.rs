@@ -20,7 +20,7 @@ use crate::relay::base::blocking::Blocking;
 use crate::relay::base::budget::Budget;
 use crate::relay::config::RelayVersions;
 use crate::relay::storage::{Backend, Stored, damaged_versions};
-use crate::terms::{NodeError, ScopeId, StorageError, StorageFault};
+use crate::types::{NodeError, ScopeId, StorageError, StorageFault};
 
 pub(crate) type State = Causal<Document>;
 pub(crate) type Saved = Archive<Document>;

@@ -28,7 +28,7 @@ use crate::relay::base::webhook_payload::WebhookPayload;
 use crate::relay::config::{RelayConfigError, RelayWebhook};
 use crate::relay::storage::repository::Repository;
 use crate::relay::storage::wait;
-use crate::terms::{ScopeId, StorageError};
+use crate::types::{ScopeId, StorageError};
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(15);
 /// Each holds a thread.

@@ -18,7 +18,7 @@ use crate::relay::config::RelayConfig;
 use crate::relay::storage::BackedUp;
 use crate::relay::storage::repository::Repository;
 use crate::stores::permissions::{create_folder, create_new_folder};
-use crate::terms::{StorageError, StorageFault};
+use crate::types::{StorageError, StorageFault};
 
 /// In the data folder.
 const FOLDER: &str = "backup.partial";

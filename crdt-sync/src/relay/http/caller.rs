@@ -14,7 +14,7 @@ use crate::relay::auth::proxies;
 use crate::relay::auth::settings::Settings;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::config::RelayApi;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 pub(super) struct Caller<'r> {
     relay: &'r Api,

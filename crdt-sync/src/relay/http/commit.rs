@@ -20,7 +20,7 @@ use crate::drive::node::commit::CommitError;
 use crate::drive::node::session::Session;
 use crate::relay::base::idempotency::{Hash, IdempotencyKey, IdempotencyKeys, UNUSED};
 use crate::relay::documents::existence::exists;
-use crate::terms::{Level, NodeError};
+use crate::types::{Level, NodeError};
 
 /// The least time that a store which votes alone has to create a document. It waits only for its own disk, as for a plain patch.
 /// Giving up after its claim would leave a document without edits in the list, and a webhook about that.

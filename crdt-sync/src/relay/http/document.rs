@@ -29,7 +29,7 @@ use crate::relay::cluster::owner::{self, Way};
 use crate::relay::documents::existence::exists;
 use crate::relay::documents::open::{Guest, Who};
 use crate::relay::documents::versions::State;
-use crate::terms::{Ack, Level, NodeError, OverQuota, ScopeId, Token};
+use crate::types::{Ack, Level, NodeError, OverQuota, ScopeId, Token};
 
 /// Applying a patch copies its strings so often at most.
 const BYTES_PER_BODY_BYTE: usize = 32;

@@ -11,7 +11,7 @@ use super::reply::Reply;
 use super::request::NAME_BYTES_MAX;
 use crate::relay::base::webhook_payload::timestamp;
 use crate::relay::storage::Listed;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// In a cursor, this stands for a name that may not fit a URL. Only a WebSocket can bring one.
 const TOO_LONG: &[u8] = &[0xff];

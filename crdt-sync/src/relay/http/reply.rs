@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 
 use crate::relay::base::budget::{Budget, Reservation, Shortage, guarded};
 use crate::relay::base::close_reason::CloseReason;
-use crate::terms::{EditError, LevelError, NodeError, OverQuota, StorageError};
+use crate::types::{EditError, LevelError, NodeError, OverQuota, StorageError};
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Reply {

@@ -16,7 +16,7 @@ use super::{body, document, patch};
 use crate::relay::auth::access::{Access, Pass};
 use crate::relay::base::budget::Reservation;
 use crate::relay::base::idempotency::Hash;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 pub(super) const NAME_BYTES_MAX: usize = 1_024;
 

@@ -20,7 +20,7 @@ use crate::relay::base::webhook_payload::timestamp;
 use crate::relay::cluster::others::{REFRESH, STATUS};
 use crate::relay::cluster::owner::send_json;
 use crate::relay::storage::repository::Repository;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 const SAMPLE_EVERY: Duration = Duration::from_secs(1);
 const SAMPLES_MAX: usize = 600;

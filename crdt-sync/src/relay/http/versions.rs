@@ -25,7 +25,7 @@ use crate::relay::documents::existence::exists;
 use crate::relay::documents::open::Guest;
 use crate::relay::documents::versions::history::{BYTES_PER_STORED_BYTE, VersionStore};
 use crate::relay::documents::versions::{Saved, State, Trouble, own_limits};
-use crate::terms::{Level, ScopeId, StorageFault, Token};
+use crate::types::{Level, ScopeId, StorageFault, Token};
 
 /// Each entry is copied with its whole path, so a small document with long keys could take gigabytes.
 const WEIGHT_MAX: usize = 256 << 20;

@@ -22,7 +22,7 @@ use crate::relay::config::{RelayConfig, RelayPostgres};
 use crate::stores::permissions::{create_folder, give_to_folder_owner};
 use crate::stores::redb::{RedbStorage, Rescued};
 use crate::stores::redb::{free_name, intact_state, salvaged, state_of};
-use crate::terms::{Config, NodeError, Now, ScopeId, StorageError, StorageFault};
+use crate::types::{Config, NodeError, Now, ScopeId, StorageError, StorageFault};
 
 /// A document in a relay's data folder. You can use it while the relay runs, but changes to a document that the
 /// relay has open fail with [`StorageFault::InUse`].

@@ -19,7 +19,7 @@ use crate::storage::Loaded;
 use crate::stores::files::Unnamed;
 use crate::stores::redb::RedbStorage;
 use crate::stores::redb::free_name;
-use crate::terms::{ScopeId, StorageError, StorageFault};
+use crate::types::{ScopeId, StorageError, StorageFault};
 
 /// A backup compacts a document in memory up to this stored size. It copies a larger one entry by entry.
 const COMPACTED_BYTES_MAX: u64 = 4 << 20;

@@ -13,7 +13,7 @@ use super::sqlite::tables::{Tables, Tails};
 use super::sqlite::{Host, Sqlite, file};
 use super::{Stored, Trust};
 use crate::storage::Batch;
-use crate::terms::{ScopeId, StorageError, StorageFault};
+use crate::types::{ScopeId, StorageError, StorageFault};
 
 /// The store at one moment.
 pub(crate) struct Catalog<'s> {

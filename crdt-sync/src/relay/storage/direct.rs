@@ -6,7 +6,7 @@ use super::content::Replay;
 use super::folder::Folder;
 use super::{Each, Listed, Stored};
 use crate::relay::config::RelayPostgres;
-use crate::terms::{ScopeId, StorageError, StorageFault};
+use crate::types::{ScopeId, StorageError, StorageFault};
 
 pub(crate) type Outcome<T = ()> = Result<T, StorageError>;
 

@@ -13,7 +13,7 @@ use crate::stores::files::{Unnamed, remove_if_there, sync_folder_of};
 use crate::stores::permissions::create_folder;
 use crate::stores::redb::RedbStorage;
 use crate::stores::restore_marker::forget_memo;
-use crate::terms::{ScopeId, StorageError};
+use crate::types::{ScopeId, StorageError};
 
 const MIGRATED: &str = "migrated";
 const STUB: &[u8] =

@@ -12,7 +12,7 @@ use super::sqlite::{file, room};
 use super::{Each, Listed, Stored, Trust};
 use crate::stores::permissions::create_folder;
 use crate::stores::redb::RedbStorage;
-use crate::terms::{ScopeId, StorageError};
+use crate::types::{ScopeId, StorageError};
 
 /// A command can't be repeated once the document is gone, so it waits for a backup to end.
 const READERS_WAIT: Duration = Duration::from_secs(600);

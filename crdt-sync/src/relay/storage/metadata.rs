@@ -14,7 +14,7 @@ use crate::relay::base::lag::Lag;
 use crate::relay::base::webhook_payload::WebhookPayload;
 use crate::relay::config::RelayConfig;
 use crate::storage::{Batch, Loaded};
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// Tells the name of a document, once a client has given it.
 pub(crate) type Name = Box<dyn Fn() -> Option<String> + Send>;

@@ -31,7 +31,7 @@ use super::{
     Backend, Catalog, Done, Each, EntryLog, Listed, Locked, Outbox, Stored, Trust, Write, WriteMetadata, reason, wait,
 };
 use crate::drive::core::watch::Watch;
-use crate::terms::{ScopeId, StorageFault};
+use crate::types::{ScopeId, StorageFault};
 
 const REOPEN_AFTER: Duration = Duration::from_millis(200);
 const RENEW_EVERY_MAX: Duration = Duration::from_secs(1);

@@ -15,7 +15,7 @@ use super::{Backend, Stored};
 use crate::drive::core::watch::Watch;
 use crate::stores::files::remove_if_there;
 use crate::stores::permissions::create_like;
-use crate::terms::{ScopeId, StorageError, StorageFault};
+use crate::types::{ScopeId, StorageError, StorageFault};
 
 /// With less room, the writer might open, and then fail on the few pages that a read writes.
 const ROOM_BYTES_MIN: usize = 256 << 10;

@@ -26,7 +26,7 @@ use crate::relay::config::RelayConfig;
 use crate::storage::{Batch, Loaded, LogRecord, Meta, Snapshot, Stage, Storage};
 use crate::stores::files::remove_if_there;
 use crate::stores::redb::RedbStorage;
-use crate::terms::{ScopeId, StorageError, StorageFault};
+use crate::types::{ScopeId, StorageError, StorageFault};
 
 /// What errors name in the place of a file.
 pub(crate) const DATABASE: &str = "[postgres]";

@@ -12,7 +12,7 @@ use super::sqlite::file;
 use super::{Stored, files, reason};
 use crate::drive::net::trust;
 use crate::relay::config::{RelayConfig, RelayConfigError};
-use crate::terms::{StorageError, StorageFault};
+use crate::types::{StorageError, StorageFault};
 
 impl Repository {
     /// Connects to the database, or creates the data folder. With a database, it also returns the id under which that votes.

@@ -22,7 +22,7 @@ use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Storage};
 use crate::stores::redb::RedbStorage;
 use crate::stores::redb::{AnyBatch, meta};
 use crate::stores::restore_marker::forget_memo;
-use crate::terms::{Own, ScopeId, StorageError, StorageFault};
+use crate::types::{Own, ScopeId, StorageError, StorageFault};
 
 struct Folder(tempfile::TempDir);
 

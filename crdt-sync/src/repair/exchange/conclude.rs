@@ -10,7 +10,7 @@ use super::super::told::{is_frontier, received_of};
 use super::super::{RepairAction, Theirs, Told, View, Work};
 use super::{Exchange, Phase, Step, tier_of};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
-use crate::terms::{Plan, RepairTier};
+use crate::types::{Plan, RepairTier};
 use crate::wire::{CancelReason, Finish, Message};
 
 impl<S: Model> Exchange<S> {
@@ -242,7 +242,7 @@ impl<S: Model> Exchange<S> {
 /// What was retired since the summary, which a test may forget to name.
 fn named<S: Model>(gone: DotSet, told: &Told, view: &View<'_, S>) -> DotSet {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::terms::Fault::RetiredSinceUnnamed) {
+    if view.config.faults.has(crate::types::Fault::RetiredSinceUnnamed) {
         return gone.intersection(&told.seen);
     }
     let _ = (told, view);

@@ -8,7 +8,7 @@ use super::super::{RepairAction, Theirs, Work};
 use super::{Exchange, Phase};
 use crate::model::{Model, StateOps as _};
 use crate::sketch::Alphabet;
-use crate::terms::Plan;
+use crate::types::Plan;
 use crate::wire::{Finish, Hello, Message, SummaryOf};
 
 /// A summary that travels with the Hello is at most about this large.

@@ -8,7 +8,7 @@ use crdt_test_cases::few_or_full;
 
 use super::node::{Item, World};
 use super::random::Random;
-use crate::terms::{Config, Fault, Mode, Plan, RepairTier};
+use crate::types::{Config, Fault, Mode, Plan, RepairTier};
 use crate::wire::Message;
 
 crdt_core::fields! {

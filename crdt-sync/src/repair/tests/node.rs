@@ -8,7 +8,7 @@ use crdt_core::{Causal, Delta, Dot, DotSet, DotStore, Merge, ReplicaId, Writer};
 
 use crate::repair::{LogIndex, RepairAction, Repairs, View, join_frontiers};
 use crate::sketch::{LiveSketch, SketchKey};
-use crate::terms::{Config, Mode, Now, PeerId, RepairTier, ScopeId};
+use crate::types::{Config, Mode, Now, PeerId, RepairTier, ScopeId};
 use crate::wire::Message;
 
 /// What one flush made.
@@ -245,7 +245,7 @@ impl<S: DotStore> World<S> {
     }
 
     fn has_faults(&self) -> bool {
-        self.nodes.iter().any(|node| node.config.faults != crate::terms::Faults::default())
+        self.nodes.iter().any(|node| node.config.faults != crate::types::Faults::default())
     }
 
     fn post(&mut self, at: usize, peer: PeerId, item: Item<S>) {

@@ -6,7 +6,7 @@ use crdt_core::{DotSet, ReplicaId};
 use super::{Aim, Calls, Waiting};
 use crate::replica::roster::Known;
 use crate::replica::view::View;
-use crate::terms::{Achieved, Ack, Guarantees, Mode, Now, Outcome, Receipt, Token};
+use crate::types::{Achieved, Ack, Guarantees, Mode, Now, Outcome, Receipt, Token};
 
 /// What shows that a majority of the voters has all data that is here.
 #[derive(Clone, Copy, PartialEq)]

@@ -9,7 +9,7 @@ use crdt_core::{DotSet, ReplicaId};
 use super::answer::WITHIN_MS_MAX;
 use super::{Aim, Calls, Context, Waiting};
 use crate::replica::view::View;
-use crate::terms::{Call, Now, Steady};
+use crate::types::{Call, Now, Steady};
 
 /// Steady clocks run at slightly different rates: of ten thousand seconds one is added.
 const DRIFT: u32 = 10_000;

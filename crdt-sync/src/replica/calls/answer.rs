@@ -6,7 +6,7 @@ use crdt_core::DotSet;
 
 use super::{Action, Aim, Calls, Context};
 use crate::replica::view::View;
-use crate::terms::{Ack, Now, PeerId, Steady};
+use crate::types::{Ack, Now, PeerId, Steady};
 use crate::wire::{Answer, Ask, Verdict};
 
 /// A question of a peer waits no longer than this.

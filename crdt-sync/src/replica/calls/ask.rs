@@ -14,7 +14,7 @@ use super::answer::WITHIN_MS_MAX;
 use super::{Action, Aim, Calls, Context, Waiting};
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::view::View;
-use crate::terms::{Ack, Call, LinkKind, Now, Open, PeerId};
+use crate::types::{Ack, Call, LinkKind, Now, Open, PeerId};
 use crate::wire::{Answer, Ask, Verdict};
 
 impl Calls {

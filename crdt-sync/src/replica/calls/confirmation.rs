@@ -9,7 +9,7 @@ use crdt_core::DotSet;
 
 use super::achieved::Evidence;
 use super::{Aim, Calls, Context};
-use crate::terms::{Ack, Call, Now, Outcome, Steady};
+use crate::types::{Ack, Call, Now, Outcome, Steady};
 
 #[derive(Default)]
 pub(super) struct Confirmation {

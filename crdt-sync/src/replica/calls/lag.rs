@@ -16,8 +16,8 @@ use super::{Action, Aim, Calls, Context};
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::roster::Standing;
 use crate::replica::view::View;
-use crate::terms::few::Few;
-use crate::terms::{Call, LinkKind, Now, PeerId, Steady};
+use crate::types::few::Few;
+use crate::types::{Call, LinkKind, Now, PeerId, Steady};
 use crate::wire::Ask;
 
 /// The shortest interval between two probes of a busy link.
@@ -147,7 +147,7 @@ fn is_source(peer: &Peer) -> bool {
 }
 
 fn answers(peer: &Peer) -> bool {
-    let knows_asks = peer.open.as_ref().is_some_and(|open| open.features & crate::terms::Open::ASKS != 0);
+    let knows_asks = peer.open.as_ref().is_some_and(|open| open.features & crate::types::Open::ASKS != 0);
     peer.kind == LinkKind::Stream && knows_asks
 }
 

@@ -14,7 +14,7 @@ use crdt_core::{DotSet, ReplicaId};
 use super::answer::{ASKED_PER_LINK_MAX, WITHIN_MS_MAX};
 use super::{Action, Aim, Calls, Context};
 use crate::replica::view::View;
-use crate::terms::{Call, Now, Outcome, PeerId, Voters};
+use crate::types::{Call, Now, Outcome, PeerId, Voters};
 use crate::wire::{Answer, Ask, Verdict};
 
 /// A voter that has answered through a home counts as reached for this long.

@@ -7,7 +7,7 @@ use crdt_core::{Dot, DotSet};
 
 use super::{Calls, Context};
 use crate::replica::view::View;
-use crate::terms::{Ack, Call, EditError, Now, Outcome};
+use crate::types::{Ack, Call, EditError, Now, Outcome};
 
 /// A question that most voters have not answered in this time makes way for a new one.
 const ASKED_FOR: Duration = Duration::from_secs(60);

@@ -6,8 +6,8 @@ use crdt_core::DotSet;
 
 use crate::model::Model;
 use crate::storage::Fetch;
-use crate::terms::few::Few;
-use crate::terms::{Config, PeerId};
+use crate::types::few::Few;
+use crate::types::{Config, PeerId};
 use crate::wire::Message;
 
 pub(crate) struct Fetches<S: Model> {

@@ -5,7 +5,7 @@ use core::time::Duration;
 use crdt_core::DotSet;
 
 use crate::replica::view::View;
-use crate::terms::{Now, PeerId, Steady};
+use crate::types::{Now, PeerId, Steady};
 
 /// Looks for one gap in a row after which a repair is opened instead of asking on.
 const LOOKS_MAX: usize = 4;

@@ -6,8 +6,8 @@ use crdt_core::small::{BTreeMap, BTreeSet};
 use crdt_core::{Dot, DotSet, ReplicaId};
 
 use crate::model::Model;
-use crate::terms::few::Few;
-use crate::terms::{Limits, Mode, Own};
+use crate::types::few::Few;
+use crate::types::{Limits, Mode, Own};
 use crate::wire::Record;
 
 /// Holds records until their causes are here. What waits is neither announced nor acknowledged, so dropping it is safe:

@@ -4,7 +4,7 @@ use core::time::Duration;
 
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
-use crate::terms::{LinkKind, Now, RepairTier, Steady};
+use crate::types::{LinkKind, Now, RepairTier, Steady};
 use crate::wire::{Stats, Tier};
 
 /// Resting links are still compared this often, which finds damage.

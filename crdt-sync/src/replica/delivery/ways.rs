@@ -10,8 +10,8 @@ use crdt_core::ReplicaId;
 
 use crate::replica::links::peer::WAYS_MAX;
 use crate::replica::view::View;
-use crate::terms::few::Few;
-use crate::terms::{LinkKind, PeerId};
+use crate::types::few::Few;
+use crate::types::{LinkKind, PeerId};
 
 #[derive(Default)]
 pub(crate) struct Ways {

@@ -6,8 +6,8 @@ use std::collections::VecDeque;
 use crdt_core::{Dot, DotSet};
 
 use crate::replica::view::View;
-use crate::terms::few::Few;
-use crate::terms::{Event, Now, PeerId, Steady};
+use crate::types::few::Few;
+use crate::types::{Event, Now, PeerId, Steady};
 
 /// Servers have had this long to bring a dot before the application hears that a client waits for it.
 const REPORT_AFTER: Duration = Duration::from_secs(5);

@@ -17,7 +17,7 @@ use crate::repair::RepairAction;
 use crate::replica::Replica;
 use crate::replica::links::peer::Rank;
 use crate::strong::Electorate;
-use crate::terms::{Event, Now, PeerId, RefuseReason};
+use crate::types::{Event, Now, PeerId, RefuseReason};
 use crate::wire::{
     Answer, CancelReason, Fate, Message, Payload, Record, RepairId, SlotMessage, SummaryOf, TransferMessage,
 };

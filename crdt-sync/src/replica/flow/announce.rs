@@ -10,7 +10,7 @@ use crate::replica::Replica;
 use crate::replica::view::{Told, View};
 #[cfg(feature = "relay")]
 use crate::replica::voting::{Alone, Mandate};
-use crate::terms::{Now, PeerId, is_group};
+use crate::types::{Now, PeerId, is_group};
 use crate::wire::{Announcement, Message};
 
 impl<S: Model> Replica<S> {

@@ -5,7 +5,7 @@ use crdt_core::{Dot, DotSet};
 use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::calls::Calls;
-use crate::terms::{
+use crate::types::{
     Achieved, Ack, Call, DECIDES, EditError, FrameError, Guarantees, Level, LevelError, Mode, Now, PeerId, Steady,
     Ticket, Token, TokenError,
 };

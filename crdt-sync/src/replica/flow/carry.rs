@@ -12,7 +12,7 @@ use crate::replica::Replica;
 use crate::replica::delivery::inbox::{in_causal_order, missing_cause};
 use crate::replica::rescue::Rescue;
 use crate::replica::rescue::screen::Shown;
-use crate::terms::{Now, Ticket};
+use crate::types::{Now, Ticket};
 use crate::wire::parcel::{Kind, Unpacked, pack, unpack};
 use crate::wire::{Message, ParcelError, Record};
 
@@ -135,7 +135,7 @@ impl<S: Model> Replica<S> {
         Ok((fresh, self.journal.last_ticket()))
     }
 
-    fn screen_parcel(&mut self, carried: &Carried<S>, openings: &[crate::terms::Opening], now: Now) -> bool {
+    fn screen_parcel(&mut self, carried: &Carried<S>, openings: &[crate::types::Opening], now: Now) -> bool {
         let (records, entries) = match &carried.news {
             CarriedNews::Records(records) => (&records[..], None),
             CarriedNews::Merge(entries) => (&[][..], entries.as_ref()),
@@ -152,9 +152,9 @@ impl<S: Model> Replica<S> {
     }
 
     /// Who packs. What differs from run to run is left out.
-    fn label(&self) -> crate::terms::Open {
+    fn label(&self) -> crate::types::Open {
         let open = self.greeting();
-        crate::terms::Open { instance: 0, features: open.features & !crate::terms::Open::TRANSFERS, ..open }
+        crate::types::Open { instance: 0, features: open.features & !crate::types::Open::TRANSFERS, ..open }
     }
 
     fn unpack<'b>(&self, kind: Kind, bytes: &'b [u8]) -> Result<Unpacked<'b>, ParcelError> {
@@ -171,7 +171,7 @@ impl<S: Model> Replica<S> {
         Ok(())
     }
 
-    fn take_carried_openings(&mut self, packer: ReplicaId, openings: &[crate::terms::Opening], now: Now) {
+    fn take_carried_openings(&mut self, packer: ReplicaId, openings: &[crate::types::Opening], now: Now) {
         openings.iter().for_each(|opening| self.take_opening(*opening, opening.replica == packer, now));
         self.with_rescue(Rescue::remember_openings);
     }

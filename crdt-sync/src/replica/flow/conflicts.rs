@@ -8,7 +8,7 @@ use crdt_core::{Conflict, ConflictWatch, DotSet, Sender, Step};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::conflicts::Conflicts;
-use crate::terms::{Event, LinkKind, Mode, Now, PeerId, Steady};
+use crate::types::{Event, LinkKind, Mode, Now, PeerId, Steady};
 use crate::wire::Record;
 
 /// How a delta has come.

@@ -5,7 +5,7 @@ use crdt_core::DotSet;
 use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::links::peer::{Peer, Rank};
-use crate::terms::{Applicant, DECIDES, Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason, Role};
+use crate::types::{Applicant, DECIDES, Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason, Role};
 use crate::wire::frame::PUSH;
 use crate::wire::{Message, Refuse};
 

@@ -9,7 +9,7 @@ use crate::replica::delivery::Outgoing;
 use crate::replica::group::{Action, Context, Group, Introduction};
 use crate::replica::links::peer::{Lane, Peer};
 use crate::replica::{Replica, Standing};
-use crate::terms::{FrameError, Mode, Now, Own, PeerId, Role};
+use crate::types::{FrameError, Mode, Now, Own, PeerId, Role};
 use crate::wire::group::Body;
 use crate::wire::prefix::from_the_first;
 use crate::wire::{Ask, GroupMessage, Message, Record};

@@ -12,7 +12,7 @@ use super::edit::own_of;
 use super::receive::News;
 use crate::model::{Effect, Erased, ErasedDelta, Holds, with_editor};
 use crate::replica::Replica;
-use crate::terms::{EditError, Now, OverQuota, Own, Ticket};
+use crate::types::{EditError, Now, OverQuota, Own, Ticket};
 use crate::wire::{Payload, Record};
 
 type GuestDraft = (Own, ErasedDelta);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
-use crate::terms::{FrameError, Now, PeerId};
+use crate::types::{FrameError, Now, PeerId};
 use crate::wire::{Message, Record};
 
 impl<S: Model> Replica<S> {
@@ -50,7 +50,7 @@ impl<S: Model> Replica<S> {
         if waits {
             self.commit(now);
         }
-        self.peer_up(link, crate::terms::LinkKind::Hint, now);
+        self.peer_up(link, crate::types::LinkKind::Hint, now);
         self.rescue.set_tries_left(link, waits.into());
     }
 

@@ -6,7 +6,7 @@ use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::Rescue;
-use crate::terms::{Event, LinkKind, Now, Opening, PeerId, RefuseReason, Role};
+use crate::types::{Event, LinkKind, Now, Opening, PeerId, RefuseReason, Role};
 use crate::wire::{Message, Payload, Record};
 
 impl<S: Model> Replica<S> {
@@ -336,7 +336,7 @@ impl<S: Model> Replica<S> {
 mod tests {
     use super::*;
     use crate::storage::{Loaded, MemoryStorage, Storage as _};
-    use crate::terms::{Config, ScopeId, Voters};
+    use crate::types::{Config, ScopeId, Voters};
 
     #[test]
     fn a_relay_that_is_made_a_voter_in_a_new_container_stands_for_the_documents_that_it_has() {

@@ -4,7 +4,7 @@ use crate::model::Model;
 use crate::replica::Replica;
 use crate::replica::group::loading::Held;
 use crate::replica::links::peer::Peer;
-use crate::terms::{Now, PeerId};
+use crate::types::{Now, PeerId};
 use crate::wire::{Message, Tier};
 
 impl<S: Model> Replica<S> {

@@ -12,7 +12,7 @@ use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::screen::Shown;
 use crate::storage::Stage;
-use crate::terms::{Durability, Event, FrameError, LinkKind, Now, PeerId, RepairTier, Ticket, Transfer};
+use crate::types::{Durability, Event, FrameError, LinkKind, Now, PeerId, RepairTier, Ticket, Transfer};
 use crate::wire::{CancelReason, Message, RepairId, TransferMessage, last_dots};
 
 /// The largest summary that is sent before the peer has said what it takes. It names about 600 writers.

@@ -19,8 +19,8 @@ use crate::replica::roster::Roster;
 use crate::replica::voting::{Voting, may_vote};
 use crate::storage::rows::{self, Stored};
 use crate::storage::{Loaded, Meta};
-use crate::terms::schedule::Draw;
-use crate::terms::{Config, Event, Now, OpenError, Role};
+use crate::types::schedule::Draw;
+use crate::types::{Config, Event, Now, OpenError, Role};
 use crate::wire::Stats;
 
 impl<S: DotStore> Replica<S> {

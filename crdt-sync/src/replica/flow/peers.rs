@@ -8,7 +8,7 @@ use crate::model::Model;
 #[cfg(feature = "foca")]
 use crate::model::StateOps as _;
 use crate::replica::{Replica, Standing};
-use crate::terms::{Ack, Call, Now, Receipt, Steady};
+use crate::types::{Ack, Call, Now, Receipt, Steady};
 
 /// Another replica of the scope, as a node knows it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -99,7 +99,7 @@ impl<S: Model> Replica<S> {
 
     /// Asks the peer at an idle link for an answer. The link is closed if none comes.
     #[cfg(feature = "foca")]
-    pub(crate) fn probe(&mut self, link: crate::terms::PeerId, now: Now) {
+    pub(crate) fn probe(&mut self, link: crate::types::PeerId, now: Now) {
         self.calls.note_busy(link);
         self.look_at_calls(now);
     }

@@ -4,7 +4,7 @@ use crdt_core::Dot;
 
 use crate::model::Model;
 use crate::replica::Replica;
-use crate::terms::{Call, Own};
+use crate::types::{Call, Own};
 
 /// What is held on behalf of others.
 pub(crate) struct Load {

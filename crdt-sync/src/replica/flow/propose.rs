@@ -10,7 +10,7 @@ use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::order::Order;
 use crate::strong::{Claim, Electorate};
-use crate::terms::{
+use crate::types::{
     Call, DECIDES, EditError, Event, FrameError, Mode, Now, Outcome, Own, PeerId, SealError, Steady, Voters, group_of,
 };
 use crate::wire::{Fate, Message, Payload, Promise, Record, Reply, SlotMessage};
@@ -27,7 +27,7 @@ impl<S: Model> Replica<S> {
     /// of a commit that was drafted on this state, is that commit's position in the whole order. It looks at every writer.
     #[cfg(feature = "drive")]
     pub(crate) fn dots_of_earlier_groups(&self) -> u64 {
-        let is_earlier = |id| id != self.voting.group() && crate::terms::is_group(self.config.scope, id);
+        let is_earlier = |id| id != self.voting.group() && crate::types::is_group(self.config.scope, id);
         let received = self.journal.received();
         let ends = received.runs().filter(|(id, _, last)| is_earlier(*id) && *last == received.last(*id));
         ends.fold(0, |sum, (.., last)| sum.saturating_add(last))

@@ -11,7 +11,7 @@ use crate::replica::Replica;
 use crate::replica::delivery::inbox::missing_cause;
 use crate::replica::links::peer::Rank;
 use crate::replica::quota::{Excess, Overflow, size_of, upload_bytes_max};
-use crate::terms::{Event, Now, Open, OverQuota, PeerId};
+use crate::types::{Event, Now, Open, OverQuota, PeerId};
 use crate::wire::{CancelReason, Fate, Message, Payload, Record, RepairId, SlotMessage, TransferMessage};
 
 impl<S: Model> Replica<S> {

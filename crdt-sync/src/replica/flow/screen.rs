@@ -13,7 +13,7 @@ use crate::replica::rescue::Rescue;
 use crate::replica::rescue::guard::{Question, Unsent};
 use crate::replica::rescue::peek::Sight;
 use crate::replica::rescue::screen::{Finding, Shown};
-use crate::terms::{Event, LinkKind, Now, Open, Own, PeerId, Plan, Role};
+use crate::types::{Event, LinkKind, Now, Open, Own, PeerId, Plan, Role};
 use crate::wire::{CancelReason, Hello, Message, Payload, Record};
 
 impl<S: Model> Replica<S> {
@@ -68,7 +68,7 @@ impl<S: Model> Replica<S> {
     pub(super) fn screen_hint(
         &mut self,
         records: &[Arc<Record<S>>],
-        postmark: Option<crate::terms::Opening>,
+        postmark: Option<crate::types::Opening>,
         now: Now,
     ) {
         let named = self

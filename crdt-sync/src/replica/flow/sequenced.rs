@@ -10,7 +10,7 @@ use crdt_core::DotSet;
 use super::receive::News;
 use crate::model::Model;
 use crate::replica::Replica;
-use crate::terms::{Now, SequencerError};
+use crate::types::{Now, SequencerError};
 use crate::wire::{Entry, ParcelError, Payload, Record};
 
 /// An entry carries no larger parcel. By default, etcd refuses requests above 1.5 MiB.

@@ -27,8 +27,8 @@ use crate::replica::voting::Voting;
 use crate::sketch::LiveSketch;
 use crate::storage::Loaded;
 use crate::storage::rows::Stored;
-use crate::terms::schedule::Draw;
-use crate::terms::{Config, Event, LinkKind, Now, OpenError, PeerId, Steady};
+use crate::types::schedule::Draw;
+use crate::types::{Config, Event, LinkKind, Now, OpenError, PeerId, Steady};
 use crate::wire::Stats;
 
 /// What a sleeping replica knows of its state.

@@ -9,7 +9,7 @@ use crate::replica::Replica;
 use crate::replica::delivery::Outgoing;
 use crate::replica::journal::Journal;
 use crate::storage::LogRecord;
-use crate::terms::{LinkKind, Now, PeerId};
+use crate::types::{LinkKind, Now, PeerId};
 use crate::wire::{Message, Record};
 
 impl<S: Model> Replica<S> {

@@ -8,7 +8,7 @@ use crate::replica::delivery::gaps::want_after;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::Rescue;
 use crate::replica::roster::{Known, MANY_WRITERS, Standing};
-use crate::terms::{Event, FrameError, Now, PeerId, Steady};
+use crate::types::{Event, FrameError, Now, PeerId, Steady};
 use crate::wire::Message;
 use crate::wire::prefix::from_the_first;
 

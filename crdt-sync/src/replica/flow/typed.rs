@@ -8,7 +8,7 @@ use crdt_core::{BoundedCounter, Causal, Change, Delta, DotSet, DotStore};
 use super::edit::EditSize;
 use crate::model::with_editor;
 use crate::replica::Replica;
-use crate::terms::{Call, EditError, FrameError, Now, OverQuota, Steady, Ticket};
+use crate::types::{Call, EditError, FrameError, Now, OverQuota, Steady, Ticket};
 
 /// What the closure of an edit returned, what the edit changed, and its ticket.
 type Changed<R> = (R, Vec<Change>, Ticket);

@@ -5,8 +5,8 @@
 
 use core::time::Duration;
 
-use crate::terms::few::Few;
-use crate::terms::{PeerId, Steady};
+use crate::types::few::Few;
+use crate::types::{PeerId, Steady};
 use crate::wire::{Hello, RepairId};
 
 const PATIENCE: Duration = Duration::from_secs(3);

@@ -8,7 +8,7 @@ use crdt_core::ReplicaId;
 use super::{Action, Context, Group};
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
-use crate::terms::PeerId;
+use crate::types::PeerId;
 
 /// What a peer has not been told yet.
 #[derive(Default)]

@@ -12,7 +12,7 @@ use crdt_core::small::xxh3_64;
 
 use super::{Action, Context, Group};
 use crate::replica::links::peer::{Lane, Peer};
-use crate::terms::{PeerId, Steady};
+use crate::types::{PeerId, Steady};
 use crate::wire::group::{Body, LinkUse};
 
 const RINGS: u8 = 2;

@@ -9,8 +9,8 @@ use crdt_core::DotSet;
 
 use crate::replica::delivery::ways::Ways;
 use crate::replica::view::View;
-use crate::terms::few::Few;
-use crate::terms::{PeerId, Steady};
+use crate::types::few::Few;
+use crate::types::{PeerId, Steady};
 
 /// After this, a record is asked for even if its link is busy.
 const PATIENCE: Duration = Duration::from_secs(1);

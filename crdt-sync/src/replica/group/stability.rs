@@ -11,8 +11,8 @@ use crdt_core::{DotSet, ReplicaId};
 
 use super::aggregate::Aggregate;
 use super::{Action, Context, Group, plan};
-use crate::terms::few::Few;
-use crate::terms::{Config, PeerId, Steady, Ticket};
+use crate::types::few::Few;
+use crate::types::{Config, PeerId, Steady, Ticket};
 use crate::wire::group::{Body, Update};
 
 /// The interval of reports while edits flow. A replica that has news of all its children reports at once.

@@ -6,7 +6,7 @@
 use core::time::Duration;
 
 use super::{Action, Context, Group};
-use crate::terms::{PeerId, Steady};
+use crate::types::{PeerId, Steady};
 use crate::wire::group::{Body, Election};
 
 /// An election that came over a bridge waits this long for a path of neighbours. Else a new mesh would keep its root as a hub.

@@ -24,7 +24,7 @@ use crdt_core::{DotSet, ReplicaId, Writer};
 use super::Identity;
 use crate::replica::roster::Roster;
 use crate::storage::FormerId;
-use crate::terms::{Config, Event, Now, Open, Steady};
+use crate::types::{Config, Event, Now, Open, Steady};
 
 /// How long a replica waits for its other peers, once enough of them have confirmed its former id.
 const OTHERS_WITHIN: Duration = Duration::from_secs(3);
@@ -121,7 +121,7 @@ impl Identity {
 
     /// If the former id is inherited: the dots after `seen` that this replica skips. The old store may have shown them to a client.
     #[cfg(feature = "relay")]
-    pub(crate) fn skip_inherited(&mut self, seen: &DotSet) -> Option<crate::terms::Own> {
+    pub(crate) fn skip_inherited(&mut self, seen: &DotSet) -> Option<crate::types::Own> {
         const SKIPPED: u64 = 1 << 16;
         let former = self.former.as_mut().filter(|_| self.back.is_heir)?;
         let used = seen.last(former.replica);
@@ -130,7 +130,7 @@ impl Identity {
             return None;
         }
         former.last = used + SKIPPED;
-        Some(crate::terms::Own { replica: former.replica, first: used + 1, last: former.last })
+        Some(crate::types::Own { replica: former.replica, first: used + 1, last: former.last })
     }
 
     pub(crate) fn take_former(&mut self) -> Option<FormerId> {

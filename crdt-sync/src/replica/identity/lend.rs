@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::Identity;
-use crate::terms::{Config, Event, Now, Role, Steady};
+use crate::types::{Config, Event, Now, Role, Steady};
 
 impl Identity {
     pub(crate) fn lent(&self) -> Vec<(ReplicaId, Option<u64>)> {

@@ -10,7 +10,7 @@ use crdt_core::{DotSet, ReplicaId};
 
 use crate::replica::roster::Roster;
 use crate::storage::Meta;
-use crate::terms::{Opening, Own};
+use crate::types::{Opening, Own};
 
 /// Marks a row that is no opening. Those draw their nonce at random.
 pub(in crate::replica) const NO_OPENING: u64 = 0;

@@ -7,7 +7,7 @@ use crdt_core::{DotSet, ReplicaId, Timestamp, Writer};
 use super::{Disk, Journal, Pending};
 use crate::model::Model;
 use crate::storage::{Meta, Persist, Stage};
-use crate::terms::{Config, Durability, Now, Ticket};
+use crate::types::{Config, Durability, Now, Ticket};
 use crate::wire::{Message, Record};
 
 /// How far ahead of the wall clock the stored bound on timestamps is set, so that it is seldom written.

@@ -6,7 +6,7 @@ use super::Journal;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::storage::feed::Rows;
 use crate::storage::{Feed, FeedCursor, FeedError, Loaded};
-use crate::terms::{Config, OpenError};
+use crate::types::{Config, OpenError};
 
 /// So few entries are not weighed before their changes are made.
 const UNWEIGHED_MAX: u64 = 8;

@@ -10,7 +10,7 @@ use crdt_core::{Dot, DotSet, ReplicaId};
 use crate::model::Model;
 use crate::repair::LogIndex;
 use crate::storage::LogEntry;
-use crate::terms::{Limits, Own, Wall};
+use crate::types::{Limits, Own, Wall};
 use crate::wire::Record;
 
 /// About what a record takes in the index, and in a store in memory, beside its bytes.

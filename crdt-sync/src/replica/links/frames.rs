@@ -4,7 +4,7 @@ use crdt_core::DotSet;
 
 use super::Links;
 use crate::model::{DataType, Model};
-use crate::terms::{Config, FrameError, LinkKind, Opening, PeerId, RefuseReason};
+use crate::types::{Config, FrameError, LinkKind, Opening, PeerId, RefuseReason};
 use crate::wire::{Message, Stats};
 
 /// About what a summary takes for each writer, at most.

@@ -5,7 +5,7 @@ use crdt_core::DotSet;
 use super::Links;
 use super::peer::Lane;
 use crate::model::Model;
-use crate::terms::PeerId;
+use crate::types::PeerId;
 
 impl<S: Model> Links<S> {
     /// The near links, if there are others.

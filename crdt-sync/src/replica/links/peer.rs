@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use crdt_core::{DotSet, ReplicaId};
 
-use crate::terms::few::Few;
-use crate::terms::schedule::Allowance;
-use crate::terms::{Config, LinkKind, Open, Role, Steady, Ticket};
+use crate::types::few::Few;
+use crate::types::schedule::Allowance;
+use crate::types::{Config, LinkKind, Open, Role, Steady, Ticket};
 use crate::wire::frame::pieces::Pieces;
 use crate::wire::frame::{FrameReader, FrameWriter};
 

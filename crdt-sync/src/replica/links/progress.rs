@@ -9,7 +9,7 @@ use super::peer::{ToldRow, WAYS_MAX};
 use crate::model::Model;
 use crate::replica::journal::LEAF_DELAY;
 use crate::replica::roster::{Known, Roster};
-use crate::terms::{Config, Event, LinkKind, Now, PeerId, Role};
+use crate::types::{Config, Event, LinkKind, Now, PeerId, Role};
 
 impl<S: Model> Links<S> {
     pub(crate) fn note_has(&mut self, config: &Config, received: &DotSet, link: PeerId, dots: &DotSet) {

@@ -8,7 +8,7 @@ use super::{Links, Transmit};
 use crate::model::{DeltaOps as _, Model};
 use crate::replica::journal::Journal;
 use crate::replica::journal::log::Log;
-use crate::terms::{Config, Event, LinkKind, Open, Opening, PeerId, RefuseReason, Ticket};
+use crate::types::{Config, Event, LinkKind, Open, Opening, PeerId, RefuseReason, Ticket};
 use crate::wire::{Answer, Message, Refuse, SlotMessage, Stats, Tier, Verdict};
 
 /// Room for questions and answers on a link that pushes have filled.

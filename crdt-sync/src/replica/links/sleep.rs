@@ -2,7 +2,7 @@
 
 use super::Links;
 use crate::model::Model;
-use crate::terms::PeerId;
+use crate::types::PeerId;
 
 impl<S: Model> Links<S> {
     /// Frees the buffers that only edits need.

@@ -10,7 +10,7 @@ use crate::model::Model;
 use crate::replica::delivery::inbox::missing_cause;
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
-use crate::terms::{Ballot, DECIDES, Mode, Now, PeerId, Ticket};
+use crate::types::{Ballot, DECIDES, Mode, Now, PeerId, Ticket};
 use crate::wire::{Message, Promise, Record, Reply};
 
 /// So often the same is asked before a new attempt is made.

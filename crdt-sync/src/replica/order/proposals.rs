@@ -22,8 +22,8 @@ use crdt_core::small::Nested as _;
 use super::turns::Turns;
 use super::{Action, Context, Order};
 use crate::model::Model;
-use crate::terms::few::Few;
-use crate::terms::{Call, DECIDES, EditError, Event, Now, Outcome, Own, PeerId, Steady};
+use crate::types::few::Few;
+use crate::types::{Call, DECIDES, EditError, Event, Now, Outcome, Own, PeerId, Steady};
 use crate::wire::{Extension, Fate, Message, Record, SlotMessage};
 
 /// The extension of a record that no other commit has alike.

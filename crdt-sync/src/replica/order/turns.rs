@@ -5,7 +5,7 @@
 
 use core::time::Duration;
 
-use crate::terms::Steady;
+use crate::types::Steady;
 
 /// After one pass, most callers find that they have nothing to commit any more. So the leader waits only briefly.
 const BRIEF: Duration = Duration::from_millis(10);

@@ -8,7 +8,7 @@ use super::{Action, Context, Order};
 use crate::model::Model;
 use crate::replica::delivery::inbox::missing_cause;
 use crate::replica::view::View;
-use crate::terms::{Ballot, DECIDES, Mode, PeerId, Ticket};
+use crate::types::{Ballot, DECIDES, Mode, PeerId, Ticket};
 use crate::wire::{Message, Record, Reply, SlotMessage};
 
 /// A ballot of a round that is higher by more than this is made up: it would leave no rounds to anybody else.

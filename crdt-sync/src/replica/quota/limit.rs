@@ -5,7 +5,7 @@ use crdt_core::Moves;
 use super::Excess;
 use super::gauge::{Gauge, Growth, Measure, adds_only_tombstones};
 use crate::model::{Model, StateOps as _};
-use crate::terms::OverQuota;
+use crate::types::OverQuota;
 
 /// New tombstones may exceed the quota by half, or by this if that is more.
 const SPARE_BYTES_MIN: u64 = 2 << 20;

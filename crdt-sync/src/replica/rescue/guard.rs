@@ -10,7 +10,7 @@ use super::reissue::Reissue;
 use super::{Action, Context, Rescue};
 use crate::model::{CheckpointOps as _, Model};
 use crate::replica::view::View;
-use crate::terms::Own;
+use crate::types::Own;
 use crate::wire::Record;
 
 /// Where edits begin that nobody was sent; see [`Replica::guard_edits`](crate::Replica::guard_edits).

@@ -24,8 +24,8 @@ use crate::replica::identity::NO_OPENING;
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
 use crate::storage::Meta;
-use crate::terms::schedule::Allowance;
-use crate::terms::{LinkKind, Now, Opening, PeerId, Role, Steady};
+use crate::types::schedule::Allowance;
+use crate::types::{LinkKind, Now, Opening, PeerId, Role, Steady};
 use crate::wire::Message;
 
 /// How many own openings a store keeps; one with a former id counts twice. It does not notice a roll-back that lies further back.

@@ -7,8 +7,8 @@ use crdt_core::{Dot, DotSet, Writer};
 
 use super::{Action, Context, Rescue};
 use crate::model::{CheckpointOps as _, DeltaOps as _, Model, StateOps as _};
-use crate::terms::PeerId;
-use crate::terms::schedule::Draw;
+use crate::types::PeerId;
+use crate::types::schedule::Draw;
 use crate::wire::{CancelReason, Message, RepairId};
 
 /// True repairs have smaller names.

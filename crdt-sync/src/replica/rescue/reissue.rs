@@ -11,8 +11,8 @@ use super::checkpoints::Checkpoints;
 use super::{Action, Context, Rescue};
 use crate::model::{CheckpointOps as _, Model, StateOps as _};
 use crate::replica::view::View;
-use crate::terms::schedule::Draw;
-use crate::terms::{Opening, Own};
+use crate::types::schedule::Draw;
+use crate::types::{Opening, Own};
 
 /// What becomes of the unshown edits.
 pub(super) enum Reissue<S: Model> {

@@ -24,7 +24,7 @@ use super::{Context, Rescue};
 use crate::model::{Model, StateOps as _};
 use crate::replica::journal::log::Log;
 use crate::replica::view::View;
-use crate::terms::{Now, Opening, PeerId, Steady};
+use crate::types::{Now, Opening, PeerId, Steady};
 use crate::wire::Record;
 
 /// How long the replica waits for a peer's record.

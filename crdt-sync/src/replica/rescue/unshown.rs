@@ -20,7 +20,7 @@ use crate::repair::{LogIndex as _, RepairAction};
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
 use crate::storage::Meta;
-use crate::terms::{Event, Own, PeerId};
+use crate::types::{Event, Own, PeerId};
 use crate::wire::{Message, Payload, Record};
 
 /// Which own edits have not left this replica, and which records it compares with those of its peers.

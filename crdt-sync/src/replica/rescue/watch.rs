@@ -11,7 +11,7 @@ use crdt_core::{Dot, DotSet};
 
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::replica::journal::log::Log;
-use crate::terms::{Event, Own, PeerId};
+use crate::types::{Event, Own, PeerId};
 use crate::wire::Message;
 
 pub(crate) struct Watch<S: Model> {

@@ -7,7 +7,7 @@ use crdt_core::{DotSet, ReplicaId};
 
 use super::known::Base;
 use super::{Roster, Standing};
-use crate::terms::Steady;
+use crate::types::Steady;
 
 impl Roster {
     /// A number that grows whenever a member begins or ceases to count.

@@ -5,8 +5,8 @@ use crdt_core::ReplicaId;
 use crate::replica::view::View;
 use crate::replica::voting::{Alone, Mandate};
 use crate::strong::Claim;
-use crate::terms::schedule::Draw;
-use crate::terms::{Own, Voters, group_of, store_group};
+use crate::types::schedule::Draw;
+use crate::types::{Own, Voters, group_of, store_group};
 use crate::wire::Announcement;
 
 impl Alone {

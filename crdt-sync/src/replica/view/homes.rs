@@ -2,7 +2,7 @@
 
 use super::View;
 use crate::replica::links::peer::Peer;
-use crate::terms::{LinkKind, Open, group_of};
+use crate::types::{LinkKind, Open, group_of};
 use crate::wire::Announcement;
 
 pub(crate) enum Told<'a> {

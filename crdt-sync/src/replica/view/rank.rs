@@ -8,7 +8,7 @@ use super::View;
 use crate::model::{DeltaOps as _, Model};
 use crate::replica::links::peer::{Peer, Rank};
 use crate::strong::Electorate;
-use crate::terms::PeerId;
+use crate::types::PeerId;
 use crate::wire::{Payload, Record};
 
 impl View<'_> {

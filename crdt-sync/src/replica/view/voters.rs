@@ -7,7 +7,7 @@ use super::View;
 use crate::replica::links::peer::Peer;
 use crate::replica::voting::may_vote;
 use crate::strong::{Electorate, Here};
-use crate::terms::{DECIDES, Own, PeerId, Voters};
+use crate::types::{DECIDES, Own, PeerId, Voters};
 
 impl View<'_> {
     pub(crate) fn votes(&self) -> bool {

@@ -12,7 +12,7 @@ use crdt_core::{Delta, DotSet, ReplicaId};
 use super::history::Told;
 use super::{Edit, Named, Oracle};
 use crate::sim::violation::{Check, Violation};
-use crate::terms::{Own, Ticket};
+use crate::types::{Own, Ticket};
 
 /// What is known of commits.
 pub(in crate::sim) struct Commits<S: Enrolled> {
@@ -171,7 +171,7 @@ impl<S: Enrolled> Oracle<S> {
     }
 
     pub(super) fn group(&self) -> ReplicaId {
-        crate::terms::group_of(crate::sim::profile::SCOPE)
+        crate::types::group_of(crate::sim::profile::SCOPE)
     }
 
     fn group_dot(&self, first: u64) -> Option<crdt_core::Dot> {

@@ -12,7 +12,7 @@ use super::Oracle;
 use crate::model::Holds;
 use crate::replica::Replica;
 use crate::sim::violation::{Check, Violation};
-use crate::terms::{Achieved, Ack, Guarantees, Level, Receipt, Token, Voters};
+use crate::types::{Achieved, Ack, Guarantees, Level, Receipt, Token, Voters};
 
 /// What is true of clients and voters.
 #[derive(Default)]

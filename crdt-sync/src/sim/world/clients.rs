@@ -14,7 +14,7 @@ use crate::model::{Holds, with_editor};
 use crate::replica::{Session, SessionError};
 use crate::sim::oracle::sessions::{Sight, Writing};
 use crate::sim::violation::{Check, Violation};
-use crate::terms::{Ack, Call, Guarantees, Level, Outcome, Ticket, Token};
+use crate::types::{Ack, Call, Guarantees, Level, Outcome, Ticket, Token};
 
 /// What clients rely on, one after the other.
 const GUARANTEES: [Guarantees; 5] = [
@@ -131,7 +131,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             acknowledged,
             committed: self.oracle.shown_commits(),
             level,
-            achieved: crate::terms::Achieved::default(),
+            achieved: crate::types::Achieved::default(),
         };
 
         self.expect(node, call, ms);

@@ -8,7 +8,7 @@ use crate::model::Holds;
 use crate::sim::chance::Chance;
 use crate::sim::step::Hostile;
 use crate::sim::violation::{Check, Violation};
-use crate::terms::{Config, LinkKind, Open, Role};
+use crate::types::{Config, LinkKind, Open, Role};
 use crate::wire::{FrameWriter, Message, with_check};
 
 /// More links than a replica has repair slots.
@@ -66,14 +66,14 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         peers.into_iter().try_for_each(|peer| self.leave(node, peer))
     }
 
-    pub(super) fn stranger(&mut self, node: usize, kind: LinkKind) -> Result<crate::terms::PeerId, Violation> {
+    pub(super) fn stranger(&mut self, node: usize, kind: LinkKind) -> Result<crate::types::PeerId, Violation> {
         let peer = self.fresh_peer();
         self.nodes[node].strangers.push(peer);
         self.input(node, |replica, now| replica.peer_up(peer, kind, now))?;
         Ok(peer)
     }
 
-    pub(super) fn leave(&mut self, node: usize, peer: crate::terms::PeerId) -> Result<(), Violation> {
+    pub(super) fn leave(&mut self, node: usize, peer: crate::types::PeerId) -> Result<(), Violation> {
         if self.nodes[node].strangers.contains(&peer) {
             self.close(node, peer)?;
         }
@@ -89,7 +89,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         (link.kind, link.heard[chance.below(2) as usize].clone())
     }
 
-    fn throw(&mut self, node: usize, peer: crate::terms::PeerId, frame: &[u8]) -> Result<(), Violation> {
+    fn throw(&mut self, node: usize, peer: crate::types::PeerId, frame: &[u8]) -> Result<(), Violation> {
         let Some(replica) = &self.nodes[node].replica else { return Ok(()) };
         let before = (replica.data::<S>().dots_digest(), replica.received().clone());
         let refused = replica.stats().frames_refused;

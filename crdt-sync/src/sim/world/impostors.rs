@@ -10,7 +10,7 @@ use crate::model::Holds;
 use crate::replica::Replica;
 use crate::sim::chance::Chance;
 use crate::sim::violation::{Check, Violation};
-use crate::terms::{Ballot, Config, LinkKind, Open, Opening, Own, RefuseReason, Role, group_of};
+use crate::types::{Ballot, Config, LinkKind, Open, Opening, Own, RefuseReason, Role, group_of};
 use crate::wire::{Ask, FrameWriter, Message, Payload, Record, Refuse, SlotMessage};
 
 const IMPOSTOR: ReplicaId = ReplicaId::from_u128(99);

@@ -10,7 +10,7 @@ use crate::model::Holds;
 use crate::sim::chance::Chance;
 use crate::sim::step::Damage;
 use crate::sim::violation::{Check, Violation};
-use crate::terms::Ticket;
+use crate::types::Ticket;
 use crate::wire::ParcelError;
 
 /// So many lie about at a time; of more, the oldest is lost.

@@ -11,7 +11,7 @@ use super::{Happening, World};
 use crate::model::Holds;
 use crate::sim::chance::Chance;
 use crate::sim::violation::{Check, Violation};
-use crate::terms::PeerId;
+use crate::types::PeerId;
 
 /// What the sleepers of a run have met.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -10,7 +10,7 @@ use crate::sim::chance::Chance;
 use crate::sim::disk::{Image, Marker};
 use crate::sim::step::Step;
 use crate::sim::violation::{Check, Violation};
-use crate::terms::Fault;
+use crate::types::Fault;
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// Takes one step, and lets what it sets off at once happen.

@@ -6,7 +6,7 @@ use crdt_core::{DotSet, ReplicaId};
 use super::{Happening, World};
 use crate::model::Holds;
 use crate::sim::violation::Violation;
-use crate::terms::{LinkKind, Role};
+use crate::types::{LinkKind, Role};
 
 /// Ids that a home has at hand: so few that it asks for more.
 const OFFERED: usize = 2;
@@ -65,7 +65,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     }
 
     /// A link of a tab to a replica that keeps data.
-    fn home_of(&self, tab: usize) -> Option<crate::terms::PeerId> {
+    fn home_of(&self, tab: usize) -> Option<crate::types::PeerId> {
         self.links.iter().find_map(|link| {
             let side = link.side_of(tab)?;
             (self.role(link.ends[1 - side].node) == Role::Replica).then_some(link.ends[side].peer).flatten()

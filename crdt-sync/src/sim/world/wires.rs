@@ -6,7 +6,7 @@ use super::{Happening, World};
 use crate::model::Holds;
 use crate::sim::net::{Fate, damaged};
 use crate::sim::violation::{Check, Violation};
-use crate::terms::{FrameError, PeerId};
+use crate::types::{FrameError, PeerId};
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
     pub(super) fn fresh_peer(&mut self) -> PeerId {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::terms::NodeError;
+use crate::types::NodeError;
 
 /// Why a call to the [`Feed`](super::Feed) failed.
 #[derive(Debug)]

@@ -8,7 +8,7 @@ use crate::model::data_type;
 use crate::platform::random::random;
 use crate::storage::rows::repack::repack;
 use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Stage, Storage};
-use crate::terms::{ScopeId, StorageError};
+use crate::types::{ScopeId, StorageError};
 
 /// A compacted entry ends after so many bytes of rows or records. Damage to one costs no more than that.
 pub(crate) const PIECE_BYTES: usize = 64 << 10;

@@ -13,7 +13,7 @@ use super::{Backend, Done, Locked, Stored, Trust, Write, WriteMetadata, wait};
 use crate::platform::watch::Watch;
 use crate::storage::{Batch, Loaded, LogRecord, Snapshot};
 use crate::stores::redb::write_backup;
-use crate::terms::{Own, ScopeId, StorageError, StorageFault};
+use crate::types::{Own, ScopeId, StorageError, StorageFault};
 
 /// An open document is not compacted for fewer new bytes than this.
 const UNCOMPACTED_BYTES_MIN: usize = 256 << 10;

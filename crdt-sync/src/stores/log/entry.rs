@@ -14,7 +14,7 @@ use crdt_core::{Dot, DotRun, DotSet, ReplicaId};
 
 use super::Stored;
 use crate::storage::{Batch, LogRecord, Meta, Stage};
-use crate::terms::{Own, StorageFault};
+use crate::types::{Own, StorageFault};
 
 const VERSION: u8 = 1;
 

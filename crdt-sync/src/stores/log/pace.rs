@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use crate::platform::load::Load;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// Under load, flushes begin at least so far apart. A lone writer never waits.
 const GATHER: Duration = Duration::from_millis(20);

@@ -8,7 +8,7 @@
 use std::cmp::Reverse;
 
 use crate::storage::LogRecord;
-use crate::terms::{ScopeId, is_group};
+use crate::types::{ScopeId, is_group};
 
 /// The records of edits take at most one part in so many of the rows, within these bounds.
 const EDIT_PARTS: usize = 16;
@@ -67,7 +67,7 @@ mod tests {
     use crdt_core::ReplicaId;
 
     use super::*;
-    use crate::terms::{Own, store_group};
+    use crate::types::{Own, store_group};
 
     const DOCUMENT: ScopeId = ScopeId::from_bytes([7; 16]);
 

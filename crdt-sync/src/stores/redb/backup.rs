@@ -12,7 +12,7 @@ use super::tables::{FEED, LOG, LOG_INDEX, RECEIVED, RETIRED, ROWS, SEEN, SMALL, 
 use crate::storage::Snapshot;
 use crate::stores::files::{Unnamed, remove_if_there};
 use crate::stores::restore_marker::Marker;
-use crate::terms::{StorageError, StorageFault};
+use crate::types::{StorageError, StorageFault};
 
 impl RedbStorage {
     /// Writes a consistent copy of the store to a new file. Blocks until the copy is on disk. While a node uses the

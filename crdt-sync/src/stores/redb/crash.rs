@@ -19,7 +19,7 @@ use super::{RedbStorage, checking};
 use crate::replica::Replica;
 use crate::storage::{Loaded, Storage};
 use crate::stores::restore_marker::Marker;
-use crate::terms::{Config, Event, LinkKind, Now, PeerId, ScopeId, Steady, StorageError, Wall};
+use crate::types::{Config, Event, LinkKind, Now, PeerId, ScopeId, Steady, StorageError, Wall};
 
 /// What a stopped disk keeps of the writes that were not flushed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

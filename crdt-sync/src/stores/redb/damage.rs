@@ -10,7 +10,7 @@ use crdt_core::{Dot, ReplicaId};
 use super::RedbStorage;
 use super::crash::{Disk, made, open};
 use crate::storage::{Batch, Loaded, LogRecord, Meta, Storage};
-use crate::terms::{Own, ScopeId, StorageError};
+use crate::types::{Own, ScopeId, StorageError};
 
 const PAGE: usize = 4_096;
 

@@ -9,7 +9,7 @@ use super::RedbStorage;
 use super::fault::in_store;
 use crate::stores::files::sync_folder_of;
 use crate::stores::restore_marker::{Marker, Memo};
-use crate::terms::{StorageError, StorageFault};
+use crate::types::{StorageError, StorageFault};
 
 impl RedbStorage {
     /// Deletes a store, damaged or not, and its marker file.

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::tables::Tables;
 use crate::storage::Batch;
 use crate::stores::files::Unnamed;
-use crate::terms::StorageError;
+use crate::types::StorageError;
 
 /// Writes a file that [`RedbStorage::restore`](super::RedbStorage::restore) takes.
 pub(crate) fn write_backup(mut batches: impl Iterator<Item = Batch>, to: &Path) -> Result<(), StorageError> {

@@ -8,7 +8,7 @@ use redb::{CommitError, DatabaseError, TableError, TransactionError};
 
 use super::format::of_newer_database;
 use crate::stores::restore_marker::Marker;
-use crate::terms::{StorageError, StorageFault};
+use crate::types::{StorageError, StorageFault};
 
 /// Does something with the store in this file. Errors name the file; damaged pages may make redb panic, and that is an
 /// error of the store like any other: whoever opened it goes on.

@@ -8,7 +8,7 @@ use redb::ReadTransaction;
 
 use super::look::table;
 use super::tables::{FORMAT, FORMAT_VERSION, SMALL};
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 /// The formats that can be read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -16,7 +16,7 @@ use super::seal::unseal;
 use super::tables::{LOG, LOG_INDEX, META, ROWS, SMALL};
 use crate::model::data_type;
 use crate::storage::{Meta, rows};
-use crate::terms::{Own, StorageFault};
+use crate::types::{Own, StorageFault};
 use crate::wire::{Payload, Record};
 
 /// A row takes at least this many bytes of its file: pages that lead in a circle have no more.

@@ -3,7 +3,7 @@
 
 use crdt_core::{Dot, ReplicaId};
 
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 pub(super) type Key = [u8; 24];
 

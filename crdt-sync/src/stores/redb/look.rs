@@ -22,7 +22,7 @@ use super::{RedbStorage, checking, runs};
 use crate::storage::{Loaded, LogEntry, LogRecord, Meta};
 use crate::stores::files::Unnamed;
 use crate::stores::restore_marker::Marker;
-use crate::terms::{Own, StorageError, StorageFault};
+use crate::types::{Own, StorageError, StorageFault};
 
 impl RedbStorage {
     /// Reads the content of a store for inspection. Neither the file nor its marker is changed. If the last process

@@ -19,7 +19,7 @@ use super::look::content;
 use super::seal::seal;
 use super::sum::Sum;
 use super::tables::{ROWS, SUM, Tables};
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 const COPY: TableDefinition<'_, &Key, &[u8]> = TableDefinition::new("sealed rows");
 

@@ -17,7 +17,7 @@ use crate::storage::rows::Rows;
 use crate::storage::{Batch, Loaded, Storage as _};
 use crate::stores::files::Unnamed;
 use crate::stores::restore_marker::Marker;
-use crate::terms::{ScopeId, StorageError, StorageFault};
+use crate::types::{ScopeId, StorageError, StorageFault};
 use crate::wire::join_frontiers;
 
 /// The result of [`RedbStorage::rescue`].

@@ -7,7 +7,7 @@ use redb::ReadableTable as _;
 
 use super::key::{Key, key, parse};
 use super::sum::Summed;
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 type Runs<'t> = Summed<'t, &'static Key, u64>;
 

@@ -9,7 +9,7 @@ use redb::{
 };
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 /// How many rows, and the sum of their hashes: equal rows have equal sums, in whatever order they came and went.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -8,7 +8,7 @@ use super::runs;
 use super::seal::seal;
 use super::sum::{Sum, Summed};
 use crate::storage::{Batch, Stage};
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 /// The live entries, mostly one to a row: an add costs its own size, never the set's.
 pub(super) const ROWS: TableDefinition<'_, &Key, &[u8]> = TableDefinition::new("rows");

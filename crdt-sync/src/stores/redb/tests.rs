@@ -9,7 +9,7 @@ use crdt_test_cases::few_or_full;
 use super::RedbStorage;
 use crate::storage::{Batch, LogRecord, MemoryStorage, Meta, Stage, Storage};
 use crate::stores::files::Unnamed;
-use crate::terms::{Own, ScopeId, StorageFault};
+use crate::types::{Own, ScopeId, StorageFault};
 
 fn replica(number: u64) -> ReplicaId {
     ReplicaId::from_u128(u128::from(number) + 1)

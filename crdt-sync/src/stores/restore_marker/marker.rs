@@ -24,7 +24,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::stores::files::sync_folder_of;
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 /// What the marker of every version begins with.
 const PREFIX: &str = "crdt-sync marker ";

@@ -117,7 +117,7 @@ mod tests {
     use crate::replica::Replica;
     use crate::storage::Storage as _;
     use crate::stores::redb::RedbStorage;
-    use crate::terms::{Config, Now, ScopeId};
+    use crate::types::{Config, Now, ScopeId};
 
     /// Opens a replica, which is one commit. Returns what the memo says then.
     fn open_once(path: &Path, fresh: u128) -> Written {

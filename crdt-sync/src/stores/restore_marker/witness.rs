@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::{Marker, Memo, Written, held_against_memo};
 use crate::storage::Loaded;
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 /// The marker and the memo of a file. They tell whether it was copied or put back.
 pub(crate) struct Witness {

@@ -6,7 +6,7 @@ use super::file::{VERSION, broken, fault};
 use super::rows::{seal, unseal};
 use super::tables::{Tables, Tails, blob};
 use crate::stores::log::{Listed, Stored};
-use crate::terms::{ScopeId, StorageFault};
+use crate::types::{ScopeId, StorageFault};
 
 const SCHEMA: [&str; 4] = [
     "CREATE TABLE names (document BLOB PRIMARY KEY, name BLOB) WITHOUT ROWID",

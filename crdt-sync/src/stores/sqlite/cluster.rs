@@ -4,7 +4,7 @@
 use super::rows::{seal, unseal};
 use super::tables::Tables;
 use crate::stores::log::Stored;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 impl Tables<'_> {
     fn is_in_cluster(&self) -> Stored<bool> {

@@ -16,7 +16,7 @@ use crate::stores::files::{Unnamed, remove_if_there};
 use crate::stores::log::Stored;
 use crate::stores::permissions::{create_like, create_private, folder_of, open_no_link};
 use crate::stores::restore_marker::Witness;
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 const APPLICATION: i32 = i32::from_be_bytes(*b"crdt");
 pub(super) const VERSION: i32 = 2;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::file::{self, fault, with_suffix};
 use crate::stores::log::Stored;
 use crate::stores::permissions;
-use crate::terms::{StorageError, StorageFault};
+use crate::types::{StorageError, StorageFault};
 
 /// Enough for a sweep, in the log and in the file.
 const RESERVE_BYTES: u64 = 8 << 20;

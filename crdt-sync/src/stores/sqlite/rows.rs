@@ -11,7 +11,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::stores::log::Trust;
 use crate::stores::log::content::PIECE_BYTES;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 fn sum(key: &[u8], bytes: &[u8]) -> [u8; 8] {
     xxh3_64_with_seed(bytes, xxh3_64(key)).to_le_bytes()

@@ -17,7 +17,7 @@ use super::rows::{self, Head, State};
 use crate::stores::log::content::{PIECE_BYTES, Replay};
 use crate::stores::log::entry::Entry;
 use crate::stores::log::{Each, Stored, Trust, damaged};
-use crate::terms::{ScopeId, StorageFault};
+use crate::types::{ScopeId, StorageFault};
 
 /// Dropping this undoes its changes.
 pub(crate) struct Tables<'c> {

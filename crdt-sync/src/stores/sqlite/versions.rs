@@ -7,7 +7,7 @@ use super::rows::{VersionsHead, key, seal, unseal};
 use super::tables::Tables;
 use crate::platform::random::random;
 use crate::stores::log::{COMPACTION_BYTES_MAX, Stored, damaged_versions};
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 const SCHEMA: [&str; 2] = [
     "CREATE TABLE version_heads (document BLOB PRIMARY KEY, bytes BLOB) WITHOUT ROWID",

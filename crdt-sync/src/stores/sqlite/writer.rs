@@ -15,7 +15,7 @@ use crate::platform::watch::Watch;
 use crate::stores::log::pace::Pace;
 use crate::stores::log::{Done, Locked, Stored, Trust, WriteMetadata};
 use crate::stores::restore_marker::Witness;
-use crate::terms::{ScopeId, StorageFault};
+use crate::types::{ScopeId, StorageFault};
 
 /// The journal is swept at this size. All documents wait meanwhile.
 const JOURNAL_BYTES_MAX: usize = 2 << 20;

@@ -7,7 +7,7 @@ use crdt_core::ReplicaId;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::strong::{Here, Seat, Vote};
-use crate::terms::{Ballot, Config};
+use crate::types::{Ballot, Config};
 use crate::wire::{Reply, SlotMessage};
 
 pub(super) const VOTERS: usize = 3;

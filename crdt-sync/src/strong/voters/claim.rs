@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use crdt_core::{Document, DotStore, ReplicaId, Value, Writer};
 
 use super::field::adding;
-use crate::terms::{ScopeId, is_group};
+use crate::types::{ScopeId, is_group};
 
 /// Says which store decides the commits. Of several, the greatest holds, except [at a lone store](Self::holding).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

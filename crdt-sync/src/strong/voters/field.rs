@@ -11,7 +11,7 @@ use crdt_core::{Causal, Delta, Document, Dot, DotStore, ReplicaId, Value, Writer
 
 use super::Electorate;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
-use crate::terms::Voters;
+use crate::types::Voters;
 
 const FIELD: &str = Document::VOTERS;
 

@@ -10,7 +10,7 @@ use crdt_core::ReplicaId;
 use super::pack::Packer;
 use super::{FORGET, FrameWriter};
 use crate::model::Model;
-use crate::terms::{FrameError, LinkKind};
+use crate::types::{FrameError, LinkKind};
 use crate::wire::{Message, Record};
 
 /// Links differ in their dictionaries and in the records that they lack. So many variants are remembered.

@@ -39,7 +39,7 @@ pub(crate) fn respell_open(frame: &[u8]) -> Option<Vec<u8>> {
 /// The refusal that it can read on a stream, for a server that has no replica for it.
 #[cfg(feature = "relay")]
 pub(crate) fn refusal() -> Vec<u8> {
-    use crate::terms::{FrameError, Limits, LinkKind, RefuseReason, ScopeId};
+    use crate::types::{FrameError, Limits, LinkKind, RefuseReason, ScopeId};
     use crate::wire::{Message, Refuse};
     let refuse = Refuse { reason: RefuseReason::Version, kind: OPEN, detail: FrameError::Outdated.to_string() };
     // On a stream, a refusal does not name the scope.

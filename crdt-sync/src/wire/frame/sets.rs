@@ -3,7 +3,7 @@
 use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{COUNTER_MAX, DecodeErrorKind, Dot, DotSet, ReplicaId};
 
-use crate::terms::{FrameError, Limits};
+use crate::types::{FrameError, Limits};
 
 /// The rows of a set: each replica with its runs.
 fn rows(set: &DotSet) -> Vec<(ReplicaId, Vec<(u64, u64)>)> {

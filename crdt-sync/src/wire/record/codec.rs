@@ -18,7 +18,7 @@ use crdt_core::small::xxh3_64;
 use crdt_core::{COUNTER_MAX, DecodeError, DecodeErrorKind, DotSet, DotStore, ReplicaId, Timestamp};
 
 use crate::model::{DataType, DeltaOps as _, Model, data_type};
-use crate::terms::{FrameError, Limits, Own};
+use crate::types::{FrameError, Limits, Own};
 use crate::wire::{Extension, Payload, Record};
 
 /// The version of the form that stands alone, unless its data needs a higher one.

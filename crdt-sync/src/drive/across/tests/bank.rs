@@ -9,7 +9,7 @@ use crdt_core::{Counter, DotSet, Red};
 use crate::drive::across::{Participant, Transactions};
 use crate::drive::node::Node;
 use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Storage};
-use crate::terms::{Config, ScopeId, StorageError, Voters};
+use crate::types::{Config, ScopeId, StorageError, Voters};
 
 pub(super) const OPENING: i64 = 100;
 

@@ -15,7 +15,7 @@ use crate::drive::node::Node;
 use crate::drive::node::any::AnyNode;
 use crate::model::data_type;
 use crate::storage::{Batch, LogRecord, MemoryStorage, Storage};
-use crate::terms::{Config, Event, PeerId, RepairTier, ScopeId, StorageError};
+use crate::types::{Config, Event, PeerId, RepairTier, ScopeId, StorageError};
 
 type Set = OrSet<u64>;
 

@@ -18,7 +18,7 @@ use super::{ANSWER_WITHIN, Nats};
 use crate::drive::core::watch::Watch;
 use crate::drive::engine::{EngineError, Page, Pages};
 use crate::drive::net::buffers::Buffered;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 pub(super) fn pages(nats: &Nats, scope: ScopeId, from: u64) -> Pages<'_> {
     Box::pin(stream::try_unfold(Stage::New, move |stage| async move {

@@ -188,7 +188,7 @@ mod tests {
 
     use super::*;
     use crate::storage::MemoryStorage;
-    use crate::terms::{Config, ScopeId};
+    use crate::types::{Config, ScopeId};
 
     /// It found out at its next timer, after up to a minute, and kept all of the node until then.
     #[tokio::test]

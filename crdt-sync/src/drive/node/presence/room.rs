@@ -9,7 +9,7 @@ use std::time::Duration;
 use crdt_core::{Canonical as _, ReplicaId, Value};
 
 use super::note::Note;
-use crate::terms::{PeerId, Steady};
+use crate::types::{PeerId, Steady};
 
 const OTHERS_MAX: usize = 1_024;
 /// The shortest time between two repetitions. Newcomers within it get one answer together.

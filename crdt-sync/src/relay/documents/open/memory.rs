@@ -11,7 +11,7 @@ use crate::drive::core::aside;
 use crate::relay::base::budget::{Budget, Holding, Shortage, WAIT_MAX};
 use crate::relay::documents::admission::Admission;
 use crate::relay::documents::charge::{Charge, Sizes};
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// The pause between two rounds of making room.
 const PAUSE: Duration = Duration::from_millis(10);

@@ -14,7 +14,7 @@ use crate::drive::core::sleep::Awake;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::documents::admission::Admission;
 use crate::relay::documents::statistics::{EMPTY_BYTES, Statistics};
-use crate::terms::{NodeError, ScopeId};
+use crate::types::{NodeError, ScopeId};
 
 /// A link, or a clean close, waits so many times for the memory to wake its document.
 const ATTEMPTS_MAX: usize = 5;

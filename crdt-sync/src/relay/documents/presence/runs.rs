@@ -6,7 +6,7 @@ use std::time::Duration;
 use crdt_core::ReplicaId;
 
 use crate::drive::node::presence::note::Note;
-use crate::terms::{PeerId, Steady};
+use crate::types::{PeerId, Steady};
 
 /// The most that the runs of one link may weigh. The link of a peer carries those of all its clients.
 pub(super) const LINK_BYTES_MAX: usize = 64 << 10;

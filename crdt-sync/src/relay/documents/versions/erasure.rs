@@ -8,7 +8,7 @@ use super::{Saved, State, Trouble, load, own_limits};
 use crate::relay::documents::Documents;
 use crate::relay::storage::document::DocumentStorage;
 use crate::relay::storage::repository::Repository;
-use crate::terms::{NodeError, ScopeId};
+use crate::types::{NodeError, ScopeId};
 
 impl Documents {
     /// `erase` changes the versions, and sees the stored state. Then the log goes, and all earlier entries of the document.

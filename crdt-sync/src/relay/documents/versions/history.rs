@@ -18,7 +18,7 @@ use crate::relay::documents::open::sleep::Loader;
 use crate::relay::documents::statistics::state_bytes;
 use crate::relay::storage::Tenure;
 use crate::relay::storage::repository::Repository;
-use crate::terms::{NodeError, ScopeId, StorageFault};
+use crate::types::{NodeError, ScopeId, StorageFault};
 
 /// Editing that never pauses gets a version after the time of so many pauses.
 const PAUSES_MAX: u32 = 10;

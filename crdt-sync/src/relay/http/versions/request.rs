@@ -19,7 +19,7 @@ use crate::relay::http::reply::Reply;
 use crate::relay::http::request::{self, Action, DocumentRequest, NAME_BYTES_MAX};
 use crate::relay::http::routes::Call;
 use crate::relay::http::schema::Fields;
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 const EXCEPT_MAX: usize = 1_000;
 

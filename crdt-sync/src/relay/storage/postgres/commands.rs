@@ -11,7 +11,7 @@ use crate::relay::storage::content::Replay;
 use crate::relay::storage::direct::{Added, Adding, Changing, Direct, Moved, Outcome, Reading};
 use crate::relay::storage::repository::DATABASE;
 use crate::relay::storage::{Catalog as _, Each, EntryLog as _, Listed, Stored, Trust, WriteMetadata, wait};
-use crate::terms::{ScopeId, StorageFault};
+use crate::types::{ScopeId, StorageFault};
 
 /// Each document is read at a moment of its own. Changes wait here until the command has succeeded.
 struct Session<'t> {

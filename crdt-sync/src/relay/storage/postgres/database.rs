@@ -15,7 +15,7 @@ use crate::drive::core::watch::Watch;
 use crate::drive::net::postgres::{Address, Hosts, Tls};
 use crate::relay::config::RelayPostgres;
 use crate::relay::storage::Stored;
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 const VERSION: i32 = 1;
 

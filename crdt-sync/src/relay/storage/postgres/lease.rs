@@ -13,7 +13,7 @@ use super::pool::{Failure, Pool, Value, column, value};
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::relay::storage::Stored;
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 /// Ends the earlier leases of this process first. That waits for a flush whose reply was lost.
 const BEGIN: &str = "

@@ -14,7 +14,7 @@ use tokio_postgres::types::{FromSql, ToSql, Type};
 
 use crate::drive::net::postgres::{Hosts, Session, Tls, explain};
 use crate::relay::storage::{Stored, wait};
-use crate::terms::StorageFault;
+use crate::types::StorageFault;
 
 /// Drives all connections. The caller may have no runtime, or one that is blocked by this very call.
 static RUNTIME: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {

@@ -8,7 +8,7 @@ use tokio_postgres::types::Type;
 use super::pool::{Pool, Value, column, value};
 use crate::relay::storage::sqlite::rows;
 use crate::relay::storage::{Each, Listed, Stored, damaged};
-use crate::terms::{ScopeId, StorageFault};
+use crate::types::{ScopeId, StorageFault};
 
 /// Two tables name each document, so damage to one can't make it look new.
 const SIZE: &str = "select (select bytes from crdt_documents where document = $1), exists (select from crdt_journal where document = $1)";

@@ -8,7 +8,7 @@ use super::tables::{Tables, bytes, id};
 use super::{Postgres, writer};
 use crate::relay::storage::sqlite::rows::{seal, unseal};
 use crate::relay::storage::{Backend as _, Stored, damaged_versions};
-use crate::terms::{ScopeId, StorageFault};
+use crate::types::{ScopeId, StorageFault};
 
 /// Relays take turns, as for the other tables. Those of an earlier release work as they are, if this role may not update them.
 const SET_UP: &str = concat!(

@@ -15,7 +15,7 @@ use crate::relay::storage::entry::Entry;
 use crate::relay::storage::pace::Pace;
 use crate::relay::storage::sqlite::rows;
 use crate::relay::storage::{Done, Locked, Stored, Trust, WriteMetadata, reason};
-use crate::terms::{ScopeId, StorageFault};
+use crate::types::{ScopeId, StorageFault};
 
 /// A flush takes no further change once it has so many bytes.
 const FLUSH_BYTES: u64 = 16 << 20;

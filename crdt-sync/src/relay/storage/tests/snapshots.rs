@@ -12,7 +12,7 @@ use crate::drive::core::disk::Store as _;
 use crate::relay::storage::repository::{Repository, Store};
 use crate::replica::Replica;
 use crate::storage::{Loaded, Storage as _};
-use crate::terms::{Config, Now, Steady, Wall};
+use crate::types::{Config, Now, Steady, Wall};
 
 const NOW: Now = Now { steady: Steady(0), wall: Wall(1_780_000_000_000) };
 

@@ -2,7 +2,7 @@ use crdt_core::{Delta, Document, DotSet, ReplicaId};
 
 use crate::replica::{Alone, Mandate, Replica};
 use crate::storage::Loaded;
-use crate::terms::{Call, Config, Event, Level, LinkKind, Now, Outcome, PeerId, ScopeId, Steady};
+use crate::types::{Call, Config, Event, Level, LinkKind, Now, Outcome, PeerId, ScopeId, Steady};
 
 const LINK: PeerId = PeerId(1);
 const LATE: Steady = Steady(60_000);

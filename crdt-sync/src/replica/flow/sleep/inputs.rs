@@ -8,7 +8,7 @@ use crate::replica::flow::connect::HELLO;
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::roster::{Known, MANY_WRITERS};
 use crate::replica::{Replica, Transmit};
-use crate::terms::{Event, FrameError, Now, Opening, PeerId, Plan, RepairTier, Steady};
+use crate::types::{Event, FrameError, Now, Opening, PeerId, Plan, RepairTier, Steady};
 use crate::wire::frame::{GOSSIP, HAVE, KNOWN};
 use crate::wire::{Hello, Message};
 

@@ -7,7 +7,7 @@ use crate::model::Model;
 use crate::replica::journal::log::Log;
 use crate::replica::order::{Action, Context, Order};
 use crate::replica::view::View;
-use crate::terms::{Call, DECIDES, Now, Outcome, Own, PeerId, Steady, group_of};
+use crate::types::{Call, DECIDES, Now, Outcome, Own, PeerId, Steady, group_of};
 use crate::wire::{Fate, Message, Record, SlotMessage};
 
 impl<S: Model> Proposal<S> {

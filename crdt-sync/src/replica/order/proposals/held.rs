@@ -5,7 +5,7 @@
 use super::{Origin, Proposal};
 use crate::model::Model;
 use crate::replica::order::{Action, Context, Order};
-use crate::terms::{Now, Steady};
+use crate::types::{Now, Steady};
 use crate::wire::{Fate, Record};
 
 const HELD: Steady = Steady(u64::MAX);

@@ -8,7 +8,7 @@ use crate::replica::links::peer::Rank;
 use crate::replica::order::{Action, Context, Order};
 use crate::replica::view::View;
 use crate::strong::Electorate;
-use crate::terms::{DECIDES, LinkKind, Now, PeerId};
+use crate::types::{DECIDES, LinkKind, Now, PeerId};
 use crate::wire::{Message, Payload, Record, SlotMessage};
 
 impl<S: Model> Order<S> {

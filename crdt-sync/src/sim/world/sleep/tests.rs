@@ -4,7 +4,7 @@ use crdt_core::DotSet;
 use crdt_test_cases::few_or_full;
 
 use crate::sim::{Household, Plan, Profile, Schedule, Sleeps, Step, Violation, World};
-use crate::terms::LinkKind;
+use crate::types::LinkKind;
 
 /// Only replicas whose links are all streams sleep.
 fn streams(profile: &mut Profile) {

@@ -2,7 +2,7 @@
 
 use super::{Tables, Tails};
 use crate::stores::log::{Each, Stored, Trust};
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 impl Tails {
     /// A copy with the rows of one document.

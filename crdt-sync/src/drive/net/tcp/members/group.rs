@@ -21,7 +21,7 @@ use crate::drive::core::watch::Watch;
 use crate::drive::net::backoff::Backoff;
 use crate::drive::net::swim::BYTES_MAX;
 use crate::drive::net::tcp::{Security, Service, Side, serve};
-use crate::terms::{PeerId, Steady};
+use crate::types::{PeerId, Steady};
 
 /// Above this many waiting inputs, those that peers can repeat at will are dropped. The protocol expects losses.
 const NOTES_MAX: usize = 4_096;

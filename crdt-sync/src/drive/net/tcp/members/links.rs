@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 
 use crdt_core::ReplicaId;
 
-use crate::terms::{PeerId, Steady};
+use crate::types::{PeerId, Steady};
 
 #[derive(Debug, Default)]
 pub(super) struct Links(BTreeMap<PeerId, Link>);

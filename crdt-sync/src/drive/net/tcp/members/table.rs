@@ -21,8 +21,8 @@ use crdt_core::ReplicaId;
 use super::links::{Link, Links};
 use super::{Member, MemberEvent, Membership};
 use crate::drive::net::swim::{Change, Swim};
-use crate::terms::schedule::Draw;
-use crate::terms::{PeerId, Steady};
+use crate::types::schedule::Draw;
+use crate::types::{PeerId, Steady};
 
 // All of these count intervals between probes.
 /// The longest pause between two attempts to reach a seed or a member.

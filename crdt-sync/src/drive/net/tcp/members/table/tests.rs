@@ -9,8 +9,8 @@ use crdt_test_cases::{env_or, few_or_full};
 
 use super::{Action, Input, Table};
 use crate::drive::net::tcp::{Member, MemberEvent, Membership};
-use crate::terms::schedule::Draw;
-use crate::terms::{PeerId, Steady};
+use crate::types::schedule::Draw;
+use crate::types::{PeerId, Steady};
 
 const PROBE_MS: u64 = 100;
 const TICK_MS: u64 = 20;

@@ -1,9 +1,9 @@
-//! The terms of the one order of commits.
+//! The ballots and groups by which voters agree on the order of commits.
 
 use crdt_core::ReplicaId;
 use crdt_core::small::xxh3_128;
 
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// Whether this build can vote on slots. The one for JavaScript only proposes and passes proposals on, so pages load less.
 pub(crate) const DECIDES: bool = cfg!(not(crdt_small));

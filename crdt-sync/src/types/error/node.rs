@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use crate::terms::{EditError, OpenError, StorageError};
+use crate::types::{EditError, OpenError, StorageError};
 
 /// Why a [`Node`](crate::drive::Node) could not do something.
 #[derive(Debug)]

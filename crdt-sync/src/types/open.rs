@@ -4,7 +4,7 @@ use core::fmt;
 
 use crdt_core::ReplicaId;
 
-use crate::terms::{Config, Durability, Mode, Role, ScopeId};
+use crate::types::{Config, Durability, Mode, Role, ScopeId};
 
 /// The introduction of a replica.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,7 +4,7 @@ use core::time::Duration;
 
 use crdt_core::{DotSet, ReplicaId};
 
-use crate::terms::{Achieved, Own};
+use crate::types::{Achieved, Own};
 
 /// Identifies a request to this replica that completes later. [`Event::Answered`](crate::Event::Answered) delivers the
 /// answer exactly once, no later than the request's deadline.
@@ -122,5 +122,5 @@ pub enum Outcome {
     /// replica has them.
     Closed,
     /// The commit does not fit the [quota](crate::Replica::set_quota) of the server. It never takes effect.
-    OverQuota(crate::terms::OverQuota),
+    OverQuota(crate::types::OverQuota),
 }

@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 
-use crate::terms::Steady;
+use crate::types::Steady;
 
 /// A small generator (SplitMix64, Steele, Lea, Flood 2014): the same seed gives the same numbers on every platform. It
 /// decides when and with whom to talk, never who somebody is.

@@ -1,4 +1,4 @@
-//! The plain types that all other folders speak in.
+//! The plain types that all other modules share: ids, time, configuration, errors, events and levels.
 
 mod ballot;
 mod call;

@@ -2,7 +2,7 @@
 
 use super::{Adapt, Flaw, Sla};
 use crate::drive::core::Driver;
-use crate::terms::{Ack, Level};
+use crate::types::{Ack, Level};
 
 /// How some data is read and written.
 ///

@@ -6,7 +6,7 @@ use core::str::FromStr;
 use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids};
 use crdt_core::{Dot, DotSet, ReplicaId};
 
-use crate::terms::ScopeId;
+use crate::types::ScopeId;
 
 /// What a client has read and written so far. The client carries it from one replica to the next, and each of them waits
 /// until it has all of that.

@@ -4,7 +4,7 @@ use core::fmt;
 use core::time::Duration;
 use std::sync::Arc;
 
-use crate::terms::{Open, PeerId, Role, ScopeId, Voters};
+use crate::types::{Open, PeerId, Role, ScopeId, Voters};
 
 /// The order in which a replica applies the edits that it receives. All replicas of a scope must use the same mode.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
@@ -95,7 +95,7 @@ pub struct Config {
     pub limits: Limits,
     /// What this replica does wrong on purpose, so that a test can show that it would be noticed.
     #[cfg(any(test, feature = "sim"))]
-    pub faults: crate::terms::Faults,
+    pub faults: crate::types::Faults,
     /// Forces the method by which this replica answers a repair, regardless of cost. With `None`, the replica chooses
     /// by size.
     #[cfg(any(test, feature = "sim"))]
@@ -124,7 +124,7 @@ impl Config {
             timing: Timing::default(),
             limits: Limits::default(),
             #[cfg(any(test, feature = "sim"))]
-            faults: crate::terms::Faults::default(),
+            faults: crate::types::Faults::default(),
             #[cfg(any(test, feature = "sim"))]
             plan: None,
         }

@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use crate::terms::PeerId;
+use crate::types::PeerId;
 
 /// The progress of a large sync. The receiver shows none of the entries before it has them all.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

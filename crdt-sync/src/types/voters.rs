@@ -103,7 +103,7 @@ pub enum SealError {
     /// [`Document`](crdt_core::Document) can.
     NotARecord,
     /// The replica can't commit.
-    Refused(crate::terms::EditError),
+    Refused(crate::types::EditError),
     /// Too many of the new voters run in JavaScript, and [do not vote on commits](crate::Open::ABSTAINS). The others are
     /// no majority, so nobody could commit, or change the voters again.
     NoMajority,

@@ -59,7 +59,7 @@ impl FrameError {
     pub fn is_newer(&self) -> bool {
         match self {
             Self::Malformed(error) => error.is_newer(),
-            Self::Version(version) => *version > crate::terms::Open::VERSION,
+            Self::Version(version) => *version > crate::types::Open::VERSION,
             Self::Unsupported(_) | Self::Extension { .. } => true,
             _ => false,
         }

@@ -2,7 +2,7 @@
 
 use crdt_core::{Change, Dot, DotSet, ReplicaId};
 
-use crate::terms::{Call, FrameError, Outcome, OverQuota, PeerId, RefuseReason, Transfer};
+use crate::types::{Call, FrameError, Outcome, OverQuota, PeerId, RefuseReason, Transfer};
 
 /// Something that happened in a replica. Most applications need [`Changed`](Self::Changed) only.
 #[derive(Clone, PartialEq, Debug)]
