@@ -10,6 +10,8 @@ pub struct Machine {
     /// The day, in UTC, as year-month-day.
     pub date: String,
     pub processor: String,
+    /// The load average of the last minute, in which the benchmark itself counts for 1.
+    pub load: String,
     pub rustc: String,
     /// The contestants' versions, as locked.
     pub versions: Vec<(String, String)>,
@@ -22,6 +24,7 @@ impl Machine {
         Self {
             date: today(),
             processor: processor(),
+            load: load_average().unwrap_or_else(|| "unknown".to_owned()),
             rustc: rustc(),
             versions: names.into_iter().map(|name| (name.to_owned(), version(name))).collect(),
         }
@@ -49,6 +52,11 @@ fn processor() -> String {
         .ok()
         .and_then(model)
         .unwrap_or_else(|| format!("unknown ({})", std::env::consts::ARCH))
+}
+
+fn load_average() -> Option<String> {
+    let averages = std::fs::read_to_string("/proc/loadavg").ok()?;
+    averages.split(' ').next().map(str::to_owned)
 }
 
 fn rustc() -> String {

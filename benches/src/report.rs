@@ -70,9 +70,10 @@ impl Report {
             let lines = String::from_iter(self.rows().into_iter().filter_map(|row| line(self, row)));
             if lines.is_empty() { lines } else { format!("\n{head}\n{lines}") }
         };
-        let Machine { date, processor, rustc, .. } = &self.machine;
+        let Machine { date, processor, load, rustc, .. } = &self.machine;
         format!(
-            "# Measured on {date}\n\n{processor}, {rustc}, medians. The JSON file beside this page has all figures and versions.\n{}{}",
+            "# Measured on {date}\n\n{processor}, load {load}, {rustc}, medians.\n\
+            The JSON file beside this page has all figures and versions.\n{}{}",
             table(PEERS, Self::beside_peers),
             table(GROWTH, Self::beside_smaller),
         )

@@ -45,20 +45,23 @@ fn table_of(job: &Job) -> &'static str {
 }
 
 fn measure(jobs: &[&Job]) -> Report {
-    let mut report = Report { machine: Machine::here(Who::ALL.map(Who::name)), figures: Vec::new() };
     // Figures that are compared with each other are measured together.
     let group = |job: &Job| job.row.smaller.unwrap_or(job.row.name);
     let mut grouped = jobs.to_vec();
     grouped.sort_by_key(|job| jobs.iter().position(|first| group(first) == group(job)));
+
+    let mut figures = Vec::new();
     for row in grouped.chunk_by(|one, next| group(one) == group(next)) {
         for (job, value) in row.iter().zip(Job::figures(row)) {
-            let (number, shown) = (report.figures.len() + 1, amount(job.row.unit, value));
+            let (number, shown) = (figures.len() + 1, amount(job.row.unit, value));
             eprintln!("{number:3}/{} {:52} {shown:>9}", jobs.len(), job.name());
             let Job { row, who, reduced_to, does_less, .. } = **job;
-            report.figures.push(Figure { row, who, value, reduced_to, does_less });
+            figures.push(Figure { row, who, value, reduced_to, does_less });
         }
     }
-    report
+
+    // The machine is described last, so that its load is that of the run.
+    Report { machine: Machine::here(Who::ALL.map(Who::name)), figures }
 }
 
 fn store(report: &Report, table: &str) -> io::Result<()> {
