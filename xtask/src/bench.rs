@@ -8,7 +8,7 @@
 //!
 //! `cargo xtask bench levels`: what reads at each level, acknowledgements and commits cost, for `docs/reference/performance.md`.
 //!
-//! `cargo xtask bench scale`: many replicas, documents and nodes, for `docs/reference/scale.md`.
+//! `cargo xtask bench scale`: many replicas, documents and nodes, for `docs/reference/performance.md`.
 //!
 //! `cargo xtask bench gossip [SYSTEM NODES]`: groups of up to 100 nodes beside chitchat, for the same page.
 //!

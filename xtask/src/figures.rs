@@ -1,56 +1,84 @@
-//! The README's figures: the headline rows of the first table in the stored run of the journeys.
-//! `cargo xtask bench journeys` writes them, `cargo xtask test` compares, so the README can't claim what was not measured.
+//! Copies the headline rows of the stored run of the journeys into the README and the page on performance.
+//! `cargo xtask bench journeys` writes them, and `cargo xtask test` compares, so no page can claim what was not measured.
 
 use crate::run::{self, Failure, Outcome};
 use crate::steps::Verdict;
 
 const RESULTS: &str = "benches/results/journeys.md";
-const README: &str = "README.md";
 const BEGIN: &str = "<!-- figures: written by `cargo xtask bench`, compared by `cargo xtask test` -->\n";
 const END: &str = "<!-- end of figures -->\n";
 
-/// How the rows for the README begin. They are named here, so that a row is shown whether it was won or lost.
-const HEADLINES: [&str; 12] = [
-    "a keystroke",
-    "its bytes, ours",
-    "its bytes, if each delta",
-    "a keystroke with stores",
-    "fill a list",
-    "fill a board",
-    "the same fill",
-    "drag 200",
-    "the same drag",
-    "load and read the cards",
-    "load and read 10 MB",
-    "cold page to first edit",
+/// A page that repeats rows of the result, between the marks [`BEGIN`] and [`END`].
+struct Page {
+    path: &'static str,
+    /// The first words of each row. They are named here, so that a row is shown whether it was won or lost.
+    headlines: &'static [&'static str],
+}
+
+const PAGES: [Page; 2] = [
+    Page {
+        path: "README.md",
+        headlines: &[
+            "a keystroke",
+            "fill a board",
+            "load and read 10 MB",
+            "download of a page",
+            "cold page to first edit",
+        ],
+    },
+    Page {
+        path: "docs/reference/performance.md",
+        headlines: &[
+            "a keystroke",
+            "its bytes, ours",
+            "its bytes, if each delta",
+            "a keystroke with stores",
+            "fill a list",
+            "fill a board",
+            "the same fill",
+            "drag 200",
+            "the same drag",
+            "load and read the cards",
+            "load and read 10 MB",
+            "download of a page",
+            "cold page to first edit",
+        ],
+    },
 ];
 
-/// Puts the figures of the newest run into the README.
+/// Puts the figures of the newest run into the pages.
 pub(crate) fn write() -> Outcome {
-    let path = run::root().join(README);
-    let text = run::read(&path)?;
-    let current = with_table(&text, &newest_table()?)?;
-    if current == text {
-        return Ok(());
+    for page in PAGES {
+        if let Some(text) = page.updated()? {
+            run::write(&run::root().join(page.path), &text)?;
+            println!("{} has the new figures", page.path);
+        }
     }
-    run::write(&path, &current)?;
-    println!("{README} has the new figures");
     Ok(())
 }
 
-/// Whether the README shows the figures of the newest run.
+/// Fails unless the pages show the figures of the newest run.
 pub(crate) fn compare() -> Result<Verdict, Failure> {
-    let text = run::read(&run::root().join(README))?;
-    if with_table(&text, &newest_table()?)? == text {
-        return Ok(Verdict::Passed);
+    for page in PAGES {
+        if page.updated()?.is_some() {
+            return Err(Failure::new(format!(
+                "{} does not show the figures of the newest run in {RESULTS}: `cargo xtask bench --readme` writes them",
+                page.path
+            )));
+        }
     }
-    Err(Failure::new(format!(
-        "{README} does not show the figures of the newest run in {RESULTS}: `cargo xtask bench --readme` writes them"
-    )))
+    Ok(Verdict::Passed)
 }
 
-fn newest_table() -> Result<String, Failure> {
-    table(&run::read(&run::root().join(RESULTS))?, &HEADLINES)
+impl Page {
+    /// Returns the text of the page with the newest figures, or `None` if it has them already.
+    fn updated(&self) -> Result<Option<String>, Failure> {
+        let text = run::read(&run::root().join(self.path))?;
+        let newest = table(&run::read(&run::root().join(RESULTS))?, self.headlines)?;
+        let updated =
+            with_table(&text, &newest).ok_or_else(|| Failure::new(format!("{} needs {BEGIN} and {END}", self.path)))?;
+        Ok((updated != text).then_some(updated))
+    }
 }
 
 /// The head of the first table, and the first row that begins with each headline.
@@ -67,21 +95,18 @@ fn table(results: &str, headlines: &[&str]) -> Result<String, Failure> {
         let row = row.ok_or_else(|| Failure::new(format!("{RESULTS} has no row that begins with {headline:?}")))?;
         shown.push(line(row));
     }
-    let shown = shown.concat();
-    Ok(format!(
-        "{shown}\nIn Chromium, from one run. [The whole result]({RESULTS}) has more rows, the hardware and the method.\n"
-    ))
+    Ok(shown.concat())
 }
 
 fn cells(row: &str) -> Vec<&str> {
     row.trim_matches('|').split('|').map(str::trim).collect()
 }
 
-/// The README with this table between its two marks.
-fn with_table(readme: &str, table: &str) -> Result<String, Failure> {
-    let (before, rest) = readme.split_once(BEGIN).ok_or_else(|| Failure::new(format!("{README} has no {BEGIN}")))?;
-    let (_, after) = rest.split_once(END).ok_or_else(|| Failure::new(format!("{README} has no {END}")))?;
-    Ok(format!("{before}{BEGIN}{table}{END}{after}"))
+/// Returns the page with this table between its two marks, or `None` if it lacks one of them.
+fn with_table(page: &str, table: &str) -> Option<String> {
+    let (before, rest) = page.split_once(BEGIN)?;
+    let (_, after) = rest.split_once(END)?;
+    Some(format!("{before}{BEGIN}{table}{END}{after}"))
 }
 
 #[cfg(test)]
@@ -95,8 +120,8 @@ mod tests {
     #[test]
     fn the_headlines_are_shown_won_or_lost() {
         let shown = table(RUN, &["type", "load"]).unwrap();
-        let expected = "| journey | ours |\n| --- | --: |\n| type | 1 |\n| load a text | 3 |\n\nIn Chromium";
-        assert!(shown.starts_with(expected), "{shown}");
+        let expected = "| journey | ours |\n| --- | --: |\n| type | 1 |\n| load a text | 3 |\n";
+        assert_eq!(shown, expected);
     }
 
     #[test]
@@ -109,6 +134,6 @@ mod tests {
     fn only_what_lies_between_the_marks_is_replaced() {
         let readme = format!("before\n{BEGIN}old\n{END}after\n");
         assert_eq!(with_table(&readme, "new\n").unwrap(), format!("before\n{BEGIN}new\n{END}after\n"));
-        assert!(with_table("no marks", "new\n").is_err());
+        assert!(with_table("no marks", "new\n").is_none());
     }
 }

@@ -68,7 +68,7 @@ impl Runner {
             Self::Models => "cargo xtask soak model",
             Self::LargeDocuments => "cargo xtask soak 'large documents'",
             Self::ReleaseCheck => "cargo xtask release check kills",
-            Self::Bench => "the commands in docs/reference/performance.md and scale.md",
+            Self::Bench => "the commands in docs/reference/performance.md",
             Self::AnotherTest => "the test that starts it",
             Self::Contributor => "cargo xtask quick NAME",
         }

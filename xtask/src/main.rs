@@ -83,7 +83,7 @@ usage: cargo xtask COMMAND
   bench json [file]              writing and loading a file of JSON in Node, beside Yjs
   bench tree [nodes]             creating, moving and loading the nodes of a tree in Node, beside Loro
   bench traces FOLDER            replay recorded editing with Text, and check the texts
-  bench --readme                 write the newest stored figures into the README
+  bench --readme                 write the newest stored figures into the README and the page on performance
   counts [--write]               hold the instructions of the basic operations against the stored counts, or store them
   costs                          count instructions to show that twice the input costs twice as much (needs valgrind)
   fuzz [target] [--seconds N]    look for inputs that break a target (default: every target, 60 s each)

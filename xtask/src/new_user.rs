@@ -5,7 +5,7 @@
 //!   print that. The one that takes arguments runs as two processes.
 //! * Each file of `new_user/misuse` fails to compile, with the words that its first lines ask for.
 //! * An optimised build of `new_user/every_node_call.rs` compiles none of the protocol again.
-//! * The programs compile with only the dependencies and features that their README names.
+//! * The programs compile with only the dependencies and features that their guide names.
 //! * The page on types of one's own works as a crate; see [`own_type`].
 //!
 //! The first three use the libraries that were built for the tests.
@@ -30,7 +30,7 @@ const MISUSE: &str = "xtask/new_user/misuse";
 
 /// The first `toml` block of each that names one of our crates gives the dependencies: of the programs with `Documents` or without
 /// crdt-sync, and of all others.
-const READMES: [&str; 2] = ["README.md", "crdt-sync/README.md"];
+const PAGES_WITH_MANIFESTS: [&str; 2] = ["docs/guides/rust/documents.md", "crdt-sync/README.md"];
 
 /// The blocks of these pages are parts of larger programs, which [`own_type`] and the tests of `examples/service` check.
 const CHECKED_ELSEWHERE: [&str; 2] = [own_type::PAGE, "docs/guides/rust/service.md"];
@@ -158,14 +158,14 @@ fn projects() -> Result<[Project; 3], Failure> {
     };
     let has_nodes = |program: &Program| program.source.contains("crdt_sync") && !program.source.contains("Documents");
     let (with_nodes, others) = programs_of_manual()?.into_iter().partition(has_nodes);
-    Ok([project(READMES[0], others)?, project(READMES[1], with_nodes)?, surface])
+    Ok([project(PAGES_WITH_MANIFESTS[0], others)?, project(PAGES_WITH_MANIFESTS[1], with_nodes)?, surface])
 }
 
-fn project(readme: &str, programs: Vec<Program>) -> Result<Project, Failure> {
-    let blocks = markdown::code_blocks(&run::read(&run::root().join(readme))?);
+fn project(page: &str, programs: Vec<Program>) -> Result<Project, Failure> {
+    let blocks = markdown::code_blocks(&run::read(&run::root().join(page))?);
     let mut manifests = blocks.iter().filter(|block| block.language() == "toml");
     let dependencies = manifests.find_map(|block| markdown::dependencies(&block.text, &run::root()));
-    let missing = || Failure::new(format!("{readme} does not say how to depend on its crate"));
+    let missing = || Failure::new(format!("{page} does not say how to depend on its crate"));
     Ok(Project { dependencies: dependencies.ok_or_else(missing)?, programs })
 }
 

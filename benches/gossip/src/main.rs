@@ -1,6 +1,6 @@
 //! Gossip side by side: crdt-sync and chitchat do the same work on the loopback address. Linux only.
 //!
-//! Without arguments it prints the table of `docs/reference/scale.md`. `SYSTEM NODES` prints one row, where the system is `join`,
+//! Without arguments it prints its table of `docs/reference/performance.md`. `SYSTEM NODES` prints one row, where the system is `join`,
 //! or `chitchat:MS` with an interval. All nodes of a row share one process.
 
 mod group;

@@ -1,5 +1,5 @@
 // `cargo xtask bench journeys [TRACE.json[.xz]] [OPTIONS]`: what users wait for, beside Yjs, Loro and Automerge. Without options
-// it writes `benches/results/journeys.md`, whose first table the README shows. It runs in `benches/web`.
+// it writes `benches/results/journeys.md`, whose headlines the manual repeats. It runs in `benches/web`.
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { cpus, loadavg } from "node:os";

@@ -10,7 +10,7 @@ const TITLES: Record<Name, string> = {
   automerge: "Automerge",
 };
 
-/** `xtask/src/figures.rs` finds the README's rows by their first words. */
+/** `xtask/src/figures.rs` finds the rows for the manual by their first words. */
 const ROWS: Record<string, [words: string, isBytes?: true]> = {
   "packed keystroke": ["a keystroke: edit, delta, merge elsewhere, ours through `createDeltaCodec`"],
   "packed bytes": ["its bytes, ours through `createDeltaCodec`", true],

@@ -1,4 +1,4 @@
-//! Many documents on one relay, and many nodes over TCP. `cargo xtask bench scale` runs the full sizes for `docs/reference/scale.md`.
+//! Many documents on one relay, and many nodes over TCP. `cargo xtask bench scale` runs the full sizes for `docs/reference/performance.md`.
 
 use std::process::Stdio;
 

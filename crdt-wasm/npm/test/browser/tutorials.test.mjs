@@ -1,4 +1,4 @@
-// The tutorials with a browser, and the README's pair of examples: the files of each page, in Chromium and against a real relay.
+// The tutorials with a browser: the files of each page, in Chromium and against a real relay.
 // `xtask/src/new_user.rs` runs their Rust programs.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -78,27 +78,13 @@ async function serve(context, html, script) {
   });
   await once(site.listen(0, "127.0.0.1"), "listening");
   context.after(() => site.close().closeAllConnections());
-  const open = async (listen = () => {}) => {
+  const open = async () => {
     const page = await privateWindow(context);
-    page.on("console", (message) => listen(message.text()));
     await page.goto(`http://127.0.0.1:${site.address().port}`);
     return page;
   };
   return { relay, open };
 }
-
-test("the README's JavaScript syncs the document that its Rust declares", async (context) => {
-  const blocks = blocksOf("README.md");
-  const script = blocks.flatMap(({ language, code }) => (["js", "javascript"].includes(language) ? code : [])).join("");
-  assertSameDocument(blocks.find(({ code }) => code.includes("Documents::new")).code, script);
-
-  // The laptop stands in for the Rust program.
-  const like = `laptop.root.likes.increment(1); laptop.connect(webSocket("${RELAY}"));`;
-  const { open } = await serve(context, '<script type="module" src="bundle.js"></script>', script + like);
-  const said = [];
-  await open((line) => said.push(line));
-  await until(() => said.includes("likes: 1"));
-});
 
 test("the shopping list matches its struct, syncs, and keeps an offline edit across a reload", async (context) => {
   const files = filesOf("rust-and-browser.md");

@@ -88,9 +88,11 @@ test("with pnpm, from dist and from a git URL", () => {
   const bin = join(scratch, "bin");
   mkdirSync(bin);
   writeFileSync(join(bin, "cargo"), `#!/bin/sh\ncp -R "${checkout}/crdt-wasm/npm/dist" .\n`, { mode: 0o755 });
-  for (const [page, PATH] of [["README.md", withoutRust.PATH], ["docs/guides/installing.md", bin + delimiter + withoutRust.PATH]]) {
-    const folder = project(`pnpm-${parse(page).name}`, "");
-    run(folder, printed(page, "pnpm add"), { ...process.env, PATH });
+  const fromDist = ["dist", ["pnpm", "add", printed("README.md", "npm install").at(-1)], withoutRust.PATH];
+  const fromGit = ["git", printed("docs/guides/installing.md", "pnpm add"), bin + delimiter + withoutRust.PATH];
+  for (const [source, command, PATH] of [fromDist, fromGit]) {
+    const folder = project(`pnpm-${source}`, "");
+    run(folder, command, { ...process.env, PATH });
     run(folder, IMPORT);
   }
 });
