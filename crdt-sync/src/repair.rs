@@ -20,16 +20,16 @@
 //! The machine is free of I/O: [`Repairs`] gets messages and a [`View`] of the replica, and answers with
 //! [`RepairAction`]s.
 
-pub(crate) mod carried;
-mod cut;
+mod chunks;
 mod exchange;
-mod fit;
-mod leg;
+mod frame_size;
+mod incoming;
 mod link;
+pub(crate) mod parcel;
 mod plan;
 mod send;
+mod snapshot;
 mod stage;
-mod told;
 mod transfer;
 
 pub use crate::wire::join_frontiers;
@@ -47,8 +47,8 @@ use crate::types::{Config, Now, PeerId, Plan, RepairTier, Steady, Transfer};
 use crate::wire::{CancelReason, Hello, Message, RepairId};
 use exchange::{Exchange, Likeness, Step};
 use link::Link;
+use snapshot::{Theirs, Told};
 use stage::Staged;
-use told::{Theirs, Told};
 
 /// What a repair asks the log.
 pub trait LogIndex {

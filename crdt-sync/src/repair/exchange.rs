@@ -1,14 +1,14 @@
 //! One repair with one peer, step by step.
 
 mod conclude;
-mod tell;
+mod outgoing;
 
 use core::time::Duration;
 use std::sync::Arc;
 
 use crdt_core::DotSet;
 
-use super::leg::Leg;
+use super::incoming::Leg;
 use super::send::{Sender, Sketched, Stop};
 use super::stage::Amount;
 use super::transfer::{Giving, Taking};

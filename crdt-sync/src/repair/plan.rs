@@ -2,8 +2,8 @@
 
 use crdt_core::{DotSet, Kind};
 
-use super::leg::CELLS_MAX;
-use super::{Theirs, View, told};
+use super::incoming::CELLS_MAX;
+use super::{Theirs, View, snapshot};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::sketch::{Alphabet, cell_bytes, window};
 use crate::types::Plan;
@@ -127,7 +127,7 @@ fn rank(plan: Plan) -> u8 {
 /// Whether the log has what the other lacks, at fewer bytes: a million increments are one live dot. But one removal
 /// may have `retired` many dots.
 fn serves_log<S: Model>(theirs: &Theirs, entries: u64, retired: u64, bitmap: u64, view: &View<'_, S>) -> bool {
-    let missing = told::received_of(view).difference(&theirs.received);
+    let missing = snapshot::received_of(view).difference(&theirs.received);
     missing.is_empty()
         || view.can_push(&missing)
             && view.log.bytes_of(&missing) as u64

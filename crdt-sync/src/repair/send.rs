@@ -5,7 +5,7 @@ use core::ops::Range;
 
 use crdt_core::DotSet;
 
-use super::cut::Cutter;
+use super::chunks::Cutter;
 use super::link::Link;
 use super::plan::Choice;
 use super::{RepairAction, View};

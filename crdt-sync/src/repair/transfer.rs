@@ -16,7 +16,7 @@ use std::collections::VecDeque;
 use crdt_core::DotSet;
 
 use super::Work;
-use super::cut::Cutter;
+use super::chunks::Cutter;
 use super::exchange::Step;
 use super::send::Sender;
 use super::stage::Amount;

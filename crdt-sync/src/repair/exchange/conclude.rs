@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use crdt_core::DotSet;
 
-use super::super::leg::{Outcome, Verdict};
+use super::super::incoming::{Outcome, Verdict};
 use super::super::send::Sender;
-use super::super::told::{is_frontier, received_of};
+use super::super::snapshot::{is_frontier, received_of};
 use super::super::{RepairAction, Theirs, Told, View, Work};
 use super::{Exchange, Phase, Step, tier_of};
 use crate::model::{DeltaOps as _, Model, StateOps as _};

@@ -7,7 +7,7 @@ use crdt_core::{DotSet, ReplicaId};
 
 use super::receive::News;
 use crate::model::Model;
-use crate::repair::carried::{Asked, Carried, CarriedNews, ask, read, tell};
+use crate::repair::parcel::{Asked, Carried, CarriedNews, ask, read, tell};
 use crate::replica::Replica;
 use crate::replica::delivery::inbox::{in_causal_order, missing_cause};
 use crate::replica::rescue::Rescue;

@@ -7,7 +7,7 @@ use crdt_core::{Dot, DotRun, DotSet, ReplicaId, Writer};
 
 use super::receive::News;
 use crate::model::{CheckpointOps as _, DeltaOps as _, Model, StateOps as _};
-use crate::repair::carried::ask;
+use crate::repair::parcel::ask;
 use crate::replica::Replica;
 use crate::replica::rescue::Rescue;
 use crate::replica::rescue::guard::{Question, Unsent};

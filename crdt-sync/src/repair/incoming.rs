@@ -3,9 +3,9 @@
 use crdt_core::DotSet;
 
 use super::plan::{later_edges, later_window};
+use super::snapshot::{Theirs, Told};
 use super::stage::Staged;
-use super::told::{Theirs, Told};
-use super::{View, told};
+use super::{View, snapshot};
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, take_delta};
 use crate::sketch::{Alphabet, edges, peel, subtract};
 use crate::types::few::Few;
@@ -352,7 +352,7 @@ impl<S: Model> Leg<S> {
             && (whole || fresh == dots)
             && finish.retired.is_subset(&told.seen)
             && finish.retired.intersection(&dots).is_empty()
-            && told::is_near(seen, view);
+            && snapshot::is_near(seen, view);
         if !sound {
             return Outcome::Broken(CancelReason::OutOfTurn);
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crdt_core::{DotSet, ReplicaId};
 
-use super::leg::{Leg, Outcome};
+use super::incoming::{Leg, Outcome};
 use super::plan::{Sizes, choose};
 use super::send::Sender;
 use super::stage::Staged;
