@@ -4,7 +4,8 @@
 
 use crdt_core::{Dot, DotSet};
 
-use super::{PACKED_BYTES, Packing, Part, Rows, dots_of, read, with_repeats};
+use super::packing::{PACKED_BYTES, Packing, Part, with_repeats};
+use super::{Rows, dots_of, read};
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _};
 
 /// A row of this size repeats little, and stays as it is.

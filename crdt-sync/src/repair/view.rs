@@ -1,0 +1,54 @@
+//! The read-only view of its replica that a repair works with.
+
+use core::time::Duration;
+use std::sync::Arc;
+
+use crdt_core::DotSet;
+
+use crate::model::{Model, StateOf};
+use crate::sketch::LiveSketch;
+use crate::types::{Config, Now, PeerId};
+
+/// What a repair asks the log.
+pub trait LogIndex {
+    /// Whether each of these dots lies in a record of the log.
+    fn holds(&self, dots: &DotSet) -> bool;
+
+    /// The size of the records that these dots lie in, in bytes.
+    fn bytes_of(&self, dots: &DotSet) -> usize;
+
+    /// The size of the largest of these records, in bytes.
+    ///
+    /// The default is an upper bound: the bytes of all of them.
+    fn largest_of(&self, dots: &DotSet) -> usize {
+        self.bytes_of(dots)
+    }
+}
+
+/// The replica, as a repair sees it at one moment. The open record must be closed.
+pub struct View<'a, S: Model, C: ?Sized + StateOf<Model = S> = <S as Model>::State> {
+    /// Its state.
+    pub state: &'a C,
+    /// The dots of the records that were applied.
+    pub received: &'a DotSet,
+    /// The newest of those dots in causal order.
+    pub frontier: &'a DotSet,
+    /// The sketch of what is live.
+    pub sketch: &'a LiveSketch,
+    /// The log.
+    pub log: &'a dyn LogIndex,
+    /// How many replicas are retired, and a hash of that table.
+    pub retired: (u64, u64),
+    /// All dots of the retired replicas. Summaries leave them out.
+    pub retired_dots: &'a Arc<DotSet>,
+    /// The largest frame that the current peer accepts.
+    pub frame_bytes_max: usize,
+    /// How long the current peer may stay silent. It is short on links that lose frames.
+    pub idle_max: Duration,
+    /// Whether frames to a peer still wait to be sent.
+    pub is_sending: &'a dyn Fn(PeerId) -> bool,
+    /// Limits and intervals.
+    pub config: &'a Config,
+    /// The time.
+    pub now: Now,
+}
