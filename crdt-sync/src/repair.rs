@@ -1,4 +1,4 @@
-//! How two replicas that drifted apart become equal: one exchange, whose cost is what differs.
+//! Repair (anti-entropy): makes two replicas that drifted apart equal, in one exchange whose cost is what differs.
 //!
 //! ```text
 //! opener  t0   Hello { hashes, summary }  ──────►
@@ -7,15 +7,17 @@
 //!         t2   commits; Entries*, Finish  ──────►
 //!                                         ◄──────     commits; Done
 //! ```
-//! What each side tells is a snapshot of one moment, and the other one ends with at least the full merge of both. Edits
-//! go on meanwhile: what came later is the next repair's, and what the opener retired in between it names.
+//! Each side describes a snapshot of one moment, and the other one ends with at least the full merge of both. Edits go
+//! on meanwhile. Later ones are left to the next repair, but the opener names the dots that it has retired in between.
 //!
-//! The order of proof, each used only where the one before costs more: the records of the *log*; the entries which the
-//! other has not seen with a *sketch* of what is live among the dots that both have seen; the same with the *set* of
-//! those; the *whole* state. What was seen by one side and comes neither as an entry nor in the sketch is retired there.
-//! So absence is a statement, and therefore nothing is concluded, merged, or counted as received before count, hash and
-//! sum prove that all is here. Then it happens in one step. A repair that is cut changes nothing but what is staged.
-//! Many entries travel ahead into the stage, in a *transfer*.
+//! There are four methods, each used only where the one before costs more: the records of the *log*; the entries which
+//! the peer has not seen, with a *sketch* of what is live among the dots that both have seen; the same with the *set*
+//! of those dots; the *whole* state.
+//!
+//! A dot that one side has seen, and sends neither as an entry nor in the sketch, is retired there. So absence is a
+//! statement, and nothing is concluded, merged, or counted as received before count, hash and sum prove that all is
+//! here. Then it happens in one step. An interrupted repair only leaves its entries in the *stage*, so that they need
+//! not be sent again. If there are many entries, a *transfer* sends them ahead into the stage.
 //!
 //! The machine is free of I/O: [`Repairs`] gets messages and a [`View`] of the replica, and answers with
 //! [`RepairAction`]s.
@@ -49,11 +51,11 @@ use crate::model::{DataType, Model, data_type};
 use crate::types::few::Few;
 use crate::types::{Config, Now, PeerId, Plan, Steady, Transfer};
 use crate::wire::{CancelReason, Message, RepairId};
-use context::{Content, Work};
+use context::{ContentDigest, Context};
 use exchange::{Exchange, Step};
 use link::Link;
 use slots::ANSWERS_WITHIN;
-use snapshot::{Theirs, Told};
+use snapshot::{PeerSnapshot, Snapshot};
 use stage::Staged;
 
 /// All repairs of one replica: one per peer at a time.
@@ -64,20 +66,26 @@ use stage::Staged;
 /// for long. The others go to the peer that has waited longest, so that a steady flow of new links shuts nobody out.
 #[derive(Clone, Debug)]
 pub struct Repairs<S: Model> {
+    /// The repairs that are under way.
     open: Few<PeerId, Exchange<S>>,
     /// Peers that asked or answered while all slots were taken, in the order in which they came.
     waiting: Vec<PeerId>,
-    /// The one of them that has the next slot.
+    /// The peer that was taken from `waiting` and has the next slot.
     turn: Option<PeerId>,
     /// Whether the next slot goes to the peer that has waited longest.
     favours_oldest: bool,
-    /// When to look whether one of the slots can be had, if somebody waits.
-    look_at: Option<Steady>,
+    /// When to check again whether a slot can be freed, while a peer waits.
+    recheck_slots_at: Option<Steady>,
+    /// The state of each link that outlives a single repair.
     links: Few<PeerId, Link>,
+    /// The entries of transfers and of interrupted repairs.
     staged: Staged<S>,
-    names: u64,
-    content_told: Option<Steady>,
-    content: Option<Content>,
+    /// The id of the newest repair that was opened here.
+    last_id: u64,
+    /// When a Hello last carried the hash of the content, or else when the first Hello was sent.
+    content_hash_sent_at: Option<Steady>,
+    /// The cached hash of the content, to compare with those of peers.
+    content: Option<ContentDigest>,
 }
 
 impl<S: DotStore> Repairs<S> {
@@ -89,22 +97,24 @@ impl<S: DotStore> Repairs<S> {
 }
 
 impl<S: Model> Repairs<S> {
+    /// Starts without repairs, for data of this type.
     pub(crate) fn of(data: DataType<S>, seed: u64) -> Self {
         Self {
             open: Few::new(),
             waiting: Vec::new(),
             turn: None,
             favours_oldest: false,
-            look_at: None,
+            recheck_slots_at: None,
             links: Few::new(),
             staged: Staged::new(data, seed),
-            names: (seed ^ seed >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 50,
-            content_told: None,
+            // A multiplicative hash spreads the seed over the 14 bits of an id.
+            last_id: (seed ^ seed >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 50,
+            content_hash_sent_at: None,
             content: None,
         }
     }
 
-    /// Takes in the entries which a store kept of a repair that was cut.
+    /// Restores the staged entries that a store has kept from an interrupted repair.
     pub fn restore(&mut self, rows: &[(Dot, Vec<u8>)], config: &Config, now: Now) {
         self.staged.restore(rows, now.steady + config.timing.staged_for);
     }
@@ -114,22 +124,23 @@ impl<S: Model> Repairs<S> {
         self.links.get_or_insert_with(peer, || Link::new(now)).one_way = true;
     }
 
-    /// This link is a stream to a peer that knows transfers.
+    /// Allows transfers on this link, which is a stream to a peer that supports them. If `is_bounded`, the peer is not
+    /// trusted with memory, so a lower limit applies to what it may stage.
     pub(crate) fn make_paced(&mut self, peer: PeerId, is_bounded: bool, now: Steady) {
         let link = self.links.get_or_insert_with(peer, || Link::new(now));
         link.is_paced = true;
         link.is_bounded = is_bounded;
     }
 
-    /// Repairs with this peer spend bytes to save round trips, until one succeeds. The side that opens the first one passes the
-    /// size of the largest summary that its Hello may carry.
+    /// Makes repairs with this peer spend bytes to save round trips, until one succeeds. The side that opens the first
+    /// one passes the size of the largest summary that its Hello may carry.
     pub(crate) fn save_trips(&mut self, peer: PeerId, summary_bytes_max: Option<usize>, now: Steady) {
         let link = self.links.get_or_insert_with(peer, || Link::new(now));
         link.saves_trips = true;
         link.first_summary_bytes_max = summary_bytes_max;
     }
 
-    /// The open repair with this peer, if this side has replied in it that it has nothing new.
+    /// Returns the open repair with this peer, if this side has replied in it that it has nothing new.
     pub(crate) fn with_empty_reply(&self, peer: PeerId) -> Option<RepairId> {
         self.open.get(&peer).filter(|exchange| exchange.has_empty_reply()).map(|exchange| exchange.id)
     }
@@ -137,15 +148,15 @@ impl<S: Model> Repairs<S> {
     /// Ends a repair [with an empty reply](Self::with_empty_reply) as the peer's Done would.
     pub(crate) fn end_without_done(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         let Some(exchange) = self.open.remove(&peer) else { return };
-        let step = self.with(peer, view, out, |work| exchange.end_as_told(work));
-        self.settle(peer, exchange, step, view, out);
+        let step = self.with_context(peer, view, out, |cx| exchange.end_after_reply(cx));
+        self.apply_step(peer, exchange, step, view, out);
     }
 
-    /// Repairs with this peer go by state until one succeeds.
+    /// Makes repairs with this peer compare states instead of using the log, until one succeeds.
     pub(crate) fn avoid_log(&mut self, peer: PeerId, now: Steady) {
         let link = self.links.get_or_insert_with(peer, || Link::new(now));
-        if link.least == Plan::Ask {
-            link.least = Plan::Sketch;
+        if link.min_plan == Plan::Ask {
+            link.min_plan = Plan::Sketch;
         }
     }
 
@@ -154,20 +165,23 @@ impl<S: Model> Repairs<S> {
         self.open.get(&peer)?.transfer(peer)
     }
 
-    /// If this repair is a transfer from the peer: what it has brought, and all that is staged.
+    /// Returns how much this repair has brought and how much is staged in all, if it is a transfer from the peer.
     pub(crate) fn taken(&self, peer: PeerId, repair: RepairId) -> Option<(Amount, Amount)> {
         Some((self.open.get(&peer).filter(|exchange| exchange.id == repair)?.taken()?, self.staged.amount()))
     }
 
-    /// If this repair is open, the entries that wait for its end: its own, and the stage.
+    /// Returns the entries that wait for the end of this repair, if it is open: those that it has buffered, and the
+    /// stage.
     #[cfg(feature = "relay")]
     pub(crate) fn arrived(&self, peer: PeerId, repair: RepairId) -> Option<Vec<&S::Delta>> {
         let exchange = self.open.get(&peer).filter(|exchange| exchange.id == repair)?;
         Some(exchange.arrived().into_iter().chain([self.staged.entries()]).collect())
     }
 
-    /// What this peer has sent is not wanted. The stage goes, unless another transfer needs it.
-    /// A repair that `was_cut` has left its entries there, even if it was no transfer.
+    /// Clears the stage because the entries from this peer were refused, unless another transfer needs it.
+    ///
+    /// `was_cut` says that the repair was interrupted. It has then left its entries in the stage, even if it was no
+    /// transfer.
     pub(crate) fn discard(&mut self, peer: PeerId, was_cut: bool, out: &mut Vec<RepairAction<S>>) {
         let has_staged = self.links.get_mut(&peer).is_some_and(|link| core::mem::take(&mut link.needs_stage));
         if (has_staged || was_cut) && !self.is_stage_needed() {
@@ -179,28 +193,30 @@ impl<S: Model> Repairs<S> {
         self.staged.clear(out);
     }
 
+    /// Returns whether the stage has entries, and some link still waits for the repair that merges its transfer.
     fn is_stage_needed(&self) -> bool {
         !self.staged.dots().is_empty() && self.links.values().any(|link| link.needs_stage)
     }
 
-    /// A piece of a frame has arrived, so this peer is not silent.
+    /// Notes that a piece of a frame has arrived, so that the repair with this peer does not time out.
     pub(crate) fn hear(&mut self, peer: PeerId, now: Steady) {
         if let Some(exchange) = self.open.get_mut(&peer) {
             exchange.heard = now;
         }
     }
 
-    /// The received dots that this side has told in an open repair.
+    /// Returns the received dots that this side has reported in this repair, if it is open.
     pub(crate) fn told_in(&self, peer: PeerId, repair: RepairId) -> Option<&DotSet> {
         self.open.get(&peer).filter(|exchange| exchange.id == repair).map(Exchange::received)
     }
 
-    /// The next summary for this peer must not build on an earlier one.
+    /// Forgets the results of earlier repairs with this peer, so that the next summary does not build on them.
     pub(crate) fn forget_agreed(&mut self, peer: PeerId) {
         self.links.get_mut(&peer).into_iter().for_each(Link::forget_agreed);
     }
 
-    /// What the peer had received before the open repair, if its commit counts the edits from here, too.
+    /// Takes the dots that the peer had received before the open repair. They are noted only where the commit of that
+    /// repair lists more than these as received, namely the edits from here, too.
     pub(crate) fn take_had(&mut self, peer: PeerId) -> Option<DotSet> {
         let (repair, had) = self.links.get_mut(&peer)?.had.take()?;
         self.open.get(&peer).is_some_and(|open| open.id == repair).then_some(had)
@@ -212,7 +228,8 @@ impl<S: Model> Repairs<S> {
         self.open.contains_key(&peer)
     }
 
-    /// The entries of the stage and of open repairs, with their weight as bytes. This walks all of them.
+    /// Measures the entries that have arrived and are not merged yet, in the stage and in open repairs. This walks all
+    /// of them.
     #[cfg(feature = "relay")]
     pub(crate) fn unmerged(&self) -> Amount {
         use crate::model::DeltaOps;
@@ -223,7 +240,8 @@ impl<S: Model> Repairs<S> {
         })
     }
 
-    /// How many go on, the bytes of entries that came in one of them at most, and those that came in cut ones.
+    /// Returns three figures that the simulator checks against the limits: the slots in use, the bytes of entries that
+    /// the largest open repair has buffered, and the staged bytes.
     #[cfg(feature = "sim")]
     pub(crate) fn load(&self) -> (usize, usize, usize) {
         let heaviest = self.open.values().map(Exchange::bytes).max().unwrap_or(0);
@@ -234,18 +252,19 @@ impl<S: Model> Repairs<S> {
     #[must_use]
     pub fn deadline(&self) -> Option<Steady> {
         let idle = self.open.values().map(Exchange::deadline);
-        idle.chain(self.staged.deadline()).chain(self.look_at).min()
+        idle.chain(self.staged.deadline()).chain(self.recheck_slots_at).min()
     }
 
-    fn with<R>(
+    /// Runs `f` with the context for one step of a repair with this peer. Creates the state of the link if it is new.
+    fn with_context<R>(
         &mut self,
         peer: PeerId,
         view: &View<'_, S>,
         out: &mut Vec<RepairAction<S>>,
-        f: impl FnOnce(&mut Work<'_, '_, S>) -> R,
+        f: impl FnOnce(&mut Context<'_, '_, S>) -> R,
     ) -> R {
         let link = self.links.get_or_insert_with(peer, || Link::new(view.now.steady));
-        f(&mut Work { peer, view, out, link, staged: &mut self.staged, content: &mut self.content })
+        f(&mut Context { peer, view, out, link, staged: &mut self.staged, content: &mut self.content })
     }
 
     /// Takes in a message of kinds 8 to 17 or 40 to 42, whose frame was that long. Others are ignored.
@@ -258,7 +277,7 @@ impl<S: Model> Repairs<S> {
         out: &mut Vec<RepairAction<S>>,
     ) {
         let repair = match &message {
-            Message::Hello(hello) => return self.hello(peer, hello.clone(), view, out),
+            Message::Hello(hello) => return self.handle_hello(peer, hello.clone(), view, out),
             Message::Summary(summary) => summary.repair,
             Message::Finish(finish) => finish.repair,
             Message::Same(repair)
@@ -284,17 +303,19 @@ impl<S: Model> Repairs<S> {
 
         let Some(mut exchange) = self.open.remove(&peer) else { return };
         exchange.heard = view.now.steady;
-        exchange.brought = exchange.brought.saturating_add(frame_bytes);
+        exchange.bytes_received = exchange.bytes_received.saturating_add(frame_bytes);
+
+        // A repair takes its slot with the first answer that does not end it. A transfer needs none.
         let needs_slot = !exchange.has_slot && exchange.transfer(peer).is_none();
         if needs_slot && !matches!(message, Message::Same(_) | Message::Cancel { .. }) {
-            exchange.has_slot = self.takes_slot(peer, view, out);
+            exchange.has_slot = self.try_take_slot(peer, view, out);
             if !exchange.has_slot {
-                return self.settle(peer, exchange, Step::Cancels(CancelReason::Busy), view, out);
+                return self.apply_step(peer, exchange, Step::Cancel(CancelReason::Busy), view, out);
             }
         }
 
-        let step = self.with(peer, view, out, |work| exchange.handle(message, frame_bytes, work));
-        self.settle(peer, exchange, step, view, out);
+        let step = self.with_context(peer, view, out, |cx| exchange.handle(message, frame_bytes, cx));
+        self.apply_step(peer, exchange, step, view, out);
     }
 
     /// Gives up repairs in which nothing was heard for long.
@@ -304,12 +325,13 @@ impl<S: Model> Repairs<S> {
             self.open.iter().filter(|(_, exchange)| idle(exchange)).map(|(peer, _)| *peer).collect();
         for peer in late {
             if let Some(exchange) = self.open.remove(&peer) {
-                self.settle(peer, exchange, Step::Cancels(CancelReason::Idle), view, out);
+                self.apply_step(peer, exchange, Step::Cancel(CancelReason::Idle), view, out);
             }
         }
+
         self.staged.expire(view.now.steady, out);
-        if self.look_at.is_some_and(|due| due <= view.now.steady) {
-            self.look_at = (!self.waiting.is_empty()).then_some(view.now.steady + ANSWERS_WITHIN);
+        if self.recheck_slots_at.is_some_and(|due| due <= view.now.steady) {
+            self.recheck_slots_at = (!self.waiting.is_empty()).then_some(view.now.steady + ANSWERS_WITHIN);
         }
     }
 
@@ -320,15 +342,15 @@ impl<S: Model> Repairs<S> {
             self.open.insert(peer, exchange);
             return;
         }
-        let step = self.with(peer, view, out, |work| exchange.committed(work));
-        self.settle(peer, exchange, step, view, out);
+        let step = self.with_context(peer, view, out, |cx| exchange.committed(cx));
+        self.apply_step(peer, exchange, step, view, out);
     }
 }
 
 #[cfg(any(feature = "relay", feature = "sim"))]
 impl<S: Model> Repairs<S> {
-    /// Ends the repair of a Hello whose hashes are those of this side, without a look at the state. Returns false if such a Hello
-    /// would be declined. No repair may be open.
+    /// Records the end of a repair whose Hello has the same hashes as this side. It needs no state, so a sleeping
+    /// replica can answer. Returns false if such a Hello would be declined. No repair may be open.
     pub(crate) fn end_as_same(
         &mut self,
         peer: PeerId,
@@ -346,6 +368,7 @@ impl<S: Model> Repairs<S> {
         is_admitted
     }
 
+    /// Frees the spare capacity of the tables.
     pub(crate) fn shrink(&mut self) {
         self.open.shrink_to_fit();
         self.links.shrink_to_fit();

@@ -1,79 +1,91 @@
-//! Cuts entries into frames, one at a time, so that little more is copied than is sent.
+//! Splits the entries of a repair into chunks that each fit a frame.
+//!
+//! The size of entries is known only once they are copied and encoded. So chunks are made one at a time, by trial, and
+//! the count that fitted last is the next guess. Thus little more is copied than is sent.
 
 use crdt_core::{DotSet, ReplicaId};
 
 use super::View;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 
-/// Entries that are tried for the first frame. While they fit, so many times as many are tried.
+/// The number of entries in the first trial, and the factor by which that grows while they fit the first frame.
 const FIRST: u64 = 16;
-/// Entries in a frame, and characters or other entries of up to `TINY_BYTES`.
+/// The most entries in a frame.
 const ENTRIES_MAX: u64 = 4_096;
+/// The most entries in a frame if they take up to `TINY_BYTES` each, as characters do.
 const TINY_ENTRIES_MAX: u64 = 32_768;
 const TINY_BYTES: u64 = 4;
 /// After too many entries were tried, so many well-filled frames go before more are tried again.
-const PATIENCE: u8 = 16;
+const FRAMES_UNTIL_GROWTH: u8 = 16;
 
 /// The entries that are still to be sent.
 #[derive(Clone, Debug)]
-pub(super) struct Cutter {
+pub(super) struct Chunker {
     /// Runs of their dots, the last one first.
     runs: Vec<(ReplicaId, u64, u64)>,
+    /// The number of dots in `runs`.
     left: u64,
     /// How many to try for the next frame. 0 before the first.
     count: u64,
-    patience: u8,
+    /// How many more frames go before `count` may grow again, unless one is at most half full.
+    frames_until_growth: u8,
     /// The room while single entries exceed a frame. They may share a long key, which must not be sent for each of them.
-    stretched: usize,
+    stretched_room: usize,
 }
 
-impl Cutter {
+impl Chunker {
     pub(super) fn new(dots: &DotSet) -> Self {
         let mut runs: Vec<_> = dots.runs().collect();
         runs.reverse();
-        Self { runs, left: dots.len(), count: 0, patience: 0, stretched: 0 }
+        Self { runs, left: dots.len(), count: 0, frames_until_growth: 0, stretched_room: 0 }
     }
 
     pub(super) fn left(&self) -> u64 {
         self.left
     }
 
-    /// The next entries that fit the room, or a single one, with their size. Those that were removed meanwhile are skipped.
+    /// Returns the next chunk and its encoded size: entries that fit `room` bytes, or a single one that does not.
+    /// Entries that were removed meanwhile are skipped.
     pub(super) fn next<S: Model>(&mut self, room: usize, view: &View<'_, S>) -> Option<(S::Delta, usize)> {
         let limits = &view.config.limits;
-        let most = ENTRIES_MAX.min(limits.frame_entries_max);
+        let count_max = ENTRIES_MAX.min(limits.frame_entries_max);
         let mut is_first = self.count == 0;
         if is_first {
-            self.count = FIRST.min(most);
+            self.count = FIRST.min(count_max);
         }
 
         while self.left > 0 {
             let count = self.count.clamp(1, self.left);
             let entries = view.state.restrict(&self.first(count));
             let bytes = entries.encode().len();
-            if bytes > room.max(self.stretched) && count > 1 {
+
+            // The trial is too large, so retry with half as many.
+            if bytes > room.max(self.stretched_room) && count > 1 {
                 self.count = count / 2;
-                self.patience = PATIENCE;
+                self.frames_until_growth = FRAMES_UNTIL_GROWTH;
                 is_first = false;
                 continue;
             }
 
-            if is_first && count < most.min(self.left) {
-                self.count = most.min(count * FIRST);
+            // The first guess is low on purpose. Raise it before anything is sent.
+            if is_first && count < count_max.min(self.left) {
+                self.count = count_max.min(count * FIRST);
                 continue;
             }
 
+            // The chunk is accepted. If a single entry exceeds a frame, allow for more beside it next time.
             self.skip(count);
             if bytes <= view.frame_bytes_max {
-                self.stretched = 0;
+                self.stretched_room = 0;
             } else if count == 1 {
-                self.stretched = (bytes + room / 2).min(limits.frame_bytes_max / 4 * 3);
+                self.stretched_room = (bytes + room / 2).min(limits.frame_bytes_max / 4 * 3);
             }
 
-            self.patience = self.patience.saturating_sub(1);
+            // Guess the count for the next chunk.
+            self.frames_until_growth = self.frames_until_growth.saturating_sub(1);
             let are_tiny = bytes as u64 <= TINY_BYTES * count;
-            let grown = if self.patience == 0 || bytes <= room / 2 { 2 * count } else { count };
-            self.count = grown.min(if are_tiny { TINY_ENTRIES_MAX.min(limits.frame_entries_max) } else { most });
+            let grown = if self.frames_until_growth == 0 || bytes <= room / 2 { 2 * count } else { count };
+            self.count = grown.min(if are_tiny { TINY_ENTRIES_MAX.min(limits.frame_entries_max) } else { count_max });
             if entries.entry_count() > 0 {
                 return Some((entries, bytes));
             }
@@ -81,6 +93,7 @@ impl Cutter {
         None
     }
 
+    /// Returns the first `count` dots that are left.
     fn first(&self, mut count: u64) -> DotSet {
         let mut dots = DotSet::new();
         for (replica, first, last) in self.runs.iter().rev() {
@@ -94,6 +107,7 @@ impl Cutter {
         dots
     }
 
+    /// Drops the first `count` dots that are left.
     fn skip(&mut self, mut count: u64) {
         self.left -= count;
         while let Some((replica, first, last)) = self.runs.pop() {

@@ -1,4 +1,7 @@
-//! Ending.
+//! Ends repairs: after success, by cancellation from either side, or when the link goes down.
+//!
+//! A repair that is given up merges nothing. The entries that it has received go to the *stage*, so that the next
+//! repair need not fetch them again.
 
 use super::exchange::{Exchange, Step};
 use super::{RepairAction, Repairs, View};
@@ -7,8 +10,9 @@ use crate::types::{PeerId, Plan};
 use crate::wire::{CancelReason, Message};
 
 impl<S: Model> Repairs<S> {
-    /// Goes on with an exchange, or ends it.
-    pub(super) fn settle(
+    /// Carries out the result of a step. The exchange was taken out of `open` for that step: it is put back if it
+    /// continues, and otherwise ended, cancelled or replaced by a new one.
+    pub(super) fn apply_step(
         &mut self,
         peer: PeerId,
         exchange: Exchange<S>,
@@ -16,16 +20,17 @@ impl<S: Model> Repairs<S> {
         view: &View<'_, S>,
         out: &mut Vec<RepairAction<S>>,
     ) {
-        if !matches!(step, Step::Goes) {
-            self.note_over(peer, &exchange, view, out);
+        if !matches!(step, Step::Continue) {
+            self.remember_ended(peer, &exchange, view, out);
         }
+
         match step {
-            Step::Goes => {
+            Step::Continue => {
                 self.open.insert(peer, exchange);
             }
-            Step::Ends(tier) => {
+            Step::End(tier) => {
                 if tier.is_some() {
-                    self.with(peer, view, out, |work| work.link.succeed());
+                    self.with_context(peer, view, out, |cx| cx.link.succeed());
                 }
                 out.push(RepairAction::Ended { peer, tier });
                 // The transfer of a whole state also brings entries that are here.
@@ -33,7 +38,7 @@ impl<S: Model> Repairs<S> {
                     self.staged.drop_seen(view.state.seen(), out);
                 }
             }
-            Step::Restarts => {
+            Step::Restart => {
                 out.push(RepairAction::Send(
                     peer,
                     Message::Cancel { repair: exchange.id, reason: CancelReason::Superseded },
@@ -41,43 +46,46 @@ impl<S: Model> Repairs<S> {
                 self.give_up(peer, exchange, view, out);
                 self.open(peer, view, out);
             }
-            Step::Cancels(reason) => {
+            Step::Cancel(reason) => {
                 let repair = exchange.id;
                 out.push(RepairAction::Send(peer, Message::Cancel { repair, reason }));
                 self.give_up(peer, exchange, view, out);
                 if reason == CancelReason::TooLarge {
-                    self.rest(peer, view, out);
+                    self.pause_after_too_large(peer, view, out);
                 }
             }
-            Step::Cancelled(reason) => {
+            Step::CancelledByPeer(reason) => {
                 let has_slot = exchange.has_slot;
                 let started = exchange.started;
-                let brought = exchange.brought;
-                let kept = self.give_up(peer, exchange, view, out);
+                let bytes_received = exchange.bytes_received;
+                let is_staged = self.give_up(peer, exchange, view, out);
                 match reason {
-                    // One large repair in several parts.
-                    CancelReason::Partial if kept => {
-                        self.greet(peer, has_slot, view, out);
+                    // A large repair comes in parts. The next one inherits the slot, and the figures that show it slow.
+                    CancelReason::Partial if is_staged => {
+                        self.send_hello(peer, has_slot, view, out);
                         if let Some(next) = self.open.get_mut(&peer) {
                             next.started = started;
-                            next.brought = brought;
+                            next.bytes_received = bytes_received;
                         }
                     }
-                    // The next one would bring the same part again, and so for ever.
-                    CancelReason::Partial | CancelReason::TooLarge => self.rest(peer, view, out),
+                    // The next one would bring the same part again, without end.
+                    CancelReason::Partial | CancelReason::TooLarge => self.pause_after_too_large(peer, view, out),
                     _ => {}
                 }
             }
-            Step::Diverges => {
+            Step::Diverged => {
                 let was_whole = exchange.is_whole();
                 let repair = exchange.id;
                 out.push(RepairAction::Diverged { peer });
                 let reason = CancelReason::Incomplete;
                 out.push(RepairAction::Send(peer, Message::Cancel { repair, reason }));
                 out.push(RepairAction::Ended { peer, tier: None });
-                self.with(peer, view, out, |work| {
-                    work.link.salt = repair.0 | 1;
-                    work.link.least = if was_whole { Plan::Ask } else { Plan::Whole };
+
+                // Retry with the whole state, unless that has just failed. The sketch may have decoded wrongly, so
+                // later ones use another key. A salt of 0 would mean the usual one.
+                self.with_context(peer, view, out, |cx| {
+                    cx.link.salt = repair.0 | 1;
+                    cx.link.min_plan = if was_whole { Plan::Ask } else { Plan::Whole };
                 });
                 if !was_whole {
                     self.open(peer, view, out);
@@ -86,13 +94,21 @@ impl<S: Model> Repairs<S> {
         }
     }
 
-    fn note_over(&mut self, peer: PeerId, exchange: &Exchange<S>, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
+    /// Remembers the id of a repair that the peer opened, so that a duplicate of its Hello is not answered again.
+    fn remember_ended(
+        &mut self,
+        peer: PeerId,
+        exchange: &Exchange<S>,
+        view: &View<'_, S>,
+        out: &mut Vec<RepairAction<S>>,
+    ) {
         if !exchange.opened_here {
-            self.with(peer, view, out, |work| work.link.end(exchange.id));
+            self.with_context(peer, view, out, |cx| cx.link.end(exchange.id));
         }
     }
 
-    /// Whether there was room for what came.
+    /// Ends a repair without a result, and stages the entries that it has received. Returns false if another repair
+    /// would get no further, for instance because the stage has no room for them.
     pub(super) fn give_up(
         &mut self,
         peer: PeerId,
@@ -100,7 +116,8 @@ impl<S: Model> Repairs<S> {
         view: &View<'_, S>,
         out: &mut Vec<RepairAction<S>>,
     ) -> bool {
-        let kept = if exchange.taken().is_some() {
+        let is_staged = if exchange.taken().is_some() {
+            // A transfer puts its entries straight into the stage.
             self.staged.save(out);
             true
         } else {
@@ -108,33 +125,34 @@ impl<S: Model> Repairs<S> {
             self.staged.keep(entries, bytes, view, out)
         };
         out.push(RepairAction::Ended { peer, tier: None });
-        kept
+        is_staged
     }
 
-    /// Tries none with this peer for a while.
-    fn rest(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
+    /// Suspends repairs with this peer for a while because they exceed a limit, and tells the replica.
+    fn pause_after_too_large(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         let until = view.now.steady + view.config.timing.staged_for;
-        self.with(peer, view, out, |work| work.link.rest(until));
+        self.with_context(peer, view, out, |cx| cx.link.rest(until));
         out.push(RepairAction::TooLarge { peer });
     }
 
     /// Gives up the repair with this peer, if there is one; what came is staged. What is remembered of the link stays.
     pub fn drop_open(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         if let Some(exchange) = self.open.remove(&peer) {
-            self.note_over(peer, &exchange, view, out);
+            self.remember_ended(peer, &exchange, view, out);
             self.give_up(peer, exchange, view, out);
         }
     }
 
-    /// The log could not serve what it was asked for: this repair is given up, and the next one does without it.
+    /// Gives up the repair because the log could not serve the records that it asked for. The next one does without the
+    /// log.
     pub fn log_failed(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         if let Some(exchange) = self.open.remove(&peer) {
-            self.with(peer, view, out, |work| work.link.least = Plan::Sketch);
-            self.settle(peer, exchange, Step::Cancels(CancelReason::Incomplete), view, out);
+            self.with_context(peer, view, out, |cx| cx.link.min_plan = Plan::Sketch);
+            self.apply_step(peer, exchange, Step::Cancel(CancelReason::Incomplete), view, out);
         }
     }
 
-    /// A link is down: its repair is over, and what came is staged.
+    /// Ends the repair on a link that is down, stages its entries, and forgets the link.
     pub fn peer_down(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         if let Some(exchange) = self.open.remove(&peer) {
             self.give_up(peer, exchange, view, out);

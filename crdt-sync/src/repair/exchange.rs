@@ -1,4 +1,12 @@
-//! One repair with one peer, step by step.
+//! The state machine of one repair with one peer.
+//!
+//! The *opener* sends a Hello. The other side *answers* with its half: a summary of its snapshot, the entries that the
+//! opener lacks, and a Finish. The opener commits that and *replies* with its own half, which the other side commits
+//! and confirms with Done. A half with too many entries becomes a *transfer*, which sends them ahead into the
+//! receiver's stage.
+//!
+//! This file has the phases and dispatches messages. `outgoing` builds this side's half, and `conclude` acts on the
+//! peer's.
 
 mod conclude;
 mod outgoing;
@@ -8,17 +16,17 @@ use std::sync::Arc;
 
 use crdt_core::DotSet;
 
-use super::incoming::Leg;
-use super::send::{Sender, Sketched, Stop};
+use super::incoming::Incoming;
+use super::send::{Sender, SentSketch, Stop};
 use super::stage::Amount;
-use super::transfer::{Giving, Taking};
-use super::{RepairAction, Theirs, Told, Work};
+use super::transfer::{Download, Upload};
+use super::{Context, PeerSnapshot, RepairAction, Snapshot};
 use crate::model::{DataType, Model, StateOps as _};
 use crate::types::{PeerId, Plan, RepairTier, Steady, Transfer};
 use crate::wire::{CancelReason, Hello, Message, RepairId, SummaryOf, TransferMessage};
 
-/// An honest peer needs two at most, unless its frames come twice.
-const ASKS_MAX: u8 = 8;
+/// The most requests for a summary in one repair. An honest peer needs two at most, unless its frames come twice.
+const SUMMARY_REQUESTS_MAX: u8 = 8;
 
 /// One repair.
 #[derive(Clone, Debug)]
@@ -26,73 +34,76 @@ pub(super) struct Exchange<S: Model> {
     pub(super) id: RepairId,
     /// When it began.
     pub(super) started: Steady,
-    /// Whether this side said hello.
+    /// Whether this side sent the Hello.
     pub(super) opened_here: bool,
     /// When the peer last said something.
     pub(super) heard: Steady,
     /// The bytes of the frames that the peer has sent after its Hello.
-    pub(super) brought: usize,
-    /// Whether it counts among those that go on at once.
+    pub(super) bytes_received: usize,
+    /// Whether it holds one of the slots that limit how many repairs run at once.
     pub(super) has_slot: bool,
     /// How often this side has answered a hello by asking for a summary.
-    asks: u8,
+    summary_requests: u8,
     /// Whether this side has replied that it has nothing new.
     is_reply_empty: bool,
     /// How long it may stay silent.
     idle_max: Duration,
-    /// Shared, as it is needed beside what changes.
-    told: Arc<Told>,
+    /// This side as it was described to the peer. It is shared, so that it can be read while the phase changes.
+    snapshot: Arc<Snapshot>,
     phase: Phase<S>,
 }
 
+/// The progress of a repair. `joined` is the dots that both sides will have received after it, and `check` is the
+/// checksum that Done carries.
 #[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "there is one per peer, and it lives as long as the repair")]
 enum Phase<S: Model> {
-    /// Opened here; the answer is on its way.
-    Asked { leg: Leg<S>, again: bool, summarised: bool },
-    /// Opened here; both parts are sent.
-    Told { sketched: Option<Sketched>, joined: DotSet, check: Option<u64>, tier: RepairTier },
+    /// Opened here; the answer is on its way. The Hello is repeated if the peer asks for a summary.
+    Opened { incoming: Incoming<S>, is_hello_repeated: bool, hello_had_summary: bool },
+    /// Opened here; the reply is sent, and the peer's Done is awaited.
+    Replied { sketch_sent: Option<SentSketch>, joined: DotSet, check: Option<u64>, tier: RepairTier },
     /// Opened there; its summary is on its way.
-    Awaits,
-    /// Opened there; our part is sent, theirs is on its way.
-    Answered { theirs: Theirs, plan: Plan, sketched: Option<Sketched>, leg: Leg<S> },
-    /// Opened there; what they sent is on its way to our disk.
-    Commits { joined: DotSet, check: u64, tier: RepairTier },
-    /// Our entries travel ahead, and another repair follows.
-    Gives(Giving),
-    /// Theirs do.
-    Takes(Taking),
+    AwaitingSummary,
+    /// Opened there; the answer is sent, and the reply is on its way.
+    Answered { theirs: PeerSnapshot, plan: Plan, sketch_sent: Option<SentSketch>, incoming: Incoming<S> },
+    /// Opened there; the reply is on its way to the disk here.
+    Committing { joined: DotSet, check: u64, tier: RepairTier },
+    /// A transfer sends entries from here ahead, and another repair follows.
+    Uploading(Upload),
+    /// A transfer brings the peer's entries ahead, and another repair follows.
+    Downloading(Download),
 }
 
 /// How two replicas compare by what a Hello says.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Likeness {
+pub(super) enum Comparison {
     /// There is nothing to do, and the other side was told.
     Same,
     /// The state is the same, the tables of retired replicas are not.
-    Alike,
+    OnlyTablesDiffer,
     /// The same was received, and the state differs: somebody is at fault.
     Diverged,
     /// One has received what the other has not.
-    Apart,
+    Different,
 }
 
-/// What becomes of an exchange.
+/// The result of one step of an exchange.
 pub(super) enum Step {
     /// It goes on.
-    Goes,
+    Continue,
     /// It is over.
-    Ends(Option<RepairTier>),
-    /// We give it up.
-    Cancels(CancelReason),
-    /// We give it up, and open another one.
-    Restarts,
-    /// They gave it up.
-    Cancelled(CancelReason),
+    End(Option<RepairTier>),
+    /// This side gives it up.
+    Cancel(CancelReason),
+    /// This side gives it up, and opens another one.
+    Restart,
+    /// The peer gave it up.
+    CancelledByPeer(CancelReason),
     /// A sum is wrong.
-    Diverges,
+    Diverged,
 }
 
+/// Returns the tier under which a repair by this plan is reported.
 fn tier_of(plan: Plan) -> RepairTier {
     match plan {
         Plan::Ask => RepairTier::Same,
@@ -104,394 +115,426 @@ fn tier_of(plan: Plan) -> RepairTier {
 }
 
 impl<S: Model> Exchange<S> {
-    /// When it has been silent for too long.
+    /// Returns the time at which the peer will have been silent for too long.
     pub(super) fn deadline(&self) -> Steady {
         self.heard + self.idle_max
     }
 
-    fn new(id: RepairId, told: Told, phase: Phase<S>, work: &Work<'_, '_, S>) -> Self {
-        let opened_here = matches!(phase, Phase::Asked { .. });
-        let now = work.view.now.steady;
-        let idle_max = work.view.idle_max;
-        let told = Arc::new(told);
+    /// Creates an exchange that begins now in this phase, without a slot.
+    fn new(id: RepairId, snapshot: Snapshot, phase: Phase<S>, cx: &Context<'_, '_, S>) -> Self {
+        let opened_here = matches!(phase, Phase::Opened { .. });
+        let now = cx.view.now.steady;
+        let idle_max = cx.view.idle_max;
+        let snapshot = Arc::new(snapshot);
         Self {
             id,
             started: now,
             opened_here,
             heard: now,
-            brought: 0,
+            bytes_received: 0,
             has_slot: false,
-            asks: 0,
+            summary_requests: 0,
             is_reply_empty: false,
             idle_max,
-            told,
+            snapshot,
             phase,
         }
     }
 
-    /// Says hello; `briefly` without a summary, so that the answer is short.
-    pub(super) fn open(id: RepairId, content: Option<u128>, briefly: bool, work: &mut Work<'_, '_, S>) -> Self {
-        let told = Told::now(work.view);
-        let phase = Phase::Asked { leg: Leg::new(work.view.state.data_type()), again: false, summarised: false };
-        let mut exchange = Self::new(id, told, phase, work);
-        let summary = match work.link.first_summary_bytes_max.take() {
-            _ if briefly => None,
-            Some(bytes_max) => exchange.first_summary(bytes_max, work),
-            None => exchange.routine_summary(work),
+    /// Opens a repair and sends its Hello, with the hash of the `content` if one is given. The Hello has a summary if
+    /// that is worthwhile, unless `without_summary` is set to keep the answer short.
+    pub(super) fn open(
+        id: RepairId,
+        content: Option<u128>,
+        without_summary: bool,
+        cx: &mut Context<'_, '_, S>,
+    ) -> Self {
+        let snapshot = Snapshot::now(cx.view);
+        let phase = Phase::Opened {
+            incoming: Incoming::new(cx.view.state.data_type()),
+            is_hello_repeated: false,
+            hello_had_summary: false,
         };
-        if let Phase::Asked { summarised, .. } = &mut exchange.phase {
-            *summarised = summary.is_some();
+        let mut exchange = Self::new(id, snapshot, phase, cx);
+        let summary = match cx.link.first_summary_bytes_max.take() {
+            _ if without_summary => None,
+            Some(bytes_max) => exchange.first_summary(bytes_max, cx),
+            None => exchange.routine_summary(cx),
+        };
+        if let Phase::Opened { hello_had_summary, .. } = &mut exchange.phase {
+            *hello_had_summary = summary.is_some();
         }
 
-        let hello = exchange.hello(summary, content, work);
-        work.send(hello);
+        let hello = exchange.hello(summary, content, cx);
+        cx.send(hello);
         exchange
     }
 
-    /// Looks at a Hello. Where there is nothing to do, it is answered at once.
-    pub(super) fn greeted(hello: &Hello, work: &mut Work<'_, '_, S>) -> (Self, Likeness) {
-        let exchange = Self::new(hello.repair, Told::now(work.view), Phase::Awaits, work);
-        let same_dots = hello.received_hash == exchange.told.received_hash;
-        let same_state = same_dots && hello.state_hash == exchange.told.sum;
-        let differs = hello.content_hash.is_some_and(|theirs| same_state && work.has_other_content(theirs));
-        let whole = hello.summary.as_ref().is_some_and(|summary| summary.plan == Plan::Whole);
-        let alike = same_state && !differs && !whole;
+    /// Begins a repair that the peer opens, and compares the hashes in its Hello with this side. If there is nothing to
+    /// do, this answers with Same at once.
+    pub(super) fn on_hello(hello: &Hello, cx: &mut Context<'_, '_, S>) -> (Self, Comparison) {
+        let exchange = Self::new(hello.repair, Snapshot::now(cx.view), Phase::AwaitingSummary, cx);
+        let same_dots = hello.received_hash == exchange.snapshot.received_hash;
+        let same_state = same_dots && hello.state_hash == exchange.snapshot.sum;
+        let content_differs = hello.content_hash.is_some_and(|theirs| same_state && cx.has_other_content(theirs));
+        let wants_whole = hello.summary.as_ref().is_some_and(|summary| summary.plan == Plan::Whole);
+        let is_state_equal = same_state && !content_differs && !wants_whole;
 
         // Tables of the retired that differ are exchanged with summaries.
-        let same_table = hello.summary.as_ref().is_none_or(|summary| summary.retired == exchange.told.retired);
-        if alike && same_table && !faulty!(work.view.config, HashesUnread) {
-            work.send(Message::Same(hello.repair));
-            work.link.agree(exchange.told.received_hash, exchange.told.received.clone());
-            work.has(&exchange.told.received);
-            return (exchange, Likeness::Same);
+        let same_table = hello.summary.as_ref().is_none_or(|summary| summary.retired == exchange.snapshot.retired);
+        if is_state_equal && same_table && !faulty!(cx.view.config, HashesUnread) {
+            cx.send(Message::Same(hello.repair));
+            cx.link.agree(exchange.snapshot.received_hash, exchange.snapshot.received.clone());
+            cx.report_peer_has(&exchange.snapshot.received);
+            return (exchange, Comparison::Same);
         }
 
-        let likeness = match (same_dots, alike) {
-            (false, _) => Likeness::Apart,
-            (true, true) => Likeness::Alike,
-            (true, false) => Likeness::Diverged,
+        let comparison = match (same_dots, is_state_equal) {
+            (false, _) => Comparison::Different,
+            (true, true) => Comparison::OnlyTablesDiffer,
+            (true, false) => Comparison::Diverged,
         };
-        (exchange, likeness)
+        (exchange, comparison)
     }
 
-    /// Answers a Hello of one that is not the same.
-    pub(super) fn answer(&mut self, hello: Hello, likeness: Likeness, work: &mut Work<'_, '_, S>) -> Step {
-        // By the closure of what was received, this is always somebody's fault.
-        if likeness == Likeness::Diverged {
+    /// Answers the first Hello of a peer that differs from this side. If it has diverged, the whole state is sent.
+    pub(super) fn answer(&mut self, hello: Hello, comparison: Comparison, cx: &mut Context<'_, '_, S>) -> Step {
+        // The same records always give the same state, so this is somebody's fault.
+        if comparison == Comparison::Diverged {
             if hello.summary.as_ref().is_none_or(|summary| summary.plan != Plan::Whole) {
-                work.out.push(RepairAction::Diverged { peer: work.peer });
+                cx.out.push(RepairAction::Diverged { peer: cx.peer });
             }
-            work.link.least = Plan::Whole;
+            cx.link.min_plan = Plan::Whole;
         }
-        self.hello_again(hello, work)
+        self.answer_summary(hello, cx)
     }
 
-    /// Answers a Hello that may have a summary.
-    pub(super) fn hello_again(&mut self, hello: Hello, work: &mut Work<'_, '_, S>) -> Step {
-        if !matches!(self.phase, Phase::Awaits) {
-            return Step::Goes;
+    /// Answers the summary in a Hello with this side's half of the repair. If the Hello has none that can be read here,
+    /// this asks for one, and the peer sends its Hello again. A Hello in any later phase is a duplicate.
+    pub(super) fn answer_summary(&mut self, hello: Hello, cx: &mut Context<'_, '_, S>) -> Step {
+        if !matches!(self.phase, Phase::AwaitingSummary) {
+            return Step::Continue;
         }
 
-        self.told = Arc::new(Told::now(work.view));
+        self.snapshot = Arc::new(Snapshot::now(cx.view));
         if let Some(summary) = &hello.summary {
-            work.link.retired = Some(summary.retired);
+            cx.link.retired = Some(summary.retired);
         }
 
-        let base = |hash| work.link.agreed(hash);
-        let (summary, based) = match hello.summary {
-            Some(summary) if !Theirs::is_readable(&summary, &self.told) => (None, None),
+        // A summary may leave out a base and the dots of retired replicas. It is useless unless both are known here.
+        let base = |hash| cx.link.agreed(hash);
+        let (summary, base_dots) = match hello.summary {
+            Some(summary) if !PeerSnapshot::is_readable(&summary, &self.snapshot) => (None, None),
             Some(summary) => match summary.base.map(base) {
                 Some(None) => (None, None),
-                based => (Some(summary), based.flatten()),
+                base_dots => (Some(summary), base_dots.flatten()),
             },
             None => (None, None),
         };
 
         let Some(summary) = summary else {
             // Such a hello can be tiny, and its answer names every writer.
-            self.asks += 1;
-            if self.asks > ASKS_MAX {
-                return Step::Cancels(CancelReason::Busy);
+            self.summary_requests += 1;
+            if self.summary_requests > SUMMARY_REQUESTS_MAX {
+                return Step::Cancel(CancelReason::Busy);
             }
-            // Its contents are not read, but for the table that this side knows.
-            let summary = self.summary(Plan::Ask, None, true, work);
-            work.send(Message::Summary(Box::new(summary)));
-            return Step::Goes;
+            // A summary with `Plan::Ask` is the request. The peer reads only which table of retired replicas it names.
+            let summary = self.summary(Plan::Ask, None, true, cx);
+            cx.send(Message::Summary(Box::new(summary)));
+            return Step::Continue;
         };
 
         let base_hash = summary.base;
-        let theirs = match Theirs::read(*summary, based, &self.told, work.view) {
+        let theirs = match PeerSnapshot::read(*summary, base_dots, &self.snapshot, cx.view) {
             Ok(theirs) => theirs,
-            Err(reason) => return Step::Cancels(reason),
+            Err(reason) => return Step::Cancel(reason),
         };
-        work.has(&theirs.received);
+        cx.report_peer_has(&theirs.received);
 
-        let least = if work.link.least == Plan::Ask { theirs.plan } else { work.link.least };
-        let base = base_hash.and_then(|hash| work.link.agreed(hash).map(|dots| (hash, dots.clone())));
-        match self.tell(&theirs, least, base, work) {
-            Ok((plan, sketched)) => {
-                self.phase = Phase::Answered { theirs, plan, sketched, leg: Leg::new(work.view.state.data_type()) };
-                Step::Goes
+        let min_plan = if cx.link.min_plan == Plan::Ask { theirs.plan } else { cx.link.min_plan };
+        let base = base_hash.and_then(|hash| cx.link.agreed(hash).map(|dots| (hash, dots.clone())));
+        match self.send_half(&theirs, min_plan, base, cx) {
+            Ok((plan, sketch_sent)) => {
+                self.phase =
+                    Phase::Answered { theirs, plan, sketch_sent, incoming: Incoming::new(cx.view.state.data_type()) };
+                Step::Continue
             }
-            Err(stop) => self.stop(stop, work),
+            Err(stop) => self.stop(stop, cx),
         }
     }
 
-    fn stop(&mut self, stop: Stop, work: &mut Work<'_, '_, S>) -> Step {
+    /// Handles a half that could not be sent to its end: cancels the repair, or turns it into a transfer.
+    fn stop(&mut self, stop: Stop, cx: &mut Context<'_, '_, S>) -> Step {
         match stop {
-            Stop::Cancel(reason) => Step::Cancels(reason),
+            Stop::Cancel(reason) => Step::Cancel(reason),
             Stop::Transfer(dots) => {
                 // It holds no entries from now on, so a long download keeps nobody else waiting.
-                self.phase = Phase::Gives(Giving::begin(self.id, dots, work));
+                self.phase = Phase::Uploading(Upload::begin(self.id, dots, cx));
                 self.has_slot = false;
-                Step::Goes
+                Step::Continue
             }
         }
     }
 
+    /// Returns the progress of the transfer, if this repair is one.
     pub(super) fn transfer(&self, peer: PeerId) -> Option<Transfer> {
         match self.phase {
-            Phase::Gives(Giving { done, total, .. }) => Some(Transfer { peer, is_upload: true, done, total }),
-            Phase::Takes(Taking { done, total, .. }) => Some(Transfer { peer, is_upload: false, done, total }),
+            Phase::Uploading(Upload { done, total, .. }) => Some(Transfer { peer, is_upload: true, done, total }),
+            Phase::Downloading(Download { done, total, .. }) => Some(Transfer { peer, is_upload: false, done, total }),
             _ => None,
         }
     }
 
-    /// What a transfer from the peer has brought, if this is one.
+    /// Returns how much a transfer from the peer has brought, if this repair is one.
     pub(super) fn taken(&self) -> Option<Amount> {
-        if let Phase::Takes(taking) = &self.phase { Some(taking.came) } else { None }
+        if let Phase::Downloading(download) = &self.phase { Some(download.came) } else { None }
     }
 
-    /// Takes in any message but a Hello.
-    pub(super) fn handle(&mut self, message: Message<S>, bytes: usize, work: &mut Work<'_, '_, S>) -> Step {
+    /// Handles any message but a Hello. `bytes` is the size of its frame.
+    pub(super) fn handle(&mut self, message: Message<S>, bytes: usize, cx: &mut Context<'_, '_, S>) -> Step {
+        // Cancellations and transfers come first, as they bypass the buffer.
         match (&mut self.phase, &message) {
-            (_, Message::Cancel { reason, .. }) => return Step::Cancelled(*reason),
-            (Phase::Gives(giving), _) => return giving.handle(message, work),
-            (Phase::Takes(taking), _) => return taking.handle(message, bytes, &self.told.seen, work),
+            (_, Message::Cancel { reason, .. }) => return Step::CancelledByPeer(*reason),
+            (Phase::Uploading(upload), _) => return upload.handle(message, cx),
+            (Phase::Downloading(download), _) => return download.handle(message, bytes, &self.snapshot.seen, cx),
             (
-                Phase::Asked { .. } | Phase::Answered { .. },
+                Phase::Opened { .. } | Phase::Answered { .. },
                 Message::Transfer(_, TransferMessage::Offer { total, .. }),
-            ) if work.link.is_paced => {
-                self.phase = Phase::Takes(Taking::begin(self.id, *total, work));
-                return Step::Goes;
+            ) if cx.link.is_paced => {
+                self.phase = Phase::Downloading(Download::begin(self.id, *total, cx));
+                return Step::Continue;
             }
             _ => {}
         }
-        let taken = match message {
-            Message::Same(_) => return self.same(work),
-            Message::Done { check, .. } => return self.done(check, work),
-            Message::More { from, count, .. } => return self.more(from as usize, count as usize, work),
-            Message::Summary(summary) => match self.take_summary(*summary, work) {
+
+        // Any part of the peer's half may be the last to arrive, so try to conclude after each.
+        let buffered = match message {
+            Message::Same(_) => return self.on_same(cx),
+            Message::Done { check, .. } => return self.on_done(check, cx),
+            Message::More { from, count, .. } => return self.on_more(from as usize, count as usize, cx),
+            Message::Summary(summary) => match self.on_summary(*summary, cx) {
                 Ok(true) => Ok(()),
-                Ok(false) => return Step::Goes,
+                Ok(false) => return Step::Continue,
                 Err(reason) => Err(reason),
             },
-            message => self.take(message, bytes, work),
+            message => self.buffer(message, bytes, cx),
         };
-        match taken {
-            Ok(()) => self.read(work),
-            Err(reason) => Step::Cancels(reason),
+        match buffered {
+            Ok(()) => self.try_conclude(cx),
+            Err(reason) => Step::Cancel(reason),
         }
     }
 
-    /// The entries that have come, outside a transfer.
+    /// Returns the entries that are buffered. Those of a transfer are in the stage instead.
     #[cfg(feature = "relay")]
     pub(super) fn arrived(&self) -> Option<&S::Delta> {
         match &self.phase {
-            Phase::Asked { leg, .. } | Phase::Answered { leg, .. } => Some(&leg.entries),
+            Phase::Opened { incoming, .. } | Phase::Answered { incoming, .. } => Some(&incoming.entries),
             _ => None,
         }
     }
 
-    /// Bytes of entries that came.
+    /// Returns the size of the buffered entries.
     #[cfg(feature = "sim")]
     pub(super) fn bytes(&self) -> usize {
         match &self.phase {
-            Phase::Asked { leg, .. } | Phase::Answered { leg, .. } => leg.bytes,
+            Phase::Opened { incoming, .. } | Phase::Answered { incoming, .. } => incoming.bytes,
             _ => 0,
         }
     }
 
-    fn leg(&mut self) -> Option<&mut Leg<S>> {
+    /// Returns the buffer for the peer's half, in the phases that wait for it.
+    fn incoming(&mut self) -> Option<&mut Incoming<S>> {
         match &mut self.phase {
-            Phase::Asked { leg, .. } | Phase::Answered { leg, .. } => Some(leg),
+            Phase::Opened { incoming, .. } | Phase::Answered { incoming, .. } => Some(incoming),
             _ => None,
         }
     }
 
-    fn take(&mut self, message: Message<S>, bytes: usize, work: &mut Work<'_, '_, S>) -> Result<(), CancelReason> {
+    /// Adds a message to the buffer of the peer's half. Fails if it does not belong there or exceeds a limit.
+    fn buffer(&mut self, message: Message<S>, bytes: usize, cx: &mut Context<'_, '_, S>) -> Result<(), CancelReason> {
         let id = self.id;
-        // What comes after the end, a repeated frame, changes nothing.
-        let Some(leg) = self.leg() else { return Ok(()) };
+        // Outside the phases that wait for the peer's half, the frame is a duplicate and changes nothing.
+        let Some(incoming) = self.incoming() else { return Ok(()) };
         match message {
             Message::Entries { entries, .. } => {
-                united_per_chunk(id, &entries, work);
-                leg.add_entries(entries, bytes, work.view)
+                inject_commit_per_chunk(id, &entries, cx);
+                incoming.add_entries(entries, bytes, cx.view)
             }
-            Message::Cells { from, cells, .. } => leg.add_cells(from as usize, cells),
-            Message::LiveSet { live, .. } => leg.add_live(&live, &work.view.config.limits),
+            Message::Cells { from, cells, .. } => incoming.add_cells(from as usize, cells),
+            Message::LiveSet { live, .. } => incoming.add_live(&live, &cx.view.config.limits),
             Message::Finish(finish) => {
-                leg.add_finish(*finish);
+                incoming.add_finish(*finish);
                 Ok(())
             }
-            Message::Transfer(_, TransferMessage::Kept(dots)) => leg.add_kept(&dots, work.staged),
+            Message::Transfer(_, TransferMessage::Kept(dots)) => incoming.add_kept(&dots, cx.staged),
             _ => Err(CancelReason::OutOfTurn),
         }
     }
 
-    /// False if there is nothing to read yet.
-    fn take_summary(&mut self, summary: SummaryOf, work: &mut Work<'_, '_, S>) -> Result<bool, CancelReason> {
-        work.link.retired = Some(summary.retired);
+    /// Handles the peer's summary. Returns true if it begins the peer's half. Returns false if it only asks for the
+    /// summary of this side: the Hello is then sent again with one, but only once.
+    fn on_summary(&mut self, summary: SummaryOf, cx: &mut Context<'_, '_, S>) -> Result<bool, CancelReason> {
+        cx.link.retired = Some(summary.retired);
         if summary.plan == Plan::Ask {
-            let Phase::Asked { again, .. } = &mut self.phase else { return Ok(false) };
-            if core::mem::replace(again, true) {
+            let Phase::Opened { is_hello_repeated, .. } = &mut self.phase else { return Ok(false) };
+            if core::mem::replace(is_hello_repeated, true) {
                 return Ok(false);
             }
-            self.told = Arc::new(Told::now(work.view));
-            let summary = self.summary(work.link.least, None, false, work);
-            let hello = self.hello(Some(summary), None, work);
-            work.send(hello);
+            self.snapshot = Arc::new(Snapshot::now(cx.view));
+            let summary = self.summary(cx.link.min_plan, None, false, cx);
+            let hello = self.hello(Some(summary), None, cx);
+            cx.send(hello);
             return Ok(false);
         }
 
         let base = match summary.base {
             None => None,
-            Some(hash) => Some(work.link.agreed(hash).ok_or(CancelReason::OutOfTurn)?),
+            Some(hash) => Some(cx.link.agreed(hash).ok_or(CancelReason::OutOfTurn)?),
         };
-        let theirs = Theirs::read(summary, base, &self.told, work.view)?;
-        work.has(&theirs.received);
-        united_before_finish(self.id, &theirs, work);
-        if let Some(leg) = self.leg() {
-            leg.theirs.get_or_insert(theirs);
+        let theirs = PeerSnapshot::read(summary, base, &self.snapshot, cx.view)?;
+        cx.report_peer_has(&theirs.received);
+        inject_commit_before_finish(self.id, &theirs, cx);
+        if let Some(incoming) = self.incoming() {
+            incoming.theirs.get_or_insert(theirs);
         }
         Ok(true)
     }
 
-    /// Our commit is durable: the answering side says so.
-    pub(super) fn committed(&mut self, work: &mut Work<'_, '_, S>) -> Step {
+    /// Ends the repair at the answering side, now that its commit is durable.
+    pub(super) fn committed(&mut self, cx: &mut Context<'_, '_, S>) -> Step {
         match &self.phase {
-            Phase::Commits { joined, check, tier } => {
+            Phase::Committing { joined, check, tier } => {
                 let joined = joined.clone();
                 let check = *check;
                 let tier = *tier;
-                self.end(&joined, check, tier, work)
+                self.end(&joined, check, tier, cx)
             }
-            _ => Step::Goes,
+            _ => Step::Continue,
         }
     }
 
-    fn end(&mut self, joined: &DotSet, check: u64, tier: RepairTier, work: &mut Work<'_, '_, S>) -> Step {
-        work.send(Message::Done { repair: self.id, check });
-        work.link.agree(work.view.sketch.key().set(joined), joined.clone());
-        work.has(joined);
-        Step::Ends(Some(tier))
+    /// Sends Done, and records that both sides have received `joined`.
+    fn end(&mut self, joined: &DotSet, check: u64, tier: RepairTier, cx: &mut Context<'_, '_, S>) -> Step {
+        cx.send(Message::Done { repair: self.id, check });
+        cx.link.agree(cx.view.sketch.key().set(joined), joined.clone());
+        cx.report_peer_has(joined);
+        Step::End(Some(tier))
     }
 
-    fn same(&mut self, work: &mut Work<'_, '_, S>) -> Step {
-        let Phase::Asked { summarised, .. } = &self.phase else { return Step::Goes };
-        if *summarised {
-            work.out.push(RepairAction::SameTable { peer: work.peer, retired: self.told.retired.1 });
+    /// Ends a repair that was opened here, because the peer has found both sides equal.
+    fn on_same(&mut self, cx: &mut Context<'_, '_, S>) -> Step {
+        let Phase::Opened { hello_had_summary, .. } = &self.phase else { return Step::Continue };
+
+        // The peer has compared the tables of retired replicas only if the Hello had a summary.
+        if *hello_had_summary {
+            cx.out.push(RepairAction::SameTable { peer: cx.peer, retired: self.snapshot.retired.1 });
         }
-        work.link.agree(self.told.received_hash, self.told.received.clone());
-        work.has(&self.told.received);
-        Step::Ends(Some(RepairTier::Same))
+        cx.link.agree(self.snapshot.received_hash, self.snapshot.received.clone());
+        cx.report_peer_has(&self.snapshot.received);
+        Step::End(Some(RepairTier::Same))
     }
 
-    fn done(&mut self, theirs: u64, work: &mut Work<'_, '_, S>) -> Step {
+    /// Ends the repair on the peer's Done, unless its checksum `theirs` differs from the one computed here.
+    fn on_done(&mut self, theirs: u64, cx: &mut Context<'_, '_, S>) -> Step {
+        // On a one-way link, the opener sends Done in place of a reply.
         if let Phase::Answered { plan, .. } = &self.phase
-            && work.link.one_way
+            && cx.link.one_way
         {
-            return Step::Ends(Some(tier_of(*plan)));
+            return Step::End(Some(tier_of(*plan)));
         }
-        if matches!(self.phase, Phase::Told { check: Some(check), .. } if check != theirs) {
-            return Step::Diverges;
+        if matches!(self.phase, Phase::Replied { check: Some(check), .. } if check != theirs) {
+            return Step::Diverged;
         }
-        self.end_as_told(work)
+        self.end_after_reply(cx)
     }
 
     pub(super) fn has_empty_reply(&self) -> bool {
         self.is_reply_empty
     }
 
-    /// Ends a repair that was opened here, once the peer has all that was told.
-    pub(super) fn end_as_told(&self, work: &mut Work<'_, '_, S>) -> Step {
-        let Phase::Told { joined, tier, .. } = &self.phase else { return Step::Goes };
-        work.link.agree(work.view.sketch.key().set(joined), joined.clone());
-        work.has(joined);
-        Step::Ends(Some(*tier))
+    /// Ends a repair that was opened here, once the peer has all of the reply. Does nothing in other phases.
+    pub(super) fn end_after_reply(&self, cx: &mut Context<'_, '_, S>) -> Step {
+        let Phase::Replied { joined, tier, .. } = &self.phase else { return Step::Continue };
+        cx.link.agree(cx.view.sketch.key().set(joined), joined.clone());
+        cx.report_peer_has(joined);
+        Step::End(Some(*tier))
     }
 
-    fn more(&mut self, from: usize, count: usize, work: &mut Work<'_, '_, S>) -> Step {
-        let (Phase::Told { sketched, .. } | Phase::Answered { sketched, .. }) = &mut self.phase else {
-            return Step::Goes;
+    /// Sends the further cells of this side's sketch that the peer requests.
+    fn on_more(&mut self, from: usize, count: usize, cx: &mut Context<'_, '_, S>) -> Step {
+        let (Phase::Replied { sketch_sent, .. } | Phase::Answered { sketch_sent, .. }) = &mut self.phase else {
+            return Step::Continue;
         };
-        let Some(sketched) = sketched else { return Step::Cancels(CancelReason::OutOfTurn) };
-        let mut to = Sender { peer: work.peer, repair: self.id, out: &mut *work.out };
-        match sketched.window(from..from.saturating_add(count), work.view, &mut to) {
-            Ok(()) => Step::Goes,
-            Err(reason) => Step::Cancels(reason),
+        let Some(sketch_sent) = sketch_sent else { return Step::Cancel(CancelReason::OutOfTurn) };
+        let mut to = Sender { peer: cx.peer, repair: self.id, out: &mut *cx.out };
+        match sketch_sent.window(from..from.saturating_add(count), cx.view, &mut to) {
+            Ok(()) => Step::Continue,
+            Err(reason) => Step::Cancel(reason),
         }
     }
 
-    /// Whether it is the peer's turn, and not that of the disk here.
+    /// Returns whether the repair waits for the peer, and not for the disk here.
     pub(super) fn awaits_peer(&self) -> bool {
-        !matches!(self.phase, Phase::Commits { .. })
+        !matches!(self.phase, Phase::Committing { .. })
     }
 
-    /// The hash of the received dots, as this side has told it.
+    /// Returns the hash of the received dots in this side's snapshot.
     pub(super) fn received_hash(&self) -> u64 {
-        self.told.received_hash
+        self.snapshot.received_hash
     }
 
-    /// The received dots, as this side has told them.
+    /// Returns the received dots in this side's snapshot.
     pub(super) fn received(&self) -> &DotSet {
-        &self.told.received
+        &self.snapshot.received
     }
 
-    /// Whether the peer has said nothing yet to our Hello.
+    /// Returns whether this side has sent a Hello to which the peer has said nothing yet.
     pub(super) fn is_unanswered(&self) -> bool {
-        matches!(&self.phase, Phase::Asked { leg, again: false, .. } if leg.theirs.is_none())
+        matches!(&self.phase, Phase::Opened { incoming, is_hello_repeated: false, .. } if incoming.theirs.is_none())
     }
 
-    /// Whether everything was told already.
+    /// Returns whether this repair sends the whole state, so that no more thorough method is left.
     pub(super) fn is_whole(&self) -> bool {
         match &self.phase {
-            Phase::Asked { leg, .. } => leg.theirs.as_ref().is_some_and(|theirs| theirs.plan == Plan::Whole),
+            Phase::Opened { incoming, .. } => incoming.theirs.as_ref().is_some_and(|theirs| theirs.plan == Plan::Whole),
             Phase::Answered { plan, .. } => *plan == Plan::Whole,
-            Phase::Told { tier, .. } | Phase::Commits { tier, .. } => *tier == RepairTier::Whole,
-            Phase::Awaits | Phase::Gives(_) | Phase::Takes(_) => false,
+            Phase::Replied { tier, .. } | Phase::Committing { tier, .. } => *tier == RepairTier::Whole,
+            Phase::AwaitingSummary | Phase::Uploading(_) | Phase::Downloading(_) => false,
         }
     }
 
-    /// What came of entries, with its size.
+    /// Returns the buffered entries, and their size in bytes.
     pub(super) fn into_entries(self, data: DataType<S>) -> (S::Delta, usize) {
         match self.phase {
-            Phase::Asked { leg, .. } | Phase::Answered { leg, .. } => (leg.entries, leg.bytes),
+            Phase::Opened { incoming, .. } | Phase::Answered { incoming, .. } => (incoming.entries, incoming.bytes),
             _ => (data.new_delta(), 0),
         }
     }
 }
 
-fn united_before_finish<S: Model>(repair: RepairId, theirs: &Theirs, work: &mut Work<'_, '_, S>) {
+/// Injects a fault if a test asks for it: counts the peer's dots as received before its half is complete.
+fn inject_commit_before_finish<S: Model>(repair: RepairId, theirs: &PeerSnapshot, cx: &mut Context<'_, '_, S>) {
     #[cfg(any(test, feature = "sim"))]
-    if work.view.config.faults.has(crate::types::Fault::UnitedBeforeFinish) {
-        work.out.push(RepairAction::Commit {
-            peer: work.peer,
+    if cx.view.config.faults.has(crate::types::Fault::UnitedBeforeFinish) {
+        cx.out.push(RepairAction::Commit {
+            peer: cx.peer,
             repair,
-            delta: work.view.state.data_type().new_delta(),
+            delta: cx.view.state.data_type().new_delta(),
             received: theirs.received.clone(),
             frontier: theirs.frontier.clone(),
             tier: RepairTier::Sketch,
         });
     }
-    let _ = (repair, theirs, work);
+    let _ = (repair, theirs, cx);
 }
 
-fn united_per_chunk<S: Model>(repair: RepairId, entries: &S::Delta, work: &mut Work<'_, '_, S>) {
+/// Injects a fault if a test asks for it: commits each chunk of entries as it arrives.
+fn inject_commit_per_chunk<S: Model>(repair: RepairId, entries: &S::Delta, cx: &mut Context<'_, '_, S>) {
     #[cfg(any(test, feature = "sim"))]
-    if work.view.config.faults.has(crate::types::Fault::UnitedPerChunk) {
-        work.out.push(RepairAction::Commit {
-            peer: work.peer,
+    if cx.view.config.faults.has(crate::types::Fault::UnitedPerChunk) {
+        cx.out.push(RepairAction::Commit {
+            peer: cx.peer,
             repair,
             delta: entries.clone(),
             received: crate::model::DeltaOps::own(entries).clone(),
@@ -499,5 +542,5 @@ fn united_per_chunk<S: Model>(repair: RepairId, entries: &S::Delta, work: &mut W
             tier: RepairTier::Sketch,
         });
     }
-    let _ = (repair, entries, work);
+    let _ = (repair, entries, cx);
 }

@@ -1,4 +1,4 @@
-//! What fits one frame to the peer at hand.
+//! Computes how much of a repair fits into one frame to the current peer.
 
 use crdt_core::DotSet;
 
@@ -7,26 +7,29 @@ use crate::model::{Model, StateOf};
 
 /// The most runs that a summary or a finish lists.
 const LISTED_RUNS_MAX: usize = 8_192;
-/// What a replica takes in each list of dots, in bytes, and once more if its id is new to the link.
+/// The bytes that a replica takes in each list of dots.
 const INDEX_BYTES: usize = 4;
+/// The bytes that it takes once more if its id is new to the link.
 const ID_BYTES: usize = 16;
-/// What a frame takes beside its only record, in bytes, at most.
+/// The most bytes that a frame takes beside its only record.
 const PUSH_HEAD_BYTES: usize = 32;
 
 // Rust 1.90 infers `S` for a method only if the state is a parameter of the block.
 impl<S: Model, C: ?Sized + StateOf<Model = S>> View<'_, S, C> {
-    /// Bytes of entries, cells or dots that fit a frame beside its head and new ids.
+    /// Returns how many bytes of entries, cells or dots fit a frame beside its head and new ids.
     pub(super) fn room(&self) -> usize {
         self.frame_bytes_max - (self.frame_bytes_max / 4).min(4_096)
     }
 
-    /// The first runs of these dots, as many as a summary or a finish can list beside its other sets. Neither can be split
-    /// over several frames.
+    /// Returns the first runs of `dots`, as many as a summary or a finish can list `beside` its other sets. Neither
+    /// message can be split over several frames.
     pub(super) fn listed(&self, dots: &DotSet, beside: &[&DotSet]) -> DotSet {
         let varint_bytes = |number: u64| (number | 1).ilog2() as usize / 7 + 1;
         let mut listed = DotSet::new();
         let mut named = DotSet::new();
         let mut bytes = 0;
+
+        // The other sets only add to `bytes`. `dots` comes last, so its runs remain in `listed`.
         for set in beside.iter().chain([&dots]).filter(|_| !dots.is_empty()) {
             listed = DotSet::new();
             for (replica, first, last) in set.runs().take(LISTED_RUNS_MAX) {

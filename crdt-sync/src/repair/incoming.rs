@@ -1,9 +1,17 @@
-//! What one side has sent, as far as it came, and what follows from it once all is there.
+//! Buffers the peer's half of a repair until it is complete, verifies it, and computes the delta to merge.
+//!
+//! A half consists of a summary of the peer's snapshot, the entries that this side lacks, evidence of which *common*
+//! dots (seen by both) are live at the peer, and a Finish with counts and checksums. The evidence is the cells of a
+//! sketch or the set of those dots. The opener's *reply* has neither summary nor evidence, and names the retired dots
+//! instead. *Kept* entries are not sent, because they are in this side's stage from an earlier attempt.
+//!
+//! A dot that the peer has seen and does not show as live counts as retired. A lost frame would therefore delete data,
+//! so nothing is concluded until the Finish proves that everything has arrived.
 
 use crdt_core::DotSet;
 
 use super::plan::{later_edges, later_window};
-use super::snapshot::{Theirs, Told};
+use super::snapshot::{PeerSnapshot, Snapshot};
 use super::stage::Staged;
 use super::{View, snapshot};
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, take_delta};
@@ -14,59 +22,66 @@ use crate::wire::{CancelReason, Cell, Finish};
 
 /// No repair sends more cells: above this, it sends the set of live dots.
 pub(super) const CELLS_MAX: usize = 1 << 17;
-/// So many parts of a sketch may come too early: more than one that is sent in datagrams has.
-const LATER_MAX: usize = 2_048;
-/// What a run of dots takes in memory.
+/// The most parts of a sketch that may arrive out of order. A sketch that is sent in datagrams has fewer.
+const EARLY_PARTS_MAX: usize = 2_048;
+/// The bytes that a run of dots takes in memory.
 const RUN_BYTES: usize = 16;
 
-/// One direction of a repair, on its way in. Nothing is concluded before all of it is here.
+/// The messages of the peer's half of a repair that have arrived so far.
 #[derive(Clone, Debug)]
-pub(super) struct Leg<S: Model> {
-    pub(super) theirs: Option<Theirs>,
+pub(super) struct Incoming<S: Model> {
+    /// The peer's snapshot, once its summary has arrived.
+    pub(super) theirs: Option<PeerSnapshot>,
     pub(super) entries: S::Delta,
+    /// The size of the frames that brought `entries`.
     pub(super) bytes: usize,
     pub(super) finish: Option<Finish>,
+    /// The cells of the peer's sketch, from the first one up to the first gap.
     cells: Vec<Cell>,
-    /// Cells that came before those they follow, and how many they are.
-    later: Few<usize, Vec<Cell>>,
-    later_cells: usize,
-    asked: usize,
+    /// Cells that arrived after a gap, by the index of the first of each part.
+    early_parts: Few<usize, Vec<Cell>>,
+    /// The number of cells in `early_parts`.
+    early_cell_count: usize,
+    /// The index up to which more cells were requested.
+    cells_requested: usize,
+    /// The common dots that are live at the peer, if it sends them as a set.
     live: Option<DotSet>,
-    /// What came in parts, added up: dots of entries and live dots, and runs of these. A part that came twice counts twice,
-    /// so there may be less.
-    came: Came,
-    /// How many entries the finish says were kept here, once it was looked at.
-    kept: Option<u64>,
+    arrived: ArrivedBounds,
+    /// The number of kept entries in the Finish. It is `None` until the first check for completeness.
+    kept_count: Option<u64>,
     /// The kept entries that were named ahead of the finish.
-    named: DotSet,
+    kept_ahead: DotSet,
 }
 
-/// Upper bounds that cost nothing to keep. What they stand for costs all that came, each time it is computed.
+/// Running totals of the dots of entries, the live dots, and the runs of those that have arrived.
+///
+/// They are upper bounds, as a duplicate part counts twice. Exact figures would cost a pass over everything that has
+/// arrived, after each part.
 #[derive(Clone, Copy, Debug, Default)]
-struct Came {
+struct ArrivedBounds {
     entries: u64,
     live: u64,
     live_runs: usize,
 }
 
-/// What a leg says so far.
+/// The result of an attempt to read the peer's half.
 #[allow(clippy::large_enum_variant, reason = "it is made and taken apart once for each message")]
 pub(super) enum Outcome<S: Model> {
     /// Something is still on its way.
     Wait,
-    /// These cells are needed, too.
+    /// The sketch does not decode yet, and these cells must be requested.
     More { from: usize, count: usize },
-    /// It cannot be used.
+    /// The messages contradict each other, or rely on staged entries that are gone.
     Broken(CancelReason),
-    /// A sum is wrong: the sketch lied, or a replica is at fault.
+    /// A checksum is wrong: the sketch decoded wrongly, or a replica is at fault.
     Mismatch,
-    /// All is here and right.
-    Ready(Verdict<S>),
+    /// The half is complete and verified.
+    Ready(Conclusion<S>),
 }
 
-/// What follows from one leg.
-pub(super) struct Verdict<S: Model> {
-    /// To be merged here, in one step.
+/// The conclusions from a complete half.
+pub(super) struct Conclusion<S: Model> {
+    /// The entries and retirements to merge here, in one step.
     pub(super) delta: S::Delta,
     /// The dots of all entries.
     pub(super) dots: DotSet,
@@ -74,7 +89,7 @@ pub(super) struct Verdict<S: Model> {
     pub(super) only_theirs: DotSet,
 }
 
-impl<S: Model> Leg<S> {
+impl<S: Model> Incoming<S> {
     pub(super) fn new(data: DataType<S>) -> Self {
         Self {
             theirs: None,
@@ -82,119 +97,139 @@ impl<S: Model> Leg<S> {
             bytes: 0,
             finish: None,
             cells: Vec::new(),
-            later: Few::new(),
-            later_cells: 0,
-            asked: 0,
+            early_parts: Few::new(),
+            early_cell_count: 0,
+            cells_requested: 0,
             live: None,
-            came: Came::default(),
-            kept: None,
-            named: DotSet::new(),
+            arrived: ArrivedBounds::default(),
+            kept_count: None,
+            kept_ahead: DotSet::new(),
         }
     }
 
+    /// Notes staged entries that the peer counts as sent. Fails if the stage no longer has all of them.
     pub(super) fn add_kept(&mut self, dots: &DotSet, stage: &Staged<S>) -> Result<(), CancelReason> {
         if !dots.is_subset(stage.dots()) {
             return Err(CancelReason::Incomplete);
         }
-        self.named.union_with(dots);
+        self.kept_ahead.union_with(dots);
         Ok(())
     }
 
+    /// Buffers the Finish, with the kept entries that were named ahead of it. A duplicate is ignored.
     pub(super) fn add_finish(&mut self, mut finish: Finish) {
-        finish.kept.union_with(&core::mem::take(&mut self.named));
+        finish.kept.union_with(&core::mem::take(&mut self.kept_ahead));
         self.finish.get_or_insert(finish);
     }
 
+    /// Buffers entries that came in a frame of `bytes` bytes. Fails if the delta is more than plain entries, or if the
+    /// buffer would exceed its limit.
     pub(super) fn add_entries(
         &mut self,
         entries: S::Delta,
         bytes: usize,
         view: &View<'_, S>,
     ) -> Result<(), CancelReason> {
+        // The count in the Finish proves completeness only if each dot has exactly one entry.
         if !entries.retired().is_empty() || entries.own().len() != entries.entry_count() as u64 {
             return Err(CancelReason::OutOfTurn);
         }
+
         self.bytes = self.bytes.saturating_add(bytes);
         if self.bytes > view.config.limits.staged_bytes_max {
             return Err(CancelReason::TooLarge);
         }
-        self.came.entries = self.came.entries.saturating_add(entries.own().len());
+
+        self.arrived.entries = self.arrived.entries.saturating_add(entries.own().len());
         self.entries.join(entries);
         Ok(())
     }
 
+    /// Buffers the cells from index `from` on, which may arrive in any order. Fails if they exceed a limit.
     pub(super) fn add_cells(&mut self, from: usize, cells: Vec<Cell>) -> Result<(), CancelReason> {
         if from.saturating_add(cells.len()) > CELLS_MAX {
             return Err(CancelReason::TooLarge);
         }
-        if self.later_cells + cells.len() > CELLS_MAX || self.later.len() >= LATER_MAX {
+        if self.early_cell_count + cells.len() > CELLS_MAX || self.early_parts.len() >= EARLY_PARTS_MAX {
             return Err(CancelReason::TooLarge);
         }
-        if cells.is_empty() || self.later.contains_key(&from) {
+        if cells.is_empty() || self.early_parts.contains_key(&from) {
             return Ok(());
         }
 
-        self.later_cells += cells.len();
-        self.later.insert(from, cells);
-        // What is in order joins the row; what came twice is dropped.
-        while let Some(from) = self.later.first_key().copied().filter(|from| *from <= self.cells.len()) {
-            let Some(cells) = self.later.remove(&from) else { break };
-            self.later_cells -= cells.len();
+        self.early_cell_count += cells.len();
+        self.early_parts.insert(from, cells);
+
+        // Move the parts that no longer follow a gap to `cells`, and drop duplicate cells.
+        while let Some(from) = self.early_parts.first_key().copied().filter(|from| *from <= self.cells.len()) {
+            let Some(cells) = self.early_parts.remove(&from) else { break };
+            self.early_cell_count -= cells.len();
             let fresh = cells.get(self.cells.len() - from..).unwrap_or_default();
             self.cells.extend_from_slice(fresh);
         }
         Ok(())
     }
 
-    /// Each part is bounded by its frame; all of them are bounded here.
+    /// Buffers a part of the peer's set of live dots. Its frame bounds each part, and this bounds their union.
     pub(super) fn add_live(&mut self, live: &DotSet, limits: &Limits) -> Result<(), CancelReason> {
         let all = self.live.get_or_insert_default();
         all.union_with(live);
-        self.came.live = self.came.live.saturating_add(live.len());
-        self.came.live_runs += live.run_count();
+        self.arrived.live = self.arrived.live.saturating_add(live.len());
+        self.arrived.live_runs += live.run_count();
+
+        // The running total may be too high, so count exactly before refusing.
         let runs_max = limits.live_set_bytes_max / RUN_BYTES;
-        if self.came.live_runs > runs_max {
-            self.came.live_runs = all.run_count();
+        if self.arrived.live_runs > runs_max {
+            self.arrived.live_runs = all.run_count();
         }
-        if self.came.live_runs > runs_max {
+        if self.arrived.live_runs > runs_max {
             self.live = None;
             return Err(CancelReason::TooLarge);
         }
         Ok(())
     }
 
-    /// Whether all that the finish speaks of may be here. A look costs all that came, and this is asked after each part of
-    /// it, so only what may be the last part is worth one.
-    pub(super) fn may_be_whole(&mut self) -> bool {
+    /// Returns false if something that the Finish announces is certainly missing.
+    ///
+    /// This is called after each message. The exact check costs a pass over everything that has arrived, so it is worth
+    /// making only after what may be the last one.
+    pub(super) fn may_be_complete(&mut self) -> bool {
         let Some(finish) = &self.finish else { return false };
-        // The first look finds out whether it can be used at all.
-        let Some(kept) = self.kept else {
-            self.kept = Some(finish.kept.len());
+
+        // Always check once, to find out early if the Finish cannot be used at all.
+        let Some(kept) = self.kept_count else {
+            self.kept_count = Some(finish.kept.len());
             return true;
         };
-        if self.came.entries.saturating_add(kept) < finish.entry_count {
+        if self.arrived.entries.saturating_add(kept) < finish.entry_count {
             return false;
         }
 
         let Some(theirs) = &self.theirs else { return true };
         let live_common = theirs.live_count.saturating_sub(finish.entry_count);
         match theirs.plan {
-            _ if self.live.is_some() => self.came.live >= live_common,
+            _ if self.live.is_some() => self.arrived.live >= live_common,
             Plan::LiveSet => false,
-            _ => self.cells.len() >= self.asked,
+            _ => self.cells.len() >= self.cells_requested,
         }
     }
 
-    /// The dots of the entries that the finish speaks of, once all are here.
-    fn proven(&self, finish: &Finish, stage: &Staged<S>, view: &View<'_, S>) -> Result<Option<DotSet>, CancelReason> {
-        // They may have expired in between.
+    /// Returns the dots of all entries, sent or kept, if their count and hash match the Finish, and `None` while they
+    /// do not. Fails if there are too many, or if kept entries are gone.
+    fn verified_entry_dots(
+        &self,
+        finish: &Finish,
+        stage: &Staged<S>,
+        view: &View<'_, S>,
+    ) -> Result<Option<DotSet>, CancelReason> {
+        // Staged entries may have expired since they were offered.
         if !finish.kept.is_subset(stage.dots()) {
             return Err(CancelReason::Incomplete);
         }
 
         let mut dots = self.entries.own().clone();
         dots.union_with(&finish.kept);
-        if is_credulous(view) {
+        if trusts_finish_blindly(view) {
             return Ok(Some(dots));
         }
 
@@ -208,62 +243,75 @@ impl<S: Model> Leg<S> {
         Ok(complete.then_some(dots))
     }
 
-    /// Reads a leg that has a summary of its own; `told` is what its sender knows of this side.
-    pub(super) fn read(&mut self, told: &Told, stage: &mut Staged<S>, view: &View<'_, S>) -> Outcome<S> {
-        if self.theirs.is_none() || !self.may_be_whole() {
+    /// Verifies a half that has a summary, and computes the delta to merge. `snapshot` is this side as the peer knows
+    /// it. If the result is ready, the entries are moved into it.
+    pub(super) fn read(&mut self, snapshot: &Snapshot, stage: &mut Staged<S>, view: &View<'_, S>) -> Outcome<S> {
+        if self.theirs.is_none() || !self.may_be_complete() {
             return Outcome::Wait;
         }
+
         let (Some(theirs), Some(finish)) = (&self.theirs, &self.finish) else { return Outcome::Wait };
-        let dots = match self.proven(finish, stage, view) {
+        let dots = match self.verified_entry_dots(finish, stage, view) {
             Ok(Some(dots)) => dots,
             Ok(None) => return Outcome::Wait,
             Err(reason) => return Outcome::Broken(reason),
         };
+
+        // The entries must be ones that the peer has seen and this side has not. A whole state assumes nothing here.
         let nothing = DotSet::new();
-        let known = if theirs.plan == Plan::Whole { &nothing } else { &told.seen };
-        let sound = dots.is_subset(&theirs.seen) && dots.intersection(known).is_empty();
-        let Some(live_common) = theirs.live_count.checked_sub(finish.entry_count).filter(|_| sound) else {
+        let known = if theirs.plan == Plan::Whole { &nothing } else { &snapshot.seen };
+        let is_consistent = dots.is_subset(&theirs.seen) && dots.intersection(known).is_empty();
+        let Some(live_common) = theirs.live_count.checked_sub(finish.entry_count).filter(|_| is_consistent) else {
             return Outcome::Broken(CancelReason::OutOfTurn);
         };
 
         let common = known.intersection(&theirs.seen);
-        let apart = match self.apart(theirs, &common, live_common, told, view) {
-            Ok(apart) => apart,
+        let difference = match self.compare_live(theirs, &common, live_common, snapshot, view) {
+            Ok(difference) => difference,
             Err(outcome) => return outcome,
         };
+
+        // Rebuild the sum over the peer's live dots from the difference. It must match the one that the peer sent.
         let key = view.sketch.key();
         let their_sum = || {
-            (apart.sum_here)
-                .wrapping_sub(key.sum(&apart.only_mine))
-                .wrapping_add(key.sum(&apart.only_theirs))
+            (difference.sum_here)
+                .wrapping_sub(key.sum(&difference.only_mine))
+                .wrapping_add(key.sum(&difference.only_theirs))
                 .wrapping_add(key.sum(&dots))
         };
 
-        if their_sum() != finish.check && !is_sum_unread(view) {
+        if their_sum() != finish.check && !skips_checksum(view) {
             return Outcome::Mismatch;
         }
 
-        // What they have seen and neither sent nor hold any more, they know as retired.
+        // Two kinds of dots are retired: those that only the peer has seen and that came without an entry, and common
+        // ones that are live only here.
         let mut retired = theirs.seen.difference(known).difference(&dots);
-        retired.union_with(&apart.only_mine);
+        retired.union_with(&difference.only_mine);
         let kept = stage.take(&finish.kept, &retired, view);
         let entries = take_delta::<S>(&mut self.entries);
-        Outcome::Ready(Verdict { delta: whole_of::<S>(entries, kept, retired), dots, only_theirs: apart.only_theirs })
+        Outcome::Ready(Conclusion {
+            delta: assemble_delta::<S>(entries, kept, retired),
+            dots,
+            only_theirs: difference.only_theirs,
+        })
     }
 
-    /// Which of the common dots are live on one side only.
+    /// Finds the `common` dots that are live on one side only, from the peer's set or sketch. `live_common` is how many
+    /// of them are live at the peer. If the evidence is not enough or not valid, the error says how to go on.
     #[allow(clippy::result_large_err, reason = "no error but the other way to go on, taken once for each message")]
-    fn apart(
+    fn compare_live(
         &self,
-        theirs: &Theirs,
+        theirs: &PeerSnapshot,
         common: &DotSet,
         live_common: u64,
-        told: &Told,
+        snapshot: &Snapshot,
         view: &View<'_, S>,
-    ) -> Result<Apart, Outcome<S>> {
+    ) -> Result<LiveDifference, Outcome<S>> {
+        // A whole state brings an entry for each live dot, so there is nothing to compare.
         if theirs.plan == Plan::Whole {
             return match live_common {
-                0 => Ok(Apart { only_mine: DotSet::new(), only_theirs: DotSet::new(), sum_here: 0 }),
+                0 => Ok(LiveDifference { only_mine: DotSet::new(), only_theirs: DotSet::new(), sum_here: 0 }),
                 _ => Err(Outcome::Broken(CancelReason::OutOfTurn)),
             };
         }
@@ -271,8 +319,9 @@ impl<S: Model> Leg<S> {
         let key = view.sketch.key();
         let outside = view.state.live_outside(common);
         let sum_here = view.sketch.sum().wrapping_sub(key.sum(&outside));
+
+        // The peer sends the set if that was its plan, and also after a sketch that did not decode.
         if let Some(live) = &self.live {
-            // Also where a sketch came to nothing.
             if live.len() < live_common {
                 return Err(Outcome::Wait);
             }
@@ -280,7 +329,7 @@ impl<S: Model> Leg<S> {
                 return Err(Outcome::Broken(CancelReason::OutOfTurn));
             }
             let here = view.state.live().difference(&outside);
-            return Ok(Apart::of(&here, live, sum_here));
+            return Ok(LiveDifference::of(&here, live, sum_here));
         }
 
         if theirs.plan == Plan::LiveSet {
@@ -288,51 +337,58 @@ impl<S: Model> Leg<S> {
         }
 
         let here = view.state.live_len() as u64 - outside.len();
-        let have = self.cells.len();
+        let cell_count = self.cells.len();
         let alphabet = Alphabet::of(common).ok_or(Outcome::Broken(CancelReason::OutOfTurn))?;
-        let salted = key.salted(theirs.sketch_key);
-        let more = |target: usize| Outcome::More {
-            from: have,
-            count: (target - have).min(view.config.limits.window_cells_max),
+        let salted_key = key.salted(theirs.sketch_key);
+        let request_more = |target: usize| Outcome::More {
+            from: cell_count,
+            count: (target - cell_count).min(view.config.limits.window_cells_max),
         };
+
+        // A sketch of edges holds the ends of runs of live dots instead of each dot.
         if theirs.plan == Plan::Edges {
             let here = view.state.live().difference(&outside);
-            return match edges::read(&self.cells, &here, &alphabet.with_edges(), salted) {
+            return match edges::read(&self.cells, &here, &alphabet.with_edges(), salted_key) {
                 Some(live) if live.is_subset(common) && live.len() == live_common => {
-                    Ok(Apart::of(&here, &live, sum_here))
+                    Ok(LiveDifference::of(&here, &live, sum_here))
                 }
-                _ if have < self.asked => Err(Outcome::Wait),
-                _ => Err(more(later_edges(have, &here, live_common))),
+                _ if cell_count < self.cells_requested => Err(Outcome::Wait),
+                _ => Err(request_more(later_edges(cell_count, &here, live_common))),
             };
         }
 
-        let mut cells = view.sketch.first(have, &outside, &alphabet, salted, || view.state.live().difference(&outside));
+        // Equal dots cancel out when the sketches are subtracted. The rest must agree with the peer's count.
+        let mut cells =
+            view.sketch.first(cell_count, &outside, &alphabet, salted_key, || view.state.live().difference(&outside));
         subtract(&mut cells, &self.cells);
-        if let Some((mine, other)) = peel(&cells, &alphabet, salted) {
+        if let Some((mine, other)) = peel(&cells, &alphabet, salted_key) {
             let only_mine: DotSet = mine.into_iter().collect();
             let only_theirs: DotSet = other.into_iter().collect();
             if (here + only_theirs.len()).checked_sub(only_mine.len()) == Some(live_common) {
-                return Ok(Apart { only_mine, only_theirs, sum_here });
+                return Ok(LiveDifference { only_mine, only_theirs, sum_here });
             }
         }
 
-        if have < self.asked {
+        if cell_count < self.cells_requested {
             return Err(Outcome::Wait);
         }
 
-        let unseen = (told.seen.difference(&theirs.seen).len(), theirs.seen.difference(&told.seen).len());
-        Err(more(later_window(have, unseen, (here, live_common))))
+        let unseen = (snapshot.seen.difference(&theirs.seen).len(), theirs.seen.difference(&snapshot.seen).len());
+        Err(request_more(later_window(cell_count, unseen, (here, live_common))))
     }
 
-    pub(super) fn asked_up_to(&mut self, end: usize) {
-        self.asked = end;
+    /// Notes that the cells before index `end` were requested, so that no more are requested until they are here.
+    pub(super) fn note_requested_up_to(&mut self, end: usize) {
+        self.cells_requested = end;
     }
 
-    /// Reads an answer that names what was retired: `told` is this side's part of the exchange, `seen` all that the
-    /// sender had seen, `received_hash` of what both have received, and `whole` says that it was sent everything.
-    pub(super) fn read_named(
+    /// Verifies the opener's reply, which names the dots that it has retired, and computes the delta to merge.
+    ///
+    /// `snapshot` is this side as the opener knows it, and `seen` is all that the opener had seen. `received_hash` is
+    /// the hash of the dots that both have received together. `whole` says that the opener was sent the whole state.
+    pub(super) fn read_reply(
         &mut self,
-        told: &Told,
+        snapshot: &Snapshot,
         seen: &DotSet,
         received_hash: u64,
         whole: bool,
@@ -340,49 +396,52 @@ impl<S: Model> Leg<S> {
         view: &View<'_, S>,
     ) -> Outcome<S> {
         let Some(finish) = &self.finish else { return Outcome::Wait };
-        let dots = match self.proven(finish, stage, view) {
+        let dots = match self.verified_entry_dots(finish, stage, view) {
             Ok(Some(dots)) => dots,
             Ok(None) => return Outcome::Wait,
             Err(reason) => return Outcome::Broken(reason),
         };
-        let fresh = dots.difference(&told.seen);
+        let fresh = dots.difference(&snapshot.seen);
 
         // After everything was sent, an entry may come back that has another value there.
-        let sound = dots.is_subset(seen)
+        let is_consistent = dots.is_subset(seen)
             && (whole || fresh == dots)
-            && finish.retired.is_subset(&told.seen)
+            && finish.retired.is_subset(&snapshot.seen)
             && finish.retired.intersection(&dots).is_empty()
-            && snapshot::is_near(seen, view);
-        if !sound {
+            && snapshot::has_plausible_counters(seen, view);
+        if !is_consistent {
             return Outcome::Broken(CancelReason::OutOfTurn);
         }
 
+        // The checksum covers the live dots of both snapshots joined, and the dots that both have received.
         let key = view.sketch.key();
-        let joined = || told.sum.wrapping_sub(key.sum(&finish.retired)).wrapping_add(key.sum(&fresh));
+        let joined_sum = || snapshot.sum.wrapping_sub(key.sum(&finish.retired)).wrapping_add(key.sum(&fresh));
         // Only what was live here can be named.
-        let is_too_much = finish.retired.len() > told.live_count;
-        if (is_too_much || joined().wrapping_add(received_hash) != finish.check) && !is_sum_unread(view) {
+        let retires_too_many = finish.retired.len() > snapshot.live_count;
+        if (retires_too_many || joined_sum().wrapping_add(received_hash) != finish.check) && !skips_checksum(view) {
             return Outcome::Mismatch;
         }
 
-        let mut retired = seen.difference(&told.seen).difference(&dots);
+        let mut retired = seen.difference(&snapshot.seen).difference(&dots);
         retired.union_with(&finish.retired);
         let delta =
-            whole_of::<S>(take_delta::<S>(&mut self.entries), stage.take(&finish.kept, &retired, view), retired);
-        Outcome::Ready(Verdict { delta, dots, only_theirs: DotSet::new() })
+            assemble_delta::<S>(take_delta::<S>(&mut self.entries), stage.take(&finish.kept, &retired, view), retired);
+        Outcome::Ready(Conclusion { delta, dots, only_theirs: DotSet::new() })
     }
 }
 
-/// What came, what was here already and is named instead, and what is retired.
-fn whole_of<S: Model>(came: S::Delta, kept: S::Delta, retired: DotSet) -> S::Delta {
-    let (mut entries, fewer) = if came.entry_count() < kept.entry_count() { (kept, came) } else { (came, kept) };
+/// Joins the entries that arrived, those from the stage, and the retired dots into one delta. The smaller set of
+/// entries is joined into the larger.
+fn assemble_delta<S: Model>(arrived: S::Delta, kept: S::Delta, retired: DotSet) -> S::Delta {
+    let (mut entries, fewer) =
+        if arrived.entry_count() < kept.entry_count() { (kept, arrived) } else { (arrived, kept) };
     entries.join(fewer);
     entries.join(entries.data_type().retiring(DotSet::new(), retired));
     entries
 }
 
-/// Whether a Finish is believed without proof, as a test may want it to be.
-fn is_credulous<S: Model>(view: &View<'_, S>) -> bool {
+/// Returns whether a test has injected the fault that a Finish is believed without proof.
+fn trusts_finish_blindly<S: Model>(view: &View<'_, S>) -> bool {
     #[cfg(any(test, feature = "sim"))]
     return view.config.faults.has(crate::types::Fault::FinishWithoutProof);
     #[cfg(not(any(test, feature = "sim")))]
@@ -392,19 +451,20 @@ fn is_credulous<S: Model>(view: &View<'_, S>) -> bool {
     }
 }
 
-/// Whether the sum in a Finish is not looked at: one more thing that a test may want.
-fn is_sum_unread<S: Model>(view: &View<'_, S>) -> bool {
-    faulty!(view.config, SumUnread) || is_credulous(view)
+/// Returns whether a test has injected a fault that ignores the checksum of a Finish.
+fn skips_checksum<S: Model>(view: &View<'_, S>) -> bool {
+    faulty!(view.config, SumUnread) || trusts_finish_blindly(view)
 }
 
-struct Apart {
+/// The common dots that are live on one side only.
+struct LiveDifference {
     only_mine: DotSet,
     only_theirs: DotSet,
-    /// The sum over what is live here among the common dots.
+    /// The sum over the common dots that are live here.
     sum_here: u64,
 }
 
-impl Apart {
+impl LiveDifference {
     fn of(mine: &DotSet, theirs: &DotSet, sum_here: u64) -> Self {
         Self { only_mine: mine.difference(theirs), only_theirs: theirs.difference(mine), sum_here }
     }
@@ -417,8 +477,8 @@ mod tests {
 
     #[test]
     fn cells_that_come_out_of_order_are_kept_within_a_bound() {
-        let mut leg = Leg::new(crate::model::data_type::<OrSet<u64>, OrSet<u64>>());
-        let add = |from| leg.add_cells(from, vec![Cell::default(); 50_000]);
+        let mut incoming = Incoming::new(crate::model::data_type::<OrSet<u64>, OrSet<u64>>());
+        let add = |from| incoming.add_cells(from, vec![Cell::default(); 50_000]);
         let outcomes: Vec<_> = (1..=4).map(add).collect();
         assert_eq!(outcomes[..2], [Ok(()), Ok(())]);
         assert_eq!(outcomes[2..], [Err(CancelReason::TooLarge), Err(CancelReason::TooLarge)]);

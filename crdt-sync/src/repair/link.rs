@@ -1,4 +1,4 @@
-//! What is remembered of one link between repairs.
+//! The state that repairs keep for one link, from one repair to the next.
 
 use std::collections::VecDeque;
 
@@ -8,33 +8,33 @@ use crate::types::schedule::Allowance;
 use crate::types::{Plan, Steady};
 use crate::wire::RepairId;
 
-/// A frame that comes again is not that late.
+/// The number of finished repairs whose ids are remembered. A duplicate frame is not later than that.
 const OVER_KEPT: usize = 16;
 
-/// The memory of one link.
+/// The state of one link that outlives a single repair.
 #[derive(Clone, Debug)]
 pub(super) struct Link {
-    /// What both had received after the last repairs, by hash, the newest first. Two, as the message that ends a
-    /// repair may be lost.
+    /// The dots that both sides had received after the last repairs, by hash, the newest first. A summary may name one
+    /// as its base and leave its dots out. There are two, as the message that ends a repair may be lost.
     agreed: VecDeque<(u64, DotSet)>,
-    /// What the opener of this repair had received before it merged the answer from here.
+    /// The dots that the opener of this repair had received before it merged the answer from here.
     pub(super) had: Option<(RepairId, DotSet)>,
-    /// The least that the next repair here must use: raised after something went wrong.
-    pub(super) least: Plan,
-    /// What the key of its sketches is mixed with: something else after a sum was wrong once.
+    /// The least thorough method that the next repair may use. It is raised after a failure.
+    pub(super) min_plan: Plan,
+    /// The salt for the key of sketches. It changes after a checksum was wrong.
     pub(super) salt: u64,
-    /// The newest repairs that the other end opened and that are over here. A Hello that comes twice is answered once: two
-    /// answers under one name would be taken for one.
+    /// The newest repairs that the peer opened and that are over here. A Hello that comes twice is answered once,
+    /// because two answers under one id would be taken for one.
     over: VecDeque<RepairId>,
-    /// The table of retired replicas that the other end last told of.
+    /// The size and the hash of the table of retired replicas that the peer last reported.
     pub(super) retired: Option<(u64, u64)>,
-    /// Until then no repair is tried: what it would have to hold is above the limits.
+    /// Until this time no repair is tried, because the last one exceeded the limits.
     resting: Option<Steady>,
     /// One end only reads, so a repair ends when that end has what the other one has.
     pub(super) one_way: bool,
     /// How many entries the peer had kept when it was last sent only a part.
     pub(super) kept: Option<u64>,
-    /// It is a stream, and the other end knows transfers.
+    /// Whether transfers are possible: the link is a stream, and the peer supports them.
     pub(super) is_paced: bool,
     /// The other end is not trusted with memory, and no quota limits it.
     pub(super) is_bounded: bool,
@@ -48,11 +48,12 @@ pub(super) struct Link {
     pub(super) transfers: u32,
     /// A transfer from the peer has begun, and no repair has succeeded since.
     pub(super) needs_stage: bool,
+    /// Limits the rate of the peer's Hellos.
     pub(super) hellos: Allowance,
-    /// When it came up.
+    /// When the link came up.
     pub(super) since: Steady,
-    /// How often in a row the peer held one of the slots in vain.
-    pub(super) wasted: u32,
+    /// How often in a row the peer has lost its slot for being silent or slow.
+    pub(super) slots_wasted: u32,
 }
 
 impl Link {
@@ -60,7 +61,7 @@ impl Link {
         Self {
             agreed: VecDeque::new(),
             had: None,
-            least: Plan::Ask,
+            min_plan: Plan::Ask,
             salt: 0,
             over: VecDeque::new(),
             retired: None,
@@ -76,20 +77,21 @@ impl Link {
             needs_stage: false,
             hellos: Allowance::new(now),
             since: now,
-            wasted: 0,
+            slots_wasted: 0,
         }
     }
 
-    /// A repair has succeeded.
+    /// Resets what failed or partial repairs have left behind, after one has succeeded.
     pub(super) fn succeed(&mut self) {
-        self.least = Plan::Ask;
-        self.wasted = 0;
+        self.min_plan = Plan::Ask;
+        self.slots_wasted = 0;
         self.saves_trips = false;
         self.given = DotSet::new();
         self.transfers = 0;
         self.needs_stage = false;
     }
 
+    /// Remembers the dots that both sides have received, as a base for later summaries.
     pub(super) fn agree(&mut self, hash: u64, received: DotSet) {
         if self.newest().is_none_or(|(newest, _)| newest != hash) {
             self.agreed.push_front((hash, received));
@@ -101,6 +103,7 @@ impl Link {
         self.agreed.clear();
     }
 
+    /// Suspends repairs on this link until then.
     pub(super) fn rest(&mut self, until: Steady) {
         self.resting = Some(until);
     }
@@ -109,6 +112,7 @@ impl Link {
         self.resting.is_some_and(|until| now < until)
     }
 
+    /// Remembers that a repair which the peer opened is over.
     pub(super) fn end(&mut self, repair: RepairId) {
         self.over.push_front(repair);
         self.over.truncate(OVER_KEPT);
@@ -118,10 +122,12 @@ impl Link {
         self.over.contains(&repair)
     }
 
+    /// Returns the newest base for a summary, with its hash.
     pub(super) fn newest(&self) -> Option<(u64, &DotSet)> {
         self.agreed.front().map(|(hash, dots)| (*hash, dots))
     }
 
+    /// Returns the base with this hash, if it is still remembered.
     pub(super) fn agreed(&self, hash: u64) -> Option<&DotSet> {
         self.agreed.iter().find(|(other, _)| *other == hash).map(|(_, dots)| dots)
     }

@@ -1,6 +1,10 @@
-//! Opening.
+//! Opens repairs: sends the Hello that begins one, and decides how to answer the Hello of a peer.
+//!
+//! A Hello has the id of the repair and hashes of the opener's state, so equal replicas need only one answer. Otherwise
+//! the repair needs one of the limited *slots*. There is one repair per peer at a time: if both sides open one at once,
+//! the lower id goes on.
 
-use super::exchange::{Exchange, Likeness, Step};
+use super::exchange::{Comparison, Exchange, Step};
 use super::{RepairAction, Repairs, View};
 use crate::model::{Model, StateOps as _};
 use crate::types::{PeerId, RepairTier};
@@ -13,95 +17,117 @@ impl<S: Model> Repairs<S> {
         if resting || self.is_open(peer) {
             return;
         }
-        // One that waited for a slot has it from the start.
+
+        // A peer that has waited for a slot has it from the start.
         let has_slot = self.turn.take() == Some(peer);
-        self.greet(peer, has_slot, view, out);
+        self.send_hello(peer, has_slot, view, out);
     }
 
-    pub(super) fn greet(&mut self, peer: PeerId, has_slot: bool, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
-        let content = self.content_is_due(view).then(|| view.state.content_digest());
-        let repair = self.name();
-        // Where there may be no slot for a long answer, the question is one that has a short answer.
-        let briefly = self.slots_taken() >= view.config.limits.repairs_max;
-        let mut exchange = self.with(peer, view, out, |work| Exchange::open(repair, content, briefly, work));
+    /// Begins a repair under a new id and sends its Hello. `has_slot` says that a slot was reserved for it.
+    pub(super) fn send_hello(
+        &mut self,
+        peer: PeerId,
+        has_slot: bool,
+        view: &View<'_, S>,
+        out: &mut Vec<RepairAction<S>>,
+    ) {
+        let content = self.take_content_hash_turn(view).then(|| view.state.content_digest());
+        let repair = self.next_id();
+
+        // A summary invites a long answer, which needs a slot. Without one, the answer is short.
+        let without_summary = self.slots_taken() >= view.config.limits.repairs_max;
+        let mut exchange =
+            self.with_context(peer, view, out, |cx| Exchange::open(repair, content, without_summary, cx));
         // Another peer may have taken the slot since this one got its turn.
-        exchange.has_slot = !briefly && (has_slot || faulty!(view.config, SlotBeforeAnswer));
+        exchange.has_slot = !without_summary && (has_slot || faulty!(view.config, SlotBeforeAnswer));
         self.open.insert(peer, exchange);
     }
 
-    /// A hash of the content costs an encoding, so it is told rarely.
-    fn content_is_due(&mut self, view: &View<'_, S>) -> bool {
-        let last = *self.content_told.get_or_insert(view.now.steady);
+    /// Returns whether this Hello is to carry a hash of the content, and if so restarts the interval. The hash costs an
+    /// encoding of the whole state, so it is sent rarely.
+    fn take_content_hash_turn(&mut self, view: &View<'_, S>) -> bool {
+        let last = *self.content_hash_sent_at.get_or_insert(view.now.steady);
         let due = view.now.steady >= last + view.config.timing.content_hash_every;
         if due {
-            self.content_told = Some(view.now.steady);
+            self.content_hash_sent_at = Some(view.now.steady);
         }
         due
     }
 
-    /// A name that is hardly a peer's, short as it travels with each message.
-    fn name(&mut self) -> RepairId {
-        // Two bytes on the wire; a step that is odd comes to each of them before it repeats one.
-        self.names = self.names.wrapping_add(0x1235) & 0x3fff;
-        RepairId(self.names)
+    /// Returns the id for a new repair. It is unlikely to be a peer's, and short because it travels with each message.
+    fn next_id(&mut self) -> RepairId {
+        // Fourteen bits take two bytes on the wire. An odd step reaches each value before it repeats one.
+        self.last_id = self.last_id.wrapping_add(0x1235) & 0x3fff;
+        RepairId(self.last_id)
     }
 
-    pub(super) fn hello(&mut self, peer: PeerId, hello: Hello, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
+    /// Handles a peer's Hello: resolves a clash with the repair that is open, and then declines it, ends it because
+    /// both sides are equal, or takes a slot and answers it.
+    pub(super) fn handle_hello(
+        &mut self,
+        peer: PeerId,
+        hello: Hello,
+        view: &View<'_, S>,
+        out: &mut Vec<RepairAction<S>>,
+    ) {
         let repair = hello.repair;
         let cancel = |reason| RepairAction::Send(peer, Message::Cancel { repair, reason });
-        // The received hash of an own repair that has drawn the same name.
-        let mut namesake = None;
+
+        // If a repair that was opened here has drawn the same id, this is its hash of the received dots.
+        let mut colliding_hash = None;
         if let Some(mut exchange) = self.open.remove(&peer) {
             if exchange.id == repair && !exchange.opened_here {
                 // Our summary was answered with theirs, or the frame came twice.
                 exchange.heard = view.now.steady;
-                let step = self.with(peer, view, out, |work| exchange.hello_again(hello, work));
-                return self.settle(peer, exchange, step, view, out);
+                let step = self.with_context(peer, view, out, |cx| exchange.answer_summary(hello, cx));
+                return self.apply_step(peer, exchange, step, view, out);
             }
             if exchange.is_unanswered() {
-                // Both opened one at the same time. The lower name goes on.
+                // Both opened one at the same time. The lower id goes on.
                 if exchange.id < repair {
                     self.open.insert(peer, exchange);
                     return out.push(cancel(CancelReason::Superseded));
                 }
                 out.push(RepairAction::Ended { peer, tier: None });
-                namesake = (exchange.id == repair).then(|| exchange.received_hash());
+                colliding_hash = (exchange.id == repair).then(|| exchange.received_hash());
             } else {
-                // Whoever says hello anew has given the old one up.
+                // A peer that sends a new Hello has given up its earlier repair.
                 self.give_up(peer, exchange, view, out);
             }
         }
 
-        if self.with(peer, view, out, |work| work.link.is_over(repair)) {
+        // Decline a Hello that repeats a finished repair, comes too often, or comes during the pause after a repair
+        // that was too large.
+        if self.with_context(peer, view, out, |cx| cx.link.is_over(repair)) {
             return out.push(cancel(CancelReason::OutOfTurn));
         }
-        if !self.with(peer, view, out, |work| work.link.hellos.admits(view.now.steady)) {
+        if !self.with_context(peer, view, out, |cx| cx.link.hellos.admits(view.now.steady)) {
             return out.push(cancel(CancelReason::Busy));
         }
-        if self.with(peer, view, out, |work| work.link.is_resting(view.now.steady)) {
+        if self.with_context(peer, view, out, |cx| cx.link.is_resting(view.now.steady)) {
             return out.push(cancel(CancelReason::TooLarge));
         }
 
-        let (mut exchange, likeness) = self.with(peer, view, out, |work| Exchange::greeted(&hello, work));
-        if likeness == Likeness::Same {
-            return self.settle(peer, exchange, Step::Ends(Some(RepairTier::Same)), view, out);
+        let (mut exchange, comparison) = self.with_context(peer, view, out, |cx| Exchange::on_hello(&hello, cx));
+        if comparison == Comparison::Same {
+            return self.apply_step(peer, exchange, Step::End(Some(RepairTier::Same)), view, out);
         }
 
-        if let Some(received_hash) = namesake {
-            // Two answers under one name would be taken for one. Only one side tries again: the next names are equal, too.
-            self.settle(peer, exchange, Step::Cancels(CancelReason::Superseded), view, out);
+        if let Some(received_hash) = colliding_hash {
+            // Two answers under one id would be taken for one. Only one side retries, as the next ids are equal, too.
+            self.apply_step(peer, exchange, Step::Cancel(CancelReason::Superseded), view, out);
             if received_hash < hello.received_hash {
                 self.open(peer, view, out);
             }
             return;
         }
 
-        exchange.has_slot = self.takes_slot(peer, view, out);
+        exchange.has_slot = self.try_take_slot(peer, view, out);
         if !exchange.has_slot {
-            return self.settle(peer, exchange, Step::Cancels(CancelReason::Busy), view, out);
+            return self.apply_step(peer, exchange, Step::Cancel(CancelReason::Busy), view, out);
         }
 
-        let step = self.with(peer, view, out, |work| exchange.answer(hello, likeness, work));
-        self.settle(peer, exchange, step, view, out);
+        let step = self.with_context(peer, view, out, |cx| exchange.answer(hello, comparison, cx));
+        self.apply_step(peer, exchange, step, view, out);
     }
 }

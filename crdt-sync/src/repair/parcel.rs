@@ -1,29 +1,34 @@
-//! One side of a repair alone: what is told to somebody whom no link reaches, and what follows from it there.
+//! Writes and reads one half of a repair as a parcel: bytes that reach another replica without a link.
+//!
+//! One replica may first *ask* with its summary. The other writes the messages that it would answer with on a link. The
+//! reader cannot request more, so a parcel never uses a sketch: it has records from the log, entries with the set of
+//! live dots, or the whole state.
 
 use std::sync::Arc;
 
 use crdt_core::{DotSet, ReplicaId};
 
-use super::incoming::{Leg, Outcome};
+use super::incoming::{Incoming, Outcome};
 use super::plan::{Sizes, choose};
 use super::send::Sender;
 use super::stage::Staged;
-use super::{RepairAction, Theirs, Told, View};
+use super::{PeerSnapshot, RepairAction, Snapshot, View};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::types::{PeerId, Plan};
 use crate::wire::parcel::Messages;
 use crate::wire::{CancelReason, Finish, Message, ParcelError, Record, RepairId, SummaryOf};
 
-/// There is one exchange in a parcel, so its name tells nothing.
+/// The id of the repair in every parcel. There is only one in each, so the id tells nothing.
 const REPAIR: RepairId = RepairId(0);
 
 /// A sum of release `b7c24c6` costs a hash for each dot, and a few bytes can name billions. Above this, the seal and the
 /// counts alone prove that its parcel is whole.
 const SUMMED_DOTS_MAX: u64 = 1 << 20;
 
-/// What is here apart from the `doubted` dots, for somebody who will tell the rest.
+/// Builds the summary with which this replica asks for a parcel. It leaves out the `doubted` dots, so that the answer
+/// brings them again.
 pub(crate) fn ask<S: Model>(doubted: &DotSet, view: &View<'_, S>) -> Message<S> {
-    let mut message = summary(&Told::now(view), Plan::Ask, view);
+    let mut message = summary(&Snapshot::now(view), Plan::Ask, view);
     if let Message::Summary(summary) = &mut message {
         summary.received.subtract(doubted);
         summary.frontier.subtract(doubted);
@@ -32,25 +37,27 @@ pub(crate) fn ask<S: Model>(doubted: &DotSet, view: &View<'_, S>) -> Message<S> 
     message
 }
 
-fn summary<S: Model>(told: &Told, plan: Plan, view: &View<'_, S>) -> Message<S> {
-    Message::Summary(Box::new(told.summary(REPAIR, plan, None, false, DotSet::new(), view)))
+/// Builds a summary that needs no shared knowledge: it has no base, and lists retired replicas too.
+fn summary<S: Model>(snapshot: &Snapshot, plan: Plan, view: &View<'_, S>) -> Message<S> {
+    Message::Summary(Box::new(snapshot.summary(REPAIR, plan, None, false, DotSet::new(), view)))
 }
 
-/// Somebody else's summary, as far as it can be believed.
-pub(crate) struct Asked(Theirs);
+/// The validated snapshot of the replica that a parcel is written for.
+pub(crate) struct Asked(PeerSnapshot);
 
 impl Asked {
+    /// Validates the summary with which another replica asks. Fails if it leaves out any dots.
     pub(crate) fn read<S: Model>(summary: SummaryOf, view: &View<'_, S>) -> Result<Self, CancelReason> {
         // There is no earlier meeting to build on, and nobody to ask which replicas are retired.
         if summary.base.is_some() || summary.left_out.is_some() {
             return Err(CancelReason::OutOfTurn);
         }
-        Theirs::read(summary, None, &Told::now(view), view).map(Self)
+        PeerSnapshot::read(summary, None, &Snapshot::now(view), view).map(Self)
     }
 
-    /// Who has nothing.
+    /// Describes a replica that has nothing.
     pub(crate) fn nothing() -> Self {
-        Self(Theirs {
+        Self(PeerSnapshot {
             plan: Plan::Whole,
             received: DotSet::new(),
             seen: DotSet::new(),
@@ -62,11 +69,17 @@ impl Asked {
         })
     }
 
-    /// Who has received these dots. All of them may still be live there.
+    /// Describes a replica that has received these dots. All of them may still be live there.
     #[cfg(feature = "drive")]
     pub(crate) fn having(dots: &DotSet) -> Self {
         let plan = if dots.is_empty() { Plan::Whole } else { Plan::Ask };
-        Self(Theirs { plan, received: dots.clone(), seen: dots.clone(), live_count: dots.len(), ..Self::nothing().0 })
+        Self(PeerSnapshot {
+            plan,
+            received: dots.clone(),
+            seen: dots.clone(),
+            live_count: dots.len(),
+            ..Self::nothing().0
+        })
     }
 
     pub(crate) fn received(&self) -> &DotSet {
@@ -74,8 +87,11 @@ impl Asked {
     }
 }
 
-/// All that the other side lacks of what is here now: `records` has the log's, where it holds them in memory, already
-/// in frames. They are taken at any cost if they are `needed`. Entries are at most that many bytes.
+/// Builds the messages of a parcel with all that the asking replica lacks.
+///
+/// `records` returns the records of some dots, grouped into frames, if the log has them in memory. They are used if
+/// they are cheapest, or at any cost if they are `needed`. Otherwise entries are sent, and this fails if those exceed
+/// `bytes_max`.
 pub(crate) fn tell<S: Model>(
     asked: &Asked,
     records: impl FnOnce(&DotSet) -> Option<Vec<Vec<Arc<Record<S>>>>>,
@@ -84,17 +100,24 @@ pub(crate) fn tell<S: Model>(
     view: &View<'_, S>,
 ) -> Result<Vec<Message<S>>, CancelReason> {
     let theirs = &asked.0;
-    let told = Told::now(view);
-    let want = view.state.live_outside(&theirs.seen);
-    let common = told.seen.intersection(&theirs.seen);
+    let snapshot = Snapshot::now(view);
+    let unseen_there = view.state.live_outside(&theirs.seen);
+    let common = snapshot.seen.intersection(&theirs.seen);
 
     // Without an alphabet no sketch is chosen.
-    let sizes = |least| Sizes { theirs, want: &want, common: &common, alphabet: None, least, saves_trips: false };
+    let sizes = |min_plan| Sizes {
+        theirs,
+        unseen_there: &unseen_there,
+        common: &common,
+        alphabet: None,
+        min_plan,
+        saves_trips: false,
+    };
     let mut plan = if needed { Plan::Log } else { choose(&sizes(theirs.plan), view).plan };
     if plan == Plan::Log {
-        match records(&told.received.difference(&theirs.received)) {
+        match records(&snapshot.received.difference(&theirs.received)) {
             Some(frames) => {
-                let mut messages = vec![summary(&told, Plan::Log, view)];
+                let mut messages = vec![summary(&snapshot, Plan::Log, view)];
                 messages.extend(frames.into_iter().map(Message::Push));
                 messages.push(finish(&DotSet::new(), 0, view));
                 return Ok(messages);
@@ -103,10 +126,11 @@ pub(crate) fn tell<S: Model>(
         }
     }
 
-    let entries = if plan == Plan::Whole { view.state.live() } else { want };
+    // The sender for links writes actions, so the messages are taken out of those at the end.
+    let entries = if plan == Plan::Whole { view.state.live() } else { unseen_there };
     let mut out = Vec::new();
     let mut to = Sender { peer: PeerId(0), repair: REPAIR, out: &mut out };
-    to.send(summary(&told, plan, view));
+    to.send(summary(&snapshot, plan, view));
     if !to.entries_within(&entries, bytes_max, view) {
         return Err(CancelReason::TooLarge);
     }
@@ -115,7 +139,7 @@ pub(crate) fn tell<S: Model>(
         to.live_set(&view.state.live_within(&common), view);
     }
 
-    to.send(finish(&entries, told.sum, view));
+    to.send(finish(&entries, snapshot.sum, view));
     let message = |action| match action {
         RepairAction::Send(_, message) => Some(message),
         _ => None,
@@ -123,6 +147,7 @@ pub(crate) fn tell<S: Model>(
     Ok(out.into_iter().filter_map(message).collect())
 }
 
+/// Builds the Finish of a parcel, with the count and the hash of its entries and the sum over the live dots.
 fn finish<S: Model>(entries: &DotSet, check: u64, view: &View<'_, S>) -> Message<S> {
     Message::Finish(Box::new(Finish {
         repair: REPAIR,
@@ -137,78 +162,80 @@ fn finish<S: Model>(entries: &DotSet, check: u64, view: &View<'_, S>) -> Message
     }))
 }
 
-/// What was told.
+/// The verified contents of a parcel.
 pub(crate) struct Carried<S: Model> {
-    /// All that the teller had received.
+    /// All dots that the writer had received.
     pub(crate) received: DotSet,
     /// The maximal dots of that.
     pub(crate) frontier: DotSet,
-    /// What to do to have it, too.
+    /// The changes to apply here.
     pub(crate) news: CarriedNews<S>,
     /// Rows of its table of retired replicas.
     pub(crate) retirements: Vec<(ReplicaId, u64)>,
 }
 
-/// In which form it was told.
+/// The changes in a parcel, in one of two forms.
 pub(crate) enum CarriedNews<S: Model> {
     /// These records, one after the other.
     Records(Vec<Arc<Record<S>>>),
-    /// This delta, in one step with what was received. None if it builds on what is not here.
+    /// A delta, to merge in one step with the received dots. It is `None` if it builds on entries that are not here.
     Merge(Option<S::Delta>),
 }
 
-/// Reads what was told; nothing is concluded before count, hash and sum prove that all is there.
+/// Reads and verifies the messages of a parcel. Nothing is concluded before count, hash and sum prove it complete.
 pub(crate) fn read<S: Model>(messages: &mut Messages<'_>, view: &View<'_, S>) -> Result<Carried<S>, ParcelError> {
-    let mut heard = Heard {
-        leg: Leg::new(view.state.data_type()),
+    let mut reader = Reader {
+        incoming: Incoming::new(view.state.data_type()),
         records: Vec::new(),
         live: DotSet::new(),
         retirements: Vec::new(),
     };
 
-    let of = |reason| ParcelError::of(reason, view.config);
+    let to_error = |reason| ParcelError::of(reason, view.config);
     while let Some((message, bytes)) = messages.next(view.state.data_type())? {
-        heard.hear(message, bytes, view).map_err(of)?;
+        reader.add(message, bytes, view).map_err(to_error)?;
     }
 
     if messages.is_outdated {
-        heard.convert_sums(view).map_err(of)?;
+        reader.convert_sums(view).map_err(to_error)?;
     }
-    heard.conclude(view).map_err(of)
+    reader.conclude(view).map_err(to_error)
 }
 
-/// What was told so far.
-struct Heard<S: Model> {
-    leg: Leg<S>,
+/// The messages of a parcel that were read so far.
+struct Reader<S: Model> {
+    incoming: Incoming<S>,
     records: Vec<Arc<Record<S>>>,
     live: DotSet,
     retirements: Vec<(ReplicaId, u64)>,
 }
 
-impl<S: Model> Heard<S> {
-    fn hear(&mut self, message: Message<S>, bytes: usize, view: &View<'_, S>) -> Result<(), CancelReason> {
-        let Self { leg, records, live, retirements } = self;
+impl<S: Model> Reader<S> {
+    /// Buffers the next message. Fails unless the summary comes first, then the messages of its plan, and the Finish
+    /// last. Rows of retired replicas may come anywhere.
+    fn add(&mut self, message: Message<S>, bytes: usize, view: &View<'_, S>) -> Result<(), CancelReason> {
+        let Self { incoming, records, live, retirements } = self;
         if let Message::Retirements(mut rows) = message {
             retirements.append(&mut rows);
             return Ok(());
         }
 
-        let plan = leg.theirs.as_ref().map(|theirs| theirs.plan);
-        if leg.finish.is_some() {
+        let plan = incoming.theirs.as_ref().map(|theirs| theirs.plan);
+        if incoming.finish.is_some() {
             return Err(CancelReason::OutOfTurn);
         }
 
         match (plan, message) {
-            (None, Message::Summary(summary)) => leg.theirs = Some(Asked::read(*summary, view)?.0),
+            (None, Message::Summary(summary)) => incoming.theirs = Some(Asked::read(*summary, view)?.0),
             (Some(Plan::Log), Message::Push(part)) => records.extend(part),
             (Some(Plan::LiveSet | Plan::Whole), Message::Entries { entries, .. }) => {
-                leg.add_entries(entries, bytes, view)?;
+                incoming.add_entries(entries, bytes, view)?;
             }
             (Some(Plan::LiveSet), Message::LiveSet { live: part, .. }) => {
                 live.union_with(&part);
-                leg.add_live(&part, &view.config.limits)?;
+                incoming.add_live(&part, &view.config.limits)?;
             }
-            (Some(_), Message::Finish(finish)) if finish.kept.is_empty() => leg.finish = Some(*finish),
+            (Some(_), Message::Finish(finish)) if finish.kept.is_empty() => incoming.finish = Some(*finish),
             _ => return Err(CancelReason::OutOfTurn),
         }
         Ok(())
@@ -216,9 +243,9 @@ impl<S: Model> Heard<S> {
 
     /// Verifies the sums of release `b7c24c6`, and puts the present ones in their place.
     fn convert_sums(&mut self, view: &View<'_, S>) -> Result<(), CancelReason> {
-        let finish = self.leg.finish.as_mut().ok_or(CancelReason::Incomplete)?;
+        let finish = self.incoming.finish.as_mut().ok_or(CancelReason::Incomplete)?;
         let key = view.sketch.key();
-        let entries = self.leg.entries.own();
+        let entries = self.incoming.entries.own();
         let mut live = self.live.clone();
         live.union_with(entries);
         for (sum, dots) in [(&mut finish.entry_hash, entries), (&mut finish.check, &live)] {
@@ -230,9 +257,12 @@ impl<S: Model> Heard<S> {
         Ok(())
     }
 
+    /// Verifies that the parcel is complete, and returns its records or the delta to merge.
     fn conclude(self, view: &View<'_, S>) -> Result<Carried<S>, CancelReason> {
-        let Self { mut leg, records, live, retirements } = self;
-        let (Some(theirs), Some(_)) = (&leg.theirs, &leg.finish) else { return Err(CancelReason::Incomplete) };
+        let Self { mut incoming, records, live, retirements } = self;
+        let (Some(theirs), Some(_)) = (&incoming.theirs, &incoming.finish) else {
+            return Err(CancelReason::Incomplete);
+        };
         let received = theirs.received.clone();
         let frontier = theirs.frontier.clone();
         let carried = |news| Ok(Carried { received, frontier, news, retirements });
@@ -240,15 +270,16 @@ impl<S: Model> Heard<S> {
             return carried(CarriedNews::Records(records));
         }
 
-        // What is live there and comes without its entry has to be known here: then it is live, or was retired since.
+        // A dot that is live there and comes without its entry must be known here, as live or as retired since.
         if !live.is_subset(view.state.seen()) {
             return carried(CarriedNews::Merge(None));
         }
 
-        // As if all that is not told had been known to be known here: it is, as far as it is live there.
-        let mut told = Told::now(view);
-        told.seen = told.seen.difference(leg.entries.own());
-        match leg.read(&told, &mut Staged::new(view.state.data_type(), 0), view) {
+        // The parcel may have been written for another replica or an earlier moment. Read it as if the writer had known
+        // that this side has seen everything but the entries that it sent. That holds for all dots that are live there.
+        let mut snapshot = Snapshot::now(view);
+        snapshot.seen = snapshot.seen.difference(incoming.entries.own());
+        match incoming.read(&snapshot, &mut Staged::new(view.state.data_type(), 0), view) {
             Outcome::Ready(verdict) => carried(CarriedNews::Merge(Some(verdict.delta))),
             Outcome::Broken(reason) => Err(reason),
             Outcome::Wait | Outcome::More { .. } | Outcome::Mismatch => Err(CancelReason::Incomplete),

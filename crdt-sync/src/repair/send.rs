@@ -1,11 +1,14 @@
-//! What one side sends: entries in frames, cells or a set of live dots.
+//! Splits the contents of one half of a repair into messages: entries, cells of a sketch, or a set of live dots.
+//!
+//! *Kept* entries are those that the peer has in its stage from an earlier attempt, so they are named and not sent.
+//! *Common* dots are those that both sides have seen.
 
 use core::fmt;
 use core::ops::Range;
 
 use crdt_core::DotSet;
 
-use super::chunks::Cutter;
+use super::chunks::Chunker;
 use super::link::Link;
 use super::plan::Choice;
 use super::{RepairAction, View};
@@ -14,21 +17,21 @@ use crate::sketch::{Alphabet, LiveSketch, SketchKey, cell_bytes, cells_of, edges
 use crate::types::{PeerId, Plan};
 use crate::wire::{CancelReason, Cell, Message, RepairId, TransferMessage};
 
-/// Cells kept for windows to come.
-const KEPT: usize = 1_024;
+/// The number of cells that are copied from the replica's sketch, to serve later windows.
+const CELLS_CACHED: usize = 1_024;
 /// Runs in one part of a set of live dots.
 const RUNS_PER_PART: usize = 16_384;
 /// Windows that a peer may ask for in one repair.
 const WINDOWS_MAX: u32 = 64;
 
-/// Why one side does not tell its part to the end.
+/// The reason why a half of a repair is not sent to its end.
 pub(super) enum Stop {
     Cancel(CancelReason),
     /// The entries under these dots have to travel ahead.
     Transfer(DotSet),
 }
 
-/// Where one side's messages go.
+/// Queues the messages of one repair for one peer.
 pub(super) struct Sender<'s, S: Model> {
     pub(super) peer: PeerId,
     pub(super) repair: RepairId,
@@ -40,8 +43,9 @@ impl<S: Model> Sender<'_, S> {
         self.out.push(RepairAction::Send(self.peer, message));
     }
 
-    /// Sends the entries under these dots, which must be live, except those that the peer has `staged`. Returns which of them
-    /// a finish has to list `beside` its other sets.
+    /// Sends the entries under these dots, which must be live, except those that the peer has `staged`. Returns the
+    /// staged ones that the Finish has to list `beside` its other sets. Stops if the entries are too many for one
+    /// repair.
     pub(super) fn entries(
         &mut self,
         dots: &DotSet,
@@ -51,17 +55,22 @@ impl<S: Model> Sender<'_, S> {
         view: &View<'_, S>,
     ) -> Result<DotSet, Stop> {
         let mut kept = dots.intersection(staged);
+
+        // Without transfers, a large repair is sent in parts. A peer that only peeks at entries takes no transfer.
         if !link.is_paced || self.repair.0 >= RepairId::PEEKS_FROM {
             let kept = view.listed(&kept, beside);
-            return if self.part(dots, &kept, link, view) {
+            return if self.entries_in_parts(dots, &kept, link, view) {
                 Ok(kept)
             } else {
                 Err(Stop::Cancel(CancelReason::Partial))
             };
         }
 
+        // The peer has also staged what the last transfer brought.
         kept.union_with(&dots.intersection(&core::mem::take(&mut link.given)));
-        // If more than a window is written during each transfer, they would follow each other for ever.
+
+        // The limit doubles with each transfer. Otherwise they would follow each other for ever if more than a window
+        // is written during each.
         let limits = &view.config.limits;
         let bytes_max = (limits.window_bytes() << link.transfers.min(8)).min(limits.part_bytes_max);
         let before = self.out.len();
@@ -74,15 +83,17 @@ impl<S: Model> Sender<'_, S> {
         Ok(DotSet::new())
     }
 
-    /// Sends as many of them as one repair may copy. Returns whether that is all.
-    fn part(&mut self, dots: &DotSet, kept: &DotSet, link: &mut Link, view: &View<'_, S>) -> bool {
+    /// Sends as many of the entries under `dots`, apart from the `kept` ones, as one repair may copy. Returns whether
+    /// that was all. If not, the peer stages them and opens another repair for the next part.
+    fn entries_in_parts(&mut self, dots: &DotSet, kept: &DotSet, link: &mut Link, view: &View<'_, S>) -> bool {
         let limits = &view.config.limits;
         // The next repair goes on where this one stops only if the peer can list what it got. Its frames may be shorter
         // than those from here, and then its list stops growing.
-        let goes_on = view.can_list(dots, &[]) && link.kept.is_none_or(|before| before < kept.len());
+        let can_resume = view.can_list(dots, &[]) && link.kept.is_none_or(|before| before < kept.len());
         // A peer with these limits could stage no further part, but it takes as much again in a repair that ends.
         let is_last = limits.part_bytes_max.saturating_mul(link.transfers as usize + 1) > limits.staged_bytes_max;
-        let bytes_max = if goes_on && !is_last { limits.part_bytes_max } else { limits.repair_bytes_max() };
+        let bytes_max = if can_resume && !is_last { limits.part_bytes_max } else { limits.repair_bytes_max() };
+
         let is_all = self.entries_within(&dots.difference(kept), bytes_max, view);
         link.kept = (!is_all).then_some(kept.len());
         link.transfers = link.transfers.saturating_add(u32::from(!is_all));
@@ -91,10 +102,10 @@ impl<S: Model> Sender<'_, S> {
 
     /// Sends the entries under these dots. Returns false if they take more than `bytes_max`.
     pub(super) fn entries_within(&mut self, dots: &DotSet, bytes_max: usize, view: &View<'_, S>) -> bool {
-        let mut cutter = Cutter::new(dots);
+        let mut chunker = Chunker::new(dots);
         let mut index = 0;
         let mut bytes = 0;
-        while let Some((entries, len)) = cutter.next(view.room(), view) {
+        while let Some((entries, len)) = chunker.next(view.room(), view) {
             bytes += len;
             if bytes > bytes_max && index > 0 {
                 return false;
@@ -105,6 +116,7 @@ impl<S: Model> Sender<'_, S> {
         true
     }
 
+    /// Sends cells that begin at index `from`, in as many frames as they need.
     pub(super) fn cells(&mut self, from: usize, cells: &[Cell], wide: bool, view: &View<'_, S>) {
         let per_frame = (view.room() / cell_bytes(wide)).max(1);
         for (at, part) in cells.chunks(per_frame).enumerate() {
@@ -113,8 +125,9 @@ impl<S: Model> Sender<'_, S> {
         }
     }
 
+    /// Sends a set of live dots, in as many frames as it needs.
     pub(super) fn live_set(&mut self, live: &DotSet, view: &View<'_, S>) {
-        // A run is at most some 20 bytes; an empty set is said, too.
+        // A run is at most some 20 bytes; an empty set is sent, too, because the peer waits for it.
         for live in parts(live, view.room() / 20).into_iter().chain(live.is_empty().then(DotSet::new)) {
             self.send(Message::LiveSet { repair: self.repair, live });
         }
@@ -130,7 +143,7 @@ impl<S: Model> Sender<'_, S> {
     }
 }
 
-/// The same dots in parts of at most so many runs.
+/// Splits a set of dots into parts of at most `runs_max` runs.
 fn parts(dots: &DotSet, runs_max: usize) -> Vec<DotSet> {
     let part = |runs: &[(crdt_core::ReplicaId, u64, u64)]| {
         let mut part = DotSet::new();
@@ -142,39 +155,44 @@ fn parts(dots: &DotSet, runs_max: usize) -> Vec<DotSet> {
     dots.runs().collect::<Vec<_>>().chunks(runs_max.clamp(1, RUNS_PER_PART)).map(part).collect()
 }
 
-/// A sketch that was sent in part, so that more of the same moment's can follow.
+/// A sketch whose first cells were sent. Further cells must describe the same moment, although edits go on.
 #[derive(Clone, Debug)]
-pub(super) struct Sketched {
+pub(super) struct SentSketch {
     common: DotSet,
     alphabet: Alphabet,
     key: SketchKey,
     cells: Cells,
+    /// Whether it holds the ends of runs of live dots instead of each dot.
     of_edges: bool,
+    /// The number of cells that were sent.
     sent: usize,
-    most: usize,
+    /// The number of cells above which the set of live dots is sent instead.
+    cells_max: usize,
+    /// The number of windows that were asked for.
     windows: u32,
 }
 
+/// The source of further cells.
 #[derive(Clone)]
 enum Cells {
     /// The first cells as they were; what was retired since is read off the difference to those of now.
-    Kept(Vec<Cell>),
+    Cached(Vec<Cell>),
     /// The live dots as they were.
-    Of(DotSet),
+    LiveDots(DotSet),
 }
 
 /// The first cell tells which set it is.
 impl fmt::Debug for Cells {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Cells::Kept(cells) => write!(f, "{} cells of {:?}", cells.len(), cells.first()),
-            Cells::Of(live) => write!(f, "cells of {live:?}"),
+            Cells::Cached(cells) => write!(f, "{} cells of {:?}", cells.len(), cells.first()),
+            Cells::LiveDots(live) => write!(f, "cells of {live:?}"),
         }
     }
 }
 
-impl Sketched {
-    /// Of what is live now among the common dots; `without` is live outside them.
+impl SentSketch {
+    /// Captures a sketch of the `common` dots that are live now. `without` is the live dots that are not common.
     pub(super) fn now<S: Model>(
         common: DotSet,
         alphabet: Alphabet,
@@ -186,15 +204,18 @@ impl Sketched {
         let key = view.sketch.key().salted(salt);
         let count = choice.window;
         let of_edges = choice.plan == Plan::Edges;
-        let cells = if !of_edges && view.sketch.serves(count.max(KEPT), &alphabet, key) {
-            Cells::Kept(kept(view.sketch, without, &alphabet, view))
+
+        // Copying the cells that the replica keeps up to date is cheaper than listing all live dots.
+        let cells = if !of_edges && view.sketch.serves(count.max(CELLS_CACHED), &alphabet, key) {
+            Cells::Cached(first_cells(view.sketch, without, &alphabet, view))
         } else {
-            Cells::Of(sketched_dots(view, without))
+            Cells::LiveDots(sketched_dots(view, without))
         };
-        Self { common, alphabet, key, cells, of_edges, sent: 0, most: choice.window_max, windows: 0 }
+        Self { common, alphabet, key, cells, of_edges, sent: 0, cells_max: choice.window_max, windows: 0 }
     }
 
-    /// Sends a window; the whole set of live dots if cells would cost more.
+    /// Sends the cells in `range`, or the whole set of live dots if cells would cost more. Fails if the peer skips
+    /// cells, or asks for too many or too often.
     pub(super) fn window<S: Model>(
         &mut self,
         range: Range<usize>,
@@ -205,40 +226,47 @@ impl Sketched {
         if range.start > self.sent || range.len() > view.config.limits.window_cells_max || self.windows > WINDOWS_MAX {
             return Err(CancelReason::OutOfTurn);
         }
-        if range.end > self.most {
+        if range.end > self.cells_max {
             to.live_set(&self.live(view)?, view);
             return Ok(());
         }
 
         self.sent = self.sent.max(range.end);
         let cells = match &self.cells {
-            Cells::Kept(kept) if range.end <= kept.len() => kept[range.clone()].to_vec(),
-            Cells::Of(live) if self.of_edges => cells_of(&edges::of(live), &self.alphabet, self.key, range.clone()),
+            Cells::Cached(cached) if range.end <= cached.len() => cached[range.clone()].to_vec(),
+            Cells::LiveDots(live) if self.of_edges => {
+                cells_of(&edges::of(live), &self.alphabet, self.key, range.clone())
+            }
             _ => cells_of(&self.live(view)?, &self.alphabet, self.key, range.clone()),
         };
         to.cells(range.start, &cells, self.alphabet.is_wide(), view);
         Ok(())
     }
 
-    /// The common dots that were live when the sketch was made.
+    /// Returns the common dots that were live when the sketch was made. If only cells were cached, it finds the dots
+    /// that were retired since by comparing those with the present cells, and fails if they are too many to decode.
     fn live<S: Model>(&mut self, view: &View<'_, S>) -> Result<DotSet, CancelReason> {
-        let kept = match &self.cells {
-            Cells::Of(live) => return Ok(live.clone()),
-            Cells::Kept(kept) => kept,
+        let cached = match &self.cells {
+            Cells::LiveDots(live) => return Ok(live.clone()),
+            Cells::Cached(cached) => cached,
         };
+
         let without = view.state.live_outside(&self.common);
-        let mut gone = kept.clone();
-        subtract(&mut gone, &self::kept(view.sketch, &without, &self.alphabet, view));
-        // Common dots can only have gone since; that they can't be read off is the same as having lost them.
-        let Some((gone, _)) = peel(&gone, &self.alphabet, self.key) else { return Err(CancelReason::Incomplete) };
+        let mut retired_since = cached.clone();
+        subtract(&mut retired_since, &first_cells(view.sketch, &without, &self.alphabet, view));
+
+        // Common dots can only have been retired since, so the difference has one side.
+        let Some((retired_since, _)) = peel(&retired_since, &self.alphabet, self.key) else {
+            return Err(CancelReason::Incomplete);
+        };
         let mut live = sketched_dots(view, &without);
-        live.extend(gone);
-        self.cells = Cells::Of(live.clone());
+        live.extend(retired_since);
+        self.cells = Cells::LiveDots(live.clone());
         Ok(live)
     }
 }
 
-/// The live dots but these.
+/// Returns the dots that a sketch covers: the live ones, `without` those that the peer has not seen.
 fn sketched_dots<S: Model>(view: &View<'_, S>, without: &DotSet) -> DotSet {
     #[cfg(any(test, feature = "sim"))]
     if view.config.faults.has(crate::types::Fault::SketchOverLive) {
@@ -247,10 +275,11 @@ fn sketched_dots<S: Model>(view: &View<'_, S>, without: &DotSet) -> DotSet {
     view.state.live().difference(without)
 }
 
-fn kept<S: Model>(sketch: &LiveSketch, without: &DotSet, alphabet: &Alphabet, view: &View<'_, S>) -> Vec<Cell> {
+/// Returns the first cells of the sketch of the live dots, `without` those that the peer has not seen.
+fn first_cells<S: Model>(sketch: &LiveSketch, without: &DotSet, alphabet: &Alphabet, view: &View<'_, S>) -> Vec<Cell> {
     #[cfg(any(test, feature = "sim"))]
     if view.config.faults.has(crate::types::Fault::SketchOverLive) {
-        return sketch.first(KEPT, &DotSet::new(), alphabet, sketch.key(), || view.state.live());
+        return sketch.first(CELLS_CACHED, &DotSet::new(), alphabet, sketch.key(), || view.state.live());
     }
-    sketch.first(KEPT, without, alphabet, sketch.key(), || view.state.live().difference(without))
+    sketch.first(CELLS_CACHED, without, alphabet, sketch.key(), || view.state.live().difference(without))
 }

@@ -1,4 +1,8 @@
-//! What each side of a repair holds at one moment, as the other is told.
+//! The snapshots that the two sides of a repair compare, and their conversion to and from summaries.
+//!
+//! A snapshot has dots and hashes, but no data. *Received* dots are those whose records were applied. *Seen* dots also
+//! include those that are known only because another record retired them. A summary may leave out a *base*, the dots
+//! that both sides had after an earlier repair, and the dots of retired replicas.
 
 use std::sync::Arc;
 
@@ -10,8 +14,10 @@ use crate::types::Plan;
 use crate::wire::prefix::from_the_first;
 use crate::wire::{CancelReason, RepairId, SummaryOf};
 
-/// Counters this far above the highest known one of a replica are not believed; see [`Limits`](crate::Limits).
-fn jumps(mine: &DotSet, theirs: &DotSet, jump_max: u64) -> bool {
+/// Returns whether a counter in `theirs` is more than `jump_max` above the highest one of its replica in `mine`. Such a
+/// counter is not believed; see [`Limits`](crate::Limits).
+fn has_counter_jump(mine: &DotSet, theirs: &DotSet, jump_max: u64) -> bool {
+    // The runs of a replica are adjacent, so its highest counter is looked up only once.
     let mut last = None;
     theirs.runs().any(|(replica, _, counter)| {
         let known = match last {
@@ -23,23 +29,25 @@ fn jumps(mine: &DotSet, theirs: &DotSet, jump_max: u64) -> bool {
     })
 }
 
-/// What this side held when it told the other.
+/// This side at the moment that it describes to the peer. Later edits do not change it.
 #[derive(Clone, Debug)]
-pub(super) struct Told {
+pub(super) struct Snapshot {
     pub(super) received: DotSet,
     pub(super) seen: DotSet,
     /// The sum over the live dots.
     pub(super) sum: u64,
     pub(super) live_count: u64,
     pub(super) received_hash: u64,
-    /// The table of retired replicas, and all their dots.
+    /// The size and the hash of the table of retired replicas.
     pub(super) retired: (u64, u64),
+    /// All dots of those replicas.
     retired_dots: Arc<DotSet>,
 }
 
-impl Told {
+impl Snapshot {
+    /// Takes a snapshot of the replica.
     pub(super) fn now<S: Model>(view: &View<'_, S>) -> Self {
-        // Links keep copies of it.
+        // Links keep copies of this set, so it is made cheap to clone.
         let received = received_of(view).clone().share();
         let received_hash = view.sketch.key().set(&received);
         let retired = view.retired;
@@ -49,39 +57,42 @@ impl Told {
         Self { received, seen, sum, live_count: view.state.live_len() as u64, received_hash, retired, retired_dots }
     }
 
-    /// What a summary lists of what was received, without the base; and where dots of retired replicas are left out, as
-    /// the reader `knows` them, which of those are missing here.
+    /// Returns the received dots that a summary has to list, without those of the `base`.
+    ///
+    /// The dots of retired replicas are left out too, if the reader knows them and that is shorter. The second set is
+    /// then present, and has those of them that are missing here.
     pub(super) fn listed<S: Model>(
         &self,
         base: Option<&DotSet>,
-        knows: bool,
+        reader_knows_retired: bool,
         view: &View<'_, S>,
     ) -> (DotSet, Option<DotSet>) {
         let all = match base {
             Some(base) => self.received.difference(base),
             None => self.received.clone(),
         };
-        if !knows || self.retired_dots.is_empty() {
+        if !reader_knows_retired || self.retired_dots.is_empty() {
             return (all, None);
         }
+
         let listed = all.difference(&self.retired_dots);
         let missing = self.retired_dots.difference(&self.received);
         let is_shorter = listed.run_count() + missing.run_count() < all.run_count();
-        let missing = if left_out_blindly(view) { DotSet::new() } else { missing };
+        let missing = if omits_missing_retired(view) { DotSet::new() } else { missing };
         if is_shorter { (listed, Some(missing)) } else { (all, None) }
     }
 
-    /// As a message; what the base has is left out, and so are retired replicas if the reader knows them.
+    /// Builds the summary of this snapshot. It leaves out the base, and the retired replicas if the reader knows them.
     pub(super) fn summary<S: Model>(
         &self,
         repair: RepairId,
         plan: Plan,
         base: Option<(u64, &DotSet)>,
-        knows: bool,
+        reader_knows_retired: bool,
         staged: DotSet,
         view: &View<'_, S>,
     ) -> SummaryOf {
-        let (received, left_out) = self.listed(base.map(|(_, base)| base), knows, view);
+        let (received, left_out) = self.listed(base.map(|(_, base)| base), reader_knows_retired, view);
         let received = from_the_first(&received, &self.received);
         SummaryOf {
             repair,
@@ -99,12 +110,12 @@ impl Told {
     }
 }
 
-/// Whether what is missing of retired replicas goes unsaid, as a test may want it.
-fn left_out_blindly<S: Model>(view: &View<'_, S>) -> bool {
+/// Returns whether a test has injected the fault that a summary hides which dots of retired replicas are missing.
+fn omits_missing_retired<S: Model>(view: &View<'_, S>) -> bool {
     faulty!(view.config, RetiredLeftOut)
 }
 
-/// What counts as received.
+/// Returns the received dots of the replica, or all seen ones if a test has injected that fault.
 pub(super) fn received_of<'v, S: Model>(view: &View<'v, S>) -> &'v DotSet {
     #[cfg(any(test, feature = "sim"))]
     if view.config.faults.has(crate::types::Fault::ReceivedIsSeen) {
@@ -113,9 +124,9 @@ pub(super) fn received_of<'v, S: Model>(view: &View<'v, S>) -> &'v DotSet {
     view.received
 }
 
-/// What the other side has told of itself.
+/// The peer's snapshot, from a summary that was validated and completed with what it leaves out.
 #[derive(Clone, Debug)]
-pub(super) struct Theirs {
+pub(super) struct PeerSnapshot {
     pub(super) plan: Plan,
     pub(super) received: DotSet,
     pub(super) seen: DotSet,
@@ -126,20 +137,21 @@ pub(super) struct Theirs {
     pub(super) retired: (u64, u64),
 }
 
-impl Theirs {
-    /// Whether what a summary leaves out is known: the table of retired replicas that it goes by.
-    pub(super) fn is_readable(summary: &SummaryOf, told: &Told) -> bool {
-        summary.left_out.is_none() || summary.retired == told.retired
+impl PeerSnapshot {
+    /// Returns false if the summary leaves out retired replicas by another table than the one here.
+    pub(super) fn is_readable(summary: &SummaryOf, snapshot: &Snapshot) -> bool {
+        summary.left_out.is_none() || summary.retired == snapshot.retired
     }
 
-    /// Reads a summary; `base` is the set that it leaves out, and `told` knows of those that are retired.
+    /// Validates a summary and restores the dots that it leaves out: those of `base`, and those of the retired replicas
+    /// in this side's `snapshot`. Fails if it contradicts itself or has implausible counters.
     pub(super) fn read<S: Model>(
         summary: SummaryOf,
         base: Option<&DotSet>,
-        told: &Told,
+        snapshot: &Snapshot,
         view: &View<'_, S>,
     ) -> Result<Self, CancelReason> {
-        if !Self::is_readable(&summary, told) {
+        if !Self::is_readable(&summary, snapshot) {
             return Err(CancelReason::OutOfTurn);
         }
 
@@ -147,7 +159,7 @@ impl Theirs {
             plan, mut received, ahead, frontier, live_count, staged, retired, left_out, sketch_key, ..
         } = summary;
         if let Some(missing) = &left_out {
-            received.union_with(&told.retired_dots.difference(missing));
+            received.union_with(&snapshot.retired_dots.difference(missing));
         }
 
         if let Some(base) = base {
@@ -156,17 +168,17 @@ impl Theirs {
 
         let mut seen = received.clone();
         seen.union_with(&ahead);
-        let sound = is_frontier(&frontier, &received, view)
+        let is_consistent = is_frontier(&frontier, &received, view)
             && ahead.intersection(&received).is_empty()
             && live_count <= received.len()
-            && !jumps(view.state.seen(), &seen, view.config.limits.counter_jump_max);
-        if !sound {
+            && !has_counter_jump(view.state.seen(), &seen, view.config.limits.counter_jump_max);
+        if !is_consistent {
             return Err(CancelReason::OutOfTurn);
         }
         Ok(Self { plan, received, seen, frontier, live_count, staged, sketch_key, retired })
     }
 
-    /// What both snapshots joined have received, and the maximal dots of that.
+    /// Returns the dots that the peer and this side have received together, and the frontier of those.
     pub(super) fn joined_with(&self, received: &DotSet, frontier: &DotSet) -> (DotSet, DotSet) {
         let mut joined = self.received.clone();
         joined.union_with(received);
@@ -174,16 +186,16 @@ impl Theirs {
     }
 }
 
-/// Whether a set can be the maximal dots of another: every edit goes through them one by one, so a run of billions would
-/// be the end.
+/// Returns whether a peer's `frontier` can be the maximal dots of `received`. Its size is limited because every edit
+/// goes through these dots one by one, so a run of billions would stall the replica.
 pub(super) fn is_frontier<S: Model>(frontier: &DotSet, received: &DotSet, view: &View<'_, S>) -> bool {
     frontier.len() <= view.config.limits.set_runs_max.saturating_mul(crate::wire::frame::long::FACTOR) as u64
         && frontier.is_subset(received)
 }
 
-/// Whether a set that came beside a summary can be believed.
-pub(super) fn is_near<S: Model>(dots: &DotSet, view: &View<'_, S>) -> bool {
-    !jumps(view.state.seen(), dots, view.config.limits.counter_jump_max)
+/// Returns whether no counter in a set from the peer is too far above those that are known here.
+pub(super) fn has_plausible_counters<S: Model>(dots: &DotSet, view: &View<'_, S>) -> bool {
+    !has_counter_jump(view.state.seen(), dots, view.config.limits.counter_jump_max)
 }
 
 #[cfg(test)]
@@ -202,9 +214,9 @@ mod tests {
             set
         };
         let mine = set(&[(a, 1, 50)]);
-        assert!(!jumps(&mine, &set(&[(a, 1, 150)]), 100));
-        assert!(jumps(&mine, &set(&[(a, 1, 20), (a, 151, 151)]), 100));
-        assert!(!jumps(&mine, &set(&[(b, 7, 100)]), 100));
-        assert!(jumps(&mine, &set(&[(a, 1, 20), (b, 7, 101)]), 100));
+        assert!(!has_counter_jump(&mine, &set(&[(a, 1, 150)]), 100));
+        assert!(has_counter_jump(&mine, &set(&[(a, 1, 20), (a, 151, 151)]), 100));
+        assert!(!has_counter_jump(&mine, &set(&[(b, 7, 100)]), 100));
+        assert!(has_counter_jump(&mine, &set(&[(a, 1, 20), (b, 7, 101)]), 100));
     }
 }

@@ -1,4 +1,6 @@
-//! Entries of transfers and of cut repairs, which need not travel again.
+//! The stage: entries of transfers and of interrupted repairs, kept so that they need not travel again.
+//!
+//! They are written to the store, and expire after a while. A later repair names them instead of sending them.
 
 use crdt_core::{Dot, DotSet};
 
@@ -7,7 +9,7 @@ use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, take_delta};
 use crate::storage::rows;
 use crate::types::{Durability, Steady};
 
-/// So many entries, in so many bytes.
+/// A number of entries, and their size.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Amount {
     pub(crate) bytes: usize,
@@ -22,9 +24,9 @@ pub(super) struct Staged<S: Model> {
     bytes: usize,
     /// The rows that the store lacks, one for each part that has arrived.
     unsaved: Vec<(Dot, Vec<u8>)>,
-    /// `None` if the store has none either.
+    /// When the entries expire. It is `None` if there are none, here or in the store.
     until: Option<Steady>,
-    /// Keys the hash tables of what a store kept: it came from peers.
+    /// The seed for the hash tables of restored rows, as their contents came from peers.
     seed: u64,
 }
 
@@ -33,7 +35,7 @@ impl<S: Model> Staged<S> {
         Self { entries: data.new_delta(), bytes: 0, unsaved: Vec::new(), until: None, seed }
     }
 
-    /// Takes in what a store kept; rows that are none are left out.
+    /// Restores the rows that a store has kept, to expire at `until`. Rows that do not decode are skipped.
     pub(super) fn restore(&mut self, rows: &[(Dot, Vec<u8>)], until: Steady) {
         for (_, row) in rows {
             let Some(entries) = rows::read_staged(self.entries.data_type(), row, self.seed) else { continue };
@@ -60,21 +62,27 @@ impl<S: Model> Staged<S> {
         self.entries.own()
     }
 
-    /// The entries under these dots, for a delta that also retires others. If nothing else here is of use after that, it
-    /// returns all without a copy.
+    /// Returns the entries under `dots`, for a delta that also retires the dots in `retired`.
+    ///
+    /// If that delta retires all other staged entries, and this replica has seen none of them, the whole stage is moved
+    /// out. That saves a copy. Otherwise the stage stays as it is.
     pub(super) fn take(&mut self, dots: &DotSet, retired: &DotSet, view: &View<'_, S>) -> S::Delta {
         if dots.is_empty() {
             return self.entries.data_type().new_delta();
         }
+
         let rest = self.dots().difference(dots);
         if !rest.is_subset(retired) || !rest.is_disjoint(view.state.seen()) {
             return self.entries.restrict(dots);
         }
+
         self.bytes = 0;
         self.unsaved = Vec::new();
         take_delta::<S>(&mut self.entries)
     }
 
+    /// Stages entries that came in `bytes` bytes, queues a row with the new ones for the store, and puts off the
+    /// expiry.
     pub(super) fn add(&mut self, entries: S::Delta, bytes: usize, view: &View<'_, S>) {
         let fresh = entries.own().difference(self.dots());
         // A part is encoded as it came. To find its entries in the stage again would copy them.
@@ -89,15 +97,15 @@ impl<S: Model> Staged<S> {
         self.until = Some(view.now.steady + view.config.timing.staged_for);
     }
 
-    /// Has the store keep what was added.
+    /// Asks the store to write the rows that were added since the last call.
     pub(super) fn save(&mut self, out: &mut Vec<RepairAction<S>>) {
         if !self.unsaved.is_empty() {
             out.push(RepairAction::Stage(core::mem::take(&mut self.unsaved)));
         }
     }
 
-    /// Keeps the entries of a repair that was cut, and has the store keep them. False if another repair would not get
-    /// further: there is no room for them, or they are here already and cannot be offered.
+    /// Stages and saves the entries of an interrupted repair. Returns false if another repair would get no further:
+    /// there is no room for them, or they are staged already and a summary cannot list the stage.
     pub(super) fn keep(
         &mut self,
         entries: S::Delta,
@@ -105,7 +113,7 @@ impl<S: Model> Staged<S> {
         view: &View<'_, S>,
         out: &mut Vec<RepairAction<S>>,
     ) -> bool {
-        // Also what is in the state: a whole state in several parts needs it again.
+        // Entries that are in the state are staged too, as a whole state that comes in parts needs them again.
         if entries.own().is_subset(self.dots()) {
             return view.can_list(self.dots(), &[view.received, view.frontier]);
         }
@@ -117,7 +125,7 @@ impl<S: Model> Staged<S> {
         true
     }
 
-    /// Drops what is in the state by now.
+    /// Drops the entries whose dots the replica has `seen` by now.
     pub(super) fn drop_seen(&mut self, seen: &DotSet, out: &mut Vec<RepairAction<S>>) {
         if !self.dots().is_disjoint(seen) {
             self.entries = self.entries.restrict(&self.dots().difference(seen));
@@ -128,13 +136,14 @@ impl<S: Model> Staged<S> {
         }
     }
 
-    /// Drops all if it has waited for too long.
+    /// Drops all entries if their time is up.
     pub(super) fn expire(&mut self, now: Steady, out: &mut Vec<RepairAction<S>>) {
         if self.until.is_some_and(|until| until <= now) {
             self.clear(out);
         }
     }
 
+    /// Drops all entries, and asks the store to do the same if it may have any.
     pub(super) fn clear(&mut self, out: &mut Vec<RepairAction<S>>) {
         if self.until.is_some() {
             *self = Self::new(self.entries.data_type(), self.seed);

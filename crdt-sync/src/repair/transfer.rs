@@ -15,8 +15,8 @@ use std::collections::VecDeque;
 
 use crdt_core::DotSet;
 
-use super::Work;
-use super::chunks::Cutter;
+use super::Context;
+use super::chunks::Chunker;
 use super::exchange::Step;
 use super::send::Sender;
 use super::stage::Amount;
@@ -29,126 +29,135 @@ const PORTIONS: usize = 8;
 
 /// The sending end.
 #[derive(Clone, Debug)]
-pub(super) struct Giving {
+pub(super) struct Upload {
+    /// The dots of all entries to transfer.
     dots: DotSet,
     /// Those of them that the receiver had before.
     kept: DotSet,
     /// How many more runs of these are remembered. Entries beyond them are sent again.
     runs_left: usize,
     /// `None` until the receiver has said what it has.
-    cutter: Option<Cutter>,
+    chunker: Option<Chunker>,
+    /// The index of the next message with entries.
     index: u32,
-    /// What each unanswered offer has called done.
+    /// The value of `done` in each offer that the receiver has not answered yet.
     offered: VecDeque<u64>,
+    /// The number of entries that the receiver has confirmed, or had before.
     pub(super) done: u64,
     pub(super) total: u64,
 }
 
-impl Giving {
-    /// Offers the entries under these dots.
-    pub(super) fn begin<S: Model>(repair: RepairId, dots: DotSet, work: &mut Work<'_, '_, S>) -> Self {
+impl Upload {
+    /// Begins a transfer of the entries under these dots, and sends the first offer.
+    pub(super) fn begin<S: Model>(repair: RepairId, dots: DotSet, cx: &mut Context<'_, '_, S>) -> Self {
         let total = dots.len();
-        let runs_left = dots.run_count().saturating_add(work.view.config.limits.set_runs_max);
-        work.send(Message::Transfer(repair, TransferMessage::Offer { done: 0, total }));
-        Self { dots, kept: DotSet::new(), runs_left, cutter: None, index: 0, offered: VecDeque::new(), done: 0, total }
+        let runs_left = dots.run_count().saturating_add(cx.view.config.limits.set_runs_max);
+        cx.send(Message::Transfer(repair, TransferMessage::Offer { done: 0, total }));
+        Self { dots, kept: DotSet::new(), runs_left, chunker: None, index: 0, offered: VecDeque::new(), done: 0, total }
     }
 
-    pub(super) fn handle<S: Model>(&mut self, message: Message<S>, work: &mut Work<'_, '_, S>) -> Step {
+    /// Handles a message of the receiver: notes the entries that it has already, or sends more after a Pull.
+    pub(super) fn handle<S: Model>(&mut self, message: Message<S>, cx: &mut Context<'_, '_, S>) -> Step {
         match message {
-            Message::Transfer(_, TransferMessage::Kept(dots)) if self.cutter.is_none() => {
+            Message::Transfer(_, TransferMessage::Kept(dots)) if self.chunker.is_none() => {
                 let kept = dots.intersection(&self.dots);
                 if let Some(left) = self.runs_left.checked_sub(kept.run_count()) {
                     self.runs_left = left;
                     self.kept.union_with(&kept);
                 }
-                Step::Goes
+                Step::Continue
             }
-            Message::Transfer(repair, TransferMessage::Pull) => self.fill_window(repair, work),
-            _ => Step::Cancels(CancelReason::OutOfTurn),
+            Message::Transfer(repair, TransferMessage::Pull) => self.fill_window(repair, cx),
+            _ => Step::Cancel(CancelReason::OutOfTurn),
         }
     }
 
-    fn fill_window<S: Model>(&mut self, repair: RepairId, work: &mut Work<'_, '_, S>) -> Step {
-        let cutter = self.cutter.get_or_insert_with(|| Cutter::new(&self.dots.difference(&self.kept)));
-        self.done = self.offered.pop_front().unwrap_or(self.total - cutter.left());
-        let portion = work.view.config.limits.window_bytes().div_ceil(PORTIONS).max(1);
-        while self.offered.len() < PORTIONS && cutter.left() > 0 {
+    /// Answers a Pull: counts the oldest offer as confirmed, and sends portions until `PORTIONS` are unconfirmed. Once
+    /// all are confirmed, it cancels the repair as partial, so that the receiver opens the one that merges them.
+    fn fill_window<S: Model>(&mut self, repair: RepairId, cx: &mut Context<'_, '_, S>) -> Step {
+        let chunker = self.chunker.get_or_insert_with(|| Chunker::new(&self.dots.difference(&self.kept)));
+        self.done = self.offered.pop_front().unwrap_or(self.total - chunker.left());
+
+        let portion = cx.view.config.limits.window_bytes().div_ceil(PORTIONS).max(1);
+        while self.offered.len() < PORTIONS && chunker.left() > 0 {
             let mut sent = 0;
             while sent < portion
-                && let Some((entries, bytes)) = cutter.next(work.view.room().min(portion), work.view)
+                && let Some((entries, bytes)) = chunker.next(cx.view.room().min(portion), cx.view)
             {
-                work.send(Message::Entries { repair, index: self.index, entries });
+                cx.send(Message::Entries { repair, index: self.index, entries });
                 self.index = self.index.wrapping_add(1);
-                sent = sent + bytes;
+                sent += bytes;
             }
-            let done = self.total - cutter.left();
+            let done = self.total - chunker.left();
             self.offered.push_back(done);
-            work.send(Message::Transfer(repair, TransferMessage::Offer { done, total: self.total }));
+            cx.send(Message::Transfer(repair, TransferMessage::Offer { done, total: self.total }));
         }
 
         if !self.offered.is_empty() {
-            return Step::Goes;
+            return Step::Continue;
         }
 
-        work.link.given = core::mem::take(&mut self.dots);
-        work.link.transfers = work.link.transfers.saturating_add(1);
-        Step::Cancels(CancelReason::Partial)
+        // The next repair names these entries instead of sending them.
+        cx.link.given = core::mem::take(&mut self.dots);
+        cx.link.transfers = cx.link.transfers.saturating_add(1);
+        Step::Cancel(CancelReason::Partial)
     }
 }
 
 /// The receiving end.
 #[derive(Clone, Debug)]
-pub(super) struct Taking {
+pub(super) struct Download {
     /// What this transfer has brought.
     pub(super) came: Amount,
     pub(super) done: u64,
     pub(super) total: u64,
 }
 
-impl Taking {
-    /// Answers the first offer.
-    pub(super) fn begin<S: Model>(repair: RepairId, total: u64, work: &mut Work<'_, '_, S>) -> Self {
-        // What is staged was not proven to be right, so it is not offered where something was wrong.
-        if work.link.least != Plan::Whole {
-            Sender { peer: work.peer, repair, out: &mut *work.out }.kept(work.staged.dots(), work.view);
+impl Download {
+    /// Answers the first offer: names the entries that are staged already, and pulls the rest.
+    pub(super) fn begin<S: Model>(repair: RepairId, total: u64, cx: &mut Context<'_, '_, S>) -> Self {
+        // Staged entries are unverified, so they are not offered after a checksum was wrong.
+        if cx.link.min_plan != Plan::Whole {
+            Sender { peer: cx.peer, repair, out: &mut *cx.out }.kept(cx.staged.dots(), cx.view);
         }
-        work.link.needs_stage = true;
-        work.send(Message::Transfer(repair, TransferMessage::Pull));
+        cx.link.needs_stage = true;
+        cx.send(Message::Transfer(repair, TransferMessage::Pull));
         Self { came: Amount::default(), done: 0, total }
     }
 
-    /// `told` is what the sender knows this side to have seen.
+    /// Handles a message of the sender, whose frame had `bytes` bytes: stages entries, or saves them and answers an
+    /// offer. `seen_in_summary` is the dots that the sender knows this side to have seen.
     pub(super) fn handle<S: Model>(
         &mut self,
         message: Message<S>,
         bytes: usize,
-        told: &DotSet,
-        work: &mut Work<'_, '_, S>,
+        seen_in_summary: &DotSet,
+        cx: &mut Context<'_, '_, S>,
     ) -> Step {
         match message {
             Message::Entries { entries, .. } => {
-                if entries.own().is_subset(work.view.state.seen()) && entries.own().is_disjoint(told) {
-                    // They have come by another way meanwhile, and so may all the rest.
-                    return Step::Restarts;
+                if entries.own().is_subset(cx.view.state.seen()) && entries.own().is_disjoint(seen_in_summary) {
+                    // These entries have arrived by another link meanwhile, and so may all the rest.
+                    return Step::Restart;
                 }
-                if work.staged.amount().bytes.saturating_add(bytes)
-                    > work.view.config.limits.transfer_bytes_max(work.link.is_bounded)
+                if cx.staged.amount().bytes.saturating_add(bytes)
+                    > cx.view.config.limits.transfer_bytes_max(cx.link.is_bounded)
                 {
-                    return Step::Cancels(CancelReason::TooLarge);
+                    return Step::Cancel(CancelReason::TooLarge);
                 }
                 self.came.bytes = self.came.bytes.saturating_add(bytes);
                 self.came.entries = self.came.entries.saturating_add(entries.entry_count());
-                work.staged.add(entries, bytes, work.view);
+                cx.staged.add(entries, bytes, cx.view);
             }
             Message::Transfer(repair, TransferMessage::Offer { done, total }) => {
                 self.done = done;
                 self.total = total;
                 // The answer waits for the disk, so a slow one slows the sender down.
-                work.staged.save(work.out);
-                work.send(Message::Transfer(repair, TransferMessage::Pull));
+                cx.staged.save(cx.out);
+                cx.send(Message::Transfer(repair, TransferMessage::Pull));
             }
-            _ => return Step::Cancels(CancelReason::OutOfTurn),
+            _ => return Step::Cancel(CancelReason::OutOfTurn),
         }
-        Step::Goes
+        Step::Continue
     }
 }

@@ -1,185 +1,214 @@
-//! What follows from what the other side told, once all of it is here.
+//! Acts on the peer's half of a repair once it is complete: commits it, and at the opener sends the reply.
+//!
+//! The *opener* sends the Hello, the other side *answers*, and the opener *replies*. A half either consists of records
+//! from the log, which are applied like any push, or of entries, which are committed in one step. `joined` is always
+//! the dots that both sides will have received after the repair.
 
 use std::sync::Arc;
 
 use crdt_core::DotSet;
 
-use super::super::incoming::{Outcome, Verdict};
+use super::super::incoming::{Conclusion, Outcome};
 use super::super::send::Sender;
 use super::super::snapshot::{is_frontier, received_of};
-use super::super::{RepairAction, Theirs, Told, View, Work};
+use super::super::{Context, PeerSnapshot, RepairAction, Snapshot, View};
 use super::{Exchange, Phase, Step, tier_of};
 use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::types::{Plan, RepairTier};
 use crate::wire::{CancelReason, Finish, Message};
 
 impl<S: Model> Exchange<S> {
-    /// Draws the conclusions, if all is here.
-    pub(super) fn read(&mut self, work: &mut Work<'_, '_, S>) -> Step {
+    /// Concludes the peer's half if it is complete, in the way that fits its form. Otherwise the repair continues.
+    pub(super) fn try_conclude(&mut self, cx: &mut Context<'_, '_, S>) -> Step {
         match &self.phase {
-            Phase::Asked { leg, .. } => match (&leg.theirs, &leg.finish) {
+            Phase::Opened { incoming, .. } => match (&incoming.theirs, &incoming.finish) {
                 (Some(theirs), Some(_)) if theirs.plan == Plan::Log => {
                     let theirs = theirs.clone();
-                    self.answer_log(theirs, work)
+                    self.reply_to_log(theirs, cx)
                 }
-                _ => self.read_leg(work),
+                _ => self.read_with_summary(cx),
             },
-            Phase::Answered { plan: Plan::Log, leg, theirs, .. } if leg.theirs.is_none() => match &leg.finish {
-                Some(finish) => {
-                    let mut received = theirs.received.clone();
-                    received.union_with(&finish.since);
-                    self.end_log(received, work)
+            // A reply without a summary consists of records if the answer did. Otherwise it names the retired dots.
+            Phase::Answered { plan: Plan::Log, incoming, theirs, .. } if incoming.theirs.is_none() => {
+                match &incoming.finish {
+                    Some(finish) => {
+                        let mut received = theirs.received.clone();
+                        received.union_with(&finish.since);
+                        self.end_after_log_reply(received, cx)
+                    }
+                    None => Step::Continue,
                 }
-                None => Step::Goes,
-            },
-            Phase::Answered { leg, .. } if leg.theirs.is_none() => self.read_named(work),
-            Phase::Answered { .. } => self.read_leg(work),
-            _ => Step::Goes,
+            }
+            Phase::Answered { incoming, .. } if incoming.theirs.is_none() => self.read_reply(cx),
+            Phase::Answered { .. } => self.read_with_summary(cx),
+            _ => Step::Continue,
         }
     }
 
-    /// After their log, ours, or what a log can't tell.
-    fn answer_log(&mut self, theirs: Theirs, work: &mut Work<'_, '_, S>) -> Step {
-        let received = received_of(work.view);
+    /// Replies to an answer that came from the peer's log. The reply comes from the log here if that can serve it, and
+    /// otherwise from the state.
+    fn reply_to_log(&mut self, theirs: PeerSnapshot, cx: &mut Context<'_, '_, S>) -> Step {
+        let received = received_of(cx.view);
+
+        // The records precede the Finish. If some are missing, the next repair must do without the log.
         if !theirs.received.is_subset(received) {
-            work.link.least = Plan::Sketch;
-            return Step::Cancels(CancelReason::Incomplete);
+            cx.link.min_plan = Plan::Sketch;
+            return Step::Cancel(CancelReason::Incomplete);
         }
-        if work.link.one_way {
-            return self.keep_own(RepairTier::Log, work);
+        if cx.link.one_way {
+            return self.end_without_reply(RepairTier::Log, cx);
         }
 
         let missing = received.difference(&theirs.received);
         let joined = received.clone();
-        if missing.is_empty() || work.view.can_push(&missing) && work.may_push(&missing) {
-            let mut finish = self.finish(DotSet::new(), &DotSet::new(), 0, work);
-            finish.since = missing.difference(&self.told.received);
+        if missing.is_empty() || cx.view.can_push(&missing) && cx.may_push(&missing) {
+            let mut finish = self.finish(DotSet::new(), &DotSet::new(), 0, cx);
+            finish.since = missing.difference(&self.snapshot.received);
             self.is_reply_empty = missing.is_empty();
-            self.push(missing, finish, work);
-            self.phase = Phase::Told { sketched: None, joined, check: None, tier: RepairTier::Log };
-            return Step::Goes;
+            self.push_from_log(missing, finish, cx);
+            self.phase = Phase::Replied { sketch_sent: None, joined, check: None, tier: RepairTier::Log };
+            return Step::Continue;
         }
 
-        self.told = Arc::new(Told::now(work.view));
-        match self.tell(&theirs, Plan::Sketch, None, work) {
-            Ok((plan, sketched)) => {
-                self.phase = Phase::Told { sketched, joined, check: None, tier: tier_of(plan) };
-                Step::Goes
+        // The log cannot serve the reply, so describe the present state as an answer would.
+        self.snapshot = Arc::new(Snapshot::now(cx.view));
+        match self.send_half(&theirs, Plan::Sketch, None, cx) {
+            Ok((plan, sketch_sent)) => {
+                self.phase = Phase::Replied { sketch_sent, joined, check: None, tier: tier_of(plan) };
+                Step::Continue
             }
-            Err(stop) => self.stop(stop, work),
+            Err(stop) => self.stop(stop, cx),
         }
     }
 
-    /// This side has all that the other one has, which takes nothing in return.
-    fn keep_own(&mut self, tier: RepairTier, work: &mut Work<'_, '_, S>) -> Step {
-        work.send(Message::Done { repair: self.id, check: 0 });
-        Step::Ends(Some(tier))
+    /// Ends a repair on a one-way link: this side has all that the peer has, and the peer takes nothing in return.
+    fn end_without_reply(&mut self, tier: RepairTier, cx: &mut Context<'_, '_, S>) -> Step {
+        cx.send(Message::Done { repair: self.id, check: 0 });
+        Step::End(Some(tier))
     }
 
-    fn end_log(&mut self, received: DotSet, work: &mut Work<'_, '_, S>) -> Step {
-        if !received.is_subset(received_of(work.view)) {
-            work.link.least = Plan::Sketch;
-            return Step::Cancels(CancelReason::Incomplete);
+    /// Ends the repair after a reply that came from the opener's log. `received` is all that the opener has. If some of
+    /// it has not arrived, the repair is cancelled, and the next one does without the log.
+    fn end_after_log_reply(&mut self, received: DotSet, cx: &mut Context<'_, '_, S>) -> Step {
+        if !received.is_subset(received_of(cx.view)) {
+            cx.link.min_plan = Plan::Sketch;
+            return Step::Cancel(CancelReason::Incomplete);
         }
         let mut joined = received;
-        joined.union_with(&self.told.received);
-        self.end(&joined, 0, RepairTier::Log, work)
+        joined.union_with(&self.snapshot.received);
+        self.end(&joined, 0, RepairTier::Log, cx)
     }
 
-    fn read_leg(&mut self, work: &mut Work<'_, '_, S>) -> Step {
+    /// Reads a half that has a summary, and requests more cells if its sketch needs them. Once it is complete, the
+    /// opener replies, and the other side commits.
+    fn read_with_summary(&mut self, cx: &mut Context<'_, '_, S>) -> Step {
         let id = self.id;
-        let told = self.told.clone();
-        let opened = matches!(self.phase, Phase::Asked { .. });
-        let Some(leg) = self.leg() else { return Step::Goes };
-        match leg.read(&told, work.staged, work.view) {
-            Outcome::Wait => Step::Goes,
-            Outcome::Broken(reason) => Step::Cancels(reason),
-            Outcome::Mismatch => Step::Diverges,
+        let snapshot = self.snapshot.clone();
+        let opened = matches!(self.phase, Phase::Opened { .. });
+        let Some(incoming) = self.incoming() else { return Step::Continue };
+        match incoming.read(&snapshot, cx.staged, cx.view) {
+            Outcome::Wait => Step::Continue,
+            Outcome::Broken(reason) => Step::Cancel(reason),
+            Outcome::Mismatch => Step::Diverged,
             Outcome::More { from, count } => {
-                leg.asked_up_to(from + count);
+                incoming.note_requested_up_to(from + count);
                 let from = u32::try_from(from);
                 let count = u32::try_from(count);
-                let (Ok(from), Ok(count)) = (from, count) else { return Step::Cancels(CancelReason::TooLarge) };
-                work.send(Message::More { repair: id, from, count });
-                Step::Goes
+                let (Ok(from), Ok(count)) = (from, count) else { return Step::Cancel(CancelReason::TooLarge) };
+                cx.send(Message::More { repair: id, from, count });
+                Step::Continue
             }
-            Outcome::Ready(verdict) => {
-                let Some(theirs) = leg.theirs.take() else { return Step::Goes };
-                if opened { self.reply(theirs, verdict, work) } else { self.conclude(theirs, verdict, work) }
+            Outcome::Ready(conclusion) => {
+                let Some(theirs) = incoming.theirs.take() else { return Step::Continue };
+                if opened {
+                    self.reply(theirs, conclusion, cx)
+                } else {
+                    self.commit_summarised_reply(theirs, conclusion, cx)
+                }
             }
         }
     }
 
-    /// Both parts are here and right at the opener: commit, and tell the other's part.
-    fn reply(&mut self, theirs: Theirs, verdict: Verdict<S>, work: &mut Work<'_, '_, S>) -> Step {
-        let view = work.view;
+    /// Commits the verified answer at the opener, and sends the reply: the entries that the peer lacks, and the dots
+    /// that are live there and retired here.
+    fn reply(&mut self, theirs: PeerSnapshot, conclusion: Conclusion<S>, cx: &mut Context<'_, '_, S>) -> Step {
+        let view = cx.view;
         let state = view.state;
         let key = view.sketch.key();
         let tier = tier_of(theirs.plan);
         let (joined, frontier) = theirs.joined_with(received_of(view), view.frontier);
 
-        // What is live there, seen here, and not live here.
-        let mut retired = verdict.only_theirs;
-        let seen_since = verdict.dots.intersection(state.seen());
-        let gone = seen_since.difference(&state.live_within(&seen_since));
-        retired.union_with(&named(gone, &self.told, view));
-        let mut want = state.live_outside(&theirs.seen);
+        // Collect the dots that are live there and retired here. Some were seen and retired here only after the Hello.
+        let mut retired = conclusion.only_theirs;
+        let seen_since = conclusion.dots.intersection(state.seen());
+        let retired_since = seen_since.difference(&state.live_within(&seen_since));
+        retired.union_with(&retired_to_name(retired_since, &self.snapshot, view));
+
+        let mut to_send = state.live_outside(&theirs.seen);
         if theirs.plan == Plan::Whole {
             // Where one dot has two values, the other side must see ours, too.
-            want.extend(state.equivocations(&verdict.delta));
+            to_send.extend(state.equivocations(&conclusion.delta));
         }
+
+        // Compute the checksum of the state after the commit. The peer must arrive at the same one.
         let check = view
             .sketch
             .sum()
-            .wrapping_sub(key.sum(&state.live_within(verdict.delta.retired())))
-            .wrapping_add(key.sum(&verdict.dots.difference(state.seen())))
+            .wrapping_sub(key.sum(&state.live_within(conclusion.delta.retired())))
+            .wrapping_add(key.sum(&conclusion.dots.difference(state.seen())))
             .wrapping_add(key.set(&joined));
-        work.out.push(RepairAction::Commit {
-            peer: work.peer,
+
+        cx.out.push(RepairAction::Commit {
+            peer: cx.peer,
             repair: self.id,
-            delta: verdict.delta,
+            delta: conclusion.delta,
             received: theirs.received.clone(),
             frontier: theirs.frontier.clone(),
             tier,
         });
-        if work.link.one_way {
-            return self.keep_own(tier, work);
+        if cx.link.one_way {
+            return self.end_without_reply(tier, cx);
         }
 
-        let since = received_of(view).difference(&self.told.received).difference(&theirs.received);
-        let since_ahead = state.seen().difference(&self.told.seen).difference(&theirs.seen).difference(&since);
-        // A set of live dots can be sent in parts.
+        // The peer knows only the summary from here, so the Finish lists what was received and seen since.
+        let since = received_of(view).difference(&self.snapshot.received).difference(&theirs.received);
+        let since_ahead = state.seen().difference(&self.snapshot.seen).difference(&theirs.seen).difference(&since);
+
+        // A Finish must fit one frame. If the retired dots do not, send the set of live ones, which can go in parts.
         if !view.can_list(&retired, &[&since, &since_ahead, &frontier]) {
-            self.told = Arc::new(Told::now(view));
-            return match self.tell(&theirs, Plan::LiveSet, None, work) {
-                Ok((_, sketched)) => {
-                    self.phase = Phase::Told { sketched, joined, check: None, tier };
-                    Step::Goes
+            self.snapshot = Arc::new(Snapshot::now(view));
+            return match self.send_half(&theirs, Plan::LiveSet, None, cx) {
+                Ok((_, sketch_sent)) => {
+                    self.phase = Phase::Replied { sketch_sent, joined, check: None, tier };
+                    Step::Continue
                 }
-                Err(stop) => self.stop(stop, work),
+                Err(stop) => self.stop(stop, cx),
             };
         }
-        let mut to = Sender { peer: work.peer, repair: self.id, out: &mut *work.out };
+
+        let mut to = Sender { peer: cx.peer, repair: self.id, out: &mut *cx.out };
         let kept =
-            match to.entries(&want, &theirs.staged, &[&since, &since_ahead, &frontier, &retired], work.link, view) {
+            match to.entries(&to_send, &theirs.staged, &[&since, &since_ahead, &frontier, &retired], cx.link, view) {
                 Ok(kept) => kept,
-                Err(stop) => return self.stop(stop, work),
+                Err(stop) => return self.stop(stop, cx),
             };
-        self.is_reply_empty = want.is_empty() && retired.is_empty() && joined == theirs.received;
-        let finish = Finish { since, since_ahead, frontier, retired, ..self.finish(kept, &want, check, work) };
-        work.send(Message::Finish(Box::new(finish)));
-        self.phase = Phase::Told { sketched: None, joined, check: Some(check), tier };
-        Step::Goes
+
+        self.is_reply_empty = to_send.is_empty() && retired.is_empty() && joined == theirs.received;
+        let finish = Finish { since, since_ahead, frontier, retired, ..self.finish(kept, &to_send, check, cx) };
+        cx.send(Message::Finish(Box::new(finish)));
+        self.phase = Phase::Replied { sketch_sent: None, joined, check: Some(check), tier };
+        Step::Continue
     }
 
-    /// The answer is here and names what was retired.
-    fn read_named(&mut self, work: &mut Work<'_, '_, S>) -> Step {
-        let Phase::Answered { theirs, plan, leg, .. } = &mut self.phase else { return Step::Goes };
-        if !leg.may_be_whole() {
-            return Step::Goes;
+    /// Reads a reply that has no summary and names the retired dots, and commits it once it is complete.
+    fn read_reply(&mut self, cx: &mut Context<'_, '_, S>) -> Step {
+        let Phase::Answered { theirs, plan, incoming, .. } = &mut self.phase else { return Step::Continue };
+        if !incoming.may_be_complete() {
+            return Step::Continue;
         }
 
-        let Some(finish) = &leg.finish else { return Step::Goes };
+        // The opener's state is that of its summary, and what the Finish adds to it.
+        let Some(finish) = &incoming.finish else { return Step::Continue };
         let mut seen = theirs.seen.clone();
         seen.union_with(&finish.since);
         seen.union_with(&finish.since_ahead);
@@ -189,37 +218,43 @@ impl<S: Model> Exchange<S> {
         let whole = *plan == Plan::Whole;
         let mut joined = theirs.received.clone();
         joined.union_with(&finish.since);
-        work.link.had = Some((self.id, joined.clone()));
-        joined.union_with(&self.told.received);
+        cx.link.had = Some((self.id, joined.clone()));
+        joined.union_with(&self.snapshot.received);
 
         // Edits of the roster leave no entries. The answer belongs to what was told here and to no earlier moment, or its
         // frontier would leave out what it never heard of.
-        let received_hash = work.view.sketch.key().set(&joined);
-        let verdict = match leg.read_named(&self.told, &seen, received_hash, whole, work.staged, work.view) {
-            Outcome::Ready(verdict) => verdict,
-            Outcome::Broken(reason) => return Step::Cancels(reason),
+        let received_hash = cx.view.sketch.key().set(&joined);
+        let conclusion = match incoming.read_reply(&self.snapshot, &seen, received_hash, whole, cx.staged, cx.view) {
+            Outcome::Ready(conclusion) => conclusion,
+            Outcome::Broken(reason) => return Step::Cancel(reason),
             // A finish without a frontier belongs to a summary, and has overtaken it.
-            Outcome::Mismatch if frontier.is_empty() => return Step::Goes,
-            Outcome::Mismatch => return Step::Diverges,
-            Outcome::Wait | Outcome::More { .. } => return Step::Goes,
+            Outcome::Mismatch if frontier.is_empty() => return Step::Continue,
+            Outcome::Mismatch => return Step::Diverged,
+            Outcome::Wait | Outcome::More { .. } => return Step::Continue,
         };
 
-        if !is_frontier(&frontier, &joined, work.view) {
-            return Step::Cancels(CancelReason::OutOfTurn);
+        if !is_frontier(&frontier, &joined, cx.view) {
+            return Step::Cancel(CancelReason::OutOfTurn);
         }
 
         let tier = tier_of(*plan);
-        self.commit(verdict.delta, joined.clone(), frontier, joined, check, tier, work)
+        self.commit(conclusion.delta, joined.clone(), frontier, joined, check, tier, cx)
     }
 
-    /// The answer is here, and was told like ours.
-    fn conclude(&mut self, theirs: Theirs, verdict: Verdict<S>, work: &mut Work<'_, '_, S>) -> Step {
+    /// Commits a verified reply that came with a summary of its own, as an answer does.
+    fn commit_summarised_reply(
+        &mut self,
+        theirs: PeerSnapshot,
+        conclusion: Conclusion<S>,
+        cx: &mut Context<'_, '_, S>,
+    ) -> Step {
         let mut joined = theirs.received.clone();
-        joined.union_with(&self.told.received);
+        joined.union_with(&self.snapshot.received);
         let tier = tier_of(theirs.plan);
-        self.commit(verdict.delta, theirs.received, theirs.frontier, joined, 0, tier, work)
+        self.commit(conclusion.delta, theirs.received, theirs.frontier, joined, 0, tier, cx)
     }
 
+    /// Asks the replica to commit the reply, and waits until that is durable. Done will then carry `check`.
     #[allow(clippy::too_many_arguments, reason = "the parts of one commit")]
     fn commit(
         &mut self,
@@ -229,22 +264,23 @@ impl<S: Model> Exchange<S> {
         joined: DotSet,
         check: u64,
         tier: RepairTier,
-        work: &mut Work<'_, '_, S>,
+        cx: &mut Context<'_, '_, S>,
     ) -> Step {
-        let peer = work.peer;
+        let peer = cx.peer;
         let repair = self.id;
-        work.out.push(RepairAction::Commit { peer, repair, delta, received, frontier, tier });
-        self.phase = Phase::Commits { joined, check, tier };
-        Step::Goes
+        cx.out.push(RepairAction::Commit { peer, repair, delta, received, frontier, tier });
+        self.phase = Phase::Committing { joined, check, tier };
+        Step::Continue
     }
 }
 
-/// What was retired since the summary, which a test may forget to name.
-fn named<S: Model>(gone: DotSet, told: &Told, view: &View<'_, S>) -> DotSet {
+/// Returns `retired_since` as it is, unless a test has injected the fault that dots which were seen only after the
+/// summary go unnamed.
+fn retired_to_name<S: Model>(retired_since: DotSet, snapshot: &Snapshot, view: &View<'_, S>) -> DotSet {
     #[cfg(any(test, feature = "sim"))]
     if view.config.faults.has(crate::types::Fault::RetiredSinceUnnamed) {
-        return gone.intersection(&told.seen);
+        return retired_since.intersection(&snapshot.seen);
     }
-    let _ = (told, view);
-    gone
+    let _ = (snapshot, view);
+    retired_since
 }

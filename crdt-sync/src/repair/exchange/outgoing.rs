@@ -1,10 +1,14 @@
-//! What this side of a repair tells.
+//! Builds and sends this side's messages in a repair: the Hello, and its half, from the summary to the Finish.
+//!
+//! A *summary* lists the dots that a side has received. To stay short it may leave out a *base*, the dots that both had
+//! after an earlier repair, which it names by their hash. It may also leave out the dots of retired replicas, if the
+//! reader has the same table of them.
 
 use crdt_core::DotSet;
 
 use super::super::plan::{Sizes, choose};
-use super::super::send::{Sender, Sketched, Stop};
-use super::super::{RepairAction, Theirs, Work};
+use super::super::send::{Sender, SentSketch, Stop};
+use super::super::{Context, PeerSnapshot, RepairAction};
 use super::{Exchange, Phase};
 use crate::model::{Model, StateOps as _};
 use crate::sketch::Alphabet;
@@ -13,144 +17,166 @@ use crate::wire::{Finish, Hello, Message, SummaryOf};
 
 /// A summary that travels with the Hello is at most about this large.
 const HELLO_SUMMARY_BYTES_MAX: usize = 1_024;
-/// What a run takes in a summary, about.
+/// The approximate bytes of a run in a summary.
 const RUN_BYTES: usize = 5;
-/// What a writer takes beside that, if the link does not know its id.
+/// The further bytes of a writer whose id the link does not know.
 const ID_BYTES: usize = 17;
-/// What the name of a base takes.
+/// The bytes of the hash that names a base.
 const BASE_BYTES: usize = 8;
 
 impl<S: Model> Exchange<S> {
-    /// The summary for a Hello that follows the introduction at once, if it takes at most so many bytes.
-    pub(super) fn first_summary(&self, bytes_max: usize, work: &Work<'_, '_, S>) -> Option<SummaryOf> {
-        let limits = &work.view.config.limits;
+    /// Returns the summary for a Hello that leaves before the peer has named its limits, if one fits `bytes_max` and
+    /// the limits of this side.
+    pub(super) fn first_summary(&self, bytes_max: usize, cx: &Context<'_, '_, S>) -> Option<SummaryOf> {
+        let limits = &cx.view.config.limits;
         let fits = |summary: &SummaryOf| {
             let ids = summary.received.replica_count() + summary.ahead.replica_count() + summary.staged.replica_count();
             let runs = listed_runs(summary);
-            ID_BYTES * ids + RUN_BYTES * runs <= bytes_max.min(work.view.room())
+            ID_BYTES * ids + RUN_BYTES * runs <= bytes_max.min(cx.view.room())
                 && ids <= limits.dictionary_ids_max.min(limits.set_replicas_max)
                 && runs <= limits.set_runs_max
         };
         // A peer with another table of retired writers would have to ask again, so they are left out only for want of room.
-        let lists_retired = self.summary(Plan::Ask, None, false, work);
-        Some(lists_retired).filter(fits).or_else(|| Some(self.summary(Plan::Ask, None, true, work)).filter(fits))
+        let lists_retired = self.summary(Plan::Ask, None, false, cx);
+        Some(lists_retired).filter(fits).or_else(|| Some(self.summary(Plan::Ask, None, true, cx)).filter(fits))
     }
 
-    /// The summary for any other Hello, if the peer is likely to need it and it is small.
-    pub(super) fn routine_summary(&self, work: &Work<'_, '_, S>) -> Option<SummaryOf> {
-        let base = work.link.newest();
-        // Nothing changed since both were equal: most likely nothing did there.
-        let unchanged = base.is_some_and(|(hash, _)| hash == self.told.received_hash);
-        let is_needed = !unchanged || work.link.least != Plan::Ask;
+    /// Returns the summary for any other Hello, if it is small and the peer is likely to need it, or if a request for
+    /// it would cost much more.
+    pub(super) fn routine_summary(&self, cx: &Context<'_, '_, S>) -> Option<SummaryOf> {
+        let base = cx.link.newest();
 
-        // Whoever told of another table could not read what leaves this one out.
-        let knows = work.link.retired.is_none_or(|theirs| theirs == self.told.retired);
-        let base = self.worth_its_name(base, knows, work);
-        let summary = self.summary(work.link.least, base, knows, work);
-        (fits_hello(&summary) && is_needed || spares_much(&summary, &self.told.received)).then_some(summary)
+        // If nothing has changed here since both were equal, most likely nothing has there.
+        let unchanged = base.is_some_and(|(hash, _)| hash == self.snapshot.received_hash);
+        let is_needed = !unchanged || cx.link.min_plan != Plan::Ask;
+
+        // A peer that has reported another table of retired replicas could not read a summary that omits this one.
+        let reader_knows_retired = cx.link.retired.is_none_or(|theirs| theirs == self.snapshot.retired);
+        let base = self.base_if_shorter(base, reader_knows_retired, cx);
+        let summary = self.summary(cx.link.min_plan, base, reader_knows_retired, cx);
+        (fits_hello(&summary) && is_needed || omits_most_writers(&summary, &self.snapshot.received)).then_some(summary)
     }
 
-    /// The base, if leaving its dots out saves more than naming it takes.
-    fn worth_its_name<'b>(
+    /// Returns the base if leaving its dots out of a summary saves more bytes than its hash takes.
+    fn base_if_shorter<'b>(
         &self,
         base: Option<(u64, &'b DotSet)>,
-        knows: bool,
-        work: &Work<'_, '_, S>,
+        reader_knows_retired: bool,
+        cx: &Context<'_, '_, S>,
     ) -> Option<(u64, &'b DotSet)> {
-        let bytes = |base| RUN_BYTES * self.told.listed(base, knows, work.view).0.run_count();
+        let bytes = |base| RUN_BYTES * self.snapshot.listed(base, reader_knows_retired, cx.view).0.run_count();
         base.filter(|(_, dots)| bytes(Some(*dots)) + BASE_BYTES < bytes(None))
     }
 
+    /// Builds the summary of this side's snapshot, and offers as many staged entries as fit its frame.
     pub(super) fn summary(
         &self,
         plan: Plan,
         base: Option<(u64, &DotSet)>,
-        knows: bool,
-        work: &Work<'_, '_, S>,
+        reader_knows_retired: bool,
+        cx: &Context<'_, '_, S>,
     ) -> SummaryOf {
-        let mut summary = self.told.summary(self.id, plan, base, knows, DotSet::new(), work.view);
-        // What is staged was not proven to be right, so it is not offered where something was wrong.
+        let mut summary = self.snapshot.summary(self.id, plan, base, reader_knows_retired, DotSet::new(), cx.view);
+
+        // Staged entries are unverified. A whole state is the remedy for a wrong checksum, so it does not use them.
         if plan != Plan::Whole {
             let beside = [&summary.received, &summary.ahead, &summary.frontier];
-            summary.staged = work.view.listed(work.staged.dots(), &beside);
+            summary.staged = cx.view.listed(cx.staged.dots(), &beside);
         }
         summary
     }
 
+    /// Builds a Hello with the hashes of this side.
     pub(super) fn hello(
         &self,
         summary: Option<SummaryOf>,
         content: Option<u128>,
-        work: &Work<'_, '_, S>,
+        cx: &Context<'_, '_, S>,
     ) -> Message<S> {
         Message::Hello(Hello {
             repair: self.id,
-            received_hash: self.told.received_hash,
-            state_hash: work.view.sketch.sum(),
+            received_hash: self.snapshot.received_hash,
+            state_hash: cx.view.sketch.sum(),
             summary: summary.map(Box::new),
             content_hash: content,
         })
     }
 
-    /// Tells all that the other lacks of what is here now.
-    pub(super) fn tell(
+    /// Sends this side's half: its summary, all that the peer lacks, the evidence of what is live here, and a Finish.
+    /// It takes the cheapest method that is at least as thorough as `min_plan`.
+    ///
+    /// Returns that method, and the sketch if one was sent, as the peer may request more of it.
+    pub(super) fn send_half(
         &mut self,
-        theirs: &Theirs,
-        least: Plan,
+        theirs: &PeerSnapshot,
+        min_plan: Plan,
         base: Option<(u64, DotSet)>,
-        work: &mut Work<'_, '_, S>,
-    ) -> Result<(Plan, Option<Sketched>), Stop> {
-        let view = work.view;
-        let want = view.state.live_outside(&theirs.seen);
-        let common = self.told.seen.intersection(&theirs.seen);
+        cx: &mut Context<'_, '_, S>,
+    ) -> Result<(Plan, Option<SentSketch>), Stop> {
+        let view = cx.view;
+        let unseen_there = view.state.live_outside(&theirs.seen);
+        let common = self.snapshot.seen.intersection(&theirs.seen);
         let alphabet = Alphabet::of(&common);
-        let may_push = || work.may_push(&self.told.received.difference(&theirs.received));
-        let least = if matches!(least, Plan::Ask | Plan::Log) && !may_push() { Plan::Sketch } else { least };
-        let saves_trips = work.link.saves_trips;
-        let sizes = Sizes { theirs, want: &want, common: &common, alphabet: alphabet.as_ref(), least, saves_trips };
+        let may_push = || cx.may_push(&self.snapshot.received.difference(&theirs.received));
+        let min_plan = if matches!(min_plan, Plan::Ask | Plan::Log) && !may_push() { Plan::Sketch } else { min_plan };
+        let saves_trips = cx.link.saves_trips;
+        let sizes = Sizes {
+            theirs,
+            unseen_there: &unseen_there,
+            common: &common,
+            alphabet: alphabet.as_ref(),
+            min_plan,
+            saves_trips,
+        };
         let choice = choose(&sizes, view);
 
-        let knows = theirs.retired == self.told.retired;
-        let base = self.worth_its_name(base.as_ref().map(|(hash, dots)| (*hash, dots)), knows, work);
-        let mut summary = self.summary(choice.plan, base, knows, work);
-        summary.sketch_key = work.link.salt;
-        work.send(Message::Summary(Box::new(summary)));
+        let reader_knows_retired = theirs.retired == self.snapshot.retired;
+        let base = self.base_if_shorter(base.as_ref().map(|(hash, dots)| (*hash, dots)), reader_knows_retired, cx);
+        let mut summary = self.summary(choice.plan, base, reader_knows_retired, cx);
+        summary.sketch_key = cx.link.salt;
+        cx.send(Message::Summary(Box::new(summary)));
+
         if choice.plan == Plan::Log {
-            let missing = self.told.received.difference(&theirs.received);
-            let finish = self.finish(DotSet::new(), &DotSet::new(), 0, work);
-            self.push(missing, finish, work);
+            let missing = self.snapshot.received.difference(&theirs.received);
+            let finish = self.finish(DotSet::new(), &DotSet::new(), 0, cx);
+            self.push_from_log(missing, finish, cx);
             return Ok((Plan::Log, None));
         }
-        let all = if choice.plan == Plan::Whole { view.state.live() } else { want.clone() };
-        // The other side expects records. Should the finish overtake its summary, it must not pass for the end of them.
-        let is_opener = matches!(self.phase, Phase::Asked { .. });
-        let since = if is_opener { self.told.received.difference(&theirs.received) } else { DotSet::new() };
-        let salt = work.link.salt;
-        let peer = work.peer;
+
+        let entry_dots = if choice.plan == Plan::Whole { view.state.live() } else { unseen_there.clone() };
+        // The opener's peer may expect records. A Finish that overtakes its summary must not pass for the end of them.
+        let is_opener = matches!(self.phase, Phase::Opened { .. });
+        let since = if is_opener { self.snapshot.received.difference(&theirs.received) } else { DotSet::new() };
+        let salt = cx.link.salt;
+        let peer = cx.peer;
         let repair = self.id;
-        let mut to = Sender { peer, repair, out: &mut *work.out };
-        let kept = to.entries(&all, &theirs.staged, &[&since], work.link, view)?;
-        let mut sketched = None;
+        let mut to = Sender { peer, repair, out: &mut *cx.out };
+        let kept = to.entries(&entry_dots, &theirs.staged, &[&since], cx.link, view)?;
+
+        // Show which of the common dots are live here, so that the peer can find those that were retired.
+        let mut sketch_sent = None;
         match (choice.plan, alphabet) {
             (Plan::Sketch | Plan::Edges, Some(alphabet)) => {
-                let mut sketch = Sketched::now(common, alphabet, &want, salt, &choice, view);
+                let mut sketch = SentSketch::now(common, alphabet, &unseen_there, salt, &choice, view);
                 let mut from = 0;
                 while from < choice.window {
                     let end = choice.window.min(from + view.config.limits.window_cells_max);
                     sketch.window(from..end, view, &mut to).map_err(Stop::Cancel)?;
                     from = end;
                 }
-                sketched = Some(sketch);
+                sketch_sent = Some(sketch);
             }
             (Plan::LiveSet, _) => to.live_set(&view.state.live().intersection(&common), view),
             _ => {}
         }
-        let finish = Finish { since, ..self.finish(kept, &all, self.told.sum, work) };
-        work.send(Message::Finish(Box::new(finish)));
-        Ok((choice.plan, sketched))
+
+        let finish = Finish { since, ..self.finish(kept, &entry_dots, self.snapshot.sum, cx) };
+        cx.send(Message::Finish(Box::new(finish)));
+        Ok((choice.plan, sketch_sent))
     }
 
-    pub(super) fn finish(&self, kept: DotSet, entries: &DotSet, check: u64, work: &Work<'_, '_, S>) -> Finish {
+    /// Builds a Finish with the count and the hash of these `entries`, of which the peer has staged those in `kept`.
+    pub(super) fn finish(&self, kept: DotSet, entries: &DotSet, check: u64, cx: &Context<'_, '_, S>) -> Finish {
         Finish {
             repair: self.id,
             since: DotSet::new(),
@@ -159,17 +185,18 @@ impl<S: Model> Exchange<S> {
             kept,
             retired: DotSet::new(),
             entry_count: entries.len(),
-            entry_hash: work.view.sketch.key().sum(entries),
+            entry_hash: cx.view.sketch.key().sum(entries),
             check,
         }
     }
 
-    pub(super) fn push(&self, dots: DotSet, finish: Finish, work: &mut Work<'_, '_, S>) {
+    /// Has the replica push the records of these dots from its log, if there are any, and then send the Finish.
+    pub(super) fn push_from_log(&self, dots: DotSet, finish: Finish, cx: &mut Context<'_, '_, S>) {
         let then = Message::Finish(Box::new(finish));
         if dots.is_empty() {
-            work.send(then);
+            cx.send(then);
         } else {
-            work.out.push(RepairAction::PushFromLog { peer: work.peer, dots, then });
+            cx.out.push(RepairAction::PushFromLog { peer: cx.peer, dots, then });
         }
     }
 }
@@ -186,8 +213,9 @@ fn listed_runs(summary: &SummaryOf) -> usize {
     sets.into_iter().map(|dots| dots.runs().take(COUNTED_MAX).count()).sum()
 }
 
-/// Whether a summary leaves out most of very many writers. If the peer had to ask for it, both sides would list them all.
-fn spares_much(summary: &SummaryOf, received: &DotSet) -> bool {
+/// Returns whether a summary leaves out most of very many writers. If the peer had to ask for it, both sides would list
+/// them all.
+fn omits_most_writers(summary: &SummaryOf, received: &DotSet) -> bool {
     let listed = summary.received.replica_count() + summary.frontier.replica_count();
     received.replica_count() > HELLO_SUMMARY_BYTES_MAX.max(16 * listed)
 }
