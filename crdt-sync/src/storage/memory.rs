@@ -33,6 +33,8 @@ impl MemoryStorage {
         Self::default()
     }
 
+    /// Applies all changes of one batch. The order matters: rows are removed before they are put, dots are withdrawn
+    /// before they are added, and records are added to the log before they are dropped.
     fn apply(&mut self, batch: &Batch) {
         for dot in &batch.remove {
             self.rows.remove(dot);

@@ -11,6 +11,9 @@
 //! ```
 //! The dots stand apart, so that they can be read without knowing the type of the data.
 //!
+//! This file reads rows. `packing` makes them, `stored` decides which ones a batch writes, and `repack` joins short
+//! ones.
+//!
 //! Browsers have a store of another form, which asks a batch for its dots alone. With `--cfg crdt_small`, as `cargo xtask wasm`
 //! has it, rows have no bytes.
 #![cfg_attr(crdt_small, allow(dead_code, reason = "what makes the bytes"))]
@@ -30,51 +33,55 @@ use crate::model::{DataType, DeltaOps as _, Model};
 use crate::types::OpenError;
 
 /// The first byte of a row with several entries. A delta begins with another one.
-const SEVERAL: u8 = 0;
+const SHARED_TAG: u8 = 0;
 
+/// Returns the lowest of these dots, which is the key of the row that holds them.
 pub(crate) fn first_of(dots: &DotSet) -> Option<Dot> {
     dots.runs().next().and_then(|(replica, first, _)| Dot::new(replica, first))
 }
 
-/// The dots of a row with several entries, and the entries, both as bytes.
-fn several(row: &[u8]) -> Option<(&[u8], &[u8])> {
-    let (len, rest) = row.strip_prefix(&[SEVERAL])?.split_first_chunk()?;
+/// Splits a row with several entries into its encoded dots and its encoded entries. Returns `None` for any other row.
+fn split_shared(row: &[u8]) -> Option<(&[u8], &[u8])> {
+    let (len, rest) = row.strip_prefix(&[SHARED_TAG])?.split_first_chunk()?;
     rest.split_at_checked(u32::from_be_bytes(*len) as usize)
 }
 
-/// The dots of the entries in these rows. Rows that are damaged are left out.
+/// Returns the dots of the entries in these rows, without decoding the entries. Damaged rows are left out.
 pub(crate) fn dots_of<'r>(rows: impl IntoIterator<Item = &'r (Dot, Vec<u8>)>) -> DotSet {
     let mut dots = DotSet::new();
     for (dot, row) in rows {
-        match several(row) {
+        match split_shared(row) {
             None => dots.extend([*dot]),
-            Some((several, _)) => {
-                dots.union_with(&DotSet::decode(several).unwrap_or_default());
+            Some((shared, _)) => {
+                dots.union_with(&DotSet::decode(shared).unwrap_or_default());
             }
         }
     }
     dots
 }
 
-/// The entries of the row that lies under this dot. Hash tables are keyed by `seed`.
+/// Decodes the row under the key `at`, and checks that it holds exactly the entries that it names. Hash tables are
+/// keyed by `seed`.
 pub(crate) fn read<S: Model>(data: DataType<S>, at: Dot, row: &[u8], seed: u64) -> Result<S::Delta, OpenError> {
     let broken = |error| OpenError::Broken { what: "entry", error };
-    let (dots, bytes) = match several(row) {
+    let (dots, bytes) = match split_shared(row) {
         None => (core::iter::once(at).collect(), row),
         Some((dots, bytes)) => (DotSet::decode(dots).map_err(broken)?, bytes),
     };
     let limits = DecodeLimits { seed, ..DecodeLimits::of_len(bytes.len()) };
     let entries = data.decode_within(bytes, limits).map_err(broken)?;
-    let fits = *entries.own() == dots && entries.entry_count() as u64 == dots.len() && entries.retired().is_empty();
-    if fits && first_of(&dots) == Some(at) {
+    let is_consistent =
+        *entries.own() == dots && entries.entry_count() as u64 == dots.len() && entries.retired().is_empty();
+    if is_consistent && first_of(&dots) == Some(at) {
         return Ok(entries);
     }
     Err(OpenError::Inconsistent("an entry lies under another dot than its own"))
 }
 
-/// The entries of a staged row. It is a delta with any number of entries, or has the form of the other rows.
+/// Decodes a staged row, which is a delta with any number of entries or has the form of the other rows. Returns `None`
+/// if it is damaged or holds more than plain entries.
 pub(crate) fn read_staged<S: Model>(data: DataType<S>, row: &[u8], seed: u64) -> Option<S::Delta> {
-    let bytes = several(row).map_or(row, |(_, bytes)| bytes);
+    let bytes = split_shared(row).map_or(row, |(_, bytes)| bytes);
     let entries = data.decode_within(bytes, DecodeLimits { seed, ..DecodeLimits::of_len(bytes.len()) }).ok()?;
     (entries.entry_count() as u64 == entries.own().len() && entries.retired().is_empty()).then_some(entries)
 }

@@ -5,14 +5,17 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{fs, io, process};
 
+/// Removes a file. It is no error if there is none.
 pub(crate) fn remove_if_there(path: &Path) -> io::Result<()> {
     fs::remove_file(path).or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
-/// A file in the making: under its own name there is always a whole one or none. It goes if it does not get that name.
+/// The temporary path of a new file. The file gets its final name only once it is complete, and is removed if this is
+/// dropped before.
 pub(crate) struct Unnamed(PathBuf);
 
 impl Unnamed {
+    /// Reserves a temporary name beside `path`, and removes any stale file of that name. The caller creates the file.
     pub(crate) fn beside(path: &Path) -> Self {
         let named = |number: u32| {
             let mut new = path.as_os_str().to_owned();
@@ -24,11 +27,11 @@ impl Unnamed {
         };
 
         // Threads that make a file of the same name do not write into each other's.
-        let mut making = making();
-        let new = (0..).map(named).find(|new| !making.contains(new)).expect("not all numbers are in use");
-        making.insert(new.clone());
+        let mut names_in_use = names_in_use();
+        let new = (0..).map(named).find(|new| !names_in_use.contains(new)).expect("not all numbers are in use");
+        names_in_use.insert(new.clone());
 
-        // What a killed process of the same number left.
+        // A killed process with the same id may have left such a file.
         let _ = fs::remove_file(&new);
         Self(new)
     }
@@ -37,8 +40,8 @@ impl Unnamed {
         &self.0
     }
 
-    /// Fails if there is a file of that name. Unlike a rename, a link never takes the place of what somebody else has
-    /// made meanwhile.
+    /// Gives the complete file its final name, durably. Fails if that name is taken: unlike a rename, a hard link never
+    /// replaces a file that somebody else has made meanwhile.
     pub(crate) fn take_name(self, path: &Path) -> io::Result<()> {
         match fs::hard_link(&self.0, path) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => return Err(error),
@@ -53,14 +56,14 @@ impl Unnamed {
 
 impl Drop for Unnamed {
     fn drop(&mut self) {
-        let mut making = making();
+        let mut names_in_use = names_in_use();
         let _ = fs::remove_file(&self.0);
-        making.remove(&self.0);
+        names_in_use.remove(&self.0);
     }
 }
 
-/// The files that this process has in the making.
-fn making() -> MutexGuard<'static, BTreeSet<PathBuf>> {
+/// Locks the set of temporary names that this process has reserved.
+fn names_in_use() -> MutexGuard<'static, BTreeSet<PathBuf>> {
     static MAKING: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
     MAKING.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -160,7 +160,7 @@ pub(crate) enum Trust {
 impl Trust {
     pub(crate) const COPIED: Self = Self::Copied { commits_missing: 0 };
 
-    /// The verdict on a store that has this marker inside.
+    /// Judges a loaded store by whether the marker beside it matches the one `inside` it.
     pub(crate) fn of(loaded: &crate::storage::Loaded, inside: Option<u64>) -> Self {
         match (loaded.marker == inside, loaded.is_newest) {
             (true, true) => Self::Newest,
@@ -188,7 +188,7 @@ pub(crate) fn wait<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> Stored<T> 
     outcome.recv().unwrap_or(Err(StorageFault::Poisoned))
 }
 
-/// The text of a fault, to make more of its kind from.
+/// Returns the text of a fault, from which to make further faults of its kind.
 pub(crate) fn reason(fault: &StorageFault) -> String {
     if let StorageFault::Io(error) = fault { error.to_string() } else { fault.to_string() }
 }

@@ -54,7 +54,7 @@ pub(crate) fn create_new_folder(path: &Path) -> io::Result<()> {
     system::create_private_folder(path).map(|()| give_to_folder_owner(path))
 }
 
-/// Gives what root has just created to the owner of its folder. It follows no link.
+/// Gives a file or folder that root has just created to the owner of its parent folder. It follows no link.
 pub(crate) fn give_to_folder_owner(path: &Path) {
     let _ = system::inherit_owner_at(path, folder_of(path));
 }
@@ -64,6 +64,7 @@ pub(crate) fn share_in_public_folder(file: &File, folder: &Path) {
     let _ = system::share_in_public_folder(file, folder);
 }
 
+/// Returns the folder that contains `path`, which is `.` for a bare file name.
 pub(crate) fn folder_of(path: &Path) -> &Path {
     path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
@@ -77,15 +78,19 @@ mod system {
 
     const ROOT: u32 = 0;
 
+    /// Returns whether both describe the same file.
     pub(super) fn is_same(one: &fs::Metadata, other: &fs::Metadata) -> bool {
         (one.dev(), one.ino()) == (other.dev(), other.ino())
     }
 
-    /// Kubernetes leaves a volume to root, and admits the service by its group.
+    /// Returns whether `model` belongs to root and lets another group write. Kubernetes sets a volume up like this, and
+    /// admits the service by its group.
     fn admits_by_group(model: &fs::Metadata) -> bool {
         model.uid() == ROOT && model.gid() != ROOT && model.mode() & 0o020 != 0
     }
 
+    /// Gives an open file that root owns to the owner and the group of `model`. If `model` admits the service by its
+    /// group, that group may read and write the file.
     pub(super) fn inherit_owner(file: &File, model: &Path) -> io::Result<()> {
         let model = fs::metadata(model)?;
         if file.metadata()?.uid() != ROOT {
@@ -98,6 +103,8 @@ mod system {
         Ok(())
     }
 
+    /// Gives the file or folder at `path`, if root owns it, to the owner and the group of `model`, without following a
+    /// link. If `model` admits the service by its group, that group gets full access to a folder.
     pub(super) fn inherit_owner_at(path: &Path, model: &Path) -> io::Result<()> {
         let model = fs::metadata(model)?;
         let created = fs::symlink_metadata(path)?;
@@ -112,10 +119,12 @@ mod system {
         Ok(())
     }
 
+    /// Copies the read and write permissions of `model` to a file. Its owner always keeps both.
     pub(super) fn inherit_mode(file: &File, model: &Path) -> io::Result<()> {
         file.set_permissions(Permissions::from_mode((fs::metadata(model)?.mode() & 0o666) | 0o600))
     }
 
+    /// Makes a file readable for all users if all may write to its folder.
     pub(super) fn share_in_public_folder(file: &File, folder: &Path) -> io::Result<()> {
         if fs::metadata(folder)?.mode() & 0o002 == 0 {
             Ok(())
@@ -124,6 +133,7 @@ mod system {
         }
     }
 
+    /// Creates a folder that only its owner can enter.
     pub(super) fn create_private_folder(path: &Path) -> io::Result<()> {
         DirBuilder::new().mode(0o700).create(path)
     }
@@ -135,14 +145,18 @@ mod system {
     use std::io;
     use std::path::Path;
 
-    pub(super) use self::keep as share_in_public_folder;
-    pub(super) use self::{keep as inherit_mode, keep as inherit_owner, keep as inherit_owner_at};
+    pub(super) use self::leave_unchanged as share_in_public_folder;
+    pub(super) use self::{
+        leave_unchanged as inherit_mode, leave_unchanged as inherit_owner, leave_unchanged as inherit_owner_at,
+    };
 
+    /// Returns whether the name is no link. Files have no inode here by which to compare them.
     pub(super) fn is_same(_: &std::fs::Metadata, named: &std::fs::Metadata) -> bool {
         !named.is_symlink()
     }
 
-    pub(super) fn keep<T: ?Sized>(_: &T, _: &Path) -> io::Result<()> {
+    /// Does nothing, in place of each function that sets an owner or a mode on Unix.
+    pub(super) fn leave_unchanged<T: ?Sized>(_: &T, _: &Path) -> io::Result<()> {
         Ok(())
     }
 

@@ -13,7 +13,10 @@ pub(crate) use self::witness::Witness;
 pub(crate) use self::witness::forget_memo;
 use crate::storage::Loaded;
 
-/// Adds what the computer remembers of the store to what its files say.
+/// Checks a loaded store, which has `commits` commits, against its memo, and lowers the trust in it accordingly.
+///
+/// The memo has the marker and the count of the last commit that this computer made. A store with fewer commits was put
+/// back. One that the memo does not vouch for may be an older copy, and loses `is_newest`.
 pub(super) fn held_against_memo(loaded: Loaded, marker: &Marker, memo: Option<&Memo>, commits: u64) -> Loaded {
     let Some(numbers) = marker.numbers() else { return loaded };
     match memo.and_then(Memo::read) {

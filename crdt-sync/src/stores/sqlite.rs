@@ -1,7 +1,10 @@
-//! An backend in one SQLite file.
+//! A backend in one SQLite file.
 //!
 //! One thread writes, and all changes that wait share its next flush. Reads run on the threads that ask. Other processes may read
 //! the file meanwhile, and change documents that the relay has not locked.
+//!
+//! New entries of all documents go to one *journal*, and a *sweep* later moves them to the chunks of their documents.
+//! The *tail* of a document is its rows in the journal, which are indexed in memory.
 
 mod catalog;
 mod cluster;
@@ -49,7 +52,8 @@ pub(crate) struct Sqlite {
 }
 
 impl Sqlite {
-    /// Makes the file if there is none. While `overwrites` is set, freed pages are filled with zeros.
+    /// Opens the store and starts its writer thread. It makes the file if there is none. While `overwrites` is set,
+    /// freed pages are filled with zeros.
     pub(crate) fn open(path: &Path, host: Host, overwrites: Arc<AtomicBool>) -> Stored<Self> {
         file::warn_of_old_library();
         if host == Host::Device {
@@ -79,14 +83,16 @@ impl Sqlite {
         let store =
             Self { path, queue, tails, readers: Watch::default(), thread: Watch::default(), is_read_only: true };
         store.queue.update(|queue| queue.is_closed = true);
-        let (found, whole) = store.look(|tables| Ok(tables.tails()))?;
+        let (found, whole) = store.read_tables(|tables| Ok(tables.tails()))?;
         store.tails.update(|tails| *tails = found);
         whole.map(|()| store)
     }
 
-    fn as_copy(&self, document: ScopeId) -> Stored<Option<Locked>> {
+    /// Answers a request for a lock in a read-only store: returns the numbers of the document's entries without locking
+    /// it, and marks it as a copy.
+    fn lock_as_copy(&self, document: ScopeId) -> Stored<Option<Locked>> {
         let tail = self.tails.read(|tails| tails.of(document).to_vec());
-        let numbers = self.look(|tables| Ok(tables.head(document)?.map(|head| tables.numbers(&head, &tail))))?;
+        let numbers = self.read_tables(|tables| Ok(tables.head(document)?.map(|head| tables.numbers(&head, &tail))))?;
         Ok(numbers.map(|numbers| Locked { numbers, trust: Trust::COPIED, epoch: 0 }))
     }
 
@@ -98,20 +104,23 @@ impl Sqlite {
         room::shrink(&self.path, room::READERS_WAIT)
     }
 
-    fn look<R>(&self, f: impl FnOnce(&Tables<'_>) -> Stored<R>) -> Stored<R> {
+    /// Runs `f` in a read transaction, on a pooled connection. After an error, that connection is closed.
+    fn read_tables<R>(&self, f: impl FnOnce(&Tables<'_>) -> Stored<R>) -> Stored<R> {
         let connection = self.readers.update(Vec::pop).map_or_else(|| file::connect(&self.path), Ok)?;
         let answer = f(&Tables::read(&connection)?)?;
         self.readers.update(|readers| readers.push(connection));
         Ok(answer)
     }
 
+    /// Queues a change for the writer thread. If the store is closed, `done` is called with an error at once.
     fn submit(&self, document: ScopeId, change: Change, metadata: WriteMetadata, done: Done<Option<Locked>>) {
         if let Some(refused) = self.queue.update(|queue| queue.push(Job { document, change, metadata, done })) {
             (refused.done)(Err(StorageFault::Poisoned));
         }
     }
 
-    /// Writes a compaction ahead, a piece in each flush. Returns the last piece with its number.
+    /// Writes all but the last piece of a compaction, one in each flush, so that other documents need not wait for all
+    /// of it. `next` is the number of the first entry. Returns the last piece with the number of its first entry.
     fn stage(&self, document: ScopeId, mut next: u64, entries: Vec<Vec<u8>>) -> Stored<(u64, Vec<Vec<u8>>)> {
         let mut pieces: Vec<_> = pieces_of(COMPACTION_BYTES_MAX, entries, Vec::len).collect();
         let last = pieces.pop().unwrap_or_default();
@@ -127,6 +136,7 @@ impl Sqlite {
         self.change_with(document, change, WriteMetadata::default(), done);
     }
 
+    /// Queues a change that has no result, with the metadata to store in the same transaction.
     fn change_with(&self, document: ScopeId, change: Change, metadata: WriteMetadata, done: Done<()>) {
         self.submit(document, change, metadata, Box::new(|outcome| done(outcome.map(drop))));
     }
@@ -134,16 +144,16 @@ impl Sqlite {
 
 impl EntryLog for Sqlite {
     fn has(&self, document: ScopeId) -> Stored<bool> {
-        self.look(|tables| Ok(tables.head(document)?.is_some()))
+        self.read_tables(|tables| Ok(tables.head(document)?.is_some()))
     }
 
     fn count(&self) -> Stored<usize> {
-        self.look(|tables| Ok(tables.state.documents as usize))
+        self.read_tables(|tables| Ok(tables.state.documents as usize))
     }
 
     fn lock(&self, document: ScopeId, done: Done<Option<Locked>>) {
         match self.has(document) {
-            Ok(true) if self.is_read_only => done(self.as_copy(document)),
+            Ok(true) if self.is_read_only => done(self.lock_as_copy(document)),
             Ok(true) => self.submit(document, Change::Lock, WriteMetadata::default(), done),
             absent => done(absent.map(|_| None)),
         }
@@ -181,23 +191,23 @@ impl EntryLog for Sqlite {
     fn read(&self, document: ScopeId, numbers: Range<u64>, each: Each<'_>) -> Stored<()> {
         // Before the transaction begins: rows that are no longer listed here have been swept by then.
         let tail = self.tails.read(|tails| tails.of(document).to_vec());
-        self.look(|tables| tables.entries(document, &tail, numbers, each))
+        self.read_tables(|tables| tables.entries(document, &tail, numbers, each))
     }
 
     fn size(&self, document: ScopeId) -> Stored<u64> {
         let tails = self.tails.read(|tails| tails.only(document));
-        self.look(|tables| Ok(tables.size_and_time(document, &tails).map_or(0, |(bytes, _)| bytes)))
+        self.read_tables(|tables| Ok(tables.size_and_time(document, &tails).map_or(0, |(bytes, _)| bytes)))
     }
 
     fn scan(&self, document: ScopeId, each: Each<'_>) -> Stored<()> {
         let tails = self.tails.read(|tails| tails.only(document));
-        self.look(|tables| tables.scan(document, &tails, each))
+        self.read_tables(|tables| tables.scan(document, &tails, each))
     }
 }
 
 impl Catalog for Sqlite {
     fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
-        self.look(|tables| tables.claims(document))
+        self.read_tables(|tables| tables.claims(document))
     }
 
     fn set_claims(&self, document: ScopeId, claims: Vec<u8>, done: Done<()>) {
@@ -205,14 +215,14 @@ impl Catalog for Sqlite {
     }
 
     fn versions(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
-        self.look(|tables| tables.versions(document))
+        self.read_tables(|tables| tables.versions(document))
     }
 
     fn set_versions(&self, document: ScopeId, versions: &[u8]) -> Stored<()> {
         let head = rows::VersionsHead::of(versions);
         let take = |step| wait(|done| self.change(document, Change::Versions(step), done));
         head.steps(versions).try_for_each(take)?;
-        while self.look(|tables| tables.has_other_pieces(document, head))? {
+        while self.read_tables(|tables| tables.has_other_pieces(document, head))? {
             take(versions::Step { head, piece: None })?;
         }
         Ok(())
@@ -225,7 +235,7 @@ impl Catalog for Sqlite {
 
     fn list(&self, prefix: &str, after: Option<(&str, ScopeId)>, limit: usize) -> Stored<Vec<Listed>> {
         let tails = self.tails.read(Clone::clone);
-        self.look(|tables| tables.list(prefix, after, limit, &tails))
+        self.read_tables(|tables| tables.list(prefix, after, limit, &tails))
     }
 
     fn tombstone(&self, document: ScopeId, due: Option<Vec<u8>>, done: Done<()>) {
@@ -233,7 +243,7 @@ impl Catalog for Sqlite {
     }
 
     fn tombstones(&self, from: ScopeId, limit: usize) -> Stored<Vec<ScopeId>> {
-        self.look(|tables| {
+        self.read_tables(|tables| {
             let (found, whole) = tables.tombstones_from(from, limit);
             whole.map(|()| found)
         })
@@ -242,7 +252,7 @@ impl Catalog for Sqlite {
 
 impl Outbox for Sqlite {
     fn due(&self, after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>> {
-        self.look(|tables| tables.due(after, limit))
+        self.read_tables(|tables| tables.due(after, limit))
     }
 
     fn delivered(&self, document: ScopeId, due: Vec<u8>, done: Done<()>) {

@@ -4,7 +4,7 @@
 
 use crdt_core::{Dot, DotSet};
 
-use super::packing::{PACKED_BYTES, Packing, Part, with_repeats};
+use super::packing::{EncodedEntries, PACKED_BYTES, Packing, with_overhead};
 use super::{Rows, dots_of, read};
 use crate::model::{DataType, DeltaOps as _, Model, StateOps as _};
 
@@ -16,7 +16,8 @@ const WINDOW_BYTES: usize = 256 << 10;
 
 type Row = (Dot, Vec<u8>);
 
-/// Rows with the same entries, ordered by their keys. Returns `None` if a short row can't be read.
+/// Returns rows with the same entries, ordered by their keys, in which short rows are joined. Returns `None` if a short
+/// row can't be read.
 pub(crate) fn repack<S: Model>(data: DataType<S>, rows: &[Row], seed: u64) -> Option<Vec<Row>> {
     let mut packed = Vec::new();
     let mut window = Vec::new();
@@ -39,6 +40,8 @@ pub(crate) fn repack<S: Model>(data: DataType<S>, rows: &[Row], seed: u64) -> Op
     Some(packed)
 }
 
+/// Packs the entries of these short rows into shared rows. Returns the old rows if the new ones are no smaller or do
+/// not read back equal, and `None` if an old one can't be read.
 fn join<S: Model>(data: DataType<S>, rows: &[&Row], seed: u64) -> Option<Vec<Row>> {
     let mut state = data.state_with_seed(seed);
     for (dot, row) in rows {
@@ -49,9 +52,9 @@ fn join<S: Model>(data: DataType<S>, rows: &[&Row], seed: u64) -> Option<Vec<Row
     let mut joined = Rows::default();
     if rows.len() > 1 {
         let copy = |dots: &DotSet| state.restrict(dots);
-        let all = Part::of::<S>(&copy, &dots);
-        let bytes_max = with_repeats(all.bytes.len());
-        joined.put_within::<S>(&copy, all, bytes_max, Packing { only_text: false, row_bytes: PACKED_BYTES });
+        let all = EncodedEntries::of::<S>(&copy, &dots);
+        let bytes_max = with_overhead(all.bytes.len());
+        joined.put_packed::<S>(&copy, all, bytes_max, Packing { only_text: false, row_bytes: PACKED_BYTES });
     }
 
     // The old rows may be the only copy of these entries, so the new ones are read back first.

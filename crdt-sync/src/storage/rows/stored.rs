@@ -1,4 +1,8 @@
-//! Stored.
+//! Tracks the rows that a store holds, to decide which ones a batch must write and remove.
+//!
+//! Most entries have a row of their own. A *shared* row holds several under the first of their dots, so a change of one
+//! entry replaces the whole row. A *long* row holds one entry, and may mostly repeat a path that others have too. Long
+//! rows are measured from time to time, and packed anew if that halves them.
 
 use std::sync::Arc;
 
@@ -6,17 +10,17 @@ use crdt_core::small::BTreeMap;
 use crdt_core::{Canonical as _, Dot, DotSet, ReplicaId};
 
 use super::packing::Packing;
-use super::{Rows, first_of, several};
+use super::{Rows, first_of, split_shared};
 use crate::model::{Model, StateOps as _};
 use crate::storage::Batch;
 
-/// A row of its own above this is a long one: others may share what is in it.
+/// A row of one entry counts as long above this size. Other entries may share what is in it.
 const LONG_BYTES: usize = 100;
 
-/// Long rows that take less than this together are not looked at again.
-pub(super) const LOOK_BYTES_MIN: usize = 256 << 10;
+/// Long rows that take less than this together are not worth repacking.
+pub(super) const CHECK_BYTES_MIN: usize = 256 << 10;
 
-/// What is known of the rows of a store.
+/// An index of the shared and the long rows in a store.
 #[derive(Default)]
 pub(crate) struct Stored {
     /// Each run of dots in a row with several entries, by its first dot: its last counter, and all dots of its row if these are
@@ -24,41 +28,45 @@ pub(crate) struct Stored {
     runs: BTreeMap<Dot, (u64, Option<Arc<DotSet>>)>,
     /// Entries with long rows of their own. Some may be gone.
     long: DotSet,
-    /// What these rows took.
+    /// The bytes of these rows when they were written.
     long_bytes: usize,
-    /// Look at them again when they have taken so much.
-    look_at: usize,
+    /// The value of `long_bytes` at which to check again whether repacking pays.
+    check_at_bytes: usize,
 }
 
 impl Stored {
-    /// What was loaded, and the state that it holds.
+    /// Builds the index from the loaded rows, which hold `state`.
     pub(crate) fn load<S: Model>(rows: &[(Dot, Vec<u8>)], state: &S::State) -> Self {
         let mut stored = Self::default();
-        rows.iter().for_each(|(dot, row)| match several(row) {
+        rows.iter().for_each(|(dot, row)| match split_shared(row) {
             None => stored.note_alone(*dot, row.len()),
             Some((dots, _)) => stored.note_shared(&DotSet::decode(dots).unwrap_or_default()),
         });
-        if stored.long_bytes < LOOK_BYTES_MIN || stored.long_bytes < 4 * state.encode().len() {
-            stored.look_at = LOOK_BYTES_MIN + 2 * stored.long_bytes;
+
+        // Put off the first check, unless the long rows take several times as much as the whole state.
+        if stored.long_bytes < CHECK_BYTES_MIN || stored.long_bytes < 4 * state.encode().len() {
+            stored.check_at_bytes = CHECK_BYTES_MIN + 2 * stored.long_bytes;
         }
         stored
     }
 
-    /// Has a batch write these entries, and remove those.
+    /// Fills a batch with the rows that write the entries in `put` and remove those in `remove`. Other entries are
+    /// written again if they share a row with one of these, or if repacking is due.
     pub(crate) fn write<S: Model>(&mut self, state: &S::State, mut put: DotSet, mut remove: DotSet, batch: &mut Batch) {
         let mut is_edited = false;
         if cfg!(not(crdt_small)) {
-            // Never in a batch that brings nothing: it would look as if entries had been replaced.
+            // Never repack in a batch that brings no edits: it would look as if entries had been replaced.
             if !batch.received.is_empty() {
-                let again = self.gather::<S>(state);
-                put.union_with(&again);
-                remove.union_with(&again);
+                let repacked = self.entries_to_repack::<S>(state);
+                put.union_with(&repacked);
+                remove.union_with(&repacked);
             }
             let before = self.runs.len();
-            self.take_apart::<S>(&mut put, &mut remove, state);
+            self.dissolve_changed_rows::<S>(&mut put, &mut remove, state);
             is_edited = self.runs.len() < before;
         }
 
+        // If a shared row was dissolved, more edits tend to follow nearby, so text gets smaller rows.
         let copy = |dots: &DotSet| state.restrict(dots);
         let rows = if cfg!(not(crdt_small)) && is_edited {
             Rows::with_packing::<S>(&copy, &put, Packing::EDITED_TEXT)
@@ -73,8 +81,9 @@ impl Stored {
         batch.remove = remove.iter().collect();
     }
 
-    /// Has the rest of a row put in again if one of its entries is put in or removed.
-    fn take_apart<S: Model>(&mut self, put: &mut DotSet, remove: &mut DotSet, state: &S::State) {
+    /// Dissolves each shared row with an entry in `put` or `remove`: adds its key to `remove`, and its live entries to
+    /// `put`.
+    fn dissolve_changed_rows<S: Model>(&mut self, put: &mut DotSet, remove: &mut DotSet, state: &S::State) {
         if self.runs.is_empty() {
             return;
         }
@@ -89,7 +98,8 @@ impl Stored {
         }
     }
 
-    /// Forgets a row in which an entry of this run lies with others.
+    /// Takes one shared row that overlaps this run out of the index, and returns all its dots. Returns `None` if there
+    /// is no such row.
     fn forget_row_within(&mut self, (replica, first, last): (ReplicaId, u64, u64)) -> Option<DotSet> {
         let (start, (end, row)) = self.runs.range(..=Dot::new(replica, last)?).next_back()?;
         if start.replica() != replica || *end < first {
@@ -103,6 +113,7 @@ impl Stored {
         Some(dots)
     }
 
+    /// Adds a shared row with these dots to the index.
     fn note_shared(&mut self, dots: &DotSet) {
         let row = (dots.run_count() > 1).then(|| Arc::new(dots.clone()));
         for (replica, first, last) in dots.runs() {
@@ -110,6 +121,7 @@ impl Stored {
         }
     }
 
+    /// Notes a row of `len` bytes with one entry, if it is long.
     fn note_alone(&mut self, dot: Dot, len: usize) {
         if len > LONG_BYTES {
             self.long.insert(dot);
@@ -117,22 +129,25 @@ impl Stored {
         }
     }
 
-    /// Notes what is put into the store.
+    /// Adds the rows that are about to be written to the index.
     fn note(&mut self, rows: &Rows) {
-        for (dot, row) in rows.put.iter().filter(|(_, row)| several(row).is_none()) {
+        for (dot, row) in rows.put.iter().filter(|(_, row)| split_shared(row).is_none()) {
             self.note_alone(*dot, row.len());
         }
         rows.shared.iter().for_each(|dots| self.note_shared(dots));
     }
 
-    /// Entries that come one by one get rows of their own. Returns all entries whose rows are long or shared if they would
-    /// take half as much in rows that are made anew: they have to be put in again.
+    /// Returns the entries of all long and shared rows, if new rows for them would take at most half of what the long
+    /// rows take. Otherwise it returns none. Entries that come one by one get rows of their own, so only this packs
+    /// them.
     ///
-    /// It looks only after so much was written that both the look and the new rows cost little beside it.
-    fn gather<S: Model>(&mut self, state: &S::State) -> DotSet {
-        if self.long_bytes < self.look_at.max(LOOK_BYTES_MIN) {
+    /// It checks only after so much was written that both the check and the new rows cost little beside it.
+    fn entries_to_repack<S: Model>(&mut self, state: &S::State) -> DotSet {
+        if self.long_bytes < self.check_at_bytes.max(CHECK_BYTES_MIN) {
             return DotSet::new();
         }
+
+        // Measure the long rows that are still there.
         let copy = |dots: &DotSet| state.restrict(dots);
         self.long = state.live_within(&self.long);
         let mut alone = Rows::default();
@@ -143,12 +158,13 @@ impl Stored {
         for (first, (last, _)) in self.runs.iter() {
             all.insert_run(first.replica(), first.counter(), *last);
         }
-        let anew = Rows::of::<S>(&copy, &all).bytes();
-        if 2 * anew > self.long_bytes {
-            self.look_at = LOOK_BYTES_MIN + 2 * self.long_bytes;
+        let repacked_bytes = Rows::of::<S>(&copy, &all).bytes();
+        if 2 * repacked_bytes > self.long_bytes {
+            self.check_at_bytes = CHECK_BYTES_MIN + 2 * self.long_bytes;
             return DotSet::new();
         }
-        self.look_at = LOOK_BYTES_MIN + 2 * anew;
+
+        self.check_at_bytes = CHECK_BYTES_MIN + 2 * repacked_bytes;
         self.long_bytes = 0;
         self.long = DotSet::new();
         all

@@ -1,6 +1,6 @@
 //! Tests that rows hold what the state holds, and that they stay small and cheap to write.
 
-use super::stored::LOOK_BYTES_MIN;
+use super::stored::CHECK_BYTES_MIN;
 use super::*;
 use crate::replica::Replica;
 use crate::storage::{Batch, Loaded, MemoryStorage, Storage};
@@ -48,7 +48,7 @@ impl<S: DotStore> Kept<S> {
         self.store.load().unwrap()
     }
 
-    /// The rows and their bytes; they say what the state says.
+    /// Asserts that the stored rows hold the replica's state, and returns their number and their bytes.
     fn rows(&mut self) -> (usize, usize) {
         let loaded = self.loaded();
         assert_eq!(loaded.live(), self.replica.state().live());
@@ -70,7 +70,7 @@ fn follow_the_state<S: DotStore>(count: u64, edit: impl Fn(&mut S::Cursor<'_>, u
         let state = kept.replica.state().encode().len();
         let (rows, bytes) = kept.rows();
         eprintln!("{count} edits, {to_a_batch} to a batch: {state} B of state, {rows} rows of {bytes} B");
-        assert!(bytes <= 4 * state + 2 * LOOK_BYTES_MIN, "{rows} rows of {bytes} B for {state} B");
+        assert!(bytes <= 4 * state + 2 * CHECK_BYTES_MIN, "{rows} rows of {bytes} B for {state} B");
     }
 }
 
@@ -192,6 +192,7 @@ fn a_merged_state_stores_only_its_new_dots() {
 #[cfg(any(feature = "documents", feature = "relay"))]
 #[test]
 fn repacked_rows_say_the_same_in_about_the_bytes_of_the_state() {
+    /// Twice makes 1,500 edits, repacks the rows, checks their size, and reopens the replica from them.
     fn repack_and_go_on<S: DotStore>(edit: impl Fn(&mut S::Cursor<'_>, u64)) {
         let mut kept = Kept::<S>::new();
         for round in 0..2 {
@@ -264,7 +265,7 @@ fn rows_say_what_the_state_says_whatever_comes_and_goes() {
                 kept.flush();
             }
         }
-        assert!(kept.loaded().rows.iter().any(|(_, row)| several(row).is_some()));
+        assert!(kept.loaded().rows.iter().any(|(_, row)| split_shared(row).is_some()));
     }
 
     let key = |n: u64| ["short".to_owned(), "x".repeat(300), "y".repeat(2_000)][n as usize % 3].clone();

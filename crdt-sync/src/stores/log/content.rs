@@ -1,4 +1,7 @@
-//! What the entries of a document add up to, and the fewest entries that say the same.
+//! Replays the stored entries of a document into its content, and turns that content into the fewest entries again.
+//!
+//! An entry holds one batch of changes. The content has the *rows* of the data, the sets of dots, and the *log* of
+//! records.
 
 use crdt_core::{Document, DotSet};
 
@@ -15,11 +18,12 @@ pub(crate) const PIECE_BYTES: usize = 64 << 10;
 
 const IN_MEMORY: &str = "a store in memory does not fail";
 
-/// Entries that are being applied.
+/// Applies the entries of a document, in order, to a store in memory.
 #[derive(Default)]
 pub(crate) struct Replay(MemoryStorage);
 
 impl Replay {
+    /// Decodes an entry and applies it.
     pub(crate) fn take(&mut self, bytes: &[u8]) -> Stored<()> {
         Entry::decode(bytes).map(|entry| self.apply(entry))
     }
@@ -47,6 +51,7 @@ pub(crate) struct Content {
 }
 
 impl Content {
+    /// Reads everything out of a store, including the records of its log.
     pub(crate) fn of(store: &mut dyn Storage) -> Result<Self, StorageError> {
         let loaded = store.load()?;
         let mut logged = DotSet::new();
@@ -57,12 +62,12 @@ impl Content {
         Ok(Self { loaded, log, cursor: store.engine_cursor()? })
     }
 
-    /// Without a log, peers get what they lack by a repair.
+    /// Makes content with an empty log. Peers then get what they lack by a repair.
     pub(crate) fn without_log(loaded: Loaded) -> Self {
         Self { loaded, ..Self::default() }
     }
 
-    /// Without the log, and without the entries of a repair that was cut short. Either may have deleted data.
+    /// Drops the log and the entries of an interrupted repair. Either may still hold deleted data.
     pub(crate) fn without_past(self) -> Self {
         Self { loaded: Loaded { staged: Vec::new(), ..self.loaded }, log: Vec::new(), ..self }
     }
@@ -78,7 +83,8 @@ impl Content {
         self
     }
 
-    /// The rows come first and the sets last, as a seen dot without its row means a deletion.
+    /// Splits the content into entries of bounded size. The rows come first and the sets of dots last, as a seen dot
+    /// without its row means a deletion.
     pub(crate) fn compacted(self) -> impl Iterator<Item = Entry> {
         let Loaded {
             rows,
@@ -119,7 +125,7 @@ fn pieces<T>(items: Vec<T>, len: fn(&T) -> usize) -> impl Iterator<Item = Vec<T>
     pieces_of(PIECE_BYTES, items, len)
 }
 
-/// Each piece ends with the item that fills it.
+/// Groups items into pieces of about `bytes_max` bytes. Each piece ends with the item that fills it.
 pub(crate) fn pieces_of<T>(bytes_max: usize, items: Vec<T>, len: fn(&T) -> usize) -> impl Iterator<Item = Vec<T>> {
     let mut items = items.into_iter();
     std::iter::from_fn(move || {

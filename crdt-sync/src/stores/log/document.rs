@@ -1,4 +1,8 @@
-//! One document in an backend, as the store of its replica.
+//! One document in a backend, as the store of its replica.
+//!
+//! A document is a run of numbered *entries*, each with one batch. New ones are appended. A *compaction* replaces them
+//! all by fewer entries with the same effect. Writes return before they are durable, and only one is under way at a
+//! time. After a failed write, all further calls fail.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -29,14 +33,15 @@ const ROW_HEAD_BYTES: usize = 48;
 pub(crate) struct DocumentStorage {
     backend: Arc<dyn Backend>,
     id: ScopeId,
+    /// The numbers of the stored entries.
     numbers: Range<u64>,
-    /// The verdict and its epoch, until the replica has acted on it.
+    /// Whether the store may be an older copy, and the epoch of that verdict, until the replica has acted on it.
     verdict: Option<(Trust, u64)>,
     outline: Outline,
-    flight: Arc<Watch<Flight>>,
+    write_state: Arc<Watch<WriteState>>,
 }
 
-/// What is remembered of the entries.
+/// An index of the stored entries, which spares reading them.
 #[derive(Default)]
 struct Outline {
     spans: Vec<Span>,
@@ -48,25 +53,25 @@ struct Outline {
     cursor: Option<Vec<u8>>,
 }
 
-/// Some entries in a row, and the dots of the records that they add to the log or drop from it.
+/// Consecutive entries, and the dots of the records that they add to the log or drop from it.
 struct Span {
     numbers: Range<u64>,
     bytes: usize,
     logged: DotSet,
 }
 
-/// At most one write is under way. So none follows one that has failed.
+/// The state of the newest write. At most one is under way, so none follows one that has failed.
 #[derive(Clone, Copy, Default, PartialEq)]
-enum Flight {
+enum WriteState {
     #[default]
-    Landed,
+    Idle,
     Writing,
     Failed,
 }
 
 impl DocumentStorage {
     fn new(backend: Arc<dyn Backend>, id: ScopeId, numbers: Range<u64>, verdict: Option<(Trust, u64)>) -> Self {
-        Self { backend, id, numbers, verdict, outline: Outline::default(), flight: Arc::default() }
+        Self { backend, id, numbers, verdict, outline: Outline::default(), write_state: Arc::default() }
     }
 
     /// Returns `None` if there is no such document. Call [`load`](Self::load) next.
@@ -79,6 +84,7 @@ impl DocumentStorage {
         Ok(locked.map(|Locked { numbers, trust, epoch }| Self::new(backend, id, numbers, Some((trust, epoch)))))
     }
 
+    /// Adds a new document with these batches, and locks it. `done` is called once it is durable.
     pub(crate) fn create(
         backend: Arc<dyn Backend>,
         id: ScopeId,
@@ -87,11 +93,12 @@ impl DocumentStorage {
         done: Done<()>,
     ) -> Self {
         let mut new = Self::new(backend, id, 0..0, None);
-        let entries = new.number(batches.into_iter().map(Entry::of));
-        new.backend.create(id, entries, Trust::Newest, metadata, new.take_off(done));
+        let entries = new.encode_and_number(batches.into_iter().map(Entry::of));
+        new.backend.create(id, entries, Trust::Newest, metadata, new.begin_write(done));
         new
     }
 
+    /// Replays all entries and rebuilds the outline. The result says whether the store may be an older copy.
     pub(crate) fn load(&mut self) -> Stored<Loaded> {
         self.settle()?;
         let mut replay = Replay::default();
@@ -114,8 +121,9 @@ impl DocumentStorage {
         })
     }
 
-    /// Returns without waiting for the flush.
+    /// Appends these batches, without waiting for the flush. `done` is called after it.
     pub(crate) fn commit(&mut self, batches: Vec<Batch>, metadata: WriteMetadata, done: Done<()>) {
+        // The first batch that writes the replica's metadata shows that it has acted on the verdict.
         let verdict = self.verdict.take_if(|_| batches.iter().any(|batch| batch.meta.is_some()));
         let kind = verdict.map_or(Write::Append, |(_, epoch)| Write::Opening { epoch });
         self.append(batches.into_iter().map(Entry::of), kind, metadata, done);
@@ -125,7 +133,7 @@ impl DocumentStorage {
         self.outline.cursor.clone()
     }
 
-    /// Nobody waits for a cursor. If it can't be written, the next commit fails.
+    /// Appends the cursor of the engine. Nobody waits for it: if it can't be written, the next commit fails.
     pub(crate) fn set_cursor(&mut self, cursor: &[u8]) {
         self.append(
             [Entry { cursor: Some(cursor.to_vec()), ..Entry::default() }],
@@ -135,7 +143,8 @@ impl DocumentStorage {
         );
     }
 
-    /// Reads only the entries that mention these records. If they are too many, the oldest are taken.
+    /// Returns the records of the log that have any of these dots: at least one, and otherwise at most `bytes_max`. It
+    /// reads only the entries that mention them. If they are too many, the oldest are taken.
     pub(crate) fn records(&self, dots: &DotSet, bytes_max: usize) -> Stored<Vec<LogRecord>> {
         self.settle()?;
         let mut found = BTreeMap::<Own, LogRecord>::new();
@@ -169,6 +178,7 @@ impl DocumentStorage {
         Ok(found.into_values().enumerate().take_while(fits).map(|(_, record)| record).collect())
     }
 
+    /// Reads all entries back, and returns what they add up to.
     pub(crate) fn content(&self) -> Stored<Content> {
         self.settle()?;
         let mut replay = Replay::default();
@@ -176,22 +186,25 @@ impl DocumentStorage {
         Ok(replay.content())
     }
 
-    /// Whether a commit of about so many bytes is short, and waits neither for a write nor for a compaction.
+    /// Returns whether a commit of about `bytes` bytes would not block its caller: it is short, no write is under way,
+    /// and it leaves a margin to the size that starts a compaction.
     #[cfg(feature = "relay")]
     pub(crate) fn commits_at_once(&self, bytes: usize) -> bool {
         const SHORT_BYTES: usize = 8 << 10;
         let Outline { compacted_bytes, uncompacted_bytes, .. } = self.outline;
         bytes <= SHORT_BYTES
             && uncompacted_bytes + 4 * SHORT_BYTES < compacted_bytes.max(UNCOMPACTED_BYTES_MIN)
-            && self.flight.read(|flight| *flight == Flight::Landed)
+            && self.write_state.read(|write_state| *write_state == WriteState::Idle)
     }
 
-    /// Waits for the write that is under way.
+    /// Waits for the write that is under way. Fails if that or an earlier one has failed.
     pub(crate) fn settle(&self) -> Stored<()> {
-        let flight = self.flight.wait(None, |flight| (*flight != Flight::Writing).then_some(*flight));
-        if flight == Some(Flight::Landed) { Ok(()) } else { Err(StorageFault::Poisoned) }
+        let write_state =
+            self.write_state.wait(None, |write_state| (*write_state != WriteState::Writing).then_some(*write_state));
+        if write_state == Some(WriteState::Idle) { Ok(()) } else { Err(StorageFault::Poisoned) }
     }
 
+    /// Waits for the previous write, begins to write these entries, and compacts the document if that is due.
     fn append(
         &mut self,
         entries: impl IntoIterator<Item = Entry>,
@@ -206,14 +219,18 @@ impl DocumentStorage {
         self.compact_above(UNCOMPACTED_BYTES_MIN);
     }
 
-    /// A compaction reads and writes all, so it waits until the entries have doubled: each byte is then copied twice on average.
+    /// Compacts the document if the entries since the last compaction take more than `bytes_min` and more than the
+    /// compacted ones, and the disk has room.
+    ///
+    /// A compaction reads and writes everything, so it waits until the entries have doubled: each byte is then copied
+    /// twice on average.
     fn compact_above(&mut self, bytes_min: usize) {
         let Outline { compacted_bytes, uncompacted_bytes, .. } = self.outline;
         let is_due = uncompacted_bytes > compacted_bytes.max(bytes_min);
         if !is_due || self.settle().is_err() || !self.backend.has_spare_room(compacted_bytes + uncompacted_bytes) {
             return;
         }
-        let _turn = take_turn(uncompacted_bytes);
+        let _guard = lock_if_large(uncompacted_bytes);
         if let Some(content) = self.content_or_fail() {
             self.compact(content.compacted(), Box::new(drop));
         }
@@ -228,7 +245,9 @@ impl DocumentStorage {
         if self.outline.reclaimable_bytes < saved_min || self.settle().is_err() {
             return;
         }
-        let _turn = take_turn(stored);
+
+        // The estimate is generous, so measure the snapshot before writing it.
+        let _guard = lock_if_large(stored);
         let Some(content) = self.content_or_fail() else { return };
         let entries: Vec<Entry> = content.into_snapshot(self.id).compacted().collect();
         let snapshot_bytes: usize = entries.iter().map(|entry| entry.encode().len()).sum();
@@ -238,27 +257,30 @@ impl DocumentStorage {
         self.outline.reclaimable_bytes = 0;
     }
 
-    /// After an error, all further calls fail.
+    /// Reads the content back for a compaction. If that fails, it logs the error and makes all further calls fail.
     fn content_or_fail(&self) -> Option<Content> {
         let fail = |error: &StorageFault| {
             tracing::error!(target: crate::stores::log::LOG, document = %self.id, %error, "a document can't be read back");
-            self.flight.update(|flight| *flight = Flight::Failed);
+            self.write_state.update(|write_state| *write_state = WriteState::Failed);
         };
         self.content().inspect_err(fail).ok()
     }
 
-    /// Leaves only what the document holds now. No replica may run on it.
+    /// Rewrites the document without its log and its staged entries, which may hold deleted data, and waits until that
+    /// is durable. No replica may run on it.
     pub(crate) fn forget_past(&mut self) -> Stored<()> {
         let content = self.content()?.without_past();
         wait(|done| self.compact(content.compacted(), done))
     }
 
+    /// Begins a write that replaces all stored entries by these. Their numbers continue after the old ones.
     fn compact(&mut self, entries: impl IntoIterator<Item = Entry>, done: Done<()>) {
         self.outline = Outline::default();
         self.numbers.start = self.numbers.end;
         self.write(entries, Write::Compact, WriteMetadata::default(), done);
     }
 
+    /// Numbers these entries and hands them to the backend. No other write may be under way.
     fn write(
         &mut self,
         entries: impl IntoIterator<Item = Entry>,
@@ -267,11 +289,12 @@ impl DocumentStorage {
         done: Done<()>,
     ) {
         let first = self.numbers.end;
-        let entries = self.number(entries);
-        self.backend.write(self.id, first, entries, kind, metadata, self.take_off(done));
+        let entries = self.encode_and_number(entries);
+        self.backend.write(self.id, first, entries, kind, metadata, self.begin_write(done));
     }
 
-    fn number(&mut self, entries: impl IntoIterator<Item = Entry>) -> Vec<Vec<u8>> {
+    /// Encodes these entries, gives them the next numbers, and adds them to the outline.
+    fn encode_and_number(&mut self, entries: impl IntoIterator<Item = Entry>) -> Vec<Vec<u8>> {
         let encode = |entry: Entry| {
             let bytes = entry.encode();
             self.outline.note(self.numbers.end, &entry, bytes.len());
@@ -281,19 +304,21 @@ impl DocumentStorage {
         entries.into_iter().map(encode).collect()
     }
 
-    fn take_off(&self, done: Done<()>) -> Done<()> {
-        let flight = Arc::clone(&self.flight);
-        flight.update(|flight| *flight = Flight::Writing);
+    /// Marks a write as under way. Returns a callback that calls `done` and then marks it as finished or failed.
+    fn begin_write(&self, done: Done<()>) -> Done<()> {
+        let write_state = Arc::clone(&self.write_state);
+        write_state.update(|write_state| *write_state = WriteState::Writing);
         Box::new(move |outcome| {
-            let end = if outcome.is_ok() { Flight::Landed } else { Flight::Failed };
+            let end = if outcome.is_ok() { WriteState::Idle } else { WriteState::Failed };
             done(outcome);
-            flight.update(|flight| *flight = end);
+            write_state.update(|write_state| *write_state = end);
         })
     }
 }
 
-/// A compaction holds the document two or three times, so large ones take turns.
-fn take_turn(bytes: usize) -> Option<MutexGuard<'static, ()>> {
+/// Takes a process-wide lock if a compaction of `bytes` bytes is large. A compaction holds the document in memory two
+/// or three times, so large ones run one at a time.
+fn lock_if_large(bytes: usize) -> Option<MutexGuard<'static, ()>> {
     static LARGE: Mutex<()> = Mutex::new(());
     (bytes > 4 * UNCOMPACTED_BYTES_MIN).then(|| LARGE.lock().unwrap_or_else(PoisonError::into_inner))
 }
@@ -309,8 +334,12 @@ impl Drop for DocumentStorage {
 }
 
 impl Outline {
+    /// Adds the entry with this number, which takes `bytes` bytes, to the outline.
     fn note(&mut self, number: u64, entry: &Entry, bytes: usize) {
         *(if entry.is_compacted { &mut self.compacted_bytes } else { &mut self.uncompacted_bytes }) += bytes;
+
+        // A snapshot saves the heads of rows and the log. It may save all of an uncompacted entry, and the rows that
+        // this removes.
         let Batch { put, remove, log_put, .. } = &entry.batch;
         let reclaimable = if entry.is_compacted {
             ROW_HEAD_BYTES * put.len() + log_put.iter().map(|record| record.bytes.len()).sum::<usize>()
@@ -323,10 +352,11 @@ impl Outline {
             self.cursor.clone_from(&entry.cursor);
         }
 
+        // Extend the last span until it is full, and then begin a new one.
         let open = self.spans.pop_if(|span| span.bytes < PIECE_BYTES);
         let mut span = open.unwrap_or_else(|| Span { numbers: number..number, bytes: 0, logged: DotSet::new() });
         span.numbers.end = number + 1;
-        span.bytes = span.bytes + bytes;
+        span.bytes += bytes;
         for own in entry.batch.log_put.iter().map(|record| &record.own).chain(&entry.batch.log_drop) {
             span.logged.insert_run(own.replica, own.first, own.last);
         }

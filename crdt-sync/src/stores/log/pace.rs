@@ -1,4 +1,4 @@
-//! How long a store gathers changes for its next flush.
+//! Spaces the flushes of a store under load, so that each one serves more changes.
 
 use std::time::{Duration, Instant};
 
@@ -8,6 +8,7 @@ use crate::types::ScopeId;
 /// Under load, flushes begin at least so far apart. A lone writer never waits.
 const GATHER: Duration = Duration::from_millis(20);
 
+/// Decides when the next flush may begin, by how many documents change.
 pub(crate) struct Pace(Load);
 
 impl Pace {
@@ -15,8 +16,10 @@ impl Pace {
         Self(Load::new())
     }
 
-    /// A flush of these documents begins now. Returns when the one after it may begin. If it `opens` one, there is no pause:
-    /// only a few are opened at a time, so a client with many would wait for many pauses.
+    /// Notes that a flush of these documents begins now, and returns when the next one may begin.
+    ///
+    /// There is no pause if this flush `opens` a document. Only a few are opened at a time, so a client with many would
+    /// wait for many pauses.
     pub(crate) fn next_flush(&mut self, documents: impl Iterator<Item = ScopeId>, opens: bool) -> Instant {
         let now = Instant::now();
         if self.0.note(documents, now) && !opens { now + GATHER } else { now }

@@ -21,8 +21,10 @@ const COMMIT_BYTES_MAX: usize = 64 << 10;
 /// A writer that pauses for longer may have been closed and opened.
 const SESSION_GAP_MS: u64 = 2_000;
 
-/// Chooses from a log that is ordered by time, and keeps that order.
+/// Chooses the records that a snapshot keeps, from a log that is ordered by time, and keeps that order. `row_bytes` is
+/// the size of the snapshot's rows, which sets the budget for edits.
 pub(super) fn of(log: Vec<LogRecord>, document: ScopeId, row_bytes: usize) -> Vec<LogRecord> {
+    // Both lists have indices into `log`, the newest first.
     let is_commit = |at: &usize| is_group(document, log[*at].own.replica);
     let (commits, edits): (Vec<usize>, Vec<usize>) = (0..log.len()).rev().partition(is_commit);
 
@@ -37,15 +39,20 @@ pub(super) fn of(log: Vec<LogRecord>, document: ScopeId, row_bytes: usize) -> Ve
         }
         room
     };
+
+    // The newest commit stays at any size.
     keep(&commits[..commits.len().min(1)], usize::MAX);
     keep(&commits, COMMIT_BYTES_MAX);
+
+    // A quarter of the budget goes to the newest edits, and the rest to the ends of sessions.
     let room = (row_bytes / EDIT_PARTS).clamp(EDIT_BYTES_MIN, EDIT_BYTES_MAX);
     let left = keep(&edits, room / 4);
     keep(&ends_of_sessions_first(&log, edits), room - room / 4 + left);
     log.into_iter().zip(is_kept).filter_map(|(record, is_kept)| is_kept.then_some(record)).collect()
 }
 
-/// Orders records by their distance from an end of their session, and then the newest first.
+/// Orders these indices into `log` by the distance of their records from the nearer end of their session, and then the
+/// newest first. A session is a series of one writer's records without a long pause.
 fn ends_of_sessions_first(log: &[LogRecord], mut records: Vec<usize>) -> Vec<usize> {
     records.sort_unstable_by_key(|at| log[*at].own);
     let is_one_session = |one: &usize, next: &usize| {
@@ -71,6 +78,7 @@ mod tests {
 
     const DOCUMENT: ScopeId = ScopeId::from_bytes([7; 16]);
 
+    /// Builds a record of one dot and `len` bytes.
     fn record(replica: ReplicaId, counter: u64, logged_ms: u64, len: usize) -> LogRecord {
         LogRecord { own: Own { replica, first: counter, last: counter }, logged_ms, bytes: vec![0; len] }
     }

@@ -1,4 +1,4 @@
-//! Copies of a store: made while it is in use, and put back as another memory.
+//! Backups of a store. They can be made while it is in use, and a restored one becomes a new replica.
 
 use std::path::Path;
 use std::{fs, io};
@@ -72,7 +72,7 @@ fn refuse_existing(path: &Path) -> Result<(), StorageError> {
     )
 }
 
-/// A store as it was at one moment.
+/// A read transaction, which shows the store as it was at one moment.
 pub(super) struct Moment {
     read: ReadTransaction,
 }
@@ -89,6 +89,7 @@ impl Moment {
         in_store(to, || self.copy(to))
     }
 
+    /// Copies all tables into a new file, verifies it, and only then gives it the name `to`.
     fn copy(&self, to: &Path) -> Result<(), StorageFault> {
         let new = Unnamed::beside(to);
         let copy = super::builder().create(new.path())?;
@@ -105,13 +106,14 @@ impl Moment {
         copy_table(&self.read, &write, SUM)?;
         write.commit()?;
 
-        // What is no longer as it was written makes no backup.
+        // Loading verifies the checksums, so that a damaged store makes no backup.
         load(&copy.begin_read()?, &Marker::look(Marker::path_of(new.path()))?)?;
         drop(copy);
         Ok(new.take_name(to)?)
     }
 }
 
+/// Copies all rows of a table, if it exists.
 fn copy_table<K: redb::Key + 'static, V: redb::Value + 'static>(
     read: &ReadTransaction,
     write: &WriteTransaction,

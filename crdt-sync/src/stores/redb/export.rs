@@ -7,7 +7,8 @@ use crate::storage::Batch;
 use crate::stores::files::Unnamed;
 use crate::types::StorageError;
 
-/// Writes a file that [`RedbStorage::restore`](super::RedbStorage::restore) takes.
+/// Writes these batches into a new redb file that [`RedbStorage::restore`](super::RedbStorage::restore) accepts. The
+/// file gets its name only once it is complete.
 pub(crate) fn write_backup(mut batches: impl Iterator<Item = Batch>, to: &Path) -> Result<(), StorageError> {
     super::in_store(to, || {
         let new = Unnamed::beside(to);
@@ -15,6 +16,8 @@ pub(crate) fn write_backup(mut batches: impl Iterator<Item = Batch>, to: &Path) 
         let write = database.begin_write()?;
         let mut tables = Tables::open(&write)?;
         batches.try_for_each(|batch| tables.apply(&batch))?;
+
+        // Store the checksum of the tables, as after the first commit of a store.
         tables.seal(1, &write)?;
         write.commit()?;
         drop(database);

@@ -1,4 +1,4 @@
-//! What proves to be as it was written in a damaged file.
+//! Recovers the entries of a damaged file that a checksum proves to be intact.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -32,6 +32,7 @@ pub(super) struct Intact {
 }
 
 impl Intact {
+    /// Reads all that is intact in the file at `path`. Fails if it is not a store.
     pub(super) fn of(path: &Path) -> Result<Self, StorageFault> {
         let rows_max = fs::metadata(path)?.len() / ROW_BYTES_MIN;
         let is_current = unchecked(path, Format::of) == Some(Some(Format::Current));
@@ -101,13 +102,14 @@ impl Intact {
         Ok(state)
     }
 
+    /// Returns the entries without a seal whose dots belong to the record `own`.
     fn unsealed_in(&self, own: Own) -> impl Iterator<Item = (&Dot, &Vec<u8>)> {
         let ends = Dot::new(own.replica, own.first).zip(Dot::new(own.replica, own.last));
         ends.into_iter().flat_map(|(first, last)| self.unsealed.range(first..=last))
     }
 }
 
-/// The entries of these rows. It says nothing of any other dot.
+/// Merges the entries of these rows into a new state, which has seen no other dots. Fails if they are not of type `S`.
 pub(crate) fn state_of<S: DotStore>(entries: &BTreeMap<Dot, Vec<u8>>) -> Result<Causal<S>, StorageFault> {
     let mut state = Causal::<S>::new();
     for (dot, row) in entries {
@@ -123,7 +125,8 @@ fn is_other_type(error: &crdt_core::DecodeError) -> bool {
     matches!(error.kind, OtherKind | OtherType) || error.is_newer()
 }
 
-/// Pages are read unchecked, so anything may come out of them, and redb may panic over it.
+/// Runs `f` on the file without checking its pages. Anything may come out of them, and redb may panic over it, so an
+/// error or a panic gives `None`.
 fn unchecked<R>(path: &Path, f: impl FnOnce(&ReadTransaction) -> Result<R, StorageFault>) -> Option<R> {
     let read = || -> Result<R, StorageFault> {
         // A reader of this kind does not care which pages are free.

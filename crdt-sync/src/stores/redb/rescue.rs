@@ -100,7 +100,8 @@ impl RedbStorage {
     }
 }
 
-/// A batch with the entries that were found and that a store has not seen, and their number.
+/// Builds a batch that adds to a loaded store those entries of `found` that it has not seen. Returns it with their
+/// number, or `None` if there are none.
 pub(crate) fn salvaged<S: DotStore>(found: &Causal<S>, loaded: &Loaded) -> Option<(Batch, u64)> {
     let lacking = found.live_outside(&loaded.seen);
     if lacking.is_empty() {
@@ -122,7 +123,7 @@ pub(crate) fn intact_state<S: DotStore>(damaged: &Path, scope: Option<ScopeId>) 
     intact.state()
 }
 
-/// Beside the store, where nothing is yet.
+/// Returns the first unused name of `NAME.damaged`, `NAME.damaged-2` and so on.
 pub(crate) fn free_name(path: &Path) -> io::Result<PathBuf> {
     for number in 1_u32.. {
         let mut name = path.as_os_str().to_owned();

@@ -33,15 +33,17 @@ const PREFIX: &str = "crdt-sync marker ";
 #[derive(Debug)]
 pub(in crate::stores) struct Marker {
     path: PathBuf,
-    file: Option<(File, Lines)>,
-    /// Whether the file is the one that its lines were written to, and not a copy.
+    file: Option<(File, MarkerLine)>,
+    /// Whether the file is the one that its line was written to, and not a copy.
     is_original: bool,
     /// Whether the machine was started since, or may have been.
     restarted: bool,
 }
 
+/// The contents of a marker file, which is one line of numbers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Lines {
+struct MarkerLine {
+    /// The marker: a random number that the store has inside, too.
     number: u64,
     /// The one before, for a crash between this file and the commit.
     before: u64,
@@ -53,48 +55,51 @@ struct Lines {
     commits: u64,
 }
 
-/// What a copy of a file has otherwise. Each is 0 where the system does not say.
+/// The properties in which a copy of a file differs from it. Each is 0 where the system does not say.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct FileId {
     inode: u64,
     made: u64,
 }
 
-/// The system may be so slow to write what it was given.
+/// The longest time that may lie between the timestamp in a line and the change of the file that writes it.
 const SLOW_NS: u64 = 10_000_000_000;
 
 impl Marker {
-    /// Beside the store: its path with `.marker` appended.
+    /// Returns the path of the marker file of a store: its own with `.marker` appended.
     pub(in crate::stores) fn path_of(store: &Path) -> PathBuf {
         let mut name = store.as_os_str().to_owned();
         name.push(".marker");
         PathBuf::from(name)
     }
 
+    /// Reads the marker file, and keeps it open for writing. A missing or broken file gives an empty marker.
     pub(in crate::stores) fn open(path: PathBuf) -> Result<Self, StorageFault> {
-        Self::with(path, OpenOptions::new().read(true).write(true))
+        Self::open_with(path, OpenOptions::new().read(true).write(true))
     }
 
-    /// For one that will not be written to.
+    /// Reads the marker file of a store that will not be written to.
     pub(in crate::stores) fn look(path: PathBuf) -> Result<Self, StorageFault> {
-        Self::with(path, OpenOptions::new().read(true))
+        Self::open_with(path, OpenOptions::new().read(true))
     }
 
-    fn with(path: PathBuf, options: &OpenOptions) -> Result<Self, StorageFault> {
+    /// Opens and parses the file, and finds out whether it is a copy. Fails if a newer version wrote it.
+    fn open_with(path: PathBuf, options: &OpenOptions) -> Result<Self, StorageFault> {
         let mut is_original = false;
         let mut restarted = false;
         let file = match options.open(&path) {
             Ok(mut file) => {
                 let mut text = String::new();
-                let data = file.metadata()?;
+                let metadata = file.metadata()?;
                 // Bytes that are no text are a broken marker, not a broken store.
-                let lines = file.read_to_string(&mut text).ok().and_then(|_| Lines::parse(&text, FileId::of(&data)));
+                let line =
+                    file.read_to_string(&mut text).ok().and_then(|_| MarkerLine::parse(&text, FileId::of(&metadata)));
                 if is_newer(&text) {
                     return Err(StorageFault::newer("its marker file"));
                 }
-                is_original = lines.is_some_and(|lines| lines.are_of(&data));
-                restarted = lines.is_some_and(Lines::may_be_of_another_start);
-                lines.map(|lines| (file, lines))
+                is_original = line.is_some_and(|line| line.belongs_to(&metadata));
+                restarted = line.is_some_and(MarkerLine::may_predate_boot);
+                line.map(|line| (file, line))
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             Err(error) => return Err(error.into()),
@@ -102,54 +107,59 @@ impl Marker {
         Ok(Self { path, file, is_original, restarted })
     }
 
-    /// Whether the machine was started since the store was last written, or may have been.
+    /// Returns whether the machine was restarted since the store was last written, or may have been.
     pub(in crate::stores) fn restarted(&self) -> bool {
         self.restarted
     }
 
-    /// The marker that fits a store with that many commits, and, if it is one of the two here, with that marker inside.
+    /// Returns the marker that a store with `commits` commits should have inside. That is the previous marker if the
+    /// store has it `inside`, as after a crash before the commit, and otherwise the newest.
+    ///
+    /// Returns `None` if this file is missing or a copy, or if the store has fewer commits than it says.
     pub(in crate::stores) fn number(&self, commits: u64, inside: Option<u64>) -> Option<u64> {
-        let (_, lines) = self.file.as_ref().filter(|(_, lines)| self.is_original && lines.commits <= commits)?;
-        Some(if inside == Some(lines.before) { lines.before } else { lines.number })
+        let (_, line) = self.file.as_ref().filter(|(_, line)| self.is_original && line.commits <= commits)?;
+        Some(if inside == Some(line.before) { line.before } else { line.number })
     }
 
-    /// The marker of the opening before the last one, and that of the last one.
+    /// Returns the previous marker and the newest one, if there is a file.
     pub(in crate::stores) fn numbers(&self) -> Option<[u64; 2]> {
-        self.file.as_ref().map(|(_, lines)| [lines.before, lines.number])
+        self.file.as_ref().map(|(_, line)| [line.before, line.number])
     }
 
-    /// How many commits the store had when this was last written.
+    /// Returns how many commits the store had when this file was last written, or 0 without a file.
     pub(in crate::stores) fn commits(&self) -> u64 {
-        self.file.as_ref().map_or(0, |(_, lines)| lines.commits)
+        self.file.as_ref().map_or(0, |(_, line)| line.commits)
     }
 
-    /// How many of them a store lacks that has so many.
+    /// Returns how many commits a store that has `commits` of them lacks, by this file.
     pub(in crate::stores) fn commits_missing(&self, commits: u64) -> u64 {
         self.commits().saturating_sub(commits)
     }
 
-    /// Before a commit that writes this marker.
+    /// Makes `number` the marker in the file, durably, unless it is so already. Call this before the commit that writes
+    /// that marker into the store.
     pub(in crate::stores) fn will_be(&mut self, number: u64, commits: u64) -> io::Result<()> {
         let before = match &self.file {
-            Some((_, lines)) if lines.number == number && self.is_original => return Ok(()),
-            Some((_, lines)) => lines.number,
+            Some((_, line)) if line.number == number && self.is_original => return Ok(()),
+            Some((_, line)) => line.number,
             None => number,
         };
         self.replace(number, before, commits)
     }
 
-    /// After a commit: the store now has that many.
+    /// Records that the store now has `commits` commits. It overwrites the line in place, without a flush.
     pub(in crate::stores) fn committed(&mut self, commits: u64) -> io::Result<()> {
-        // A copy says nothing.
-        let Some((file, lines)) = self.file.as_mut().filter(|_| self.is_original) else { return Ok(()) };
-        lines.commits = commits;
-        lines.boot = boot();
-        lines.written = nanos(SystemTime::now());
+        // A copy vouches for nothing, so it is not kept up to date.
+        let Some((file, line)) = self.file.as_mut().filter(|_| self.is_original) else { return Ok(()) };
+        line.commits = commits;
+        line.boot = boot();
+        line.written = nanos(SystemTime::now());
         file.seek(SeekFrom::Start(0))?;
-        file.write_all(lines.text().as_bytes())
+        file.write_all(line.text().as_bytes())
     }
 
-    /// Under another name first, so that there is always one whole file or none.
+    /// Writes a new marker file under another name, flushes it and renames it, so that there is always a whole file or
+    /// none.
     fn replace(&mut self, number: u64, before: u64, commits: u64) -> io::Result<()> {
         let mut new = self.path.clone().into_os_string();
         new.push(".new");
@@ -157,28 +167,31 @@ impl Marker {
         let mut file = crate::stores::permissions::create_like(new.as_ref(), &self.path.with_extension(""))?;
         let id = FileId::of(&file.metadata()?);
 
-        // That the machine was started since may be told only with the commit: until then the store is what it was before.
-        let boot = self.file.as_ref().map_or_else(boot, |(_, lines)| lines.boot);
-        let lines = Lines { number, before, file: id, boot, written: nanos(SystemTime::now()), commits };
-        file.write_all(lines.text().as_bytes())?;
+        // Keep the old boot id until the commit. The store is unchanged until then, so a restart must still show.
+        let boot = self.file.as_ref().map_or_else(boot, |(_, line)| line.boot);
+        let line = MarkerLine { number, before, file: id, boot, written: nanos(SystemTime::now()), commits };
+
+        file.write_all(line.text().as_bytes())?;
         file.sync_all()?;
         fs::rename(&new, &self.path)?;
         sync_folder_of(&self.path)?;
-        self.file = Some((file, lines));
+
+        self.file = Some((file, line));
         self.is_original = true;
         Ok(())
     }
 }
 
-impl Lines {
-    /// Whether they were written to this very file, and by nobody since. When power fails, the moment of the last change may
-    /// be on the disk without the line that was written then.
-    fn are_of(self, data: &Metadata) -> bool {
-        let unchanged = changed(data) <= self.written.saturating_add(SLOW_NS);
-        self.file == FileId::of(data) && (unchanged || self.may_be_of_another_start())
+impl MarkerLine {
+    /// Returns whether this line was written to the file with this metadata, and nobody has written the file since.
+    /// When power fails, the time of the last change may be on the disk without the line that was written then.
+    fn belongs_to(self, metadata: &Metadata) -> bool {
+        let unchanged = changed(metadata) <= self.written.saturating_add(SLOW_NS);
+        self.file == FileId::of(metadata) && (unchanged || self.may_predate_boot())
     }
 
-    fn may_be_of_another_start(self) -> bool {
+    /// Returns whether this line was written before the machine last started, or that is unknown.
+    fn may_predate_boot(self) -> bool {
         self.boot == 0 || self.boot != boot()
     }
 
@@ -187,7 +200,7 @@ impl Lines {
         text_of(&[number, before, inode, made, boot, written, commits])
     }
 
-    /// Reads the text of the file `from`.
+    /// Parses the text of the marker file `from`. Returns `None` if it is broken.
     fn parse(text: &str, from: FileId) -> Option<Self> {
         match numbers_of(text)?[..] {
             [number, before, inode, made, boot, written, commits] => {
@@ -207,21 +220,22 @@ fn text_of(numbers: &[u64]) -> String {
     format!("{PREFIX}{}\n", words.join(" "))
 }
 
-/// The numbers of a marker that is whole.
+/// Returns the numbers in the text of a marker file, if it is exactly as `text_of` writes it.
 fn numbers_of(text: &str) -> Option<Vec<u64>> {
     let words = text.strip_prefix(PREFIX)?.split_whitespace();
     let numbers: Vec<u64> = words.map(|word| u64::from_str_radix(word, 16).ok()).collect::<Option<_>>()?;
     (text_of(&numbers) == text).then_some(numbers)
 }
 
+/// Returns whether a newer version wrote this text: it begins with a version, or has more than seven numbers.
 fn is_newer(text: &str) -> bool {
     let version = || text.strip_prefix(PREFIX)?.strip_prefix('v')?.split_whitespace().next()?.parse::<u8>().ok();
     version().is_some() || numbers_of(text).is_some_and(|numbers| numbers.len() > 7)
 }
 
 impl FileId {
-    fn of(data: &Metadata) -> Self {
-        Self { inode: inode(data), made: data.created().map_or(0, nanos) }
+    fn of(metadata: &Metadata) -> Self {
+        Self { inode: inode(metadata), made: metadata.created().map_or(0, nanos) }
     }
 }
 
@@ -239,19 +253,19 @@ fn nanos(time: SystemTime) -> u64 {
 
 /// When the file was last changed, its rights and name included.
 #[cfg(unix)]
-fn changed(data: &Metadata) -> u64 {
+fn changed(metadata: &Metadata) -> u64 {
     use std::os::unix::fs::MetadataExt as _;
-    u64::try_from(i128::from(data.ctime()) * 1_000_000_000 + i128::from(data.ctime_nsec())).unwrap_or(0)
+    u64::try_from(i128::from(metadata.ctime()) * 1_000_000_000 + i128::from(metadata.ctime_nsec())).unwrap_or(0)
 }
 
 #[cfg(not(unix))]
-fn changed(data: &Metadata) -> u64 {
-    data.modified().map_or(0, nanos)
+fn changed(metadata: &Metadata) -> u64 {
+    metadata.modified().map_or(0, nanos)
 }
 
 #[cfg(unix)]
-fn inode(data: &Metadata) -> u64 {
-    std::os::unix::fs::MetadataExt::ino(data)
+fn inode(metadata: &Metadata) -> u64 {
+    std::os::unix::fs::MetadataExt::ino(metadata)
 }
 
 /// Where files have no number, only the moment tells.
@@ -335,14 +349,14 @@ mod tests {
         let path = folder.path().join("a.marker");
         let mut marker = Marker::open(path.clone()).unwrap();
         marker.will_be(42, 1).unwrap();
-        let (_, lines) = marker.file.unwrap();
-        let opened = |lines: Lines| {
-            fs::write(&path, lines.text()).unwrap();
+        let (_, line) = marker.file.unwrap();
+        let opened = |line: MarkerLine| {
+            fs::write(&path, line.text()).unwrap();
             let marker = Marker::open(path.clone()).unwrap();
             (marker.number(9, Some(42)), marker.restarted())
         };
-        assert_eq!(opened(lines), (Some(42), lines.boot == 0));
-        assert_eq!(opened(Lines { written: lines.written - 60_000_000_000, ..lines }).0, None);
-        assert_eq!(opened(Lines { boot: !lines.boot, ..lines }), (Some(42), true));
+        assert_eq!(opened(line), (Some(42), line.boot == 0));
+        assert_eq!(opened(MarkerLine { written: line.written - 60_000_000_000, ..line }).0, None);
+        assert_eq!(opened(MarkerLine { boot: !line.boot, ..line }), (Some(42), true));
     }
 }

@@ -1,4 +1,4 @@
-//! What the running computer remembers of a store: which opening wrote it last, and how many commits it had then.
+//! The memo: a note in the computer's memory of which opening wrote a store last, and how many commits it had then.
 //!
 //! A volume that is put back to a snapshot brings the store and its marker back together, so nothing on the volume shows
 //! it. The memo lies in the computer's memory instead. A replica keeps its id only if the memo vouches for its store.
@@ -18,62 +18,70 @@ pub(in crate::stores) struct Memo {
     link: PathBuf,
 }
 
-/// How far a store was written.
+/// The contents of a memo.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::stores) struct Written {
     /// The number that the opening drew for the marker.
     pub(in crate::stores) marker: u64,
     pub(in crate::stores) commits: u64,
-    /// When the computer was started by the wall clock of that moment, in seconds since 1970.
-    started: u64,
+    /// When the computer was started, by the wall clock at the time of writing, in seconds since 1970.
+    boot_time: u64,
 }
 
 /// Two readings of the computer's start may differ by this many seconds.
-const STARTED_SLACK: u64 = 2;
+const BOOT_TIME_SLACK: u64 = 2;
 
 impl Written {
+    /// Pairs these numbers with the boot time as the clocks show it now.
     pub(in crate::stores) fn now(marker: u64, commits: u64) -> Self {
-        Self { marker, commits, started: started().unwrap_or(0) }
+        Self { marker, commits, boot_time: boot_time().unwrap_or(0) }
     }
 
-    /// A virtual machine that is put back with its memory brings an old memo along. Once its wall clock is right again, it
-    /// seems to have been started later than the memo says.
+    /// Returns whether the boot time, by the wall clock, has moved since this was written.
+    ///
+    /// A virtual machine that is put back with its memory brings an old memo along. Once its wall clock is right again,
+    /// it seems to have been started later than the memo says.
     pub(in crate::stores) fn has_clock_jumped(self) -> bool {
-        started().is_some_and(|started| started.abs_diff(self.started) > STARTED_SLACK)
+        boot_time().is_some_and(|boot_time| boot_time.abs_diff(self.boot_time) > BOOT_TIME_SLACK)
     }
 }
 
 impl Memo {
-    /// Returns `None` if the system has no place for memos.
+    /// Finds the place for the memo of this store. Returns `None` if the system has no place for memos.
     pub(in crate::stores) fn of(store: &Path) -> Option<Self> {
         link_of(store).map(|link| Self { link })
     }
 
+    /// Reads the memo. Returns `None` if it is missing or malformed.
     pub(in crate::stores) fn read(&self) -> Option<Written> {
         let text = fs::read_link(&self.link).ok()?;
         let mut numbers = text.to_str()?.split('-').map(|number| number.parse::<u64>().ok());
-        Some(Written { marker: numbers.next()??, commits: numbers.next()??, started: numbers.next()?? })
+        Some(Written { marker: numbers.next()??, commits: numbers.next()??, boot_time: numbers.next()?? })
     }
 
-    /// Call this after a commit, and before anybody hears of that commit.
-    pub(in crate::stores) fn write(&self, Written { marker, commits, started }: Written) {
-        if replace_link(&self.link, &format!("{marker}-{commits}-{started}")).is_err() {
+    /// Replaces the memo, or removes it if that fails. Call this after a commit, and before anybody hears of that
+    /// commit.
+    pub(in crate::stores) fn write(&self, Written { marker, commits, boot_time }: Written) {
+        if replace_link(&self.link, &format!("{marker}-{commits}-{boot_time}")).is_err() {
             // An old memo would vouch for an old store.
             self.forget();
         }
     }
 
+    /// Removes the memo, so that nothing vouches for the store.
     pub(in crate::stores) fn forget(&self) {
         let _ = fs::remove_file(&self.link);
     }
 }
 
-fn started() -> Option<u64> {
+/// Returns the wall clock minus the uptime, in seconds since 1970, where the system tells its uptime.
+fn boot_time() -> Option<u64> {
     let running: u64 = fs::read_to_string("/proc/uptime").ok()?.split('.').next()?.parse().ok()?;
     SystemTime::now().duration_since(UNIX_EPOCH).ok()?.as_secs().checked_sub(running)
 }
 
-/// The link is named after the file and not its path, so a store that is renamed keeps its memo.
+/// Returns the path of the memo of a store, in a private folder that it creates. The link is named after the file and
+/// not its path, so a store that is renamed keeps its memo.
 #[cfg(unix)]
 fn link_of(store: &Path) -> Option<PathBuf> {
     use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
@@ -90,6 +98,7 @@ fn link_of(store: &Path) -> Option<PathBuf> {
     Some(folder.join(format!("{}-{}-{}", file.dev(), file.ino(), made.as_nanos())))
 }
 
+/// Points a symbolic link to a new target, in one step.
 #[cfg(unix)]
 fn replace_link(link: &Path, target: &str) -> io::Result<()> {
     let new = link.with_extension("new");
@@ -153,9 +162,9 @@ mod tests {
             assert_eq!(is_trusted(&path), trusted, "{story}");
         }
 
-        memo.write(Written { started: third.started - 60, ..third });
+        memo.write(Written { boot_time: third.boot_time - 60, ..third });
         assert!(!is_trusted(&path), "a virtual machine was put back with its memory");
-        memo.write(Written { started: third.started - 60, commits: third.commits + 2, ..third });
+        memo.write(Written { boot_time: third.boot_time - 60, commits: third.commits + 2, ..third });
         assert_eq!(RedbStorage::open(&path).unwrap().load().unwrap().commits_missing, 2, "no clock hides a roll-back");
         memo.forget();
         assert!(!is_trusted(&path), "it is opened in a new container");

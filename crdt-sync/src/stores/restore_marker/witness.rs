@@ -1,4 +1,7 @@
 //! The marker and the memo together, for a store of many documents.
+//!
+//! The *marker* is a random number that is kept both in the store and in a file beside it, with the count of commits.
+//! The *memo* has the same two numbers in the computer's memory, so it survives when a whole volume is put back.
 
 use std::io;
 use std::path::Path;
@@ -25,7 +28,8 @@ impl Witness {
         Ok(Marker::look(Marker::path_of(store))?.commits())
     }
 
-    /// Fills in `marker`, `is_newest` and `commits_missing` for a store that has these numbers inside.
+    /// Compares the marker and the count of commits inside a store with the marker file and the memo. In the result,
+    /// only `marker`, `is_newest` and `commits_missing` are set: they say whether the store may be an older copy.
     pub(crate) fn judge(&self, marker: u64, commits: u64) -> Loaded {
         let by_marker = Loaded {
             marker: self.marker.number(commits, Some(marker)),
@@ -45,12 +49,12 @@ impl Witness {
         has_jumped
     }
 
-    /// Call this before the commit that writes a new marker.
+    /// Writes a new marker to the marker file. Call this before the commit that writes it into the store.
     pub(crate) fn will_be(&mut self, marker: u64, commits: u64) -> io::Result<()> {
         self.marker.will_be(marker, commits)
     }
 
-    /// Call this after a commit, and before anybody hears of it.
+    /// Records a commit in the marker file and the memo. Call this after the commit, and before anybody hears of it.
     pub(crate) fn committed(&mut self, marker: u64, commits: u64) -> io::Result<()> {
         self.marker.committed(commits)?;
         if let Some(memo) = &self.memo {
@@ -64,7 +68,7 @@ impl Witness {
     }
 }
 
-/// What a restart of the computer does.
+/// Removes the memo of a store, as a restart of the computer does.
 #[cfg(feature = "relay")]
 pub(crate) fn forget_memo(store: &Path) {
     Memo::of(store).iter().for_each(Memo::forget);

@@ -1,4 +1,7 @@
 //! The file of the store: making it, connecting to it, and the lock of the relay that runs on it.
+//!
+//! The *log* here is SQLite's write-ahead log. The *marker* is a file beside the store that counts its commits, and so
+//! shows if some are missing.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -37,7 +40,8 @@ const SCHEMA: &str = "
 /// How long to wait while another process writes.
 const BUSY_MAX: Duration = Duration::from_secs(60);
 
-/// A program that embeds this crate may link an older SQLite than our lock file has.
+/// Warns once if the linked SQLite has a known bug that corrupts stores. A program that embeds this crate may link an
+/// older one than our lock file has.
 pub(super) fn warn_of_old_library() {
     static WARNED: Once = Once::new();
     // https://sqlite.org/wal.html#walresetbug
@@ -53,7 +57,7 @@ pub(crate) fn path_in(folder: &Path) -> PathBuf {
     folder.join("documents.sqlite")
 }
 
-/// Whether there is a store. It is an error if there was one.
+/// Returns whether there is a store. Fails if it is missing although its marker shows that there was one.
 pub(crate) fn exists(path: &Path) -> Stored<bool> {
     // The marker first: it is made after the store.
     match (Witness::commits_of(path)?, path.try_exists()?) {
@@ -62,7 +66,8 @@ pub(crate) fn exists(path: &Path) -> Stored<bool> {
     }
 }
 
-/// Makes a store that has no name yet, and lets the closure fill it. If root does so, it goes to the owner of `model`.
+/// Makes an empty store under a temporary name `beside` a path, and lets `fill` write to it. The caller gives it its
+/// final name. If root makes it, it goes to the owner of `model`.
 pub(crate) fn make<R, E: From<StorageFault>>(
     beside: &Path,
     model: &Path,
@@ -75,10 +80,13 @@ pub(crate) fn make<R, E: From<StorageFault>>(
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX | OpenFlags::SQLITE_OPEN_NOFOLLOW;
     let connection =
         Connection::open_with_flags(folder.join(new.path().file_name().unwrap_or_default()), flags).map_err(fault)?;
+
+    // Every store begins in format 1 and is then upgraded, like an old one.
     let names = format!("{SCHEMA} PRAGMA application_id = {APPLICATION}; PRAGMA user_version = 1;");
     connection.execute_batch(&names).map_err(fault)?;
     connection.execute("INSERT INTO state VALUES (?)", [State::new().encode(&[])]).map_err(fault)?;
     connection.execute_batch("COMMIT").map_err(fault)?;
+
     let tables = Tables::write(&connection)?;
     tables.upgrade().and_then(|()| tables.commit())?;
     Ok((new, fill(&connection)?))
@@ -93,6 +101,8 @@ pub(crate) fn connect_or_make(path: &Path) -> Stored<Connected> {
                 io::Error::other(format!("the store is gone: move {} away, too", log_of(path).display())).into()
             );
         }
+
+        // Another process may make the store at the same time. Then that one is used.
         match make(path, folder_of(path), |_| Stored::Ok(()))?.0.take_name(path) {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error.into()),
             _ => {}
@@ -110,8 +120,9 @@ pub(crate) fn connect_to_damaged(path: &Path) -> Stored<Connected> {
     connect_with(path, "PRAGMA writable_schema = ON")
 }
 
+/// Opens a connection, runs the statements in `first`, and checks that the file is a store of a known format.
 fn connect_with(path: &Path, first: &str) -> Stored<Connected> {
-    let _user = enter(path)?;
+    let _user = register_connection(path)?;
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags(path, flags).map_err(fault)?;
     // Whoever only looks must not dispose of a log that may be damaged.
@@ -147,7 +158,7 @@ fn has_log(path: &Path) -> bool {
     fs::metadata(log_of(path)).is_ok_and(|log| log.len() > 0)
 }
 
-/// A connection that [`enter`] knows of.
+/// A connection that [`register_connection`] counts for as long as it lives.
 pub(crate) struct Connected {
     connection: Connection,
     _user: Arc<()>,
@@ -161,22 +172,24 @@ impl std::ops::Deref for Connected {
     }
 }
 
-/// Refuses a file that was put back beside the log of a later one, which SQLite would apply to it.
+/// Counts a new connection to the store, until the result is dropped. Refuses a file that was put back beside the
+/// log of a later one, which SQLite would apply to it.
 ///
 /// Only the first connection of a process looks: closing any handle of the file would drop the locks of all others.
-fn enter(path: &Path) -> io::Result<Arc<()>> {
+fn register_connection(path: &Path) -> io::Result<Arc<()>> {
     static USERS: Mutex<BTreeMap<PathBuf, Arc<()>>> = Mutex::new(BTreeMap::new());
     let name = path.canonicalize()?;
     let mut users = USERS.lock().unwrap_or_else(PoisonError::into_inner);
     users.retain(|_, user| Arc::strong_count(user) > 1);
 
-    let is_at_rest = || {
+    // Byte 18 of SQLite's header is 1 for a file that uses no write-ahead log.
+    let is_without_wal_mode = || {
         let mut header = [0; 19];
         File::open(path).and_then(|mut file| io::Read::read_exact(&mut file, &mut header)).is_ok() && header[18] == 1
     };
 
     // Twice, as a relay may start or stop meanwhile.
-    if !users.contains_key(&name) && is_at_rest() && has_log(path) && is_at_rest() {
+    if !users.contains_key(&name) && is_without_wal_mode() && has_log(path) && is_without_wal_mode() {
         return Err(io::Error::other(format!(
             "{} is of another copy of the store: move it away",
             log_of(path).display()
@@ -185,26 +198,29 @@ fn enter(path: &Path) -> io::Result<Arc<()>> {
     Ok(Arc::clone(users.entry(name).or_default()))
 }
 
-/// The store has a write-ahead log only while a relay runs on it.
+/// Switches the write-ahead log on. The store has one only while a relay runs on it.
 pub(super) fn start_log(connection: &Connection) -> Stored<()> {
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, false).map_err(fault)?;
     let settings = "PRAGMA journal_mode = WAL; PRAGMA journal_size_limit = 4194304; PRAGMA cache_size = -4096;";
     connection.execute_batch(settings).map_err(fault)
 }
 
-/// Without a log, the store can be read from a read-only folder. The log stays if somebody else is connected.
+/// Switches the write-ahead log off, so that the store can be read from a read-only folder. The log stays if somebody
+/// else is connected.
 pub(super) fn end_log(connection: &Connection) {
     let _ =
         connection.busy_timeout(Duration::ZERO).and_then(|()| connection.execute_batch("PRAGMA journal_mode = DELETE"));
 }
 
-/// SQLite takes damage in its log for the log's end. Only the marker shows that flushes are missing.
+/// Returns how many commits the store lacks by its marker. SQLite takes damage in its log for the log's end, so only
+/// the marker shows that.
 fn commits_missing(connection: &Connection, path: &Path) -> Stored<u64> {
     // The marker first: it never leads.
     let written = Witness::commits_of(path)?;
     Ok(written.saturating_sub(Tables::read(connection)?.state.commits))
 }
 
+/// Fails if the store lacks commits that it once had.
 pub(crate) fn check_newest(path: &Path) -> Stored<()> {
     match commits_missing(&*connect(path)?, path)? {
         0 => Ok(()),
@@ -212,7 +228,8 @@ pub(crate) fn check_newest(path: &Path) -> Stored<()> {
     }
 }
 
-/// Keeps a copy of a damaged log first, as the next write would overwrite its rest.
+/// Connects to a store in order to write. If commits are missing, the log may be damaged, so this first saves a copy of
+/// it: the next write would overwrite its rest.
 pub(crate) fn connect_to_write(path: &Path) -> Stored<Connected> {
     let connection = connect(path)?;
     let copy = with_suffix(path, &format!("-wal.damaged-{}", Witness::commits_of(path)?));
@@ -242,8 +259,11 @@ impl Drop for Lock {
     }
 }
 
+/// Takes the lock file that keeps other relays off this store. Fails with `InUse` if one has it.
 pub(crate) fn lock(path: &Path) -> Stored<Lock> {
     let name = with_suffix(path, ".lock");
+
+    // A lock needs no right to write, so a file of another user serves, too.
     let existing = || File::options().write(true).open(&name).or_else(|_| File::open(&name));
     let file = create_like(&name, path).or_else(|error| if name.exists() { existing() } else { Err(error) })?;
     match file.try_lock() {
@@ -256,12 +276,12 @@ pub(crate) fn lock(path: &Path) -> Stored<Lock> {
 /// Ends the text of a [`broken`] store.
 pub(crate) const REBUILD_ADVICE: &str = "; stop the relay, and run `crdt-relay documents rebuild`";
 
-/// Damage that is not of one document.
+/// Makes the error for damage that is not confined to one document, with advice on how to rebuild the store.
 pub(super) fn broken(what: impl std::fmt::Display) -> StorageFault {
     StorageFault::Damaged(format!("{what}{REBUILD_ADVICE}"))
 }
 
-/// This is no `From`, which would make the version of rusqlite a part of the public API.
+/// Converts an error of SQLite. This is no `From`, which would make the version of rusqlite a part of the public API.
 pub(super) fn fault(error: rusqlite::Error) -> StorageFault {
     match error.sqlite_error_code() {
         Some(ErrorCode::NotADatabase) => StorageFault::Foreign(error.to_string()),

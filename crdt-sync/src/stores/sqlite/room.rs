@@ -1,4 +1,6 @@
 //! Room on the disk. Even a deletion has to write first, so a relay keeps some in reserve.
+//!
+//! The reserve is a file of filler bytes beside the store. It is removed when a deletion needs its room.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -38,6 +40,7 @@ pub(crate) fn keep_reserve(store: &Path) {
     }
 }
 
+/// Opens the reserve file for appending, and creates it if there is none. It refuses a symbolic link.
 fn open_reserve(store: &Path) -> io::Result<File> {
     let _ = permissions::create_like(&reserve_of(store), store);
     permissions::open_no_link(&reserve_of(store), File::options().append(true))
@@ -47,7 +50,7 @@ fn fill(mut reserve: &File, bytes: u64) -> io::Result<()> {
     reserve.write_all(&vec![1; bytes as usize])
 }
 
-/// Returns its size, if there was one.
+/// Removes the reserve to free its room. Returns its size, if there was one.
 pub(super) fn spend_reserve(store: &Path) -> Option<u64> {
     let bytes = fs::metadata(reserve_of(store)).ok()?.len();
     fs::remove_file(reserve_of(store)).ok().map(|()| bytes)
@@ -77,7 +80,8 @@ pub(crate) fn with_reserve<T>(
     outcome
 }
 
-/// SQLite reports a full disk under several codes. A store whose flush has just failed says only that.
+/// Returns whether a full disk may have caused this fault. SQLite reports that under several codes, and a store whose
+/// flush has just failed says only that.
 fn may_lack_room(fault: &StorageFault) -> bool {
     match fault {
         StorageFault::Io(error) => !matches!(error.kind(), io::ErrorKind::ResourceBusy | io::ErrorKind::NotFound),
@@ -103,7 +107,8 @@ pub(crate) fn shrink(store: &Path, wait: Duration) -> Stored<()> {
     empty_log(&connection, Instant::now() + wait)
 }
 
-/// The write-ahead log has earlier forms of pages. Writers wait during each attempt, so these are short.
+/// Truncates the write-ahead log, which has earlier forms of pages. It retries until `by` while a reader is in the way.
+/// Writers wait during each attempt, so these are short.
 fn empty_log(connection: &file::Connected, by: Instant) -> Stored<()> {
     connection.busy_timeout(Duration::from_millis(50)).map_err(fault)?;
     // SQLite says "busy" in the row, and not by an error.

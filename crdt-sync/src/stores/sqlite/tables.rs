@@ -2,6 +2,8 @@
 //!
 //! New entries of all documents go to the end of the journal. It has no index, so a flush writes a few pages however many documents
 //! it serves. A *sweep* moves them to the chunks of their documents, and empties the journal.
+//!
+//! The *tail* of a document is its rows in the journal. Its *head* is the row that says which numbers its chunks hold.
 
 mod streaming;
 
@@ -19,7 +21,7 @@ use crate::stores::log::entry::Entry;
 use crate::stores::log::{Each, Stored, Trust, damaged};
 use crate::types::{ScopeId, StorageFault};
 
-/// Dropping this undoes its changes.
+/// One transaction on the store. Dropping it undoes its changes.
 pub(crate) struct Tables<'c> {
     connection: &'c Connection,
     pub(crate) state: State,
@@ -32,6 +34,7 @@ pub(crate) struct Tails {
     pub(super) bytes: usize,
 }
 
+/// One row of the journal: its `place` there, and the `number` of the entry in its document.
 #[derive(Clone, Copy)]
 pub(crate) struct Journaled {
     place: u64,
@@ -59,7 +62,8 @@ impl Tails {
     }
 }
 
-/// A value of another type fails its checksum like any other damage.
+/// Returns the bytes in a column. A value of another type reads as empty, and so fails its checksum like any other
+/// damage.
 pub(super) fn blob<'r>(row: &'r Row<'_>, column: usize) -> &'r [u8] {
     row.get_ref(column).ok().and_then(|value| value.as_blob().ok()).unwrap_or_default()
 }
@@ -113,6 +117,7 @@ impl<'c> Tables<'c> {
         self.query(sql, values, &mut |_| Ok(()))
     }
 
+    /// Runs a query for at most one row, and returns the bytes in its first column.
     pub(super) fn one(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<Option<Vec<u8>>> {
         let mut found = None;
         self.query(sql, values, &mut |row| {
@@ -133,7 +138,8 @@ impl Drop for Tables<'_> {
 
 /// Reading.
 impl Tables<'_> {
-    /// Two tables name each document, so damage to one can't make it look new.
+    /// Returns the head of a document, if it exists. Two tables name each document, so damage to one can't make it look
+    /// new.
     pub(crate) fn head(&self, document: ScopeId) -> Stored<Option<Head>> {
         let key = document.to_bytes();
         let row = self.one("SELECT bytes FROM heads WHERE document = ?", &[&key])?;
@@ -189,7 +195,7 @@ impl Tables<'_> {
         (tails, read.and(if last == self.state.last { Ok(()) } else { Err(broken("a row of the journal is lost")) }))
     }
 
-    /// The time is that of the last change of its data.
+    /// Returns the stored bytes of a document and the time of the last change of its data, if its head can be read.
     pub(crate) fn size_and_time(&self, document: ScopeId, tails: &Tails) -> Option<(u64, SystemTime)> {
         let head = self.head(document).ok()??;
         let rows = || tails.of(document).iter().filter(|row| row.number >= head.next);
@@ -198,11 +204,13 @@ impl Tables<'_> {
         Some((head.bytes + newer, UNIX_EPOCH + Duration::from_millis(changed)))
     }
 
+    /// Returns the numbers of all entries of a document, in its chunks and in the journal.
     pub(super) fn numbers(&self, head: &Head, tail: &[Journaled]) -> Range<u64> {
         let newest = tail.last().filter(|row| row.place > self.state.swept);
         head.first..head.next.max(newest.map_or(0, |row| row.number + 1))
     }
 
+    /// Passes the entries with these numbers to `each`, in order. Fails if one is missing or damaged.
     pub(super) fn entries(
         &self,
         document: ScopeId,
@@ -211,7 +219,7 @@ impl Tables<'_> {
         each: Each<'_>,
     ) -> Stored<()> {
         let mut next = numbers.start;
-        self.intact(document, tail, &numbers, &mut |number, entry| {
+        self.read_intact(document, tail, &numbers, &mut |number, entry| {
             if number == next {
                 next += 1;
                 each(number, entry)?;
@@ -225,7 +233,7 @@ impl Tables<'_> {
         }
     }
 
-    /// A whole document.
+    /// Reads all entries of a document, and applies them in order to a store in memory.
     pub(crate) fn replay(&self, document: ScopeId, tails: &Tails) -> Stored<Replay> {
         let mut replay = Replay::default();
         self.scan(document, tails, &mut |_, entry| replay.take(entry))?;
@@ -236,7 +244,7 @@ impl Tables<'_> {
     pub(crate) fn remains(&self, document: ScopeId, tails: &Tails) -> Stored<Vec<Vec<u8>>> {
         let first = self.head(document).ok().flatten().map_or(0, |head| head.first);
         let mut found = BTreeMap::new();
-        let read = self.intact(document, tails.of(document), &(first..u64::MAX / 2), &mut |number, entry| {
+        let read = self.read_intact(document, tails.of(document), &(first..u64::MAX / 2), &mut |number, entry| {
             found.insert(number, entry.to_vec());
             Ok(())
         });
@@ -246,8 +254,9 @@ impl Tables<'_> {
         }
     }
 
-    /// Goes on after a row that can't be read, and returns the first error in the end.
-    fn intact(&self, document: ScopeId, tail: &[Journaled], numbers: &Range<u64>, each: Each<'_>) -> Stored<()> {
+    /// Passes those entries with these numbers to `each` that can be read: first from the chunks, then from the
+    /// journal. It goes on after a row that can't be read, and returns the first error in the end.
+    fn read_intact(&self, document: ScopeId, tail: &[Journaled], numbers: &Range<u64>, each: Each<'_>) -> Stored<()> {
         let mut take = |row: &Row<'_>| {
             let mut wanted = rows::read_chunk(document, blob(row, 0)).filter(|(number, _)| numbers.contains(number));
             wanted.try_for_each(|(number, entry)| each(number, entry))
@@ -321,7 +330,8 @@ impl Tables<'_> {
         self.compact(document, head, 0..0, entries)
     }
 
-    /// The journal may keep rows with earlier numbers. They count for nothing.
+    /// Replaces the chunks of a document by the entries that were `staged` under these numbers, followed by `rest`.
+    /// Stores and returns the new head. The journal may keep rows with earlier numbers, which count for nothing.
     pub(super) fn compact(&self, document: ScopeId, head: Head, staged: Range<u64>, rest: &[Vec<u8>]) -> Stored<Head> {
         let key = document.to_bytes();
         let first = staged.start;
@@ -340,18 +350,19 @@ impl Tables<'_> {
         self.set_head(document, &head).map(|()| head)
     }
 
-    /// Nobody reads these entries until that head is stored.
+    /// Writes entries to the chunks, from number `first` on, and counts them in `head`. Nobody reads them until that
+    /// head is stored.
     pub(super) fn stage(&self, document: ScopeId, head: &mut Head, first: u64, entries: &[Vec<u8>]) -> Stored<()> {
         let chunks = (first..).zip(entries).map(|(number, entry)| Ok((number, rows::chunk(document, number, entry))));
         self.add_chunks(document, head, chunks)
     }
 
-    /// A compaction that was cut short has left entries under the numbers that come next.
+    /// Deletes the entries from number `next` on, which an interrupted compaction may have left.
     pub(super) fn drop_staged(&self, document: ScopeId, next: u64) -> Stored<()> {
         self.run("DELETE FROM chunks WHERE document = ? AND first >= ?", &[&document.to_bytes(), &next.cast_signed()])
     }
 
-    /// Small ones share a row.
+    /// Writes these numbered chunks, of which small ones share a row, and counts them in `head`.
     fn add_chunks(
         &self,
         document: ScopeId,
@@ -362,7 +373,7 @@ impl Tables<'_> {
         let mut row = None;
         while let Some((number, chunk)) = chunks.next().transpose()? {
             head.next = number + 1;
-            head.bytes = head.bytes + chunk.len() as u64;
+            head.bytes += chunk.len() as u64;
             row.get_or_insert((number.cast_signed(), Vec::new())).1.extend(chunk);
             if let Some((first, bytes)) =
                 row.take_if(|(_, bytes)| bytes.len() >= PIECE_BYTES || chunks.peek().is_none())
@@ -373,8 +384,9 @@ impl Tables<'_> {
         Ok(())
     }
 
+    /// Adds an entry to the end of the journal.
     pub(super) fn append(&mut self, document: ScopeId, number: u64, entry: &[u8]) -> Stored<Journaled> {
-        self.state.last = self.state.last + 1;
+        self.state.last += 1;
         self.state.changed = now_ms();
         let place = self.state.last;
         let chunk = rows::chunk(document, number, entry);
@@ -390,12 +402,13 @@ impl Tables<'_> {
         })
     }
 
-    /// Entries move with their checksums, unread. So a damaged one stops only its own document.
+    /// Moves all entries from the journal to the chunks of their documents. They move with their checksums, unread, so
+    /// a damaged one stops only its own document.
     pub(super) fn sweep(&mut self) -> Stored<()> {
         self.sweep_own(&Tails::default())
     }
 
-    /// The same for the writer of these rows, which knows their times.
+    /// Sweeps the journal for the writer of the rows in `own`, which knows when each was written.
     pub(super) fn sweep_own(&mut self, own: &Tails) -> Stored<()> {
         let (tails, whole) = self.tails();
         whole?;
@@ -406,7 +419,8 @@ impl Tables<'_> {
         self.run("DELETE FROM journal", &[])
     }
 
-    /// The rows stay in the journal until the next sweep, which passes over them.
+    /// Copies the entries of one document from the journal to its chunks. The rows stay in the journal until the next
+    /// sweep, which passes over them.
     pub(super) fn move_to_chunks(&self, document: ScopeId, tail: &[Journaled]) -> Stored<()> {
         let found = match self.head(document) {
             Err(StorageFault::Damaged(_)) => None,
@@ -435,6 +449,7 @@ impl Tables<'_> {
         self.erase(document)
     }
 
+    /// Deletes the entries and the name of a document, whether or not it is locked.
     pub(super) fn erase(&mut self, document: ScopeId) -> Stored<()> {
         self.sweep()?;
         self.remove_name(document)?;

@@ -1,4 +1,8 @@
-//! The thread that writes: all changes that wait, in one transaction.
+//! The thread that writes the store. It applies all changes that wait in one transaction, called a *flush*.
+//!
+//! New entries go to a journal, which a *sweep* moves to the chunks of their documents. Each opening of the store draws
+//! a random *marker*. The *witness* keeps it outside the store, with the count of commits, to detect a store that was
+//! copied or put back.
 
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -79,6 +83,8 @@ pub(super) struct Writer {
 }
 
 impl Writer {
+    /// Opens and locks the store, judges whether it may be an older copy, empties its journal, and gives it a new
+    /// marker.
     pub(super) fn open(
         path: &Path,
         host: Host,
@@ -91,6 +97,8 @@ impl Writer {
         overwrite_if(&overwrites, &connection)?;
         let mut tables = Tables::write(&connection)?;
         let _lock = file::lock(path)?;
+
+        // Compare the numbers inside the store with those that the witness has kept outside.
         let mut witness = Witness::of(path)?;
         let old = tables.state;
         let trust = Trust::of(&witness.judge(old.marker, old.commits), Some(old.marker));
@@ -104,6 +112,8 @@ impl Writer {
 
         // The verdict is durable before the new marker wipes out the evidence.
         tables.commit()?;
+
+        // A marker is never 0, which stands for a document that nobody has locked. The empty flush stores it.
         let marker = u64::from_le_bytes(random()).max(1);
         witness.will_be(marker, old.commits)?;
         let mut writer =
@@ -111,6 +121,8 @@ impl Writer {
         writer.flush(&[]).map(|_| writer)
     }
 
+    /// Flushes queued jobs until the store is closed or a flush fails. Between flushes it frees unused pages, and under
+    /// load it pauses to gather more jobs.
     pub(super) fn run(mut self) {
         let mut pace = Pace::new();
         let mut may_shrink = true;
@@ -119,6 +131,7 @@ impl Writer {
                 (queue.is_closed || !queue.jobs.is_empty()).then(|| std::mem::take(&mut queue.jobs))
             };
             let Some(jobs) = self.queue.wait(None, take).filter(|jobs| !jobs.is_empty()) else { break };
+
             let opens = jobs.iter().any(|job| matches!(job.change, Change::Lock));
             let next = pace.next_flush(jobs.iter().map(|job| job.document), opens);
             may_shrink |= jobs.iter().any(|job| matches!(job.change, Change::Compact(..)));
@@ -128,8 +141,8 @@ impl Writer {
                 Err(fault) => return self.fail(jobs, &fault),
             }
 
-            let is_wanted = || self.queue.read(|queue| queue.is_closed || !queue.jobs.is_empty());
-            may_shrink = may_shrink && vacuum::until(&self.connection, is_wanted);
+            let should_stop = || self.queue.read(|queue| queue.is_closed || !queue.jobs.is_empty());
+            may_shrink = may_shrink && vacuum::until(&self.connection, should_stop);
             std::thread::sleep(next.saturating_duration_since(Instant::now()));
         }
 
@@ -140,6 +153,7 @@ impl Writer {
         file::end_log(&self.connection);
     }
 
+    /// Closes the store after a failed flush, and fails the jobs of that flush and all that wait.
     fn fail(&self, mut jobs: Vec<Job>, error: &StorageFault) {
         tracing::error!(target: crate::stores::log::LOG, %error, "a flush failed, so all documents have to be opened again");
         self.queue.update(|queue| {
@@ -150,6 +164,8 @@ impl Writer {
         jobs.into_iter().for_each(|job| (job.done)(Err(std::io::Error::other(reason.clone()).into())));
     }
 
+    /// Applies these jobs in one durable transaction, and returns an answer for each. It sweeps the journal if that is
+    /// full or a job needs it.
     fn flush(&mut self, jobs: &[Job]) -> Stored<Vec<Answer>> {
         overwrite_if(&self.overwrites, &self.connection)?;
         let mut tables = Tables::write(&self.connection)?;
@@ -160,15 +176,15 @@ impl Writer {
             tables.state.judge(Trust::Doubted);
         }
 
-        let answers = jobs.iter().map(|job| self.apply_all(&mut tables, job)).collect::<Stored<_>>()?;
-        let is_full = self.tails.read(|tails| tails.bytes >= JOURNAL_BYTES_MAX)
+        let answers = jobs.iter().map(|job| self.apply_with_metadata(&mut tables, job)).collect::<Stored<_>>()?;
+        let must_sweep = self.tails.read(|tails| tails.bytes >= JOURNAL_BYTES_MAX)
             || jobs.iter().any(|job| matches!(job.change, Change::Sweep | Change::Delete(_)));
-        if is_full {
+        if must_sweep {
             self.sweep(&mut tables)?;
         }
 
         tables.commit()?;
-        if is_full {
+        if must_sweep {
             self.tails.update(std::mem::take);
             if self.host == Host::Relay {
                 super::room::keep_reserve(&self.path);
@@ -185,7 +201,8 @@ impl Writer {
         tables.sweep_own(&self.tails.read(Tails::clone))
     }
 
-    fn apply_all(&self, tables: &mut Tables<'_>, job: &Job) -> Stored<Answer> {
+    /// Applies a job, and stores its metadata unless the job is refused.
+    fn apply_with_metadata(&self, tables: &mut Tables<'_>, job: &Job) -> Stored<Answer> {
         let answer = self.apply(tables, job)?;
         let WriteMetadata { claims, due } = &job.metadata;
         if answer.is_ok() {
@@ -195,7 +212,8 @@ impl Writer {
         Ok(answer)
     }
 
-    /// The outer error ends the transaction. The inner one refuses this job, which has then changed nothing.
+    /// Applies the change of one job. The outer error ends the transaction. The inner one refuses this job, which has
+    /// then changed nothing.
     fn apply(&self, tables: &mut Tables<'_>, &Job { document, ref change, .. }: &Job) -> Stored<Answer> {
         match change {
             Change::Append(first, entries, None) => {
@@ -259,6 +277,7 @@ impl Writer {
         Ok(Ok(None))
     }
 
+    /// Adds entries to the journal and to its index in memory, from number `first` on.
     fn append(&self, tables: &mut Tables<'_>, document: ScopeId, first: u64, entries: &[Vec<u8>]) -> Stored<()> {
         for (number, entry) in (first..).zip(entries) {
             let row = tables.append(document, number, entry)?;
@@ -268,7 +287,8 @@ impl Writer {
     }
 }
 
-/// Otherwise, a page that is used again may keep old bytes behind its new ones, where no erasure finds them.
+/// Has SQLite fill freed pages with zeros, if that is wanted. Otherwise, a page that is used again may keep old bytes
+/// behind its new ones, where no erasure finds them.
 fn overwrite_if(is_wanted: &AtomicBool, connection: &file::Connected) -> Stored<()> {
     if is_wanted.load(Ordering::SeqCst) {
         connection.execute_batch("PRAGMA secure_delete = ON").map_err(file::fault)?;

@@ -5,7 +5,7 @@ use crate::stores::log::{Each, Stored, Trust};
 use crate::types::ScopeId;
 
 impl Tails {
-    /// A copy with the rows of one document.
+    /// Returns a copy of this index of the journal with the rows of one document only.
     pub(crate) fn only(&self, document: ScopeId) -> Self {
         Self { rows: [(document, self.of(document).to_vec())].into(), bytes: 0 }
     }
@@ -28,6 +28,8 @@ impl Tables<'_> {
         scan: impl FnOnce(Each<'_>) -> Stored<()>,
     ) -> Stored<Stored<()>> {
         let mut head = self.create(document, &[], Trust::COPIED)?;
+
+        // An error of the write is kept aside, so that it can't be taken for one of `scan`.
         let mut written = Ok(());
         let read = scan(&mut |_, entry| {
             if written.is_ok() {
