@@ -43,6 +43,8 @@ pub(super) struct Node<M: Model> {
 }
 
 impl<M: Model> Node<M> {
+    /// Creates the node with this number, stopped and with an empty disk. Each node's steady clock has another start,
+    /// so that comparing those of two nodes shows as a fault.
     pub(super) fn new(number: usize, id: ReplicaId) -> Self {
         Self {
             replica: None,
@@ -69,7 +71,7 @@ impl<M: Model> Node<M> {
         Now { steady: Steady(self.steady_start + at), wall: Wall(wall) }
     }
 
-    /// When the replica wants to be woken, in the time of the run.
+    /// Returns the next timeout of the replica, awake or asleep, converted from its own clock to the time of the run.
     pub(super) fn alarm(&self) -> Option<u64> {
         let Steady(alarm) = match &self.sleeping {
             Some(sleeping) => sleeping.poll_timeout()?,

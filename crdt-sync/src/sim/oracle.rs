@@ -1,9 +1,13 @@
-//! What must be true, worked out beside the machine and never by it.
+//! The oracle of the simulator: it computes what must be true, independently of the replicas that it checks.
 //!
 //! Of each edit is noted what was asked, which dots it took, and what its issuer had received. Everything follows from
 //! these notes. A read is recomputed by the naive specification of the type, which knows visibility and happens-before
 //! and no stores, dots or merges (Burckhardt, Gotsman, Yang, Zawirski 2014). That replicas agree is not enough: with
 //! deltas that name too much all of them lose the same edit and agree on the loss.
+//!
+//! A *node* is the number of a simulated replica, which may have several ids in turn. Two edits *clash* if they have
+//! the same dot, as can happen after a disk was put back unnoticed. A run in which that has happened is *tainted*, and
+//! most checks are skipped from then on. `blind.holds` makes one check, unless the profile has switched it off.
 
 pub(super) mod commits;
 mod history;
@@ -46,11 +50,12 @@ struct Edit<S: Enrolled> {
     members: Vec<ReplicaId>,
 }
 
-/// What one replica knows, by the notes.
+/// The oracle's model of one replica.
 struct Knowledge<S: Enrolled> {
     received: DotSet,
+    /// The edits that these dots belong to.
     known: EventSet,
-    /// The effect of that.
+    /// The state that these edits add up to.
     model: Causal<S>,
     /// Edits made since it was opened that were not acknowledged yet.
     waiting: Vec<EventId>,
@@ -128,7 +133,7 @@ pub(super) struct Oracle<S: Enrolled> {
     /// The dots that were made twice.
     pub(super) reused: DotSet,
     /// Whether a replica has reported one of their writers since.
-    pub(super) is_told: bool,
+    pub(super) is_clash_reported: bool,
     /// A replica was put back unnoticed, and all others have the next dot that it will make. With the number of edits until then.
     owed: Option<(usize, Dot, EventId)>,
     /// A stranger played a connection again under somebody's name. What is believed of that one may be wrong: who is
@@ -160,6 +165,8 @@ fn number_of(id: ReplicaId) -> usize {
 }
 
 impl<S: Enrolled> Oracle<S> {
+    /// Creates the oracle for this many nodes, before any edit. `strict` says that nothing may be shown before it is
+    /// durable, and `blind` lists the checks to skip.
     pub(super) fn new(nodes: usize, mode: Mode, strict: bool, blind: Vec<Check>) -> Self {
         Self {
             blind: Blind(blind),
@@ -181,7 +188,7 @@ impl<S: Enrolled> Oracle<S> {
             only_in_pages: DotSet::new(),
             has_page_restarted: false,
             reused: DotSet::new(),
-            is_told: false,
+            is_clash_reported: false,
             owed: None,
             deceived: false,
             is_one_group: false,
@@ -209,7 +216,8 @@ impl<S: Enrolled> Oracle<S> {
         identity(number)
     }
 
-    /// A replica was opened, or took another identity, with this on its disk.
+    /// Resets the model of a node whose replica was just opened, with the dots in `durable` on its disk. Only the notes
+    /// on edits that it may still issue again outlast the restart.
     pub(super) fn opened<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>, durable: &DotSet) {
         let id = replica.id();
         self.truth.entry(id).or_default().union_with(durable);
@@ -240,7 +248,8 @@ impl<S: Enrolled> Oracle<S> {
         self.edited_roster(node, &retirements)
     }
 
-    /// Notes an edit that has just been made.
+    /// Records an edit that a node has just made: binds its dots, adds it to the execution for the specification, and
+    /// applies it to the node's model. An edit without dots is ignored. Fails if a dot already names another edit.
     pub(super) fn edited(
         &mut self,
         node: usize,
@@ -251,11 +260,14 @@ impl<S: Enrolled> Oracle<S> {
         let dots = delta.own().clone();
         let Some((writer, ..)) = dots.runs().next() else { return Ok(()) };
         self.bind_at(node, &delta, Named::Edit(self.edits.len()))?;
+
+        // The edit sees all that its node knows, and is concurrent with every other earlier one.
         let number = self.writers.get(&writer).copied().unwrap_or(usize::MAX);
         let knowledge = &mut self.nodes[node];
         let id = self.execution.issue(number, op, knowledge.known.clone());
         let unseen = self.execution.len() - 1 - knowledge.known.len();
         self.concurrent_pairs += unseen as u64;
+
         knowledge.known.insert(id);
         knowledge.received.union_with(&dots);
         knowledge.model.merge(&delta);
@@ -276,6 +288,8 @@ impl<S: Enrolled> Oracle<S> {
         Ok(())
     }
 
+    /// Records that these dots name this edit. Fails if one already names another, unless a disk was put back
+    /// unnoticed: then the run becomes tainted.
     fn bind(&mut self, dots: &DotSet, name: Named) -> Result<(), Violation> {
         for dot in dots.iter() {
             let before = self.names.insert(dot, name);
@@ -316,7 +330,8 @@ impl<S: Enrolled> Oracle<S> {
         self.safe.union_with(&new);
     }
 
-    /// The machine says that all up to this ticket is durable.
+    /// Marks the edits of a node up to `ticket` as acknowledged, and returns their number. Fails if one is not on its
+    /// disk.
     pub(super) fn acknowledged(&mut self, node: usize, ticket: Ticket) -> Result<u64, Violation> {
         let is_renamed = self.has_reused_dots() && self.nodes[node].ids.len() > 1;
         let knowledge = &mut self.nodes[node];
@@ -382,7 +397,8 @@ impl<S: Enrolled> Oracle<S> {
         lost
     }
 
-    /// A disk was replaced by an older one: edits that are on no disk any more are excused.
+    /// Notes that a disk was replaced by an older one. `disks` has the dots on each node's disk now. Edits that are on
+    /// none of them are excused from having to survive.
     pub(super) fn disks_replaced(&mut self, disks: &[&DotSet]) {
         // Their dots no longer say which of two such edits is left on a disk.
         self.twins.clear();
@@ -397,7 +413,7 @@ impl<S: Enrolled> Oracle<S> {
     /// A replica reports a clash, perhaps with the writer that it is about.
     pub(super) fn reported(&mut self, writer: Option<ReplicaId>) {
         let is_apt = |writer| self.reused.is_empty() || self.reused.last(writer) > 0;
-        self.is_told |= self.tainted && writer.is_none_or(is_apt);
+        self.is_clash_reported |= self.tainted && writer.is_none_or(is_apt);
     }
 
     /// Whichever peer this replica meets first has this dot. So it can know if it makes the dot again.
@@ -412,7 +428,7 @@ impl<S: Enrolled> Oracle<S> {
 
     /// A replica hands the edits under these dots to its application. Says whether it owed that.
     pub(super) fn handed_back(&mut self, node: usize, dots: &DotSet) -> bool {
-        self.is_told |= !self.reused.is_disjoint(dots);
+        self.is_clash_reported |= !self.reused.is_disjoint(dots);
         self.owed.take_if(|(debtor, dot, _)| *debtor == node && dots.contains(*dot)).is_some()
     }
 
@@ -430,8 +446,9 @@ impl<S: Enrolled> Oracle<S> {
         })
     }
 
-    /// Looks at a replica after an input.
-    pub(super) fn look<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>) -> Result<(), Violation> {
+    /// Checks a replica after an input: its stable dots, the dots that it has newly received, and that its state equals
+    /// the effect of the received edits.
+    pub(super) fn check_state<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>) -> Result<(), Violation> {
         self.check_stable(node, replica)?;
         if self.tainted {
             self.nodes[node].received.clone_from(replica.received());
@@ -445,7 +462,7 @@ impl<S: Enrolled> Oracle<S> {
             self.blind.holds(Check::Whole, knowledge.received.is_subset(received), || {
                 format!("replica {node} has forgotten {:?}", knowledge.received.difference(received))
             })?;
-            self.take_in(node, &new, received)?;
+            self.apply_received(node, &new, received)?;
         }
 
         let knowledge = &self.nodes[node];
@@ -458,7 +475,9 @@ impl<S: Enrolled> Oracle<S> {
         })
     }
 
-    fn take_in(&mut self, node: usize, new: &DotSet, received: &DotSet) -> Result<(), Violation> {
+    /// Applies the edits of a node's `new` dots to its model. Checks that each dot names an edit, that records arrive
+    /// whole, and in causal mode that their causes are there.
+    fn apply_received(&mut self, node: usize, new: &DotSet, received: &DotSet) -> Result<(), Violation> {
         let mut events = BTreeSet::new();
         let mut roster = DotSet::new();
         for dot in new.iter() {
@@ -514,8 +533,13 @@ impl<S: Enrolled> Oracle<S> {
         Ok(())
     }
 
-    /// Looks at what changes less often: reads, order, and what a replica believes of others.
-    pub(super) fn look_closely<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>) -> Result<(), Violation> {
+    /// Makes the checks that run after each step instead of each input: what a replica believes others to have, that it
+    /// has received edits in the order that its mode demands, and that it reads what the specification says.
+    pub(super) fn check_reads_and_beliefs<M: Holds<S>>(
+        &mut self,
+        node: usize,
+        replica: &Replica<M>,
+    ) -> Result<(), Violation> {
         self.check_beliefs(node, replica)?;
         if self.tainted {
             return Ok(());
@@ -526,6 +550,8 @@ impl<S: Enrolled> Oracle<S> {
         self.blind.holds(Check::Whole, received.is_subset(seen), || {
             format!("replica {node} has received what it has not seen")
         })?;
+
+        // Each writer's dots must be one run from 1 on.
         if self.mode != Mode::Immediate {
             let mut runs = received.runs();
             let mut last = None;
@@ -556,7 +582,8 @@ impl<S: Enrolled> Oracle<S> {
         })
     }
 
-    /// What a replica believes of others.
+    /// Checks that each replica which this one counts as active has on disk both what this one believes it to have, and
+    /// all that this one counts as stable.
     fn check_beliefs<M: Holds<S>>(&self, node: usize, replica: &Replica<M>) -> Result<(), Violation> {
         replica.active().try_for_each(|(other, known)| {
             self.check_belief(node, other, known, "believes")?;
@@ -564,7 +591,8 @@ impl<S: Enrolled> Oracle<S> {
         })
     }
 
-    /// What a replica counts as stable, where that has grown.
+    /// Checks a change in the dots that a replica counts as stable: they never shrink, and new ones are on its own disk
+    /// and on those of its active peers and its group.
     fn check_stable<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>) -> Result<(), Violation> {
         let active: Vec<ReplicaId> = replica.active().map(|(other, _)| other).collect();
         let before = std::mem::replace(&mut self.nodes[node].active, active);
@@ -591,7 +619,8 @@ impl<S: Enrolled> Oracle<S> {
         })
     }
 
-    /// That what somebody is said to have is on its disk.
+    /// Checks that the dots which `node` takes `other` to have are on that one's disk. `how` is the verb for the
+    /// message.
     pub(super) fn check_belief(&self, node: usize, other: ReplicaId, has: &DotSet, how: &str) -> Result<(), Violation> {
         if self.deceived {
             return Ok(());
@@ -608,12 +637,14 @@ impl<S: Enrolled> Oracle<S> {
         self.tainted || self.has_clashed
     }
 
-    /// Whether two acknowledged edits that were both on some disk share a dot, and nobody has reported it.
-    pub(super) fn is_loss_untold(&self) -> bool {
+    /// Returns whether two acknowledged edits that were both on some disk share a dot, so that one is lost, and no
+    /// replica has reported it. An edit that only pages had does not count once a page has restarted, as a page then
+    /// forgets which opening made it.
+    pub(super) fn has_unreported_loss(&self) -> bool {
         let counts = |id: &EventId| self.edits[*id].acknowledged && !self.edits[*id].excused;
         let is_forgotten =
             |id: &EventId| self.has_page_restarted && self.edits[*id].dots.is_subset(&self.only_in_pages);
-        !self.is_told
+        !self.is_clash_reported
             && self.twins.iter().any(|(earlier, later)| counts(earlier) && counts(later) && !is_forgotten(earlier))
     }
 

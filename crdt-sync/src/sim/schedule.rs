@@ -167,6 +167,7 @@ where
     run_in::<S, Erased>(schedule)
 }
 
+/// Takes all steps of a schedule in a new world with the model `M`, and lets it settle. A panic becomes a violation.
 fn run_in<S: Enrolled, M: Holds<S>>(schedule: &Schedule<StoreOp<S>>) -> Result<Outcome, Violation> {
     let attempt = || {
         let mut world = World::<S, M>::with_model(schedule.profile.clone(), schedule.seed)?;

@@ -1,4 +1,7 @@
 //! One run: replicas, disks, links and one queue of what happens next, in virtual time.
+//!
+//! A *node* is the number of a replica. Its *life* counts its starts and stops, so that what was queued for an earlier
+//! life is dropped. The *oracle* checks the replicas, and the *tally* counts the situations that the run has reached.
 
 mod clients;
 mod commits;
@@ -124,6 +127,8 @@ impl<S: Enrolled> World<S> {
 }
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
+    /// Builds the world that a profile describes, for any model of the data, and opens all its replicas. All chance in
+    /// the run follows from `seed`.
     pub(super) fn with_model(mut profile: Profile, seed: u64) -> Result<Self, Violation> {
         profile.config.voters = profile.electorate();
         let mut chance = Chance::new(seed);
@@ -135,6 +140,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         oracle.is_one_group = cfg!(feature = "drive") && has_only_streams && profile.tabs == 0;
         let clients = (0..profile.clients).map(clients::Client::new).collect();
         let nodes = (0..profile.replicas).map(|number| Node::new(number, oracle.fresh_identity())).collect();
+
+        // The kinds of links in the profile are used in turn.
         let pairs = profile.topology.pairs(profile.replicas);
         let links = pairs.into_iter().enumerate().map(|(place, (one, other))| {
             let mut link = Link::new(profile.links[place % profile.links.len()], one, other, chance.fork());
@@ -142,6 +149,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             link
         });
         let links = links.collect();
+
         let mut world = Self {
             now: 0,
             nodes,
@@ -194,6 +202,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.transcript
     }
 
+    /// Queues something to happen in `wait` milliseconds. Things that are due at the same time keep their order.
     fn after(&mut self, wait: u64, what: Happening) {
         self.queued += 1;
         self.queue.push(Reverse((self.now + wait, self.queued, what)));
@@ -217,7 +226,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             Check::Converges.holds(at_once <= AT_ONCE_MAX, || format!("the replicas talk without end at {at} ms"))?;
             self.now = at;
             self.oracle.now = at;
-            if !self.happens_in_sleep(&what)? {
+            if !self.handle_in_sleep(&what)? {
                 self.happen(what)?;
             }
             self.put_some_to_sleep()?;
@@ -255,11 +264,13 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
     }
 
+    /// Returns whether the node's replica is running, and has not been stopped since this `life`.
     fn is_alive(&self, node: usize, life: u64) -> bool {
         self.nodes[node].life == life && self.nodes[node].replica.is_some()
     }
 
-    /// Gives one input to a replica, and takes all it puts out.
+    /// Gives one input to a replica, which is woken first if it sleeps, and handles all its output. Does nothing if the
+    /// replica is stopped.
     pub(super) fn input(&mut self, node: usize, f: impl FnOnce(&mut Replica<M>, Now)) -> Result<(), Violation> {
         self.wake_up(node)?;
         let now = self.nodes[node].now(self.now);
@@ -268,6 +279,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.drain(node)
     }
 
+    /// Handles all output of a replica, as a driver does: writes its batches, answers its fetches, sends its frames and
+    /// handles its events. Then the oracle checks it, and its next timeout is queued.
     fn drain(&mut self, node: usize) -> Result<(), Violation> {
         self.follow_reissue(node)?;
         self.take_former_id(node)?;
@@ -296,7 +309,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
 
         while let Some(event) = self.poll(node, Replica::poll_event) {
-            self.hear(node, event)?;
+            self.handle_event(node, event)?;
             if !self.is_alive(node, life) {
                 return Ok(());
             }
@@ -311,7 +324,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
 
         if let Some(replica) = &self.nodes[node].replica {
             self.tally.states += 1;
-            self.oracle.look(node, replica)?;
+            self.oracle.check_state(node, replica)?;
         }
 
         let alarm = self.nodes[node].alarm();
@@ -346,10 +359,12 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.oracle.resumed(node, place.id, replica.received())
     }
 
+    /// Polls a replica for one item of output. Returns `None` if it is stopped or sleeps.
     fn poll<R>(&mut self, node: usize, poll: impl FnOnce(&mut Replica<M>) -> Option<R>) -> Option<R> {
         self.nodes[node].replica.as_mut().and_then(poll)
     }
 
+    /// Fires the timeout of a replica if it is due. Fails if the replica keeps asking for one at the same moment.
     fn wake(&mut self, node: usize) -> Result<(), Violation> {
         let at = self.now;
         let place = &mut self.nodes[node];
@@ -381,6 +396,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.drain(node)
     }
 
+    /// Ends the flush of a node's disk, tells the replica the result, and starts the next flush if batches wait.
     fn flushed(&mut self, node: usize) -> Result<(), Violation> {
         let place = &mut self.nodes[node];
         let mut flush = place.disk.finish_flush();
@@ -412,8 +428,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Ok(())
     }
 
-    /// What a replica tells its application.
-    fn hear(&mut self, node: usize, event: Event) -> Result<(), Violation> {
+    /// Handles an event of a replica as its application would, and reports it to the oracle. An event that signals
+    /// trouble fails the `Peace` check, unless the run has injected a cause for it.
+    fn handle_event(&mut self, node: usize, event: Event) -> Result<(), Violation> {
         let life = self.nodes[node].life;
         match event {
             Event::Durable(ticket) => {
@@ -487,6 +504,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Ok(())
     }
 
+    /// Gives a fresh id to a replica that has lost its own.
     fn adopt(&mut self, node: usize) -> Result<(), Violation> {
         let fresh = self.oracle.fresh_identity();
         self.nodes[node].id = fresh;
@@ -494,13 +512,15 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.input(node, |replica, now| replica.adopt_id(fresh, now))
     }
 
-    /// Opens a stopped replica with what its disk holds.
+    /// Opens a stopped replica with what its disk holds, and reconnects it. Does nothing more than wake it if it is not
+    /// stopped.
     pub(super) fn open(&mut self, node: usize) -> Result<(), Violation> {
         self.wake_up(node)?;
         if self.nodes[node].replica.is_some() {
             return Ok(());
         }
 
+        // Each opening is offered a new id, which the replica takes if it can't trust its stored one.
         let fresh = if self.nodes[node].life == 0 { self.nodes[node].id } else { self.oracle.fresh_identity() };
         let fresh = if self.profile.config.faults.has(Fault::FreshFromStore) {
             self.oracle.identity_from(self.nodes[node].disk.load().meta.as_ref(), fresh)
@@ -627,7 +647,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     pub(super) fn look_closely(&mut self) -> Result<(), Violation> {
         for (number, node) in self.nodes.iter().enumerate() {
             if let Some(replica) = &node.replica {
-                self.oracle.look_closely(number, replica)?;
+                self.oracle.check_reads_and_beliefs(number, replica)?;
                 self.check_loads(number)?;
             }
         }

@@ -1,4 +1,4 @@
-//! What must be true of commits.
+//! The oracle's checks of commits, the edits that voters put in one order by giving each a *slot*.
 //!
 //! A commit that is proposed names nothing yet: several may want the same dots. Only the one that gets its slot is an edit
 //! like the others, and from then on it is held to all that they are.
@@ -75,7 +75,10 @@ impl<S: Enrolled> Oracle<S> {
         self.commits.proposed.insert(hash, Proposed { node, op, delta, visible });
     }
 
-    /// A record has taken effect somewhere as the one of its slot.
+    /// Notes that a node has applied the record with this `hash` in the slot for the dots `own`.
+    ///
+    /// Checks that each slot gets one record, that it was proposed, and that nobody was told that it was dropped. The
+    /// first time, the commit becomes an edit like any other.
     pub(in crate::sim) fn decided(&mut self, node: usize, own: Own, hash: u64) -> Result<(), Violation> {
         let before = self.commits.slots.get(&own.first).copied();
         let in_doubt = self.is_order_in_doubt();
@@ -101,6 +104,7 @@ impl<S: Enrolled> Oracle<S> {
             return Ok(());
         }
 
+        // This is the first node to apply the slot, so the proposal becomes an edit.
         self.commits.slots.insert(own.first, hash);
         let Some(Proposed { node: by, op, delta, visible }) = self.commits.proposed.remove(&hash) else {
             return self.blind.holds(Check::OneCommit, in_doubt, || {

@@ -9,7 +9,8 @@ use super::{Named, Oracle};
 use crate::sim::violation::{Check, Violation};
 
 impl<S: Enrolled> Oracle<S> {
-    /// The replicas that this one counts as active, those that these count, and so on.
+    /// Returns the group of a node: the replicas that it counts as active, those that these count, and so on. It is
+    /// empty unless the run is known to be one group.
     pub(super) fn members_around(&self, node: usize) -> Vec<ReplicaId> {
         let mut members = BTreeSet::new();
         let mut unvisited = if self.is_one_group { self.nodes[node].active.clone() } else { Vec::new() };
@@ -22,7 +23,8 @@ impl<S: Enrolled> Oracle<S> {
         members.into_iter().collect()
     }
 
-    /// Checks the own edits among dots that have just become stable at a replica.
+    /// Checks the dots that have just become `stable` at a node: each of its own edits among them must be on the disk
+    /// of every replica that was in its group when the edit was made.
     pub(super) fn check_members(&self, node: usize, stable: &DotSet) -> Result<(), Violation> {
         // Once an id has changed, replicas may differ on who the members are.
         if !self.is_one_group || self.truth.len() > self.nodes.len() || self.has_clashed() || self.deceived {

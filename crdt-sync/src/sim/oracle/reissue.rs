@@ -1,4 +1,5 @@
-//! Edits that may still be issued again.
+//! The oracle's notes on edits that may still be issued again. A replica does that, under a new id, if it finds that
+//! its store was put back and its newest edits have reused dots.
 //!
 //! Such an edit may take a dot that names another edit, and do no harm. The clash counts only once the replica keeps the dot.
 //! If it issues the edit again instead, both edits are held to all checks.
@@ -76,7 +77,8 @@ impl<S: Enrolled> Oracle<S> {
         disk.difference(if reissued.is_some() { &self.withdrawn } else { &provisional.clashing })
     }
 
-    /// Looks what has become of such edits after an input. Returns whether they were just issued again.
+    /// Updates the notes on a node's provisional edits after an input: they have kept their dots, or were issued again
+    /// under new ones. Returns true in the second case. Fails if that happened without a cause.
     pub(in crate::sim) fn follow_reissue<M: Holds<S>>(
         &mut self,
         node: usize,
@@ -96,13 +98,14 @@ impl<S: Enrolled> Oracle<S> {
         })?;
         self.keep_dots_before(node, &[from.first()])?;
 
+        // Move the edits to their new dots. If the old ones may live on elsewhere, the run is tainted instead.
         let old = DotSet::from_iter([from]);
         let made = &self.nodes[node].provisional;
         if !made.copied.is_disjoint(&old) || self.tainted || !self.rewound {
             self.keep_dots_before(node, &[])?;
             self.rewound = true;
             self.tainted = true;
-            self.is_told = true;
+            self.is_clash_reported = true;
             self.nodes[node].stable.subtract(&old);
         } else {
             self.rename(node, from, to)?;

@@ -112,7 +112,8 @@ impl<S: Enrolled> Oracle<S> {
         })
     }
 
-    /// A replica says that all whom it counts as active have these edits on disk.
+    /// Checks a replica's claim to a client that these dots are stable: every replica that it counts as active must
+    /// have them on disk.
     pub(in crate::sim) fn stable<M: Holds<S>>(
         &self,
         node: usize,

@@ -301,6 +301,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Ok(wrote)
     }
 
+    /// Makes the edit of client `number` in its session, after the replica has said that all its causes are there. It
+    /// requests the acknowledgement `ack`, if any, and answers the client once the edit is on disk. Fails if the
+    /// session still has to wait.
     fn write_for(
         &mut self,
         number: usize,
@@ -312,7 +315,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         // The same input may have brought edits that this one is based on.
-        self.oracle.look(node, replica)?;
+        self.oracle.check_state(node, replica)?;
 
         let before = replica.data::<S>().summary();
         let received = replica.received().clone();

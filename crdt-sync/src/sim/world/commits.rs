@@ -1,4 +1,4 @@
-//! Commits of whoever is at a replica.
+//! Proposes commits at simulated replicas, and follows each until its caller learns the outcome.
 
 use core::time::Duration;
 
@@ -26,7 +26,8 @@ pub(super) struct Commit {
 }
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
-    /// Somebody commits at a replica, and waits so many milliseconds at most.
+    /// Proposes `op` as a commit at a node, with a deadline of `ms` milliseconds. Checks that proposing leaves the
+    /// state unchanged, tells the oracle of the proposal, and expects an answer by that deadline.
     pub(super) fn propose(&mut self, node: usize, op: StoreOp<S>, ms: u64) -> Result<(), Violation> {
         let now = self.nodes[node].now(self.now);
         let life = self.nodes[node].life;

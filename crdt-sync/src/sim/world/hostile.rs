@@ -36,7 +36,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             // On a link of its own, where nobody has been introduced: no bit of it may be believed.
             let peer = self.stranger(node, kind)?;
             let frame = made_up(&overheard, what, &mut chance);
-            self.throw(node, peer, &frame)?;
+            self.send_hostile_frame(node, peer, &frame)?;
             self.leave(node, peer)?;
         }
         Ok(())
@@ -89,7 +89,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         (link.kind, link.heard[chance.below(2) as usize].clone())
     }
 
-    fn throw(&mut self, node: usize, peer: crate::types::PeerId, frame: &[u8]) -> Result<(), Violation> {
+    /// Delivers a stranger's frame to a replica, and checks that its dots are unchanged, whether or not it refuses the
+    /// frame.
+    fn send_hostile_frame(&mut self, node: usize, peer: crate::types::PeerId, frame: &[u8]) -> Result<(), Violation> {
         let Some(replica) = &self.nodes[node].replica else { return Ok(()) };
         let before = (replica.data::<S>().dots_digest(), replica.received().clone());
         let refused = replica.stats().frames_refused;

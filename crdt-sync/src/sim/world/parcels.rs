@@ -127,7 +127,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.parcels.retain(|parcel| parcel.is_out || parcel.from != node);
     }
 
-    /// A replica takes in a parcel that another one packed, for whomever; the newest has the number 0.
+    /// Has a node import an answer that another one packed, for whomever, after applying `damage` to it. `which`
+    /// chooses it; the newest has the number 0.
+    ///
+    /// Checks that an accepted parcel was intact and brought all its dots, and that a refusal has a cause and changes
+    /// nothing.
     pub(super) fn unpack(&mut self, node: usize, which: usize, damage: Damage) -> Result<(), Violation> {
         let others = |parcel: &Parcel| parcel.from != node && matches!(parcel.what, What::Answer { .. });
         let Some(at) = self.about(which, others) else { return Ok(()) };
@@ -138,24 +142,31 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let of = *of;
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
-        let before = (replica.data::<S>().encode(), replica.received().clone());
+        let state_before = replica.data::<S>().encode();
+        let received_before = replica.received().clone();
         let was_reissued = replica.reissued().is_some();
         let taken = replica.import(&bytes, now);
-        let after = (replica.data::<S>().encode(), replica.received().clone());
+        let state_after = replica.data::<S>().encode();
+        let received_after = replica.received().clone();
 
         // The parcel may have shown that the store was put back. The oracle checks what the state is then.
         let moved = replica.reissued().filter(|_| !was_reissued).map(|(from, _)| from);
-        let had = before.1.difference(&DotSet::from_iter(moved));
+        let had = received_before.difference(&DotSet::from_iter(moved));
         match taken {
             Ok((fresh, _)) => {
                 Check::Unchanged.holds(damage == Damage::None, || {
                     format!("replica {node} has taken in a parcel that was damaged: {damage:?}")
                 })?;
                 Check::Carried.holds(fresh == received.difference(&had), || {
-                    format!("replica {node} says that a parcel of {received:?} brought {fresh:?} to {:?}", before.1)
+                    format!(
+                        "replica {node} says that a parcel of {received:?} brought {fresh:?} to {received_before:?}"
+                    )
                 })?;
-                Check::Carried.holds(received.is_subset(&after.1), || {
-                    format!("replica {node} has taken in a parcel and lacks {:?} of it", received.difference(&after.1))
+                Check::Carried.holds(received.is_subset(&received_after), || {
+                    format!(
+                        "replica {node} has taken in a parcel and lacks {:?} of it",
+                        received.difference(&received_after)
+                    )
                 })?;
                 self.tally.parcels_taken += 1;
                 self.tally.parcels_fresh += u64::from(!fresh.is_empty());
@@ -163,9 +174,13 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
                 self.tally.parcels_for_others += u64::from(of.is_some_and(|of| of != here));
             }
             Err(error) => {
-                Check::Unchanged.holds(before == after || moved.is_some(), || {
+                let is_unchanged = state_before == state_after && received_before == received_after;
+                Check::Unchanged.holds(is_unchanged || moved.is_some(), || {
                     format!("replica {node} has refused a parcel ({error}) and taken some of it in")
                 })?;
+
+                // A parcel that was packed for another replica, or for an earlier disk of this one, may build on edits
+                // that are missing here.
                 let excused = match error {
                     _ if damage != Damage::None => true,
                     ParcelError::StoreFailed => true,

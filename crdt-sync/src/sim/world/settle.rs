@@ -119,6 +119,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.check_rest()
     }
 
+    /// Returns whether the states of all running replicas encode to the same bytes.
     fn have_equal_bytes(&self) -> bool {
         let mut bytes = self.nodes.iter().filter_map(|node| Some(node.replica.as_ref()?.data::<S>().encode()));
         let first = bytes.next();
@@ -135,19 +136,20 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             self.until_equal()?;
         }
         self.tally.reconciled += 1;
-        Check::Told.holds(self.oracle.is_told, || "replicas differed, and none of them has reported it".into())
+        Check::Told
+            .holds(self.oracle.is_clash_reported, || "replicas differed, and none of them has reported it".into())
     }
 
     /// One dot names two acknowledged edits, and the replicas agree. Word of the lost opening has to reach its writer.
     fn await_report(&mut self) -> Result<(), Violation> {
         let round_ms = self.profile.config.timing.content_hash_every.as_millis() as u64;
         for _ in 0..2 * self.nodes.len() {
-            if self.oracle.is_loss_untold() {
+            if self.oracle.has_unreported_loss() {
                 self.run(round_ms)?;
                 self.until_equal()?;
             }
         }
-        self.oracle.blind.holds(Check::Told, !self.oracle.is_loss_untold(), || {
+        self.oracle.blind.holds(Check::Told, !self.oracle.has_unreported_loss(), || {
             format!("two acknowledged edits share a dot of {:?}, and no replica has reported it", self.oracle.reused)
         })
     }
@@ -209,6 +211,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         (by(Same), [Log, Sketch, LiveSet, Whole].map(by))
     }
 
+    /// Describes what each replica has received and knows as retired, for the message of a run that did not converge.
     fn differences(&self) -> String {
         let row = |(number, node): (usize, &crate::sim::node::Node<M>)| match &node.replica {
             Some(replica) => {

@@ -1,6 +1,9 @@
 //! Replicas that fall asleep at any moment, as the documents of a relay do.
 //!
 //! A sleeper gets frames, timers and lost links as it is. Whatever else concerns it wakes it first.
+//!
+//! A *sleeper* is a replica that has dropped its data from memory, and loads it from its disk to wake. A node's *life*
+//! counts its starts and stops, so that what was queued for an earlier life is ignored.
 
 #[cfg(test)]
 mod tests;
@@ -49,6 +52,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.sleepers.met
     }
 
+    /// Puts each replica that can sleep now to sleep, with the odds of the run. Does nothing unless the present step
+    /// copes with sleepers.
     pub(super) fn put_some_to_sleep(&mut self) -> Result<(), Violation> {
         for node in 0..self.nodes.len() {
             let Some((chance, percent)) = self.sleepers.odds.as_mut().filter(|_| self.sleepers.are_expected) else {
@@ -67,8 +72,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Ok(())
     }
 
-    /// Returns whether a sleeper has dealt with it.
-    pub(super) fn happens_in_sleep(&mut self, what: &Happening) -> Result<bool, Violation> {
+    /// Lets a sleeper handle what happens, if it can: a frame, a lost link or a timeout. Returns true if so. Otherwise
+    /// it wakes the sleepers that are concerned, and the caller handles it as usual.
+    pub(super) fn handle_in_sleep(&mut self, what: &Happening) -> Result<bool, Violation> {
         match *what {
             Happening::Arrives { link, generation, side, ref frame, damaged } => {
                 let end = self.links[link].ends[side];
@@ -114,10 +120,13 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
     }
 
+    /// Returns whether the node sleeps, and has not been stopped since this `life`.
     fn sleeps_in(&self, node: usize, life: u64) -> bool {
         self.nodes[node].life == life && self.nodes[node].sleeping.is_some()
     }
 
+    /// Delivers a frame to a node if it sleeps, and counts whether the frame had to wait for the data. Returns false if
+    /// the node does not sleep.
     fn hand_to_sleeper(&mut self, node: usize, peer: PeerId, frame: &[u8]) -> Result<bool, Violation> {
         let now = self.nodes[node].now(self.now);
         let Some(sleeping) = &mut self.nodes[node].sleeping else { return Ok(false) };
@@ -127,23 +136,27 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.drain_asleep(node).map(|()| true)
     }
 
+    /// Sends all frames and handles all events of a sleeper, and then queues what happens to it next. It stops early if
+    /// an event wakes the sleeper.
     fn drain_asleep(&mut self, node: usize) -> Result<(), Violation> {
         while let Some(sleeping) = &mut self.nodes[node].sleeping {
             if let Some(transmit) = sleeping.poll_transmit() {
                 self.transcript.add_bytes(&transmit.frame);
                 self.send(node, transmit.peer, transmit.frame);
             } else if let Some(event) = sleeping.poll_event() {
-                self.hear(node, event)?;
+                self.handle_event(node, event)?;
             } else {
                 assert_eq!(sleeping.id(), self.nodes[node].id, "a sleeper keeps its id");
-                self.plan_for_sleeper(node);
+                self.schedule_for_sleeper(node);
                 break;
             }
         }
         Ok(())
     }
 
-    fn plan_for_sleeper(&mut self, node: usize) {
+    /// Queues the loading of a sleeper's data, after a random delay, if it needs that. Otherwise queues its next
+    /// timeout, unless an earlier one is queued.
+    fn schedule_for_sleeper(&mut self, node: usize) {
         let place = &mut self.nodes[node];
         let life = place.life;
         if place.sleeping.as_ref().is_some_and(|sleeping| sleeping.needs_data()) {
@@ -156,7 +169,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
     }
 
-    /// Wakes a replica with what its disk holds, if it sleeps.
+    /// Wakes a replica with what its disk holds, if it sleeps, and lets it handle the frames that have waited for its
+    /// data.
     pub(super) fn wake_up(&mut self, node: usize) -> Result<(), Violation> {
         let place = &mut self.nodes[node];
         let Some(sleeping) = place.sleeping.take() else { return Ok(()) };

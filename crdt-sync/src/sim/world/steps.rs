@@ -1,4 +1,7 @@
-//! How each step is taken.
+//! Carries out each step of a schedule: an edit, a fault, or the passing of time.
+//!
+//! Steps name nodes by any number, which is taken modulo the number of nodes. The *oracle* is told of all that changes
+//! what must be true.
 
 use crdt_core::laws::Refused;
 use crdt_core::laws::{Enrolled, StoreOp};
@@ -106,6 +109,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.look_closely()
     }
 
+    /// Makes an edit whose closure performs `op` and then fails on purpose, and checks that the replica is unchanged.
     fn failed_edit(&mut self, node: usize, op: &StoreOp<S>) -> Result<(), Violation> {
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
@@ -161,6 +165,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Ok(())
     }
 
+    /// Stops a node, replaces its disk by `image`, and opens it again. `marker` decides whether the replica can notice.
+    /// The oracle is told which edits may now be lost, and which dots may be made twice.
     fn replace_disk(&mut self, node: usize, image: &Image, marker: Marker) -> Result<(), Violation> {
         self.stop(node, 0);
         self.oracle.keep_dots_before(node, &[])?;
@@ -173,6 +179,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             self.oracle.rewound = true;
         }
 
+        // Tell the oracle what is left on the disks, and what only pages have.
         let disks: Vec<&DotSet> = self.nodes.iter().map(|node| node.disk.received()).collect();
         self.oracle.disks_replaced(&disks);
         let mut in_pages = DotSet::new();
@@ -186,12 +193,14 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let id = self.nodes[node].id;
         let all_have = |dot: &Dot| disks.iter().enumerate().all(|(other, disk)| other == node || disk.contains(*dot));
 
-        // A message system takes edits without a word.
+        // If all peers have the next dot that this node will make, it must notice when it makes it again. That does not
+        // hold with a message system, which takes edits without an answer.
         let next = Dot::new(id, disks[node].last(id) + 1).filter(|dot| all_have(dot) && !self.profile.engine);
         self.oracle.owe(next.map(|dot| (node, dot)));
         self.open(node)
     }
 
+    /// Damages the disk of a node, and reopens it with what a rescue saves.
     fn rot(&mut self, node: usize, seed: u64) -> Result<(), Violation> {
         self.stop(node, 0);
         let is_noticed = !self.profile.config.faults.has(Fault::DamageUnnoticed);
@@ -204,6 +213,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.replace_disk(node, &image, Marker::Gone)
     }
 
+    /// Provokes a reused dot: makes one edit and lets it spread, puts the disk back unnoticed, and makes another edit.
     fn relapse(&mut self, node: usize, one: &StoreOp<S>, other: &StoreOp<S>) -> Result<(), Violation> {
         if self.nodes[node].replica.is_none() || self.nodes[node].disk.unsafe_batches() > 0 {
             return Ok(());
@@ -218,6 +228,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.input(node, |replica, now| replica.flush(now))
     }
 
+    /// Has `node` retire the id of node `whom`, and checks that this does not change what it reads. A refusal is no
+    /// failure.
     fn retire(&mut self, node: usize, whom: usize) -> Result<(), Violation> {
         let id = self.nodes[whom].id;
         let down = self.nodes[whom].replica.is_none();

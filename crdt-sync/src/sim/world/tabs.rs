@@ -14,8 +14,10 @@ const OFFERED: usize = 2;
 const VANISHED_MS: u64 = 60_000;
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
-    /// Another replica has removed one of these edits of a tab, and a peer has them without their first record. The tab then
-    /// hears just what it would hear if its store had been put back, and the lost edits had been removed.
+    /// Returns whether a tab may doubt its edits under these dots although its store was not put back.
+    ///
+    /// That is so if another replica has removed one of them, and a peer has them without their first record. The tab
+    /// then hears just what it would hear if its store had been put back, and the lost edits had been removed.
     pub(super) fn looks_like_restore(&self, node: usize, dots: &DotSet) -> bool {
         let Some(first) = dots.iter().next().filter(|_| self.role(node) == Role::Tab) else { return false };
         let lacks_record = |peer: usize| {

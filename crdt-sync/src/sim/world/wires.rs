@@ -1,4 +1,4 @@
-//! Links of a run, and frames on them.
+//! The simulated network: brings links up and down, and carries frames over them with delay, loss and damage.
 
 use crdt_core::laws::Enrolled;
 
@@ -76,7 +76,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         })
     }
 
-    /// Hands a frame to a replica; says why it was refused, if it was. It must have changed nothing then.
+    /// Delivers a frame to a replica, and returns the error if it refuses the frame. Checks that a refused frame has
+    /// changed nothing.
     pub(super) fn hand_over(
         &mut self,
         node: usize,
@@ -102,6 +103,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.oracle.is_one_group = false;
     }
 
+    /// Connects a link if that is due and both ends run. A link that is cut is tried again later. Each end gets a new
+    /// peer id, as after a real reconnection.
     pub(super) fn link_up(&mut self, number: usize) -> Result<(), Violation> {
         let link = &self.links[number];
         if link.comes_up_at.is_none_or(|at| at > self.now) || link.is_up() {
@@ -122,6 +125,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let kind = link.kind;
         self.links[number].comes_up_at = None;
         self.links[number].reset();
+
+        // Either end may notice first. One that still holds the old connection loses it now.
         let first = self.chance.below(2) as usize;
         for side in [first, 1 - first] {
             let node = ends[side].node;

@@ -1,4 +1,4 @@
-//! `SIM_RUNS` and `SIM_SEED` choose other schedules.
+//! Runs random schedules in which replicas fall asleep. `SIM_RUNS` and `SIM_SEED` choose other schedules.
 
 use crdt_core::DotSet;
 use crdt_test_cases::few_or_full;
@@ -6,14 +6,15 @@ use crdt_test_cases::few_or_full;
 use crate::sim::{Household, Plan, Profile, Schedule, Sleeps, Step, Violation, World};
 use crate::types::LinkKind;
 
-/// Only replicas whose links are all streams sleep.
+/// Adjusts a profile so that its replicas can sleep: all links are streams, there is no engine, and at most one votes.
 fn streams(profile: &mut Profile) {
     profile.links = vec![LinkKind::Stream];
     profile.engine = false;
     profile.voters = profile.voters.min(1);
 }
 
-/// What each replica has. That of a sleeper is read from its disk, as waking would start a repair.
+/// Returns the received dots of each replica. Those of a sleeper are read from its disk, as waking would start a
+/// repair.
 fn received(world: &mut World<Household>) -> Vec<DotSet> {
     let nodes = world.nodes.iter_mut();
     nodes
@@ -21,6 +22,8 @@ fn received(world: &mut World<Household>) -> Vec<DotSet> {
         .collect()
 }
 
+/// Runs the schedule of this seed with sleepers, and checks that they converge after the faults end without being woken
+/// for it. Returns what the sleepers have met.
 fn run(seed: u64, plan: &Plan) -> Result<Sleeps, Violation> {
     let schedule = Schedule::draw(seed, plan);
     let mut world = World::<Household>::new(schedule.profile, seed)?;
