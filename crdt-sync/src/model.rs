@@ -121,6 +121,7 @@ pub trait Constructors<M: Model>: Sync + RefUnwindSafe {
 }
 
 impl<M: Model> dyn Constructors<M> {
+    /// Decodes a delta, within limits that follow from the length of its bytes.
     pub(crate) fn decode(&self, bytes: &[u8]) -> Result<M::Delta, DecodeError> {
         self.decode_within(bytes, DecodeLimits::of_len(bytes.len()))
     }

@@ -136,12 +136,14 @@ pub(crate) fn take_delta<M: Model>(delta: &mut M::Delta) -> M::Delta {
     core::mem::replace(delta, delta.data_type().new_delta())
 }
 
-/// Whether each entry takes at most that many bytes. Its weight mostly settles that, without encoding it.
+/// Returns whether each entry takes at most `bytes_max` when it is encoded. Twice its weight is an upper bound, which
+/// mostly settles that without encoding.
 pub(super) fn fits<S: DotStore>(delta: &Delta<S>, bytes_max: usize) -> bool {
     let (_, heaviest) = delta.weigh();
     heaviest.saturating_mul(2) <= bytes_max || fits_exactly(delta.clone(), bytes_max)
 }
 
+/// Returns whether each entry takes at most `bytes_max`, by encoding the delta and halving it while it is too large.
 fn fits_exactly<S: DotStore>(mut delta: Delta<S>, bytes_max: usize) -> bool {
     if delta.encode().len() <= bytes_max {
         return true;

@@ -1,4 +1,6 @@
 //! Passes the closure of an edit to a replica that does not know the type of its cursor.
+//!
+//! The replica calls an [`Editor`], which hides the closure and its cursor type behind a trait object.
 
 use crdt_core::{Delta, DotStore, EditOptions, Report, Reporting, Writer};
 
@@ -6,7 +8,8 @@ use super::delta::fits;
 use super::{Holds, Model};
 use crate::types::EditError;
 
-/// Whether an edit stays in the state. In both cases, it is refused if an entry takes more than so many bytes.
+/// What becomes of an edit: it stays in the state, or is rolled back. In both cases, it is refused if an entry takes
+/// more than `bytes_max`.
 pub(crate) enum Effect<'r> {
     Apply {
         bytes_max: usize,
@@ -29,7 +32,9 @@ pub(crate) type Editor<'a, M> =
 /// The result of an edit. With `None`, its closure has failed, and nothing has changed.
 pub(crate) type Edited<T> = Result<Option<T>, EditError>;
 
-/// Lends `run` an [`Editor`] of the closure `f`, and pairs the results of both. The inner error is that of `f`.
+/// Wraps the application's closure `f` in an [`Editor`], and passes that to `run`, which makes the edit.
+///
+/// Returns the results of `f` and of `run` as a pair. The outer error is that of `run`, and the inner one that of `f`.
 pub(crate) fn with_editor<S: DotStore, M: Holds<S>, R, E, T, X>(
     f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
     run: impl FnOnce(&mut Editor<'_, M>) -> Result<Option<T>, X>,
@@ -46,7 +51,10 @@ pub(crate) fn with_editor<S: DotStore, M: Holds<S>, R, E, T, X>(
     Ok(answer.map(|answer| (answer, done.expect("an edit whose closure succeeded has a result"))))
 }
 
-/// The body of an [`Editor`], whose closure says whether it has succeeded. All edits of one store share this code.
+/// Runs `f`, which returns whether it has succeeded, as one transaction on the state, and checks the size of its
+/// entries. Returns the delta, or `None` if `f` has failed.
+///
+/// This is the body of every [`Editor`]. It takes `f` as a trait object, so all edits of one store share this code.
 pub(crate) fn run_edit<S: DotStore, M: Holds<S>>(
     state: &mut M::State,
     writer: &mut Writer,
@@ -58,6 +66,7 @@ pub(crate) fn run_edit<S: DotStore, M: Holds<S>>(
     let mut edit = |cursor: &mut S::Cursor<'_>| if f(cursor) { Ok(()) } else { Err(Abort(None)) };
     let (Effect::Apply { bytes_max, .. } | Effect::RollBack { bytes_max }) = effect;
     let check = |delta: &Delta<S>| if fits(delta, bytes_max) { Ok(()) } else { Err(Abort(Some(EditError::TooLarge))) };
+
     let edited = match effect {
         Effect::Apply { has_entries, has_removed, reporting, report, .. } => {
             let options = EditOptions { reporting, has_entries, has_removed, unchecked_max: bytes_max / 2 };
@@ -67,6 +76,7 @@ pub(crate) fn run_edit<S: DotStore, M: Holds<S>>(
             })
         }
         Effect::RollBack { .. } => {
+            // Copy the delta out, and then abort the transaction to undo the edit.
             let keep = |delta: &Delta<S>| {
                 check(delta)?;
                 rolled_back = Some(delta.clone());

@@ -19,7 +19,7 @@ pub struct Footprint {
 }
 
 impl Footprint {
-    /// Walks the whole state.
+    /// Estimates the memory of a state. This walks all its entries.
     pub(crate) fn of<S: DotStore>(state: &Causal<S>) -> Self {
         let data: &S = state;
         let mut weight = 0;
@@ -43,6 +43,7 @@ impl Footprint {
     }
 }
 
+/// Returns the estimated bytes that an entry takes beside its weight, by the innermost data type that holds it.
 fn overhead_of(innermost: Option<&Kind>) -> usize {
     match innermost {
         Some(Kind::LwwMap | Kind::GSet | Kind::OrSet | Kind::RwSet | Kind::Text | Kind::RichText | Kind::List) => {

@@ -238,6 +238,7 @@ impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
     }
 }
 
+/// Fails with `TooLarge` if any entry of the delta takes more than `bytes_max`.
 fn check_size<S: DotStore>(delta: &Delta<S>, bytes_max: usize) -> Result<(), EditError> {
     if fits(delta, bytes_max) { Ok(()) } else { Err(EditError::TooLarge) }
 }

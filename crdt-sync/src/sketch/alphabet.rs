@@ -1,4 +1,4 @@
-//! How dots are spelled as symbols.
+//! Encodes dots as the fixed-size symbols that the cells of a sketch hold.
 
 use crdt_core::small::Sort as _;
 use crdt_core::{Dot, DotSet, ReplicaId};
@@ -13,6 +13,7 @@ pub struct Alphabet {
     dots: DotSet,
 }
 
+/// Returns the last eight bytes of an id if symbols are `wide`, and otherwise the last four.
 fn tail(id: ReplicaId, wide: bool) -> u64 {
     let bytes = id.to_bytes();
     let tail = u64::from_be_bytes(bytes[8..].try_into().expect("the half of 16 bytes"));
@@ -23,25 +24,27 @@ impl Alphabet {
     /// The spelling that tells these dots apart; none if two ids end alike in eight bytes.
     #[must_use]
     pub fn of(dots: &DotSet) -> Option<Self> {
-        let mut rows: Vec<(ReplicaId, u64)> = Vec::new();
+        let mut last_counters: Vec<(ReplicaId, u64)> = Vec::new();
         for (replica, _, last) in dots.runs() {
-            match rows.last_mut() {
+            match last_counters.last_mut() {
                 Some((id, highest)) if *id == replica => *highest = last,
-                _ => rows.push((replica, last)),
+                _ => last_counters.push((replica, last)),
             }
         }
+
+        // Prefer narrow symbols. They serve if all counters fit four bytes, and all ids differ in their last four.
         [false, true].into_iter().find_map(|wide| {
-            if !wide && rows.iter().any(|(_, last)| *last > u64::from(u32::MAX)) {
+            if !wide && last_counters.iter().any(|(_, last)| *last > u64::from(u32::MAX)) {
                 return None;
             }
-            let mut ids: Vec<_> = rows.iter().map(|(id, _)| (tail(*id, wide), *id)).collect();
+            let mut ids: Vec<_> = last_counters.iter().map(|(id, _)| (tail(*id, wide), *id)).collect();
             ids.order();
-            let apart = ids.windows(2).all(|pair| pair[0].0 != pair[1].0);
-            apart.then(|| Self { wide, ids, dots: dots.clone() })
+            let are_distinct = ids.windows(2).all(|pair| pair[0].0 != pair[1].0);
+            are_distinct.then(|| Self { wide, ids, dots: dots.clone() })
         })
     }
 
-    /// The same spelling for the edges of parts of the set.
+    /// Extends the alphabet by the dot after each run, so that it can decode the edges of any part of the set.
     pub(crate) fn with_edges(mut self) -> Self {
         let edges = super::edges::of(&self.dots);
         self.dots.union_with(&edges);
@@ -77,7 +80,8 @@ impl Alphabet {
     }
 }
 
-/// The symbol in eight bytes. Of a higher counter it keeps the end, which still cancels with itself.
+/// Returns the symbol of a dot in eight bytes. Of a higher counter it keeps the low bytes, which still cancel with
+/// themselves.
 pub(super) fn narrow(dot: Dot) -> u64 {
     tail(dot.replica(), false) << 32 | u64::from(dot.counter() as u32)
 }

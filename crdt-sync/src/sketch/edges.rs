@@ -1,4 +1,4 @@
-//! A set of dots, told by where its runs begin and end.
+//! Describes a set of dots by its *edges*: the dots where its runs begin, and those just after their ends.
 //!
 //! If two sets differ in one run, their edges differ in two dots, however long that run is. So a sketch of the edges finds a
 //! removed passage of a text with a few cells.
@@ -8,7 +8,7 @@ use crdt_core::{COUNTER_MAX, Dot, DotSet};
 use super::{Alphabet, SketchKey, cells_of, peel, subtract};
 use crate::wire::Cell;
 
-/// The first dot of each run, and the one after its last if there is one.
+/// Returns the edges of a set: the first dot of each run, and the one after its last if there is one.
 pub(crate) fn of(dots: &DotSet) -> DotSet {
     let mut edges = DotSet::new();
     for (replica, first, last) in dots.runs() {
@@ -20,7 +20,7 @@ pub(crate) fn of(dots: &DotSet) -> DotSet {
     edges
 }
 
-/// The set that has these edges.
+/// Rebuilds the set that has these edges.
 fn between(edges: &DotSet) -> DotSet {
     let mut dots = DotSet::new();
     let mut edges = edges.iter().peekable();
@@ -31,7 +31,7 @@ fn between(edges: &DotSet) -> DotSet {
     dots
 }
 
-/// The set whose edges these cells hold, if it differs little enough from `mine`.
+/// Recovers the peer's set from the cells of its edges. Returns `None` if it differs too much from `mine` for them.
 pub(crate) fn read(theirs: &[Cell], mine: &DotSet, alphabet: &Alphabet, key: SketchKey) -> Option<DotSet> {
     let mine = of(mine);
     let mut cells = cells_of(&mine, alphabet, key, 0..theirs.len());

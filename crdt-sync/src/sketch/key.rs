@@ -32,7 +32,7 @@ impl SketchKey {
         if salt == 0 { self } else { Self(xxh3_64_with_seed(&salt.to_le_bytes(), self.0)) }
     }
 
-    /// Where a symbol falls, and its check.
+    /// Returns two hashes of a symbol: the seed that chooses its cells, and the check that recognises it alone in one.
     pub(crate) fn hash(self, symbol: u128, wide: bool) -> (u64, u32) {
         let bytes = symbol.to_le_bytes();
         let bytes = if wide { &bytes[..] } else { &bytes[..8] };
@@ -63,6 +63,7 @@ impl SketchKey {
         dots.iter().map(|dot| self.counter(dot.replica(), dot.counter())).fold(0, u64::wrapping_add)
     }
 
+    /// Hashes one counter of a replica. This is `H` in the sums.
     fn counter(self, replica: ReplicaId, counter: u64) -> u64 {
         let mut bytes = [0; 24];
         bytes[..16].copy_from_slice(&replica.to_bytes());

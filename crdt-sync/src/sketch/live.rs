@@ -97,6 +97,7 @@ impl LiveSketch {
         }
     }
 
+    /// Returns the kept cells, and computes them from the `live` dots if there are none yet.
     fn cells(&self, live: impl FnOnce() -> DotSet) -> &[Narrow] {
         self.cells.get_or_init(|| {
             let mut cells = vec![Narrow::default(); KEPT];
@@ -129,14 +130,14 @@ impl LiveSketch {
         self.sum
     }
 
-    /// Whether this many cells are among those that are kept.
+    /// Returns whether the kept cells can serve as the first `count` ones for this alphabet and key.
     #[must_use]
     pub(crate) fn serves(&self, count: usize, alphabet: &Alphabet, key: SketchKey) -> bool {
         count <= KEPT && !alphabet.is_wide() && key == self.key
     }
 
-    /// The first `count` cells over the live dots but `without`. Costs those, once the cells are there. Otherwise it
-    /// goes through the remaining dots, which `live` returns.
+    /// Returns the first `count` cells over the live dots apart from `without`. If the kept cells serve, this costs
+    /// only the dots in `without`. Otherwise it goes through the remaining dots, which `live` returns.
     pub(crate) fn first(
         &self,
         count: usize,

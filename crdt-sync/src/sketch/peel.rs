@@ -1,4 +1,5 @@
-//! Reading the difference off.
+//! Decodes the difference of two sketches by peeling: a cell that holds a single symbol gives its dot away, and taking
+//! that symbol out of its other cells may leave single ones there.
 
 use crdt_core::Dot;
 
@@ -15,18 +16,20 @@ const STEPS_PER_CELL: usize = 8;
 pub fn peel(difference: &[Cell], alphabet: &Alphabet, key: SketchKey) -> Option<(Vec<Dot>, Vec<Dot>)> {
     let mut cells = difference.to_vec();
     let (mut mine, mut theirs) = (Vec::new(), Vec::new());
-    let lone = |cell: &Cell| {
+
+    // The count is 1 for a dot of the minuend, and −1 for one of the subtrahend. The check rules out a mix of several.
+    let has_one_symbol = |cell: &Cell| {
         (cell.count == 1 || cell.count == u8::MAX)
             && (alphabet.is_wide() || cell.symbol <= u128::from(u64::MAX))
             && key.hash(cell.symbol, alphabet.is_wide()).1 == cell.check
     };
 
-    // Short prefixes hold every symbol and thin rows few: what is lone at the end of the row frees what lies before.
-    let mut queue: Vec<usize> = (0..cells.len()).filter(|at| lone(&cells[*at])).collect();
+    // Early cells hold most symbols and late ones few, so decoding starts at the end and frees the cells before.
+    let mut queue: Vec<usize> = (0..cells.len()).filter(|at| has_one_symbol(&cells[*at])).collect();
     let mut steps = 0;
     while let Some(at) = queue.pop() {
         let cell = cells[at];
-        if !lone(&cell) {
+        if !has_one_symbol(&cell) {
             continue;
         }
 
@@ -50,7 +53,7 @@ pub fn peel(difference: &[Cell], alphabet: &Alphabet, key: SketchKey) -> Option<
 
         let (place, _) = key.hash(cell.symbol, alphabet.is_wide());
         let touched = super::Mapping::new(place).take_while(|index| *index < cells.len());
-        queue.extend(touched.filter(|index| lone(&cells[*index])));
+        queue.extend(touched.filter(|index| has_one_symbol(&cells[*index])));
     }
 
     // Every symbol falls into the first cell, so that nothing is left there means that nothing is left at all.

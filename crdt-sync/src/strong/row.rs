@@ -1,4 +1,5 @@
-//! The vote as it lies in the store.
+//! The row in which a voter stores its Paxos vote: the ballot that it has promised, and the record that it has
+//! accepted.
 //!
 //! ```text
 //! row := 1 · doubted (1) · promised · [accepted ballot · at (8) · record]        ballot := round (8) · id (16)
@@ -35,8 +36,8 @@ impl<S: Model> Vote<Arc<Record<S>>> {
         row
     }
 
-    /// Reads a row. The limits may be lower than when it was written, and a record in it is small enough all the same: it was
-    /// in a frame once.
+    /// Decodes a stored vote. It lifts the limits on records, which may be lower now than when the row was written. The
+    /// record is small enough all the same, as it was in a frame once.
     pub(crate) fn decode(data: DataType<S>, row: &[u8]) -> Result<Self, OpenError> {
         let limits = Limits {
             record_bytes_max: usize::MAX,
@@ -51,6 +52,8 @@ impl<S: Model> Vote<Arc<Record<S>>> {
         vote.map_err(|kind| OpenError::Broken { what: "vote", error: DecodeError { at: row.len() - rest.len(), kind } })
     }
 
+    /// Reads the fields of a row, and advances `rest` so that the caller can tell where an error lies. The accepted
+    /// record is present if any bytes follow the promised ballot.
     fn read(data: DataType<S>, rest: &mut &[u8], limits: &Limits) -> Result<Self, DecodeErrorKind> {
         let [version, doubted] = take(rest)?;
         if version != VERSION {

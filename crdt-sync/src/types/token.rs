@@ -81,7 +81,7 @@ impl Token {
         self.reads.is_subset(received) && self.writes.is_subset(received)
     }
 
-    /// The token with other dots, for its reads and for its writes.
+    /// Returns a token of the same scope, with `f` applied to the dots of its reads and to those of its writes.
     pub(crate) fn map(&self, f: &dyn Fn(DotSet) -> DotSet) -> Self {
         Self::of(self.scope, &f(self.reads.clone()), &f(self.writes.clone()))
     }

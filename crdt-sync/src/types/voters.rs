@@ -69,7 +69,7 @@ impl Voters {
         self.0.len() / 2 + 1
     }
 
-    /// Tells two sets of voters apart.
+    /// Returns a short hash of the ids, by which replicas notice that they have different sets of voters.
     pub(crate) fn hash(&self) -> u32 {
         let bytes: Vec<u8> = self.0.iter().through(|id| id.to_bytes()).collect();
         xxh3_64(&bytes) as u32

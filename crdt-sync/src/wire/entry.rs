@@ -1,4 +1,6 @@
-//! What a sequencer stores for one commit. `PROTOCOL.md` has the bytes, in section 10.
+//! The entry that a sequencer stores for one commit. `PROTOCOL.md` has the bytes, in section 10.
+//!
+//! An entry is a version byte, the record and its past, each after its length, the causes, and a checksum of all that.
 
 use std::sync::Arc;
 
@@ -34,6 +36,7 @@ impl<S: Model> Entry<S> {
         bytes
     }
 
+    /// Verifies the checksum and the version of an entry, and decodes it. The parcel of causes stays encoded.
     pub(crate) fn decode(data: DataType<S>, bytes: &[u8], limits: &Limits) -> Result<Self, SequencerError> {
         let checked = bytes.split_last_chunk().filter(|(body, check)| xxh3_64(body).to_le_bytes() == **check);
         let rest = match checked {
@@ -54,6 +57,7 @@ impl<S: Model> Entry<S> {
     }
 }
 
+/// Splits off a part that begins with its length in four bytes. Returns the part and the rest.
 fn split_part(bytes: &[u8]) -> Result<(&[u8], &[u8]), SequencerError> {
     let split =
         bytes.split_first_chunk().and_then(|(len, rest)| rest.split_at_checked(u32::from_be_bytes(*len) as usize));

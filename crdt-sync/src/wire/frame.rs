@@ -12,6 +12,9 @@
 //! front. On a stream the scope stands in `Open` alone, as a link carries one scope; frames that may arrive without
 //! their `Open` (datagrams, somebody else's message system) all name it, since merging another scope's dots could not
 //! be undone. Such frames bring all their ids along; a stream's dictionary lasts as long as the link.
+//!
+//! The *dictionary* numbers the replica ids, so that a body names each by a short index. A *bare* frame is one that is
+//! not packed and has no check yet. A *postmark* is an extension that names an opening of the sender's store.
 
 mod body;
 #[cfg(not(crdt_small))]
@@ -60,13 +63,15 @@ const PLAIN: u8 = 0;
 const SKIPPED_FROM: u8 = 128;
 const HEARD: u8 = 128;
 
-/// Whether codecs keep the way to the last keystroke. A page has few links, and a server would keep one for each of thousands.
+/// Whether codecs cache the path to the last keystroke. A page has few links, and a server would keep one cache for
+/// each of thousands.
 const HAS_MEMOS: bool = cfg!(crdt_small);
 
-/// The room with which a frame begins. That of a page takes a keystroke with its scope and ids; a server has many frames waiting.
+/// The initial capacity of a frame. That of a page takes a keystroke with its scope and ids; a server has many frames
+/// waiting.
 const ROOM_BYTES: usize = if cfg!(crdt_small) { 256 } else { 64 };
 
-/// Whether this build knows frames of a kind.
+/// Returns whether this build can read frames of a kind. Builds that decide no commits lack the kinds for voting.
 fn is_known(kind: u8) -> bool {
     #[cfg(feature = "drive")]
     if kind == crate::wire::group::GROUP {
@@ -99,6 +104,7 @@ pub(crate) fn with_version(to: Encoder<'_>) -> Vec<u8> {
     bytes
 }
 
+/// Returns whether a frame of this kind has the scope in its head. On a stream, only `Open` does.
 fn names_scope(link: LinkKind, kind: u8) -> bool {
     link != LinkKind::Stream || kind == OPEN
 }
@@ -126,7 +132,8 @@ pub(crate) fn is_notice(frame: &[u8]) -> bool {
     frame.len() <= 1 << 10 && matches!(frame, [_, HAVE | GOSSIP, ..])
 }
 
-/// Whether it is a short edit, or another short frame that a typist sends and that gets no long answer.
+/// Returns whether a frame is a short edit, or another short one that a typist sends and that gets no long answer: at
+/// most 1 KiB as sent, and 2 KiB unpacked.
 #[cfg(feature = "relay")]
 pub(crate) fn is_routine(frame: &[u8]) -> bool {
     matches!(frame, [_, PUSH | SAME | KNOWN, ..]) && frame.len() <= 1 << 10 && plain_len(frame) <= 2 << 10
@@ -138,7 +145,7 @@ pub(crate) fn may_ask_for_data(frame: &[u8]) -> bool {
     !matches!(frame, [_, OPEN | PUSH | HAVE | ENTRIES | GOSSIP | HEARD, ..])
 }
 
-/// Whether this frame may carry entries or records, or a part of some.
+/// Returns whether this frame may carry entries or records, or a part of some, by its kind alone.
 #[cfg(feature = "relay")]
 pub(crate) fn may_bring_data(frame: &[u8]) -> bool {
     matches!(frame, [_, PUSH | ENTRIES | long::PART, ..])
@@ -219,13 +226,14 @@ impl FrameWriter {
         })
     }
 
-    /// A frame that is not packed, without its check.
+    /// Encodes a message as a frame that is not packed and has no check, and adds its ids to the dictionary.
     fn write_bare<S: Model>(&mut self, message: &Message<S>) -> Vec<u8> {
         let kind = message.kind();
         let mut flags = if names_scope(self.link, kind) { SCOPE } else { 0 };
-        let new = self.take_in_ids(message, &mut flags);
+        let new = self.intern_ids(message, &mut flags);
         let postmark =
             self.postmark.take().map(|postmark| postmark::write(postmark, &self.ids)).inspect(|_| flags |= EXTENSIONS);
+
         let mut to = Encoder::append_to(Vec::with_capacity(ROOM_BYTES), &self.ids);
         if HAS_MEMOS {
             to.remember_in(&self.memo);
@@ -250,6 +258,8 @@ impl FrameWriter {
         if let Some(postmark) = postmark {
             crate::wire::record::codec::write_extensions(&[postmark], &mut to);
         }
+
+        // Packing pays only for edits of texts and lists, so it begins with the first one that a stream pushes.
         if to.has_sequence() && kind == PUSH && self.link == LinkKind::Stream {
             self.packer.get_or_insert_with(Packer::new);
         }
@@ -264,7 +274,8 @@ impl FrameWriter {
         self.try_write_bare(message).map(|bare| self.finish(bare))
     }
 
-    /// The same, not packed and without its check: for parcels, which have one for all.
+    /// Encodes a bare frame, and fails if it exceeds the peer's limit of bytes or of ids. Parcels use it directly, as
+    /// they have one check for all frames.
     pub(crate) fn try_write_bare<S: Model>(&mut self, message: &Message<S>) -> Result<Vec<u8>, FrameError> {
         let frame = self.write_bare(message);
         let error = if frame.len() + CHECK_BYTES > self.bytes_max {
@@ -274,14 +285,19 @@ impl FrameWriter {
         } else {
             return Ok(frame);
         };
-        // The other end will not hear of this frame's ids, so start over with them.
+
+        // The peer will not receive the ids that this frame has added, so the dictionary starts over.
         self.ids = Ids::with_seed(self.ids.seed());
         self.forget = self.link == LinkKind::Stream;
         Err(error)
     }
 
-    /// Gives the message's ids their places; returns those that the other end has to be told.
-    fn take_in_ids<S: Model>(&mut self, message: &Message<S>, flags: &mut u8) -> Vec<ReplicaId> {
+    /// Adds the ids of a message to the dictionary, and returns those that the frame has to introduce, in ascending
+    /// order.
+    ///
+    /// A stream keeps its dictionary. If that is full or void, it starts over, and `FORGET` is set in `flags`. On other
+    /// links, each frame has a dictionary of its own.
+    fn intern_ids<S: Model>(&mut self, message: &Message<S>, flags: &mut u8) -> Vec<ReplicaId> {
         let mut new = Vec::new();
         message.each_id(&mut |id| new.push(id));
         new.order();
@@ -331,6 +347,7 @@ pub struct FrameReader {
     pub(crate) memo: Memo,
     seed: u64,
     opened: bool,
+    /// Whether the dictionary or the packed bytes may differ from the writer's, so that all later frames are refused.
     out_of_step: bool,
     /// Whether the peer has said that it knows [`long`] frames.
     reads_long: bool,
@@ -338,21 +355,22 @@ pub struct FrameReader {
     parts: Vec<u8>,
     /// The bytes of the last message that came in frames before its last one.
     pub(crate) earlier_bytes: usize,
-    /// Takes a count of ids for granted before it is held against what is left, for a fault.
+    /// An injected fault: a count of ids is trusted before it is compared with the bytes that are left.
     #[cfg(any(test, feature = "sim"))]
-    believes: bool,
-    /// Reads damaged frames, for a fault.
-    trusts: bool,
+    believes_id_count: bool,
+    /// An injected fault: damaged frames are read.
+    ignores_check: bool,
     /// The postmark of the last frame that was read.
     pub(crate) postmark: Option<crate::types::Opening>,
 }
 
-/// What stands before the body.
+/// The part of a frame before its body.
 struct Head {
     kind: u8,
     flags: u8,
     scope: Option<ScopeId>,
     new: Vec<ReplicaId>,
+    /// The offset of the body.
     body: usize,
 }
 
@@ -374,8 +392,8 @@ impl FrameReader {
             parts: Vec::new(),
             earlier_bytes: 0,
             #[cfg(any(test, feature = "sim"))]
-            believes: false,
-            trusts: false,
+            believes_id_count: false,
+            ignores_check: false,
             postmark: None,
         }
     }
@@ -386,12 +404,12 @@ impl FrameReader {
         self.out_of_step
     }
 
-    /// Does wrong what a test has switched on.
+    /// Switches on the faults that a test has injected in this configuration.
     pub(crate) fn with_faults_of(mut self, config: &Config) -> Self {
-        self.trusts = faulty!(config, CheckUnread);
+        self.ignores_check = faulty!(config, CheckUnread);
         #[cfg(any(test, feature = "sim"))]
         {
-            self.believes = faulty!(config, LengthBelieved);
+            self.believes_id_count = faulty!(config, LengthBelieved);
         }
         self
     }
@@ -416,6 +434,8 @@ impl FrameReader {
         self.read_as(data_type::<S, S>(), frame)
     }
 
+    /// Verifies the length and the check of a frame, unpacks it if it is packed, and decodes it as data of this type.
+    /// It is [`read`](Self::read) for any model.
     pub(crate) fn read_as<S: Model>(
         &mut self,
         data: DataType<S>,
@@ -429,7 +449,7 @@ impl FrameReader {
         let whole = if frame.len() > bytes_max {
             Err(too_long(bytes_max))
         } else {
-            checked(frame, self.trusts).ok_or(FrameError::Damaged)
+            checked(frame, self.ignores_check).ok_or(FrameError::Damaged)
         };
         match whole {
             Ok(bare) if self.link == LinkKind::Stream && pack::is_packed(bare) => {
@@ -438,6 +458,8 @@ impl FrameReader {
             }
             Ok(bare) => self.read_bare(data, bare),
             Err(error) => {
+                // A stream can't go on after a lost frame, which may have had new ids. A first frame may fail its check
+                // because an outdated peer wrote it.
                 self.out_of_step = self.link == LinkKind::Stream;
                 let is_first = self.link != LinkKind::Hint && !self.opened;
                 Err(if is_first && outdated::is_open(frame) { FrameError::Outdated } else { error })
@@ -445,7 +467,8 @@ impl FrameReader {
         }
     }
 
-    /// The message in a frame without its check.
+    /// Decodes a frame that is unpacked and has no check. Returns `None` for a kind that may be skipped, and for each
+    /// part of a long frame but the last.
     pub(crate) fn read_bare<S: Model>(
         &mut self,
         data: DataType<S>,
@@ -455,7 +478,7 @@ impl FrameReader {
             return Err(FrameError::Closed);
         }
 
-        let head = match self.head(frame) {
+        let head = match self.read_head(frame) {
             Ok(head) => head,
             Err(error) => {
                 self.out_of_step = self.link == LinkKind::Stream;
@@ -463,6 +486,7 @@ impl FrameReader {
             }
         };
 
+        // Learn the new ids before anything can fail, as later frames refer to them.
         if self.link != LinkKind::Stream || head.flags & FORGET != 0 {
             self.ids = Ids::with_seed(self.seed);
         }
@@ -488,14 +512,15 @@ impl FrameReader {
             return if head.kind >= SKIPPED_FROM { Ok(None) } else { Err(FrameError::Unsupported(head.kind)) };
         }
 
-        let message = self.body(data, frame, &head)?;
+        let message = self.read_message(data, frame, &head)?;
         if let Message::Open(open) = &message {
             self.reads_long = self.link == LinkKind::Stream && open.features & Open::LONG_FRAMES != 0;
         }
         Ok(Some(message))
     }
 
-    fn head(&self, frame: &[u8]) -> Result<Head, FrameError> {
+    /// Reads and validates all that stands before the body.
+    fn read_head(&self, frame: &[u8]) -> Result<Head, FrameError> {
         let bytes_max = bytes_max(self.link, &self.limits);
         if frame.len() > bytes_max {
             return Err(too_long(bytes_max));
@@ -525,14 +550,15 @@ impl FrameReader {
 
         let scope =
             if says_scope { Some(ScopeId::from_bytes(from.raw(16)?.try_into().expect("16 bytes"))) } else { None };
-        let new = if flags & NEW_IDS != 0 { self.new_ids(flags, &mut from)? } else { Vec::new() };
+        let new = if flags & NEW_IDS != 0 { self.read_new_ids(flags, &mut from)? } else { Vec::new() };
         Ok(Head { kind, flags, scope, new, body: from.position() })
     }
 
-    fn new_ids(&self, flags: u8, from: &mut Decoder<'_>) -> Result<Vec<ReplicaId>, FrameError> {
+    /// Reads the ids that a frame adds to the dictionary. They must be ascending, unknown, and within the limit.
+    fn read_new_ids(&self, flags: u8, from: &mut Decoder<'_>) -> Result<Vec<ReplicaId>, FrameError> {
         let count = self.count_of_ids(from)?;
-        let keeps = self.link == LinkKind::Stream && flags & FORGET == 0;
-        let known = if keeps { self.ids.len() } else { 0 };
+        let keeps_dictionary = self.link == LinkKind::Stream && flags & FORGET == 0;
+        let known = if keeps_dictionary { self.ids.len() } else { 0 };
         let ids_max = self.limits.dictionary_ids_max;
         if known + count > ids_max {
             return Err(too_many_ids(ids_max));
@@ -548,7 +574,7 @@ impl FrameReader {
                 return Err(from.error(DecodeErrorKind::Unknown(kind)).into());
             }
             let id = ReplicaId::from_bytes(from.raw(16)?.try_into().expect("16 bytes"));
-            if new.last().is_some_and(|before| *before >= id) || keeps && self.ids.index_of(id).is_some() {
+            if new.last().is_some_and(|before| *before >= id) || keeps_dictionary && self.ids.index_of(id).is_some() {
                 return Err(from.error(DecodeErrorKind::NotCanonical).into());
             }
             new.push(id);
@@ -556,10 +582,11 @@ impl FrameReader {
         Ok(new)
     }
 
-    /// Held against what is left before anything is allocated.
+    /// Reads the count of new ids, and checks it against the bytes that are left before anything is allocated. Each
+    /// takes 17 bytes.
     fn count_of_ids(&self, from: &mut Decoder<'_>) -> Result<usize, FrameError> {
         #[cfg(any(test, feature = "sim"))]
-        if self.believes {
+        if self.believes_id_count {
             let count = from.varint()? as usize;
             // A real allocation that fails would abort all tests, and no check could see it.
             assert!(count <= 1 << 30, "asked for the memory of {count} ids");
@@ -569,7 +596,14 @@ impl FrameReader {
         Ok(from.count(17)?)
     }
 
-    fn body<S: Model>(&mut self, data: DataType<S>, frame: &[u8], head: &Head) -> Result<Message<S>, FrameError> {
+    /// Decodes the body and the extensions of a frame, and notes its postmark. Fails unless the frame is canonical:
+    /// nothing may follow, its version must fit its data, and each new id must be used.
+    fn read_message<S: Model>(
+        &mut self,
+        data: DataType<S>,
+        frame: &[u8],
+        head: &Head,
+    ) -> Result<Message<S>, FrameError> {
         let limits = DecodeLimits {
             set_replicas_max: self.limits.set_replicas_max,
             set_runs_max: self.limits.set_runs_max,
@@ -584,19 +618,22 @@ impl FrameReader {
         }
 
         let message = Message::read_body(data, head.kind, self.scope, &self.limits, &mut from)
-            .map_err(|error| self.named(error))?;
+            .map_err(|error| self.name_limit(error))?;
         let extensions =
             if head.flags & EXTENSIONS == 0 { Vec::new() } else { read_extensions(&self.limits, &mut from)? };
 
-        // Other frames bring no edits, and some of them are read before their sender is authorised.
-        let may_have_one = self.link != LinkKind::Stream && matches!(message, Message::Push(_) | Message::Finish(_));
-        self.postmark = postmark::read(&extensions, &self.ids).filter(|_| may_have_one);
+        // Only these may have a postmark. Other frames bring no edits, and some of them are read before their sender is
+        // authorised.
+        let may_have_postmark =
+            self.link != LinkKind::Stream && matches!(message, Message::Push(_) | Message::Finish(_));
+        self.postmark = postmark::read(&extensions, &self.ids).filter(|_| may_have_postmark);
         if from.remaining() > 0 {
             return Err(from.error(DecodeErrorKind::TooLong).into());
         }
 
         from.check_version(frame[0])
             .map_err(|error| if error.is_newer() { FrameError::Version(frame[0]) } else { error.into() })?;
+
         if !head.new.is_empty() {
             let mut used = Vec::new();
             message.each_id(&mut |id| used.push(id));
@@ -608,8 +645,9 @@ impl FrameReader {
         Ok(message)
     }
 
-    /// A limit that core met, by its name.
-    fn named(&self, error: FrameError) -> FrameError {
+    /// Turns a decoding error about a limit into one that names the setting and its value. Other errors stay as they
+    /// are.
+    fn name_limit(&self, error: FrameError) -> FrameError {
         let FrameError::Malformed(broken) = &error else { return error };
         match broken.kind {
             DecodeErrorKind::TooManyReplicas => {

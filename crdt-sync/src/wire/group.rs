@@ -74,6 +74,7 @@ pub(crate) struct Update {
 }
 
 impl GroupMessage {
+    /// Passes each replica id in this message to `take`, some more than once, for the dictionary of the link.
     pub(super) fn each_id(&self, take: &mut dyn FnMut(ReplicaId)) {
         match &self.0 {
             Body::Report(update) | Body::Result(update) => {
@@ -85,6 +86,7 @@ impl GroupMessage {
         }
     }
 
+    /// Encodes the message: the code of its kind, and then its fields.
     pub(super) fn write(&self, to: &mut Encoder<'_>) {
         match &self.0 {
             Body::Use(link_use) => to.raw(&[0, *link_use as u8]),
@@ -102,6 +104,7 @@ impl GroupMessage {
         }
     }
 
+    /// Decodes a message by the code in its first byte. Fails on an unknown code.
     pub(super) fn read(limits: &Limits, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let body = match from.byte()? {
             0 => {
@@ -123,6 +126,7 @@ impl GroupMessage {
 }
 
 impl Update {
+    /// Encodes the update after `code`, which says whether it is a report or a result.
     fn write(&self, code: u8, to: &mut Encoder<'_>) {
         to.byte(code);
         to.varint(self.version);
@@ -131,6 +135,7 @@ impl Update {
         to.dot_set(&self.dots);
     }
 
+    /// Decodes an update whose code was read already.
     fn read(limits: &Limits, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let version = from.varint()?;
         let links_min = from.varint()?;
@@ -139,11 +144,13 @@ impl Update {
     }
 }
 
+/// Encodes a list of members, which must be sorted by id.
 fn write_members(members: &[ReplicaId], to: &mut Encoder<'_>) {
     to.varint(members.len() as u64);
     members.iter().for_each(|member| to.id(*member));
 }
 
+/// Decodes a list of members. Fails if it is too long, or not strictly ascending.
 fn read_members(limits: &Limits, from: &mut Decoder<'_>) -> Result<Vec<ReplicaId>, FrameError> {
     let count = from.count(1)?;
     if count > limits.set_replicas_max {

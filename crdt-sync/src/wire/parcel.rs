@@ -118,14 +118,15 @@ impl ParcelError {
     }
 }
 
-/// Which of the two it is.
+/// Whether a parcel asks for data or brings it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
     Request,
     Answer,
 }
 
-/// Packs messages, the introduction first. The receiver takes frames of at most that size.
+/// Builds a parcel of `open` and these messages, in frames of at most `frame_bytes_max`. It uses long frames, which
+/// come in parts, only if a message does not fit otherwise.
 pub(crate) fn pack<S: Model>(
     kind: Kind,
     open: Open,
@@ -133,15 +134,17 @@ pub(crate) fn pack<S: Model>(
     frame_bytes_max: u32,
     config: &Config,
 ) -> Result<Vec<u8>, ParcelError> {
-    let with = |features| pack_as(kind, Open { features, ..open.clone() }, &messages, frame_bytes_max, config);
+    let pack_with = |features| pack_frames(kind, Open { features, ..open.clone() }, &messages, frame_bytes_max, config);
     // A reader that does not know long frames reports a newer version. Without them, there would be no parcel at all.
-    match with(open.features & !Open::LONG_FRAMES) {
-        Err(ParcelError::Frame(_)) => with(open.features | Open::LONG_FRAMES),
+    match pack_with(open.features & !Open::LONG_FRAMES) {
+        Err(ParcelError::Frame(_)) => pack_with(open.features | Open::LONG_FRAMES),
         packed => packed,
     }
 }
 
-fn pack_as<S: Model>(
+/// Writes the head, each frame after its length, and the seal. A message that is too large for a frame is split if
+/// `open` announces long frames. Fails if that is not possible, or if the parcel exceeds its limit.
+fn pack_frames<S: Model>(
     kind: Kind,
     open: Open,
     messages: &[Message<S>],
@@ -175,7 +178,7 @@ pub(crate) struct Unpacked<'b> {
     pub(crate) messages: Messages<'b>,
 }
 
-/// What a parcel says, read as it is asked for: of a long one there is one message in memory at a time.
+/// The messages of a parcel. They are decoded on demand, so only one is in memory at a time.
 pub(crate) struct Messages<'b> {
     rest: &'b [u8],
     frames: FrameReader,
@@ -186,15 +189,18 @@ pub(crate) struct Messages<'b> {
 }
 
 impl Messages<'_> {
-    /// The next message that is not about an opening, with the size of its frame.
+    /// Decodes the next message, and returns it with the size of its frame, or `None` at the end. Messages about the
+    /// openings of stores are collected in `openings` instead.
     pub(crate) fn next<S: Model>(&mut self, data: DataType<S>) -> Result<Option<(Message<S>, usize)>, ParcelError> {
         while let Some((length, after)) = self.rest.split_first_chunk() {
             let length = u32::from_be_bytes(*length) as usize;
             let (frame, after) = after.split_at_checked(length).ok_or(ParcelError::Damaged)?;
             self.rest = after;
-            let respelled = outdated::respell_open(frame);
-            self.is_outdated |= respelled.is_some();
-            match self.frames.read_bare(data, respelled.as_deref().unwrap_or(frame))? {
+
+            // The `Open` of an outdated release has another form, and is converted to the present one.
+            let converted = outdated::respell_open(frame);
+            self.is_outdated |= converted.is_some();
+            match self.frames.read_bare(data, converted.as_deref().unwrap_or(frame))? {
                 Some(Message::Heard(opening)) => {
                     self.openings.extend((self.openings.len() < OPENINGS_MAX).then_some(opening))
                 }
@@ -207,7 +213,8 @@ impl Messages<'_> {
     }
 }
 
-/// Opens a parcel, once it is known to be whole. It costs memory in its length, whatever it says.
+/// Verifies the version, the size, the seal and the kind of a parcel, and reads its `Open`. The other messages are read
+/// on demand. Memory is bounded by its length, whatever it says.
 pub(crate) fn unpack<'b, S: Model>(
     data: DataType<S>,
     kind: Kind,
@@ -216,7 +223,7 @@ pub(crate) fn unpack<'b, S: Model>(
     config: &Config,
 ) -> Result<Unpacked<'b>, ParcelError> {
     let rest = bytes.strip_prefix(MAGIC).ok_or(ParcelError::Foreign)?;
-    let [version, is, ..] = rest else { return Err(ParcelError::Damaged) };
+    let [version, kind_code, ..] = rest else { return Err(ParcelError::Damaged) };
     if *version != VERSION {
         return Err(ParcelError::Version(*version));
     }
@@ -228,7 +235,7 @@ pub(crate) fn unpack<'b, S: Model>(
     if xxh3_128(sealed).to_le_bytes() != *seal {
         return Err(ParcelError::Damaged);
     }
-    if *is != kind as u8 {
+    if *kind_code != kind as u8 {
         return Err(ParcelError::Foreign);
     }
 
@@ -265,6 +272,7 @@ mod tests {
         crate::model::data_type::<OrSet<u64>, _>()
     }
 
+    /// Unpacks a parcel, and counts the messages after its `Open`.
     fn unpacked(bytes: &[u8], kind: Kind) -> Result<usize, ParcelError> {
         let mut messages = unpack(set(), kind, bytes, 0, &config())?.messages;
         let mut count = 0;

@@ -48,6 +48,7 @@ impl<S: Model, D: DeltaOf<Model = S> + DeltaOps<S>> AskRights<S, D> {
 }
 
 impl<S: Model> AskRights<S> {
+    /// Decodes the question. Fails unless it has exactly one entry, which shows where the counter lies.
     pub(crate) fn read(data: DataType<S>, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let of = from.replica()?;
         let to = from.replica()?;

@@ -1,4 +1,5 @@
-//! What replicas say to each other about slots.
+//! The messages by which voters decide which commit takes the next *slot*, the next place in the order of commits. They
+//! are those of Paxos.
 //!
 //! ```text
 //! 28 Propose  := call varint · hops u8 · how long it waits, varint of u32 milliseconds · record
@@ -229,6 +230,8 @@ impl<S: Model> Of<S> {
         }
     }
 
+    /// Decodes the body of a frame of this `kind`; the table at the top of this file has the layouts. Builds that
+    /// decide no commits read only proposals and their answers.
     pub(crate) fn read(
         data: DataType<S>,
         kind: u8,
@@ -265,7 +268,7 @@ impl<S: Model> Of<S> {
                 } else {
                     let accepted = (Ballot::read(from)?, read_record(data, scope, limits, from)?);
                     if accepted.1.own.first != at + 1 {
-                        // It has accepted nothing for other slots than the one that is open.
+                        // A voter accepts only for the open slot, whose record begins right after the counter `at`.
                         return Err(from.error(DecodeErrorKind::NotCanonical).into());
                     }
                     Some(accepted)
@@ -308,7 +311,7 @@ fn read_voters(from: &mut Decoder<'_>) -> Result<u32, FrameError> {
     Ok(u32::from_le_bytes(from.raw(4)?.try_into().expect("four bytes")))
 }
 
-/// A record that may have a slot: an edit in the name of the group.
+/// Decodes a record that is proposed for a slot. Fails unless it is an edit in the name of one of the scope's groups.
 fn read_record<S: Model>(
     data: DataType<S>,
     scope: ScopeId,

@@ -127,6 +127,7 @@ pub struct Stats {
 }
 
 impl Stats {
+    /// Counts a message that was sent in `bytes` bytes, and the records in it.
     pub(crate) fn sent<S: Model>(&mut self, message: &Message<S>, bytes: usize) {
         let traffic = &mut self.sent[Tier::of(message) as usize];
         traffic.messages += 1;
@@ -136,6 +137,7 @@ impl Stats {
         }
     }
 
+    /// Counts a message that was received in `bytes` bytes.
     pub(crate) fn received<S: Model>(&mut self, message: &Message<S>, bytes: usize) {
         let traffic = &mut self.received[Tier::of(message) as usize];
         traffic.messages += 1;

@@ -42,6 +42,7 @@ impl Claim {
         all.into_iter().max_by_key(|claim| (decides(claim.store), *claim))
     }
 
+    /// Decodes each element of the field that a commit wrote, and passes it to `each`, as `None` if it is no claim.
     fn visit(fields: &Document, scope: ScopeId, mut each: impl FnMut(Option<Self>)) {
         let Some(elements) = fields.g_set(Document::VOTERS) else { return };
         elements.visit(&mut |dots, place| {
@@ -61,6 +62,8 @@ impl Claim {
         adding(claim.map(encode).unwrap_or_default(), writer).encode()
     }
 
+    /// Decodes an element of the field that `group` wrote. Returns `None` if it is no claim, such as a step with
+    /// voters.
     fn decode(bytes: &[u8], group: ReplicaId) -> Option<Self> {
         let (revision, [0, ids @ ..]) = bytes.split_first_chunk()? else { return None };
         let (&[store, voter], []) = ids.as_chunks() else { return None };

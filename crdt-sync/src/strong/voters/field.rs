@@ -1,4 +1,4 @@
-//! The steps of a change as they lie in the state: elements of a grow-only set in the field `$voters`.
+//! Stores the steps of a change of voters in the state, as elements of a grow-only set in the field `$voters`.
 //!
 //! ```text
 //! step := revision u32 · number of voters u8 · their ids, 16 bytes each · the ids of the next voters, if it is a seal
@@ -43,14 +43,15 @@ impl Electorate {
         adding(bytes, writer).encode()
     }
 
-    /// Whether a delta has an entry in the field of the steps.
+    /// Returns whether a delta has an entry in the field `$voters`. It merges the delta into an empty state to see its
+    /// fields.
     pub(crate) fn is_written_by<S: Model>(delta: &S::Delta) -> bool {
         let mut alone = delta.data_type().state_with_seed(0);
         alone.merge_borrowed(delta);
         alone.untyped().is_some_and(|fields| fields.g_set(FIELD).is_some())
     }
 
-    /// Whether a delta removes a step from this state. No edit does that.
+    /// Returns whether a delta retires a step that `group` wrote in this state. No valid edit does that.
     pub(crate) fn is_removed_by<S: Model>(delta: &S::Delta, state: &S::State, group: ReplicaId) -> bool {
         let mut removes = false;
         if let Some(steps) = state.untyped().and_then(|fields| fields.g_set(FIELD)) {
@@ -60,11 +61,12 @@ impl Electorate {
         removes
     }
 
-    /// The voters, and then the next ones. Some may be both.
+    /// Returns the present voters, and then the next ones if a change is under way. Some may be both.
     pub(crate) fn everybody(&self) -> impl Iterator<Item = ReplicaId> {
         self.voters.ids().iter().chain(self.next.iter().through(Voters::ids)).copied()
     }
 
+    /// Decodes a step. Returns `None` if the bytes are malformed, or a list of voters is not valid.
     fn decode(bytes: &[u8]) -> Option<Self> {
         let (revision, rest) = bytes.split_first_chunk()?;
         let (count, rest) = rest.split_first()?;

@@ -1,4 +1,7 @@
-//! What stands in each kind of frame.
+//! Encodes and decodes the body of each kind of frame. `PROTOCOL.md` has the layouts.
+//!
+//! The numbers in `match` arms are the kinds of frames, as in [`Message::kind`]. A body names replicas by their index
+//! in the link's dictionary. Each value has one encoding, so decoding refuses an optional field that holds its default.
 
 use std::sync::Arc;
 
@@ -22,7 +25,7 @@ use crate::wire::{
 /// Bytes of a tab's edit.
 const WRITE_BYTES_MAX: usize = 64 << 10;
 
-/// Set in a set-of-fields byte where that field is there.
+/// Returns a byte with this bit set if `set` is true, for a byte that says which optional fields follow.
 fn flag(bit: u8, set: bool) -> u8 {
     if set { 1 << bit } else { 0 }
 }
@@ -90,11 +93,12 @@ fn read_flags(known: u8, from: &mut Decoder<'_>) -> Result<u8, DecodeError> {
     if flags & !known != 0 { Err(from.error(DecodeErrorKind::Unknown(flags))) } else { Ok(flags) }
 }
 
-/// A value that is only there where it is not the usual one.
-fn not_usual<T: PartialEq>(value: T, usual: T, from: &Decoder<'_>) -> Result<T, DecodeError> {
-    if value == usual { Err(from.error(DecodeErrorKind::NotCanonical)) } else { Ok(value) }
+/// Returns the value of an optional field, or fails if it is the default, which must be left out.
+fn reject_default<T: PartialEq>(value: T, default: T, from: &Decoder<'_>) -> Result<T, DecodeError> {
+    if value == default { Err(from.error(DecodeErrorKind::NotCanonical)) } else { Ok(value) }
 }
 
+/// Returns `count`, or fails with the name of the limit if it is more than `allowed`.
 fn bounded(count: usize, limit: &'static str, allowed: usize) -> Result<usize, FrameError> {
     if count > allowed { Err(FrameError::too_large(limit, allowed as u64)) } else { Ok(count) }
 }
@@ -144,7 +148,8 @@ impl<S: Model> Message<S> {
         }
     }
 
-    /// Every id that its body names, some more than once.
+    /// Passes each replica id in the body to `take`, some more than once. The writer builds the dictionary from them,
+    /// and the reader checks that a frame brings no unused id.
     pub(super) fn each_id(&self, take: &mut dyn FnMut(ReplicaId)) {
         let mut each = |set: &DotSet| set.runs().for_each(|(id, ..)| take(id));
         match self {
@@ -202,6 +207,7 @@ impl<S: Model> Message<S> {
         }
     }
 
+    /// Encodes the body of this message. The encoder's dictionary must have all ids that `each_id` yields.
     pub(super) fn write_body(&self, to: &mut Encoder<'_>) {
         match self {
             Self::Open(open) => open.write(to),
@@ -310,6 +316,9 @@ impl<S: Model> Message<S> {
         }
     }
 
+    /// Decodes the body of a frame of this `kind`, which must be a known one, and enforces the limits on its counts.
+    ///
+    /// The argument of `from.count` is the least size of one item, so that no count can exceed the bytes that are left.
     pub(super) fn read_body(
         data: DataType<S>,
         kind: u8,
@@ -368,7 +377,7 @@ impl<S: Model> Message<S> {
             16 => {
                 let repair = read_repair(from)?;
                 let has = read_flags(1, from)?;
-                let check = if has == 0 { 0 } else { not_usual(read_u64(from)?, 0, from)? };
+                let check = if has == 0 { 0 } else { reject_default(read_u64(from)?, 0, from)? };
                 Self::Done { repair, check }
             }
             17 => Self::Cancel { repair: read_repair(from)?, reason: read_code(&CANCEL_REASONS, from)? },
@@ -396,6 +405,8 @@ impl<S: Model> Message<S> {
             26 => Self::Ask(Ask::read(limits, from)?),
             27 => {
                 let call = from.varint()?;
+
+                // The low bits are the verdict. The top bit says that the id of another voter follows.
                 let code = from.byte()?;
                 let verdict = VERDICTS.get(usize::from(code & 0x7f)).copied();
                 let verdict = verdict.ok_or_else(|| from.error(DecodeErrorKind::Unknown(code)))?;
@@ -452,7 +463,7 @@ impl Open {
     }
 }
 
-/// The newest dots of somebody: a few, or it would have made one that covers them.
+/// Reads the newest dots of a replica, within their limit. They are few, or it would have made one that covers them.
 fn read_newest(limits: &Limits, from: &mut Decoder<'_>) -> Result<DotSet, FrameError> {
     let dots = from.few_dots()?;
     bounded(dots.run_count(), "ask_dots_max", limits.ask_dots_max)?;
@@ -484,18 +495,25 @@ impl Ask {
         }
     }
 
+    /// Decodes a question. A byte of flags says which optional fields follow, and holds the two booleans.
     fn read(limits: &Limits, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let call = from.varint()?;
-        let has = read_flags(0b1_1111, from)?;
+        let flags = read_flags(0b1_1111, from)?;
+        let has_need = flags & 1 != 0;
+        let tell = flags & 2 != 0;
+        let has_voters = flags & 4 != 0;
+        let slot = flags & 8 != 0;
+        let has_pass_to = flags & 16 != 0;
+
         let within_ms = read_u32(from)?;
-        let need = if has & 1 == 0 { DotSet::new() } else { read_newest(limits, from)? };
-        let need = if has & 1 == 0 { need } else { not_usual(need, DotSet::new(), from)? };
+        let need = if has_need { read_newest(limits, from)? } else { DotSet::new() };
+        let need = if has_need { reject_default(need, DotSet::new(), from)? } else { need };
         let voters =
-            if has & 4 == 0 { None } else { Some(u32::from_le_bytes(from.raw(4)?.try_into().expect("four bytes"))) };
-        let count = if has & 16 == 0 { 0 } else { not_usual(from.count(1)?, 0, from)? };
+            if has_voters { Some(u32::from_le_bytes(from.raw(4)?.try_into().expect("four bytes"))) } else { None };
+        let count = if has_pass_to { reject_default(from.count(1)?, 0, from)? } else { 0 };
         bounded(count, "voters", Voters::COUNT_MAX)?;
         let pass_to = (0..count).map(|_| from.replica()).collect::<Result<Vec<_>, _>>()?;
-        Ok(Self { call, voters, within_ms, need, tell: has & 2 != 0, slot: has & 8 != 0, pass_to })
+        Ok(Self { call, voters, within_ms, need, tell, slot, pass_to })
     }
 }
 
@@ -586,14 +604,14 @@ impl SummaryOf {
             (0, 0)
         } else {
             let rows = (from.varint()?, read_u64(from)?);
-            not_usual(rows, (0, 0), from)?
+            reject_default(rows, (0, 0), from)?
         };
 
         let sketch_key = if has & 16 == 0 {
             0
         } else {
             let key = read_u64(from)?;
-            not_usual(key, 0, from)?
+            reject_default(key, 0, from)?
         };
 
         let left_out = if has & 32 == 0 { None } else { Some(from.dot_set()?) };
@@ -644,8 +662,8 @@ impl Finish {
 
         let [since, since_ahead, frontier, kept, retired] = sets;
         let (entry_count, entry_hash) =
-            if has & 32 == 0 { (0, 0) } else { not_usual((from.varint()?, read_u64(from)?), (0, 0), from)? };
-        let check = if has & 64 == 0 { 0 } else { not_usual(read_u64(from)?, 0, from)? };
+            if has & 32 == 0 { (0, 0) } else { reject_default((from.varint()?, read_u64(from)?), (0, 0), from)? };
+        let check = if has & 64 == 0 { 0 } else { reject_default(read_u64(from)?, 0, from)? };
         Ok(Self { repair, since, since_ahead, frontier, kept, retired, entry_count, entry_hash, check })
     }
 }

@@ -19,6 +19,7 @@ const ENCODINGS_MAX: usize = 16;
 /// The pushes that writers of one replica have encoded lately. The one that was used last comes first.
 pub(crate) struct Broadcast<S: Model>(Vec<Encoding<S>>);
 
+/// One encoded push, with the state of the writer before and after it.
 struct Encoding<S: Model> {
     records: Vec<Arc<Record<S>>>,
     bytes_max: usize,
@@ -26,24 +27,28 @@ struct Encoding<S: Model> {
     ids: Vec<ReplicaId>,
     ids_known: usize,
     /// Whether the writer had a packer before the frame, and after it.
-    packed: bool,
-    packs: bool,
+    had_packer: bool,
+    has_packer: bool,
+    /// The frame, not packed and without its check.
     bare: Vec<u8>,
 }
 
 impl<S: Model> Encoding<S> {
-    fn suits(&self, writer: &FrameWriter, records: &[Arc<Record<S>>]) -> bool {
-        (self.bytes_max, self.packed, self.records.len()) == (writer.bytes_max, writer.packer.is_some(), records.len())
+    /// Returns whether this writer would encode these records to the same frame: they are the very same records, and it
+    /// is in the state in which the frame was written.
+    fn matches(&self, writer: &FrameWriter, records: &[Arc<Record<S>>]) -> bool {
+        (self.bytes_max, self.had_packer, self.records.len())
+            == (writer.bytes_max, writer.packer.is_some(), records.len())
             && self.records.iter().zip(records).all(|(mine, theirs)| Arc::ptr_eq(mine, theirs))
             && self.ids[..self.ids_known] == *writer.ids.as_slice()
     }
 
-    /// Changes a writer as if it had encoded the frame.
+    /// Changes a writer as if it had encoded the frame, and returns a copy of that frame.
     fn replay(&self, writer: &mut FrameWriter) -> Vec<u8> {
         for id in &self.ids[self.ids_known..] {
             writer.ids.insert(*id);
         }
-        if self.packs {
+        if self.has_packer {
             writer.packer.get_or_insert_with(Packer::new);
         }
         self.bare.clone()
@@ -55,11 +60,13 @@ impl<S: Model> Broadcast<S> {
         Self(Vec::new())
     }
 
+    /// Drops all remembered pushes, and frees their memory.
     pub(crate) fn clear(&mut self) {
         self.0 = Vec::new();
     }
 
-    /// Returns what [`FrameWriter::try_write_all`] would. A push is remembered if more messages follow.
+    /// Encodes a message as [`FrameWriter::try_write_all`] would, but reuses a remembered push if one matches. A new
+    /// push is remembered if `more_follow`, as other links may then need it.
     pub(crate) fn write(
         &mut self,
         writer: &mut FrameWriter,
@@ -67,19 +74,23 @@ impl<S: Model> Broadcast<S> {
         path_bytes_max: usize,
         more_follow: bool,
     ) -> Result<(Vec<u8>, Vec<Vec<u8>>), FrameError> {
-        let is_plain = writer.link == LinkKind::Stream && writer.postmark.is_none() && !writer.forget;
-        let (Message::Push(records), true) = (message, is_plain) else {
+        // A postmark or a reset of the dictionary belongs to one link alone.
+        let is_cacheable = writer.link == LinkKind::Stream && writer.postmark.is_none() && !writer.forget;
+        let (Message::Push(records), true) = (message, is_cacheable) else {
             return writer.try_write_all(message, path_bytes_max);
         };
-        if let Some(at) = self.0.iter().position(|encoding| encoding.suits(writer, records)) {
+        if let Some(at) = self.0.iter().position(|encoding| encoding.matches(writer, records)) {
+            // Move the match to the front, so that it is dropped last.
             self.0[..=at].rotate_right(1);
             let bare = self.0[0].replay(writer);
             return Ok((writer.finish(bare), Vec::new()));
         }
 
         let ids_known = writer.ids.len();
-        let packed = writer.packer.is_some();
+        let had_packer = writer.packer.is_some();
         let bare = writer.try_write_bare(message)?;
+
+        // Byte 2 has the flags. `replay` can only add ids, so a frame that resets the dictionary is not remembered.
         if more_follow && bare[2] & FORGET == 0 {
             self.0.truncate(ENCODINGS_MAX - 1);
             self.0.push(Encoding {
@@ -87,8 +98,8 @@ impl<S: Model> Broadcast<S> {
                 bytes_max: writer.bytes_max,
                 ids: writer.ids.as_slice().to_vec(),
                 ids_known,
-                packed,
-                packs: writer.packer.is_some(),
+                had_packer,
+                has_packer: writer.packer.is_some(),
                 bare: bare.clone(),
             });
         }

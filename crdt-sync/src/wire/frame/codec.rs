@@ -79,10 +79,14 @@ impl DeltaCodec {
         }
     }
 
+    /// Rebuilds a packed push from its flags and the rest of the message. Returns `None`, and changes nothing, unless
+    /// the result passes its check.
     fn unpack_push(&mut self, flags: u8, rest: &[u8]) -> Option<Vec<u8>> {
         let (pieces, check) = rest.split_last_chunk::<CHECK_BYTES>()?;
         self.received.unpack_if(&[&[Open::VERSION, PUSH, flags], pieces].concat(), &|frame| {
             frame.extend(check);
+
+            // The version was not sent. The right one is that with which the check fits.
             (1..=VERSION_MAX).any(|version| {
                 frame[0] = version;
                 checked(frame, false).is_some()
@@ -97,6 +101,7 @@ impl core::fmt::Debug for DeltaCodec {
     }
 }
 
+/// Returns whether a first byte lies in the range that marks packed or escaped messages.
 fn is_marked(first: &u8) -> bool {
     first & !FLAGS == MARK
 }

@@ -35,7 +35,8 @@ impl FrameWriter {
         self.writes_long = self.link == LinkKind::Stream && peer.features & Open::LONG_FRAMES != 0;
     }
 
-    /// Like [`try_write`](Self::try_write), but in parts if need be. Returns the first frame, and those that must follow it.
+    /// Encodes a message like [`try_write`](Self::try_write), but in parts of at most `path_bytes_max` if it does not
+    /// fit one frame. Returns the first frame, and those that must follow it.
     pub(crate) fn try_write_all<S: Model>(
         &mut self,
         message: &Message<S>,
@@ -47,15 +48,18 @@ impl FrameWriter {
         })
     }
 
-    /// The parts of a message, without their checks. None if the peer would not take them.
+    /// Encodes a message as one long frame, and splits that into parts without checks. Returns `None` if the peer takes
+    /// no long frames, if this kind may not be long, or if the message exceeds even the wider limits.
     pub(crate) fn parts<S: Model>(&self, message: &Message<S>, path_bytes_max: usize) -> Option<Vec<Vec<u8>>> {
         if !self.writes_long || !KINDS.contains(&message.kind()) {
             return None;
         }
 
+        // A separate writer leaves the dictionary of this link unchanged.
         let limits = Limits { frame_bytes_max: self.bytes_max, dictionary_ids_max: self.ids_max, ..Limits::default() };
         let mut alone = Self::new(LinkKind::Hint, self.scope, &widened(&limits)).seeded(self.ids.seed());
         let frame = alone.try_write_bare(message).ok()?;
+
         let room = PART_BYTES_MAX.min(self.bytes_max).min(path_bytes_max).saturating_sub(HEAD_BYTES + CHECK_BYTES);
         let chunks = frame.chunks(room.max(1));
         let last = chunks.len() - 1;
@@ -74,14 +78,15 @@ impl FrameReader {
         self.parts.len()
     }
 
-    /// Drops these. Nothing more can be read on this link.
+    /// Drops the parts of an unfinished message, and returns the error for that. Nothing more can be read on this link.
     pub(crate) fn give_up_parts(&mut self, allowed: usize) -> FrameError {
         self.parts = Vec::new();
         self.out_of_step = true;
         too_long(allowed)
     }
 
-    /// Takes a part. Returns the message after its last one.
+    /// Buffers a part of a long frame, and decodes the message after its last one. Fails as soon as the frame is too
+    /// long, or of a kind that may not be long.
     pub(super) fn read_part<S: Model>(
         &mut self,
         data: DataType<S>,
@@ -110,6 +115,7 @@ impl FrameReader {
     }
 }
 
+/// Returns the limits for a long frame.
 fn widened(limits: &Limits) -> Limits {
     Limits {
         frame_bytes_max: limits.frame_bytes_max.saturating_mul(FACTOR),

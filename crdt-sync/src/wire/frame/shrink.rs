@@ -4,18 +4,20 @@ use super::pack::Packer;
 use super::{FrameReader, FrameWriter};
 
 impl FrameWriter {
+    /// Frees the packer's table and history. The next frames refer to no earlier one.
     pub(crate) fn shrink(&mut self) {
         self.packer.iter_mut().for_each(Packer::forget);
     }
 }
 
 impl FrameReader {
-    /// The peer may still refer to the bytes that it has packed last, so those stay.
+    /// Frees spare capacity. The peer may still refer to the bytes that it has packed last, so those stay.
     pub(crate) fn shrink(&mut self) {
         self.past.shrink();
         self.parts.shrink_to_fit();
     }
 
+    /// Returns how many bytes of earlier frames are kept to unpack later ones.
     #[cfg(feature = "relay")]
     pub(crate) fn past_bytes(&self) -> usize {
         self.past.len()

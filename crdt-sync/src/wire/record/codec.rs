@@ -31,7 +31,7 @@ const AFTER: u8 = 1 << 3;
 const EXTENSIONS: u8 = 1 << 4;
 const KNOWN: u8 = RETIRE | FOLLOWS | ONE_DOT | AFTER | EXTENSIONS;
 
-/// What a record leaves out where the one before it in the frame says it.
+/// The dots and the time of the previous record in the frame, relative to which the next one is encoded.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Before {
     own: Option<Own>,
@@ -79,6 +79,8 @@ impl<S: Model> Record<S> {
         crate::wire::frame::with_version(to)
     }
 
+    /// Decodes a record in the form that stands alone, as data of this type. Fails unless it is canonical and within
+    /// the limits.
     pub(crate) fn decode_as(data: DataType<S>, bytes: &[u8], limits: &Limits) -> Result<Self, DecodeError> {
         let no_ids = Ids::default();
         let mut from = Decoder::new(bytes, &no_ids);
@@ -87,6 +89,7 @@ impl<S: Model> Record<S> {
             return Err(DecodeError { at: 0, kind: DecodeErrorKind::NewerVersion(version) });
         }
 
+        // The record brings its own table of ids, which must be strictly ascending.
         let count = from.count(16)?;
         let mut ids = Ids::default();
         for id in from.raw(16 * count)?.chunks_exact(16) {
@@ -98,7 +101,7 @@ impl<S: Model> Record<S> {
         }
 
         let start = from.position();
-        let parts = DecodeLimits {
+        let decode_limits = DecodeLimits {
             set_replicas_max: limits.set_replicas_max,
             set_runs_max: limits.set_runs_max,
             entries_max: limits.record_dots_max,
@@ -106,7 +109,7 @@ impl<S: Model> Record<S> {
             ..DecodeLimits::default()
         };
 
-        let mut from = Decoder::within(bytes, start, &ids, parts);
+        let mut from = Decoder::within(bytes, start, &ids, decode_limits);
         let record = Self::read(data, &mut Before::default(), limits, &mut from).map_err(|error| match error {
             FrameError::Malformed(error) => error,
             FrameError::Extension { tag } => from.error(DecodeErrorKind::Unknown(tag as u8)),
@@ -117,6 +120,8 @@ impl<S: Model> Record<S> {
         }
 
         from.check_version(version)?;
+
+        // Each id in the table must be used, so that a record has only one encoding.
         let mut used = Vec::new();
         record.each_id(&mut |id| used.push(id));
         if Ids::ascending(used).len() < ids.len() {
@@ -195,6 +200,8 @@ impl<S: Model> Record<S> {
         *before = Before { own: Some(self.own), ms: self.time.ms() };
     }
 
+    /// Decodes one record whose ids are in the decoder's table, and enforces the limits. `before` describes the
+    /// previous record, and is updated to this one.
     pub(crate) fn read(
         data: DataType<S>,
         before: &mut Before,
