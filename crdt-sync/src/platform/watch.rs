@@ -78,7 +78,7 @@ impl<T> Watch<T> {
         }
     }
 
-    /// The same for a task.
+    /// Returns the answer of `f` if it has one, and otherwise has the task woken after the next change.
     pub(crate) fn poll<R>(&self, context: &Context<'_>, f: impl FnOnce(&mut T) -> Option<R>) -> Poll<R> {
         let mut inner = self.lock();
         match f(&mut inner.value) {

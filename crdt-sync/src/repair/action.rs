@@ -67,7 +67,8 @@ pub enum RepairAction<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
         /// The link to the peer.
         peer: PeerId,
     },
-    /// Both sides have the same dots and different data, or a checksum is wrong. The cause is faulty memory, disk or code.
+    /// Both sides have the same dots and different data, or a checksum is wrong. The cause is faulty memory, disk or
+    /// code.
     Diverged {
         /// The link to the peer.
         peer: PeerId,

@@ -208,7 +208,8 @@ impl<S: Enrolled> Oracle<S> {
         id
     }
 
-    /// What a driver must not do: an identity that is computed from what lies in a store.
+    /// Computes an id from the one in a store instead of drawing a fresh one. A driver must not do that, so this serves
+    /// an injected fault.
     pub(super) fn identity_from(&mut self, meta: Option<&Meta>, fresh: ReplicaId) -> ReplicaId {
         let Some(meta) = meta else { return fresh };
         let number = self.writers.get(&meta.replica).copied().unwrap_or(0) + 1_000;

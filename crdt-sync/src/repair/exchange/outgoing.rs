@@ -36,7 +36,9 @@ impl<S: Model> Exchange<S> {
                 && ids <= limits.dictionary_ids_max.min(limits.set_replicas_max)
                 && runs <= limits.set_runs_max
         };
-        // A peer with another table of retired writers would have to ask again, so they are left out only for want of room.
+
+        // A peer with another table of retired writers would have to ask again, so they are left out only for want of
+        // room.
         let lists_retired = self.summary(Plan::Ask, None, false, cx);
         Some(lists_retired).filter(fits).or_else(|| Some(self.summary(Plan::Ask, None, true, cx)).filter(fits))
     }

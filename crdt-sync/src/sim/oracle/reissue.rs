@@ -30,7 +30,7 @@ impl<S: Enrolled> Provisional<S> {
         Self { checkpoints: Vec::new(), names: Vec::new(), clashing: DotSet::new(), copied: DotSet::new() }
     }
 
-    /// What a dot names here, if it names something else elsewhere.
+    /// Returns the edit that a dot names at this replica, if it names another one elsewhere.
     pub(super) fn own_name(&self, dot: Dot) -> Option<Named> {
         self.names.iter().find(|(own, _)| *own == dot && self.clashing.contains(dot)).map(|(_, name)| *name)
     }

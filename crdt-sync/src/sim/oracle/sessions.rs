@@ -69,7 +69,7 @@ impl<S: Enrolled> Oracle<S> {
         }
     }
 
-    /// What lies on the disks of most voters.
+    /// Returns the dots that are on the disks of most voters.
     pub(in crate::sim) fn acknowledged_by_most(&self) -> DotSet {
         let Some(voters) = &self.sessions.voters else { return DotSet::new() };
         let disks: Vec<&DotSet> = voters.ids().iter().filter_map(|id| self.truth.get(id)).collect();
@@ -92,7 +92,8 @@ impl<S: Enrolled> Oracle<S> {
         self.disks_with(dots, |id| voters.contains(id)) >= enough
     }
 
-    /// What disks hold is in doubt: one of them was put back unnoticed, or somebody speaks in another one's name.
+    /// Returns whether the notes on disks may be wrong: one was put back unnoticed, or somebody speaks in another one's
+    /// name.
     pub(in crate::sim) fn is_in_doubt(&self) -> bool {
         self.tainted || self.rewound || self.deceived
     }

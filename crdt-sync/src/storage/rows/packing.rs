@@ -18,7 +18,8 @@ const ALONE_TIMES: usize = 12;
 /// … and repeat no more than this in each row, which is what short names take.
 const HEAD_BYTES: usize = 48;
 
-/// So few entries in so few bytes get rows of their own at once: to measure them together costs half as much as their rows.
+/// So few entries in so few bytes get rows of their own at once: to measure them together costs half as much as their
+/// rows.
 const FEW: u64 = 16;
 const FEW_BYTES: usize = 768;
 
@@ -132,7 +133,8 @@ impl Rows {
             return self.put_shared(all);
         }
 
-        // If the entries are alike, each part repeats about what one of them takes alone. Else halves set the kinds apart.
+        // If the entries are alike, each part repeats about what one of them takes alone. Else halves set the kinds
+        // apart.
         let repeated = copy(&first_of(dots).into_iter().collect()).encode().len() + RUN_BYTES;
         // A part of a list repeats more than its first entry shows. Halves would then be cut again and again.
         let part_counts = [1, 2, 4].into_iter().map(|times| spare / (times * repeated) + 1).filter(|count| *count > 2);

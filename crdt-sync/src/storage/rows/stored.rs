@@ -23,8 +23,8 @@ pub(super) const CHECK_BYTES_MIN: usize = 256 << 10;
 /// An index of the shared and the long rows in a store.
 #[derive(Default)]
 pub(crate) struct Stored {
-    /// Each run of dots in a row with several entries, by its first dot: its last counter, and all dots of its row if these are
-    /// more than this run. An edited text has many runs, so this must be small.
+    /// Each run of dots in a shared row, by its first dot: its last counter, and all dots of its row if these are more
+    /// than this run. An edited text has many runs, so this must be small.
     runs: BTreeMap<Dot, (u64, Option<Arc<DotSet>>)>,
     /// Entries with long rows of their own. Some may be gone.
     long: DotSet,

@@ -72,7 +72,7 @@ impl Intact {
         Ok(intact)
     }
 
-    /// How many entries there are. Without their type, one of format 2 counts as soon as it has a record.
+    /// Counts the intact entries. Without their type, one of format 2 counts as soon as it has a record.
     pub(super) fn count(self) -> usize {
         let mut logged = DotSet::new();
         for own in self.records.keys() {

@@ -268,7 +268,7 @@ fn inode(metadata: &Metadata) -> u64 {
     std::os::unix::fs::MetadataExt::ino(metadata)
 }
 
-/// Where files have no number, only the moment tells.
+/// Returns 0, as files have no number here. Only the time of its creation then tells a copy.
 #[cfg(not(unix))]
 fn inode(_data: &Metadata) -> u64 {
     0

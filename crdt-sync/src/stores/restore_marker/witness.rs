@@ -23,7 +23,7 @@ impl Witness {
         Ok(Self { marker: Marker::open(Marker::path_of(store))?, memo: Memo::of(store), clocks: Written::now(0, 0) })
     }
 
-    /// How many commits the store had, by its marker.
+    /// Returns how many commits the store had, by its marker.
     pub(crate) fn commits_of(store: &Path) -> Result<u64, StorageFault> {
         Ok(Marker::look(Marker::path_of(store))?.commits())
     }

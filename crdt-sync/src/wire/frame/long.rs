@@ -73,7 +73,7 @@ impl FrameWriter {
 }
 
 impl FrameReader {
-    /// How many bytes of a message it holds whose last part has not come.
+    /// Returns the buffered bytes of a message whose last part has not come.
     pub(crate) fn unfinished_bytes(&self) -> usize {
         self.parts.len()
     }
