@@ -5,7 +5,7 @@ pub(super) mod gaps;
 pub(super) mod inbox;
 mod rest;
 mod rounds;
-pub(super) mod ways;
+pub(super) mod routes;
 mod withheld;
 
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use self::fetches::Fetches;
 use self::gaps::Gaps;
 use self::inbox::Inbox;
 use self::rounds::Rounds;
-use self::ways::Ways;
+use self::routes::Ways;
 use self::withheld::Withheld;
 use super::links::peer::Peer;
 use super::view::View;

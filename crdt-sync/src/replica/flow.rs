@@ -40,7 +40,6 @@ macro_rules! view {
 mod admit;
 mod announce;
 mod ask;
-mod carry;
 mod commit;
 mod conflicts;
 mod connect;
@@ -51,24 +50,25 @@ mod group;
 mod guest;
 #[cfg(feature = "drive")]
 mod hint;
+mod id_conflict;
 mod ids;
 #[cfg(feature = "drive")]
 mod load;
-mod mend;
 mod open;
+mod parcels;
 #[cfg(feature = "drive")]
 pub(super) mod peers;
 #[cfg(feature = "sim")]
 mod probe;
 mod propose;
-mod ration;
+mod push;
+mod quota;
 mod receive;
-mod screen;
+mod repair;
 #[cfg(feature = "drive")]
 mod sequenced;
 #[cfg(any(feature = "relay", feature = "sim"))]
 pub(super) mod sleep;
-mod spread;
 mod timers;
 #[cfg(feature = "drive")]
 mod touched;

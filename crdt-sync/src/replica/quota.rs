@@ -1,4 +1,4 @@
-//! The quota: how large writers may make the data, and which of them wait for room. `flow/ration.rs` applies it.
+//! The quota: how large writers may make the data, and which of them wait for room. `flow/quota.rs` applies it.
 //!
 //! A relay also gives it a document's share of the memory. The result of an edit then has to fit in both measures.
 

@@ -4,10 +4,10 @@
 
 mod checkpoints;
 pub(super) mod guard;
+pub(super) mod id_conflict;
 mod openings;
 pub(super) mod peek;
 mod reissue;
-pub(super) mod screen;
 mod unshown;
 mod watch;
 
@@ -17,9 +17,9 @@ use crdt_core::{Dot, DotSet, ReplicaId};
 
 use self::checkpoints::Checkpoints;
 use self::guard::Guard;
+use self::id_conflict::Suspicion;
 use self::openings::Openings;
 use self::reissue::{Moves, Reissue};
-use self::screen::Suspicion;
 use self::unshown::Unshown;
 use self::watch::Watch;
 use super::identity::is_copied;

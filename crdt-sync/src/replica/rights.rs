@@ -15,7 +15,7 @@ use std::collections::VecDeque;
 use crdt_core::small::Nested as _;
 use crdt_core::{BoundedCounter, ReplicaId};
 
-use super::delivery::ways::Ways;
+use super::delivery::routes::Ways;
 use super::links::peer::Peer;
 use super::view::View;
 use crate::model::{DeltaOps as _, Model, StateOps as _};

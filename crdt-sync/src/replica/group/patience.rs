@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use crdt_core::DotSet;
 
-use crate::replica::delivery::ways::Ways;
+use crate::replica::delivery::routes::Ways;
 use crate::replica::view::View;
 use crate::types::few::Few;
 use crate::types::{PeerId, Steady};

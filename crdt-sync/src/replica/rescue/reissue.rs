@@ -3,7 +3,7 @@
 //!
 //! A replica sets a checkpoint when it opens under its old id, and when its last link goes (`checkpoints.rs`). It holds its
 //! checkpoints until one of its edits leaves (`unshown.rs`). Until then, it looks for a clash in all that comes in
-//! (`screen.rs`).
+//! (`id_conflict.rs`).
 
 use crdt_core::{Dot, DotRun, DotSet, ReplicaId};
 

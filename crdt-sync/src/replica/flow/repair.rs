@@ -10,7 +10,7 @@ use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::repair::{RepairAction, Repairs, View};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
-use crate::replica::rescue::screen::Shown;
+use crate::replica::rescue::id_conflict::Shown;
 use crate::storage::Stage;
 use crate::types::{Durability, Event, FrameError, LinkKind, Now, PeerId, RepairTier, Ticket, Transfer};
 use crate::wire::{CancelReason, Message, RepairId, TransferMessage, last_dots};

@@ -11,8 +11,8 @@ use crate::repair::parcel::ask;
 use crate::replica::Replica;
 use crate::replica::rescue::Rescue;
 use crate::replica::rescue::guard::{Question, Unsent};
+use crate::replica::rescue::id_conflict::{Finding, Shown};
 use crate::replica::rescue::peek::Sight;
-use crate::replica::rescue::screen::{Finding, Shown};
 use crate::types::{Event, LinkKind, Now, Open, Own, PeerId, Plan, Role};
 use crate::wire::{CancelReason, Hello, Message, Payload, Record};
 

@@ -11,7 +11,7 @@ use crate::repair::parcel::{Asked, Carried, CarriedNews, ask, read, tell};
 use crate::replica::Replica;
 use crate::replica::delivery::inbox::{in_causal_order, missing_cause};
 use crate::replica::rescue::Rescue;
-use crate::replica::rescue::screen::Shown;
+use crate::replica::rescue::id_conflict::Shown;
 use crate::types::{Now, Ticket};
 use crate::wire::parcel::{Kind, Unpacked, pack, unpack};
 use crate::wire::{Message, ParcelError, Record};
