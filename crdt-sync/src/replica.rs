@@ -194,14 +194,14 @@ impl<S: Model> Replica<S> {
         &self.config
     }
 
-    /// The state, whatever the model is.
+    /// Returns the state, whatever its model is. Panics if the store failed while the replica slept.
     pub(crate) fn model_state(&self) -> &S::State {
         #[cfg(any(feature = "relay", feature = "sim"))]
         assert!(!self.has_lost_data(), "the store failed while the document slept, so its data can't be read");
         &self.state
     }
 
-    /// The state as the type with which the replica was opened.
+    /// Returns the state as the type with which the replica was opened.
     #[cfg(any(feature = "drive", feature = "sim"))]
     pub(crate) fn data<D: crdt_core::DotStore>(&self) -> &crdt_core::Causal<D>
     where

@@ -77,7 +77,7 @@ struct Waiting {
     need: DotSet,
     aim: Aim,
     /// The links on which it was asked, and whether that was of use.
-    told: Few<PeerId, bool>,
+    asked_links: Few<PeerId, bool>,
     watched: Option<Dot>,
 }
 
@@ -283,11 +283,11 @@ impl Calls {
             return call;
         }
 
-        let told = Few::new();
-        let waiting = Waiting { asked: Some(now.steady), by, again: None, need, aim, told, watched: None };
+        let asked_links = Few::new();
+        let waiting = Waiting { asked: Some(now.steady), by, again: None, need, aim, asked_links, watched: None };
         self.waiting.insert(call, Box::new(waiting));
         self.wake_at(by);
-        self.look_at(cx, call, now);
+        self.try_resolve(cx, call, now);
         call
     }
 
@@ -300,23 +300,23 @@ impl Calls {
         match aim {
             Aim::Fresh { .. } => {}
             Aim::PassedOn(passed) => Self::end_passing(cx, passed, &outcome),
-            _ if self.window.takes(call, &outcome) || self.confirmation.takes(call, &outcome) => {}
+            _ if self.window.take_outcome(call, &outcome) || self.confirmation.take_outcome(call, &outcome) => {}
             _ => cx.events.push_back(Event::Answered { call, outcome }),
         }
     }
 
     /// Looks at all calls for which something has come.
-    pub(super) fn look_at_woken(&mut self, cx: &mut Context<'_>, now: Now) {
-        self.look_at_ages(cx.view);
+    pub(super) fn resolve_woken(&mut self, cx: &mut Context<'_>, now: Now) {
+        self.update_ages(cx.view);
         let mut woken = core::mem::take(&mut self.woken);
         woken.order();
         woken.dedup();
-        woken.into_iter().for_each(|call| self.look_at(cx, call, now));
+        woken.into_iter().for_each(|call| self.try_resolve(cx, call, now));
         self.ask_for_latecomers(cx, now);
     }
 
     /// Answers a call, if there is an answer or the time is over.
-    fn look_at(&mut self, cx: &mut Context<'_>, call: Call, now: Now) {
+    fn try_resolve(&mut self, cx: &mut Context<'_>, call: Call, now: Now) {
         let Some(mut waiting) = self.waiting.remove(&call) else { return };
         let mut outcome = self.outcome(cx.view, &waiting, now);
         if outcome.is_none() && waiting.by <= now.steady {
@@ -348,12 +348,12 @@ impl Calls {
         }
 
         self.keep_fresh(cx, now);
-        self.answer_late(cx, now);
+        self.expire_questions(cx, now);
         let is_due = |waiting: &Waiting| waiting.by <= now.steady || waiting.again.is_some_and(|at| at <= now.steady);
         let due: Vec<Call> =
             self.waiting.iter().filter(|(_, waiting)| is_due(waiting)).map(|(call, _)| *call).collect();
         for call in due {
-            self.look_at(cx, call, now);
+            self.try_resolve(cx, call, now);
             self.ask_again(cx, call, now);
         }
 

@@ -16,7 +16,7 @@ use self::fetches::Fetches;
 use self::gaps::Gaps;
 use self::inbox::Inbox;
 use self::rounds::Rounds;
-use self::routes::Ways;
+use self::routes::Routes;
 use self::withheld::Withheld;
 use super::links::peer::Peer;
 use super::view::View;
@@ -34,7 +34,7 @@ pub(super) struct Delivery<S: Model> {
     pub(super) inbox: Inbox<S>,
     pub(super) outbox: Outbox<S>,
     pub(super) gaps: Gaps,
-    pub(super) ways: Ways,
+    pub(super) routes: Routes,
     pub(super) fetches: Fetches<S>,
     pub(super) repairs: Repairs<S>,
     pub(super) rounds: Rounds,
@@ -47,9 +47,9 @@ impl<S: Model> Delivery<S> {
         repairs.restore(&loaded.staged, config, now);
         Self {
             inbox: Inbox::new(),
-            outbox: Outbox { records: Vec::new(), mended: DotSet::new() },
+            outbox: Outbox { records: Vec::new(), to_announce: DotSet::new() },
             gaps: Gaps::default(),
-            ways: Ways::default(),
+            routes: Routes::default(),
             fetches: Fetches::new(),
             repairs,
             rounds: Rounds::new(config, now),
@@ -83,7 +83,7 @@ impl<S: Model> Delivery<S> {
 pub(super) struct Outbox<S: Model> {
     records: Vec<Outgoing<S>>,
     /// Dots that no record carries, such as those of a repair. They are only announced.
-    mended: DotSet,
+    to_announce: DotSet,
 }
 
 impl<S: Model> Outbox<S> {
@@ -92,7 +92,7 @@ impl<S: Model> Outbox<S> {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.records.is_empty() && self.mended.is_empty()
+        self.records.is_empty() && self.to_announce.is_empty()
     }
 
     pub(super) fn push(&mut self, record: Arc<Record<S>>, origin: Option<PeerId>) {
@@ -100,19 +100,19 @@ impl<S: Model> Outbox<S> {
     }
 
     pub(super) fn announce(&mut self, dots: &DotSet) {
-        self.mended.union_with(dots);
+        self.to_announce.union_with(dots);
     }
 
     /// Returns the records, and all dots.
     pub(super) fn take(&mut self) -> (Vec<Outgoing<S>>, DotSet) {
         for (record, _) in &self.records {
-            self.mended.insert_run(record.own.replica, record.own.first, record.own.last);
+            self.to_announce.insert_run(record.own.replica, record.own.first, record.own.last);
         }
-        (core::mem::take(&mut self.records), core::mem::take(&mut self.mended))
+        (core::mem::take(&mut self.records), core::mem::take(&mut self.to_announce))
     }
 
     pub(super) fn withdraw(&mut self, records: &DotSet, dots: &DotSet) {
         self.records.retain(|(record, _)| !record.own.touches(records));
-        self.mended.subtract(dots);
+        self.to_announce.subtract(dots);
     }
 }

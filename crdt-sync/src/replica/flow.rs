@@ -1,6 +1,8 @@
-//! Takes each input through the parts, one file for each kind of input. It has no state of its own.
+//! Takes each input of a replica through its parts, with one file for each kind of input. It has no state of its own.
 //!
-//! This file lends a part what it reads, and then applies its actions in order.
+//! A *part* is a field of [`Replica`], such as `rescue` or `calls`, and changes only itself. Each `with_*` method here
+//! lends one part a context with what it may read. The part lists *actions* in that context, such as "send this", which
+//! are then applied in order.
 
 /// The [`View`] of a replica. Not a method, as a later part is borrowed beside it.
 macro_rules! view {
@@ -95,8 +97,10 @@ impl<S: Model> Replica<S> {
         self.state.data_type()
     }
 
-    /// Sends a message once all it may show is durable.
+    /// Queues a message for a peer. It leaves once all edits that it may reveal are durable here.
     fn send(&mut self, to: PeerId, message: Message<S>) {
+        // These messages show what this replica has. A member of a group must first learn of all members that count
+        // here, or it could take an edit for stable too early.
         #[cfg(feature = "drive")]
         if matches!(message, Message::Have(_) | Message::Push(_) | Message::Answer(_)) {
             self.introduce_members(to);
@@ -104,6 +108,7 @@ impl<S: Model> Replica<S> {
         self.links.enqueue(&self.config, &self.journal, self.identity.id(), to, message);
     }
 
+    /// Runs `f` on the part that protects own edits after a restore, and then applies the actions that it has listed.
     fn with_rescue<R>(&mut self, f: impl FnOnce(&mut Rescue<S>, &mut rescue::Context<'_, S>) -> R) -> R {
         let view = &view!(self);
         let state = &*self.state;
@@ -112,11 +117,11 @@ impl<S: Model> Replica<S> {
             rescue::Context { view, state, log, draw: &mut self.draw, events: &mut self.events, actions: Vec::new() };
         let answer = f(&mut self.rescue, &mut cx);
         let actions = cx.actions;
-        self.act_for_rescue(actions);
+        self.apply_rescue_actions(actions);
         answer
     }
 
-    fn act_for_rescue(&mut self, actions: Vec<rescue::Action<S>>) {
+    fn apply_rescue_actions(&mut self, actions: Vec<rescue::Action<S>>) {
         for action in actions {
             match action {
                 rescue::Action::Send(to, message) => self.send(to, message),
@@ -128,6 +133,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Runs `f` on the part that orders commits, and then applies the actions that it has listed.
     fn with_order<R>(&mut self, now: Now, f: impl FnOnce(&mut Order<S>, &mut order::Context<'_, S>) -> R) -> R {
         let data = self.data_type();
         let view = &view!(self);
@@ -138,11 +144,11 @@ impl<S: Model> Replica<S> {
         let mut cx = order::Context { data, view, log, reissuable, next_call, draw, actions: Vec::new() };
         let answer = f(&mut self.order, &mut cx);
         let actions = cx.actions;
-        self.act_for_order(actions, now);
+        self.apply_order_actions(actions, now);
         answer
     }
 
-    fn act_for_order(&mut self, actions: Vec<order::Action<S>>, now: Now) {
+    fn apply_order_actions(&mut self, actions: Vec<order::Action<S>>, now: Now) {
         for action in actions {
             match action {
                 order::Action::SendIfRoom(to, _) if !self.view().has_room(to) => {}
@@ -166,6 +172,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Runs `f` on the part that holds waiting reads and acknowledgements, and then applies the actions that it has
+    /// listed.
     fn with_calls<R>(&mut self, f: impl FnOnce(&mut Calls, &mut calls::Context<'_>) -> R) -> R {
         let view = &view!(self);
         let reissuable = &|| self.rescue.reissuable(&self.state);
@@ -173,14 +181,16 @@ impl<S: Model> Replica<S> {
             calls::Context { view, reissuable, draw: &mut self.draw, events: &mut self.events, actions: Vec::new() };
         let answer = f(&mut self.calls, &mut cx);
         let actions = cx.actions;
-        self.act_for_calls(actions);
+        self.apply_call_actions(actions);
         answer
     }
 
-    fn act_for_calls(&mut self, actions: Vec<calls::Action>) {
+    /// Sends the questions and answers of waiting calls, and closes the links that have not answered a probe.
+    fn apply_call_actions(&mut self, actions: Vec<calls::Action>) {
         for action in actions {
             match action {
                 calls::Action::Ask(to, ask) => {
+                    // A distant voter can confirm edits sooner if they travel just ahead of the question.
                     #[cfg(feature = "drive")]
                     self.push_ahead_of(to, &ask);
                     self.send(to, Message::Ask(ask));
@@ -192,12 +202,19 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Runs `f` on the part that gathers rights for bounded counters, and then sends its requests to peers.
     fn with_rights(&mut self, f: impl FnOnce(&mut Rights<S>, &mut rights::Context<'_, S>)) {
         let view = &view!(self);
         let state = &*self.state;
-        let ways = &self.delivery.ways;
-        let mut cx =
-            rights::Context { view, state, ways, draw: &mut self.draw, events: &mut self.events, actions: Vec::new() };
+        let routes = &self.delivery.routes;
+        let mut cx = rights::Context {
+            view,
+            state,
+            routes,
+            draw: &mut self.draw,
+            events: &mut self.events,
+            actions: Vec::new(),
+        };
         f(&mut self.rights, &mut cx);
         for (to, ask) in cx.actions {
             self.send(to, Message::AskRights(Box::new(ask)));

@@ -64,9 +64,9 @@ struct Link {
     usage: Usage,
     candidacy: Candidacy,
     /// The version of the roster up to which the peer knows who counts.
-    members_told: Option<u64>,
+    members_sent: Option<u64>,
     /// The same for a peer that was never told of all, as it has other neighbours.
-    news_told: Option<u64>,
+    news_sent: Option<u64>,
 }
 
 /// What this part reads, and where its actions go.
@@ -157,7 +157,7 @@ impl Group {
         self.plan_review(now.steady);
     }
 
-    pub(super) fn take(&mut self, cx: &mut Context<'_>, from: PeerId, body: Body) {
+    pub(super) fn handle(&mut self, cx: &mut Context<'_>, from: PeerId, body: Body) {
         let Some(link) = self.links.get_mut(&from) else { return };
         match body {
             Body::Use(link_use) => {
@@ -180,7 +180,7 @@ impl Group {
     }
 
     /// Does what is due. At the end of each input, and with no look at all links unless a member or a link has changed.
-    pub(super) fn look(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn advance(&mut self, cx: &mut Context<'_>) {
         if self.roster_version != cx.view.roster.version() {
             self.roster_version = cx.view.roster.version();
             self.plan_review(cx.now + GATHER_MEMBERS_FOR);
@@ -188,7 +188,7 @@ impl Group {
 
         if self.review_due.take_if(|due| *due <= cx.now).is_some() {
             self.review_not_before = cx.now + Duration::from_millis((self.links.len() / REVIEWED_PER_MS) as u64);
-            self.spread_members(cx);
+            self.announce_new_members(cx);
             self.review_tree(cx);
             self.review_neighbours(cx);
             self.announce_election(cx);

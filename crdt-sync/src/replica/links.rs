@@ -165,7 +165,7 @@ impl<S: Model> Links<S> {
             self.list_near();
         }
 
-        self.held_bytes -= gone.held;
+        self.held_bytes -= gone.held_bytes;
         self.held.retain(|held| held.peer != link);
         if gone.is_repaired_at_once {
             self.has_lost_first_repair = !gone.is_repaired;
@@ -185,7 +185,7 @@ impl<S: Model> Links<S> {
     pub(super) fn end_link(&mut self, events: &mut VecDeque<Event>, peer: PeerId) {
         if let Some(link) = self.peers.get_mut(&peer) {
             link.closed = true;
-            if link.held > 0 {
+            if link.held_bytes > 0 {
                 return;
             }
         }

@@ -15,7 +15,7 @@ use std::collections::VecDeque;
 use crdt_core::small::Nested as _;
 use crdt_core::{BoundedCounter, ReplicaId};
 
-use super::delivery::routes::Ways;
+use super::delivery::routes::Routes;
 use super::links::peer::Peer;
 use super::view::View;
 use crate::model::{DeltaOps as _, Model, StateOps as _};
@@ -106,7 +106,7 @@ impl<S: Model> Wanted<S> {
 
     /// How many of the rights that are here belong to callers who were told of them. What was spent since the last look was
     /// spent by those who had waited longest.
-    fn kept_of(&mut self, here: u64, now: Steady) -> u64 {
+    fn update_kept_rights(&mut self, here: u64, now: Steady) -> u64 {
         let mut spent = core::mem::replace(&mut self.here, here).saturating_sub(here);
         self.kept.retain_mut(|(until, amount)| {
             let used = spent.min(*amount);
@@ -126,7 +126,7 @@ impl<S: Model> Wanted<S> {
 pub(super) struct Context<'a, S: Model> {
     pub(super) view: &'a View<'a>,
     pub(super) state: &'a S::State,
-    pub(super) ways: &'a Ways,
+    pub(super) routes: &'a Routes,
     pub(super) draw: &'a mut Draw,
     pub(super) events: &'a mut VecDeque<Event>,
     pub(super) actions: Vec<(PeerId, AskRights<S>)>,
@@ -174,7 +174,7 @@ impl<S: Model> Rights<S> {
                     self.counters.push(Wanted { callers, ..Wanted::new(entry) });
                 }
             }
-            self.look_at_rights(cx, now);
+            self.serve_callers(cx, now);
         }
     }
 
@@ -189,7 +189,7 @@ impl<S: Model> Rights<S> {
     }
 
     /// Answers callers whose rights are here or whose time is over, and asks for what others miss.
-    pub(super) fn look_at_rights(&mut self, cx: &mut Context<'_, S>, now: Now) {
+    pub(super) fn serve_callers(&mut self, cx: &mut Context<'_, S>, now: Now) {
         if self.counters.is_empty() || cx.view.has_failed {
             return;
         }
@@ -198,7 +198,7 @@ impl<S: Model> Rights<S> {
         counters.retain_mut(|wanted| {
             // Most calls are answered at once, and then there is nothing to look for.
             if !wanted.callers.is_empty() {
-                self.look_at_counter(cx, wanted, now);
+                self.serve_counter(cx, wanted, now);
             }
             !wanted.callers.is_empty() || wanted.is_kept(now.steady)
         });
@@ -211,13 +211,13 @@ impl<S: Model> Rights<S> {
         self.counters = counters;
     }
 
-    fn look_at_counter(&mut self, cx: &mut Context<'_, S>, wanted: &mut Wanted<S>, now: Now) {
+    fn serve_counter(&mut self, cx: &mut Context<'_, S>, wanted: &mut Wanted<S>, now: Now) {
         let me = cx.view.id();
         let counter = cx.state.rights_counter(&wanted.entry);
         let (here, elsewhere) = counter.map_or((0, 0), |counter| self.count_rights(cx.view, counter));
         let all = here.saturating_add(elsewhere);
         let came = here > wanted.here;
-        let kept = wanted.kept_of(here, now.steady);
+        let kept = wanted.update_kept_rights(here, now.steady);
         let mut left = here.saturating_sub(kept);
         let mut missing = 0_u64;
         let mut gave_up = false;
@@ -298,7 +298,7 @@ impl<S: Model> Rights<S> {
 
         let rank = |(id, amount): &(ReplicaId, u64)| {
             let silent = self.silent.get(id).copied();
-            (silent, !linked.contains_key(id), cx.ways.get(*id).is_none(), Reverse(*amount))
+            (silent, !linked.contains_key(id), cx.routes.get(*id).is_none(), Reverse(*amount))
         };
         let holders = counter
             .holders()
@@ -306,7 +306,7 @@ impl<S: Model> Rights<S> {
         let holders: Vec<(ReplicaId, u64)> = holders.collect();
         let (of, _) = holders.iter().copied().min_by_key(rank)?;
         let granted = counter.granted_by(of, to);
-        let link = Self::way_to(cx, of, None)?;
+        let link = Self::link_towards(cx, of, None)?;
         let ask = AskRights { of, to, hops: 0, granted, amount, entry: wanted.entry.clone() };
         cx.actions.push((link, ask));
         wanted.asked.insert(of, granted);
@@ -319,14 +319,14 @@ impl<S: Model> Rights<S> {
     }
 
     /// The link by which a replica can be reached: its own, its heir's, the one by which its edits come, or any.
-    fn way_to(cx: &mut Context<'_, S>, replica: ReplicaId, but: Option<PeerId>) -> Option<PeerId> {
+    fn link_towards(cx: &mut Context<'_, S>, replica: ReplicaId, but: Option<PeerId>) -> Option<PeerId> {
         let links = cx.view.partners(|link, peer| Some(link) != but && peer.takes_part() && peer.member().is_some());
         let is_there = |link: &&PeerId| cx.view.peers.get(link).is_some_and(|peer| peer.is(replica));
-        let is_way = |link: &&PeerId| cx.ways.get(replica) == Some(**link);
+        let is_route = |link: &&PeerId| cx.routes.get(replica) == Some(**link);
         let is_heir = |link: &&PeerId| {
             cx.view.peers.get(link).and_then(Peer::member).is_some_and(|id| id.shares_lineage(replica))
         };
-        let tests: [&dyn Fn(&&PeerId) -> bool; 3] = [&is_there, &is_heir, &is_way];
+        let tests: [&dyn Fn(&&PeerId) -> bool; 3] = [&is_there, &is_heir, &is_route];
         let found = tests.iter().find_map(|fits| links.iter().find(fits)).copied();
         // Another one each time, as most of them may lead nowhere.
         found.or_else(|| links.get(cx.draw.below(links.len())).copied())
@@ -335,7 +335,7 @@ impl<S: Model> Rights<S> {
     /// Passes on a question that is meant for another replica.
     pub(super) fn forward(&mut self, cx: &mut Context<'_, S>, from: PeerId, ask: AskRights<S>) {
         if ask.hops < HOPS_MAX
-            && let Some(link) = Self::way_to(cx, ask.of, Some(from))
+            && let Some(link) = Self::link_towards(cx, ask.of, Some(from))
             && cx.view.has_room(link)
         {
             cx.actions.push((link, AskRights { hops: ask.hops + 1, ..ask }));
@@ -368,6 +368,6 @@ impl<S: Model> Rights<S> {
         if !wanted.callers.is_empty() && ask.to < me {
             return 0;
         }
-        available.saturating_sub(wanted.kept_of(available, now.steady))
+        available.saturating_sub(wanted.update_kept_rights(available, now.steady))
     }
 }

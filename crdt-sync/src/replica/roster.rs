@@ -46,7 +46,7 @@ struct Member {
     standing: Standing,
     /// Joining or dormant, and repaired: it holds back what is stable from now on, and counts once it has what was
     /// stable by then.
-    repaired: bool,
+    is_counted: bool,
     heard: Steady,
     /// Only others have told of it. It may be one more name of a store that has changed its id.
     is_hearsay: bool,
@@ -132,7 +132,7 @@ impl Roster {
         let member = |known: &DotSet| {
             Box::new(Member {
                 standing: standing_of(known),
-                repaired: true,
+                is_counted: true,
                 heard: now,
                 is_hearsay: true,
                 known: Known::of(known.clone()),
@@ -188,7 +188,7 @@ impl Roster {
 
         let joining = Member {
             standing: Standing::Joining,
-            repaired: false,
+            is_counted: false,
             heard: now,
             is_hearsay: false,
             known: Known::default(),
@@ -258,7 +258,7 @@ impl Roster {
     pub(crate) fn count_at_once(&mut self, replica: ReplicaId) {
         if let Some(member) = self.members.get_mut(&replica).filter(|member| member.standing == Standing::Dormant) {
             member.standing = Standing::Active;
-            member.repaired = true;
+            member.is_counted = true;
         }
     }
 
@@ -267,7 +267,7 @@ impl Roster {
     pub(crate) fn hearsay(&mut self, replica: ReplicaId, has: &DotSet, now: Steady, limits: &Limits) {
         if self.members.contains_key(&replica) {
             let news = self.learn(replica, has, limits);
-            if let Some(member) = self.members.get_mut(&replica).filter(|member| news && member.repaired) {
+            if let Some(member) = self.members.get_mut(&replica).filter(|member| news && member.is_counted) {
                 member.heard = now;
             }
         } else if !self.retired.contains_key(&replica) && self.heard(replica, has, now, limits) {
@@ -283,8 +283,8 @@ impl Roster {
     pub(crate) fn caught_up(&mut self, replica: ReplicaId, now: Steady) {
         let Some(member) = self.members.get_mut(&replica) else { return };
         #[cfg(feature = "drive")]
-        let is_new = !member.repaired;
-        member.repaired = true;
+        let is_new = !member.is_counted;
+        member.is_counted = true;
         member.heard = now;
         #[cfg(feature = "drive")]
         if is_new {
@@ -301,13 +301,13 @@ impl Roster {
 
         let mut admitted = false;
         for member in self.members.values_mut() {
-            if member.repaired && member.standing != Standing::Active && member.known.has(&self.stable) {
+            if member.is_counted && member.standing != Standing::Active && member.known.has(&self.stable) {
                 member.standing = Standing::Active;
                 admitted = true;
             }
             #[cfg(feature = "drive")]
             {
-                self.has_joiners |= member.repaired && member.standing != Standing::Active;
+                self.has_joiners |= member.is_counted && member.standing != Standing::Active;
             }
         }
         admitted
@@ -323,9 +323,9 @@ impl Roster {
         }
 
         for (replica, member) in self.members.iter_mut() {
-            if member.repaired && now - member.heard > after {
+            if member.is_counted && now - member.heard > after {
                 member.standing = Standing::Dormant;
-                member.repaired = false;
+                member.is_counted = false;
                 // What it had is no longer of use, and would be held for it for ever.
                 member.known = Known::default();
                 silent.push(*replica);
@@ -334,11 +334,11 @@ impl Roster {
 
         #[cfg(not(crdt_small))]
         {
-            let counted = self.members.values().filter(|member| member.repaired);
+            let counted = self.members.values().filter(|member| member.is_counted);
             self.heard_min = counted.map(|member| member.heard).min().unwrap_or(now);
         }
         if !silent.is_empty() {
-            self.note_uncounted();
+            self.bump_version();
             self.count_runs();
         }
         silent
@@ -352,7 +352,7 @@ impl Roster {
             let silent = self.heard_min + after + Duration::from_millis(1);
             return Some(if self.is_late { silent.min(self.next) } else { silent });
         }
-        let counted = self.members.values().filter(|member| member.repaired);
+        let counted = self.members.values().filter(|member| member.is_counted);
         let silent = counted.map(|member| member.heard + after + Duration::from_millis(1));
         silent.chain(self.is_late.then_some(self.next)).min()
     }
@@ -387,7 +387,7 @@ impl Roster {
         let mut unstable = self.unstable.take().unwrap_or_else(|| mine.difference(&self.stable));
         // Members without a base first: they have few writers, and leave little to ask the others about.
         let counted = |has_base| {
-            self.members.values().filter(move |member| member.repaired && member.known.has_base() == has_base)
+            self.members.values().filter(move |member| member.is_counted && member.known.has_base() == has_base)
         };
         let mut news = Cow::Borrowed(&unstable);
         for member in counted(false).chain(counted(true)) {
@@ -441,7 +441,7 @@ impl Roster {
         let stable = if is_much { self.stable.intersection(own) } else { self.stable.clone() };
         let row = |member: &Member| match member.standing {
             Standing::Active => Some(part(&member.known)),
-            _ => (cfg!(feature = "drive") && member.repaired).then(DotSet::new),
+            _ => (cfg!(feature = "drive") && member.is_counted).then(DotSet::new),
         };
         (self.members.iter().filter_map(|(replica, member)| Some((*replica, row(member)?))).collect(), stable)
     }
@@ -489,11 +489,11 @@ impl Roster {
     /// Forgets a replica of our own that is no more: its old id.
     pub(crate) fn forget(&mut self, replica: ReplicaId) {
         self.members.remove(&replica);
-        self.note_uncounted();
+        self.bump_version();
         self.count_runs();
     }
 
-    fn note_uncounted(&mut self) {
+    fn bump_version(&mut self) {
         #[cfg(feature = "drive")]
         {
             self.version += 1;
@@ -516,7 +516,7 @@ impl Roster {
 
         self.retired.insert(replica, last);
         self.members.remove(&replica);
-        self.note_uncounted();
+        self.bump_version();
         self.newest += 1;
         self.changes.insert(self.newest, (replica, self.retired_hash));
         if self.changes.len() > 2 * self.retired.len() {

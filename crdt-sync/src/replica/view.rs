@@ -101,7 +101,7 @@ impl View<'_> {
 
     /// Whether the link is up and has room for a message that could be left out.
     pub(super) fn has_room(&self, link: PeerId) -> bool {
-        self.peers.get(&link).is_some_and(|peer| peer.held + peer.backlog <= self.config.limits.link_bytes_max)
+        self.peers.get(&link).is_some_and(|peer| peer.held_bytes + peer.backlog <= self.config.limits.link_bytes_max)
     }
 
     /// The largest frame that reaches a peer in one piece.

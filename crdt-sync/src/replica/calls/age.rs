@@ -112,7 +112,7 @@ impl Calls {
     }
 
     /// Notes which of the voters' edits have arrived, and wakes those who wait for that.
-    pub(super) fn look_at_ages(&mut self, view: &View<'_>) {
+    pub(super) fn update_ages(&mut self, view: &View<'_>) {
         let mut moved = false;
         for age in self.ages.values_mut().filter(|age| age.awaited[0].is_some()) {
             moved |= age.advance(view.received);

@@ -61,11 +61,11 @@ impl Calls {
                 voted.push(*call);
             }
         }
-        voted.into_iter().for_each(|call| self.look_at(cx, call, now));
+        voted.into_iter().for_each(|call| self.try_resolve(cx, call, now));
     }
 
     /// Tells peers whose time is over that it is.
-    pub(super) fn answer_late(&mut self, cx: &mut Context<'_>, now: Now) {
+    pub(super) fn expire_questions(&mut self, cx: &mut Context<'_>, now: Now) {
         let late = self.asked.iter().filter(|(_, asked)| asked.by <= now.steady);
         let late: Vec<(PeerId, u64)> = late.map(|(key, _)| *key).collect();
         for (from, call) in late {

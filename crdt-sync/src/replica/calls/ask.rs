@@ -46,7 +46,7 @@ impl Calls {
             _ => peer.member().is_some(),
         };
 
-        let links = cx.view.partners(|link, peer| is_asked(peer) && !waiting.told.contains_key(&link));
+        let links = cx.view.partners(|link, peer| is_asked(peer) && !waiting.asked_links.contains_key(&link));
         let within = u32::try_from((waiting.by - now.steady).as_millis()).unwrap_or(u32::MAX);
         let ask = Ask {
             call: call.0,
@@ -75,7 +75,7 @@ impl Calls {
         }
 
         if let Some(waiting) = self.waiting.get_mut(&call) {
-            links.iter().for_each(|link| waiting.told.insert(*link, false));
+            links.iter().for_each(|link| waiting.asked_links.insert(*link, false));
         }
 
         for link in links {
@@ -96,7 +96,7 @@ impl Calls {
         }
         let peers = cx.view.peers;
         let is_sure = |link: &PeerId| peers.get(link).is_some_and(|peer| peer.kind == LinkKind::Stream);
-        waiting.told.retain(|link, helped| *helped || is_sure(link));
+        waiting.asked_links.retain(|link, has_confirmed| *has_confirmed || is_sure(link));
         waiting.again = None;
         if is_bounded(waiting) {
             self.ask_for_ages(cx, now);
@@ -120,7 +120,7 @@ impl Calls {
         self.lag.note_change();
         // It may have been asked under an id without a vote, and a home does not say no for itself.
         for waiting in self.waiting.values_mut() {
-            waiting.told.retain(|told, helped| *helped || *told != link);
+            waiting.asked_links.retain(|asked, has_confirmed| *has_confirmed || *asked != link);
         }
         let calls: Vec<Call> = self.waiting.iter().map(|(call, _)| *call).collect();
         calls.into_iter().for_each(|call| self.ask_others(cx, call, now));
@@ -146,7 +146,7 @@ impl Calls {
             | Aim::Acked { ack: Ack::Majority | Ack::All, by: heard } = &mut waiting.aim
             {
                 heard.retain(|id| voters.contains(*id) && Some(*id) != doubted);
-                waiting.told.clear();
+                waiting.asked_links.clear();
                 waiting.again = Some(now.steady);
             }
         }
@@ -177,7 +177,7 @@ impl Calls {
         self.stop_passing(peer);
         self.wake_active();
         self.asked.retain(|(from, _), _| *from != peer);
-        self.waiting.values_mut().for_each(|waiting| _ = waiting.told.remove(&peer));
+        self.waiting.values_mut().for_each(|waiting| _ = waiting.asked_links.remove(&peer));
     }
 
     /// The answer of a peer. One to a call that has ended says nothing any more. Returns whether it names the newest edits.
@@ -196,18 +196,21 @@ impl Calls {
 
         // A no is no answer: it is asked again after a while.
         if answer.verdict != Verdict::Yes {
-            waiting.told.remove(&from);
+            waiting.asked_links.remove(&from);
             return false;
         }
 
         // What a home passes on counts also where it has said no for itself.
         if answer.of.is_none() {
-            let Some(helped) = waiting.told.get_mut(&from).filter(|helped| !**helped) else { return false };
-            *helped = true;
+            let Some(has_confirmed) = waiting.asked_links.get_mut(&from).filter(|has_confirmed| !**has_confirmed)
+            else {
+                return false;
+            };
+            *has_confirmed = true;
         }
 
         let asked = if from_arrival { Some(now.steady) } else { waiting.asked };
-        let mut is_told = !matches!(waiting.aim, Aim::Acked { .. });
+        let mut has_frontier = !matches!(waiting.aim, Aim::Acked { .. });
         let mut passed_on = None;
         match &mut waiting.aim {
             Aim::Acked { ack, by } => {
@@ -230,7 +233,7 @@ impl Calls {
                 }
             }
             Aim::PassedOn(passed) => {
-                is_told = passed.ask.tell;
+                has_frontier = passed.ask.tell;
                 passed_on = Some(passed.answered(replica, answer));
             }
             Aim::Time => {}
@@ -243,17 +246,17 @@ impl Calls {
         }
         if is_voter {
             let age = self.ages.get_or_insert_with(replica, Age::default);
-            if let Some(asked) = asked.filter(|_| is_told) {
+            if let Some(asked) = asked.filter(|_| has_frontier) {
                 age.learn(asked, answer.frontier.clone());
             }
             // These need not have named the revision that is here.
             if !matches!(waiting.aim, Aim::Acked { ack: Ack::Peers(_) | Ack::Active, .. } | Aim::PassedOn(_)) {
-                age.vouched = if is_told { &answer.frontier } else { &waiting.need }.clone();
+                age.vouched = if has_frontier { &answer.frontier } else { &waiting.need }.clone();
             }
         }
 
         self.woken.push(call);
-        is_told
+        has_frontier
     }
 }
 

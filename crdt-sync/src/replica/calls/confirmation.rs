@@ -29,7 +29,7 @@ impl Confirmation {
     }
 
     /// Takes the outcome of a call, and returns whether that was the question asked here.
-    pub(super) fn takes(&mut self, call: Call, outcome: &Outcome) -> bool {
+    pub(super) fn take_outcome(&mut self, call: Call, outcome: &Outcome) -> bool {
         let is_own = self.asked.take_if(|asked| *asked == call).is_some();
         if is_own && let Outcome::Acked(receipt) = outcome {
             self.confirmed.union_with(&receipt.dots);

@@ -133,7 +133,7 @@ impl Lag {
         let is_reachable = sources(view).next().is_some() || is_alone(view);
         self.has_caught_up
             && is_reachable
-            && sources(view).all(|(link, peer)| if answers(peer) { is_fresh(link) } else { peer.is_repaired })
+            && sources(view).all(|(link, peer)| if answers_probes(peer) { is_fresh(link) } else { peer.is_repaired })
     }
 }
 
@@ -146,7 +146,7 @@ fn is_source(peer: &Peer) -> bool {
     peer.is_open() && peer.member().is_some() && !peer.only_reads()
 }
 
-fn answers(peer: &Peer) -> bool {
+fn answers_probes(peer: &Peer) -> bool {
     let knows_asks = peer.open.as_ref().is_some_and(|open| open.features & crate::types::Open::ASKS != 0);
     peer.kind == LinkKind::Stream && knows_asks
 }
@@ -294,13 +294,13 @@ impl Calls {
     pub(crate) fn unlink_lag(&mut self, cx: &mut Context<'_>, now: Now) {
         self.review_catch_up(cx.view, now);
         if self.lag.links.is_some() && !cx.view.has_failed {
-            self.look_at_lag(cx, now);
-            self.look_at_woken(cx, now);
+            self.advance_probes(cx, now);
+            self.resolve_woken(cx, now);
         }
     }
 
     /// Completes probes, and sends those that are due.
-    pub(crate) fn look_at_lag(&mut self, cx: &mut Context<'_>, now: Now) {
+    pub(crate) fn advance_probes(&mut self, cx: &mut Context<'_>, now: Now) {
         if self.lag.due.is_some_and(|due| due <= now.steady) {
             self.lag.note_busy_change();
         }
@@ -326,7 +326,7 @@ impl Calls {
 
         for link in looked_at {
             if let Some(peer) = view.peers.get(&link).filter(|peer| is_source(peer)) {
-                has_news |= self.look_at_link(cx, (link, peer), links.get_or_insert_with(link, LinkLag::default), now);
+                has_news |= self.advance_probe(cx, (link, peer), links.get_or_insert_with(link, LinkLag::default), now);
             }
         }
 
@@ -337,14 +337,14 @@ impl Calls {
     }
 
     /// Returns whether a call that waits for probes may have its answer now.
-    fn look_at_link(
+    fn advance_probe(
         &mut self,
         cx: &mut Context<'_>,
         (link, peer): (PeerId, &Peer),
         lag: &mut LinkLag,
         now: Now,
     ) -> bool {
-        if !answers(peer) {
+        if !answers_probes(peer) {
             self.lag.note_change();
             return true;
         }

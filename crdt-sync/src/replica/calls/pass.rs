@@ -52,7 +52,7 @@ impl Calls {
 
     /// Puts a peer's question to others. If it comes again, answers may have been lost: then all are asked again.
     pub(crate) fn ask_for_peer(&mut self, cx: &mut Context<'_>, from: PeerId, ask: &Ask, now: Now) {
-        let others = self.passed_for(from);
+        let others = self.calls_passed_on_for(from);
         let same = others.iter().find(|(_, name)| *name == ask.call);
         same.into_iter().for_each(|(call, _)| self.cancel(*call));
         let passed = PassedOn { from, to: ask.pass_to.clone(), ask: Ask { pass_to: Vec::new(), ..ask.clone() } };
@@ -66,7 +66,7 @@ impl Calls {
     }
 
     /// The questions that are passed on for a link, each with its name there.
-    fn passed_for(&self, link: PeerId) -> Vec<(Call, u64)> {
+    fn calls_passed_on_for(&self, link: PeerId) -> Vec<(Call, u64)> {
         let all = self.waiting.iter().filter_map(|(call, waiting)| match &waiting.aim {
             Aim::PassedOn(passed) if passed.from == link => Some((*call, passed.ask.call)),
             _ => None,
@@ -76,7 +76,7 @@ impl Calls {
 
     /// Nobody waits there any more.
     pub(super) fn stop_passing(&mut self, from: PeerId) {
-        self.passed_for(from).into_iter().for_each(|(call, _)| self.cancel(call));
+        self.calls_passed_on_for(from).into_iter().for_each(|(call, _)| self.cancel(call));
     }
 
     /// Not all have answered: whoever asks may ask again, if it still has time.

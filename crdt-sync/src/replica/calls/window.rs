@@ -23,7 +23,7 @@ pub(super) struct Window {
 
 impl Window {
     /// Takes the answer to a call, and says whether the call was the window's own.
-    pub(super) fn takes(&mut self, call: Call, outcome: &Outcome) -> bool {
+    pub(super) fn take_outcome(&mut self, call: Call, outcome: &Outcome) -> bool {
         let is_own = self.asked.take_if(|asked| *asked == call).is_some();
         if is_own && let Outcome::Acked(receipt) = outcome {
             for (writer, _, last) in receipt.dots.runs() {

@@ -23,7 +23,7 @@ pub(crate) struct Gaps {
     /// How many runs were heard of since `claimed` was last cut down. It is incomplete if they are too many.
     claimed_runs: usize,
     /// Those that were already missing at the last look.
-    ripe: DotSet,
+    overdue: DotSet,
     due: Option<Steady>,
     /// How often in a row a look found some of the same.
     looks: usize,
@@ -65,25 +65,25 @@ impl Gaps {
     }
 
     /// Whether a wait may have to begin. To look at all links takes a reason.
-    pub(crate) fn take_reason(&mut self, received: &DotSet, has_parked: bool) -> bool {
+    pub(crate) fn take_wait_needed(&mut self, received: &DotSet, has_parked: bool) -> bool {
         let heard = core::mem::take(&mut self.heard);
         self.due.is_none() && (has_parked || !heard.is_subset(received))
     }
 
     pub(crate) fn wait_for(&mut self, missing: DotSet, until: Steady) {
         self.due = (!missing.is_empty()).then_some(until);
-        self.ripe = missing;
+        self.overdue = missing;
     }
 
     /// These dots are not to be asked for at the next look.
     #[cfg(feature = "drive")]
     pub(crate) fn excuse(&mut self, dots: &DotSet) {
-        self.ripe.subtract(dots);
+        self.overdue.subtract(dots);
     }
 
     /// Returns what has been missing since the last look, and whether it is time for a repair.
-    pub(crate) fn look(&mut self, view: &View<'_>, missing: &DotSet, now: Now) -> (DotSet, bool) {
-        let wanted = self.ripe.intersection(missing);
+    pub(crate) fn take_overdue(&mut self, view: &View<'_>, missing: &DotSet, now: Now) -> (DotSet, bool) {
+        let wanted = self.overdue.intersection(missing);
         let gives_up = !wanted.is_empty() && self.looks >= LOOKS_MAX;
         self.looks = if wanted.is_empty() || gives_up { 0 } else { self.looks + 1 };
         let wait = view.config.timing.want_next_after * (1 << self.looks);
@@ -93,7 +93,7 @@ impl Gaps {
     }
 
     /// Whom to ask for what: each dot one holder, another one each time. Calls wait for `needs`.
-    pub(crate) fn share_out(
+    pub(crate) fn assign_requests(
         &self,
         view: &View<'_>,
         mut wanted: DotSet,

@@ -8,23 +8,23 @@
 
 use crdt_core::ReplicaId;
 
-use crate::replica::links::peer::WAYS_MAX;
+use crate::replica::links::peer::ROUTES_MAX;
 use crate::replica::view::View;
 use crate::types::few::Few;
 use crate::types::{LinkKind, PeerId};
 
 #[derive(Default)]
-pub(crate) struct Ways {
-    ways: Few<ReplicaId, PeerId>,
+pub(crate) struct Routes {
+    routes: Few<ReplicaId, PeerId>,
 }
 
-impl Ways {
+impl Routes {
     pub(crate) fn get(&self, writer: ReplicaId) -> Option<PeerId> {
-        self.ways.get(&writer).copied()
+        self.routes.get(&writer).copied()
     }
 
     /// Whether the records of this writer come by another link than this one, which just brought one.
-    pub(crate) fn has_another_way(&mut self, view: &View<'_>, writer: ReplicaId, from: PeerId) -> bool {
+    pub(crate) fn has_another_route(&mut self, view: &View<'_>, writer: ReplicaId, from: PeerId) -> bool {
         let Some(peer) = view.peers.get(&from) else { return false };
         // Nobody is at the end of a hint who could stop.
         // Commits have no writer to whom a way could lead: they come from whoever leads.
@@ -34,40 +34,40 @@ impl Ways {
 
         // The next record will not come this way.
         #[cfg(feature = "drive")]
-        if !peer.carries_edits_of(writer) {
+        if !peer.delivers_edits_of(writer) {
             return false;
         }
 
-        let leads_there = |way: PeerId| view.peers.get(&way).is_some_and(|peer| peer.is(writer));
-        let is_better = match self.ways.get(&writer) {
+        let leads_there = |route: PeerId| view.peers.get(&route).is_some_and(|peer| peer.is(writer));
+        let is_better = match self.routes.get(&writer) {
             None => true,
             // No way is shorter than a link to the writer itself.
-            Some(way) => peer.is(writer) && !leads_there(*way),
+            Some(route) => peer.is(writer) && !leads_there(*route),
         };
         if is_better {
-            self.take_way(writer, from);
+            self.set_route(writer, from);
         }
-        self.ways.get(&writer) != Some(&from)
+        self.routes.get(&writer) != Some(&from)
     }
 
-    pub(crate) fn take_way(&mut self, writer: ReplicaId, by: PeerId) {
-        if self.ways.len() >= WAYS_MAX && !self.ways.contains_key(&writer) {
-            self.ways.clear();
+    pub(crate) fn set_route(&mut self, writer: ReplicaId, by: PeerId) {
+        if self.routes.len() >= ROUTES_MAX && !self.routes.contains_key(&writer) {
+            self.routes.clear();
         }
-        self.ways.insert(writer, by);
+        self.routes.insert(writer, by);
     }
 
     /// Forgets the way of a writer if it is this link. Returns whether it was.
     #[cfg(feature = "drive")]
     pub(crate) fn forget(&mut self, writer: ReplicaId, link: PeerId) -> bool {
-        self.get(writer) == Some(link) && self.ways.remove(&writer).is_some()
+        self.get(writer) == Some(link) && self.routes.remove(&writer).is_some()
     }
 
     /// A link to `end` is down. Returns the writers that need another way. One that led to the writer itself has no substitute.
     pub(crate) fn lose(&mut self, by: PeerId, end: Option<ReplicaId>) -> Vec<ReplicaId> {
-        let lost = self.ways.iter().filter(|(writer, way)| **way == by && end != Some(**writer));
+        let lost = self.routes.iter().filter(|(writer, route)| **route == by && end != Some(**writer));
         let lost: Vec<_> = lost.map(|(writer, _)| *writer).collect();
-        self.ways.retain(|_, way| *way != by);
+        self.routes.retain(|_, route| *route != by);
         lost
     }
 }

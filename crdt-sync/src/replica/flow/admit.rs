@@ -1,11 +1,15 @@
-//! What each role (`Rank`) of a link may cause. `docs/operation/security.md` has the table.
+//! Validates each message against the rank of its link: reader, writer or server. `docs/operation/security.md` has the
+//! table.
 //!
-//! Honest clients carry the edits of others, commits too. So a client may name whatever is here. But it is no source for the
+//! Honest clients forward the edits of others, commits too. So a client may name whatever is here. But it is no source for the
 //! *reserved* ids: those of the voters and of the commits. A message that names a dot of these which is not here is withheld.
 //! If the dot exists, a server brings it, and a repair with the client makes up for the message.
 //!
 //! The server takes nothing that a reader says about the data, and tells it so at once. A reader with edits of its own differs
 //! from the server for as long as it has them. Both know that, so neither opens repairs for the sake of those edits.
+//!
+//! A reserved dot that a client names and no server has brought is *unvouched*. The *electorate* is the list of voters,
+//! which is stored in the data and changed by commits.
 
 use std::sync::Arc;
 
@@ -35,11 +39,11 @@ impl<S: Model> Replica<S> {
         }
         self.links.limit_rank(peer, Rank::Reader);
         self.delivery.repairs.make_one_way(peer, now.steady);
-        self.say_refused(peer, 0, RefuseReason::ReadOnly);
+        self.send_refusal(peer, 0, RefuseReason::ReadOnly);
     }
 
-    /// The other end takes none of this replica's edits.
-    pub(super) fn told_to_read(&mut self, from: PeerId, now: Now) {
+    /// Handles the notice that the peer accepts no edits from here: reports it once, and makes repairs download only.
+    pub(super) fn handle_read_only(&mut self, from: PeerId, now: Now) {
         if !self.links.note_takes_nothing(from) {
             return;
         }
@@ -65,17 +69,20 @@ impl<S: Model> Replica<S> {
         self.voting.reserve(id);
     }
 
-    /// Whether a delta has another entry under a reserved dot, or removes a step of a change of the voters.
-    fn tampers(&self, delta: &S::Delta) -> bool {
+    /// Returns whether a client's delta rewrites an entry under a reserved dot, or removes a step of a change of the
+    /// voters. Nothing is protected unless servers decide commits.
+    fn tampers_with_reserved(&self, delta: &S::Delta) -> bool {
         let rewrites = || self.state.equivocations(delta).into_iter().any(|dot| self.view().is_reserved(dot.replica()));
         self.voting.has_order()
             && (Electorate::is_removed_by::<S>(delta, &self.state, self.voting.group()) || rewrites())
     }
 
-    /// Returns what may be handled of a message. It has no arm for "all others", so each new kind needs a decision.
+    /// Filters a message by the rank of its sender. Returns the part that may be handled, or `None` if it is dropped.
+    ///
+    /// Servers pass unchecked. The match has no arm for "all others", so each new kind of message needs a decision.
     pub(super) fn admit(&mut self, from: PeerId, kind: u8, message: Message<S>, now: Now) -> Option<Message<S>> {
         use SlotMessage::{Accept, Accepted, Prepare, Promise, Propose, Proposed};
-        let reads = match self.view().rank(from) {
+        let is_reader = match self.view().rank(from) {
             Rank::Server => return Some(message),
             rank => rank == Rank::Reader,
         };
@@ -110,12 +117,14 @@ impl<S: Model> Replica<S> {
             Message::Heard(heard) => self.view().may_witness(from, heard.replica).then_some(message),
 
             // A repair with a reader ends before the reader's part.
-            Message::Hello(_) if reads => Some(message),
-            Message::Push(records) if reads && records.iter().all(|one| one.own.is_within(self.journal.received())) => {
+            Message::Hello(_) if is_reader => Some(message),
+            Message::Push(records)
+                if is_reader && records.iter().all(|one| one.own.is_within(self.journal.received())) =>
+            {
                 None
             }
-            Message::Push(_) | Message::Borrow | Message::Slot(Propose { .. }) | Message::AskRights(_) if reads => {
-                self.say_refused(from, kind, RefuseReason::ReadOnly);
+            Message::Push(_) | Message::Borrow | Message::Slot(Propose { .. }) | Message::AskRights(_) if is_reader => {
+                self.send_refusal(from, kind, RefuseReason::ReadOnly);
                 None
             }
             Message::Summary(_)
@@ -124,13 +133,13 @@ impl<S: Model> Replica<S> {
             | Message::LiveSet { .. }
             | Message::Transfer(..)
             | Message::Finish(_)
-                if reads =>
+                if is_reader =>
             {
                 self.drop_repair(from, now);
-                self.say_refused(from, kind, RefuseReason::ReadOnly);
+                self.send_refusal(from, kind, RefuseReason::ReadOnly);
                 None
             }
-            _ if reads => None,
+            _ if is_reader => None,
 
             Message::NotInLog(_)
             | Message::Transfer(..)
@@ -173,6 +182,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Filters a writer's pushed records: drops those under reserved ids, and those with unvouched causes. Returns
+    /// `None` and closes the link if one tampers with reserved entries.
     fn admit_records(
         &mut self,
         from: PeerId,
@@ -192,7 +203,7 @@ impl<S: Model> Replica<S> {
                 return false;
             }
             match &record.payload {
-                Payload::Edit(delta) => tampers |= self.tampers(delta),
+                Payload::Edit(delta) => tampers |= self.tampers_with_reserved(delta),
                 // A repair brings its dot without the retirement.
                 Payload::Retire { replica, .. } if self.view().is_reserved(*replica) => return false,
                 Payload::Retire { .. } => {}
@@ -211,6 +222,10 @@ impl<S: Model> Replica<S> {
         Some(records)
     }
 
+    /// Validates a commit that a writer proposes, and returns whether it may be handled.
+    ///
+    /// One that touches the electorate closes the link. One that cannot be decided yet, or exceeds the writer's share,
+    /// is answered with `Busy`, so that the writer retries.
     fn admit_proposal(&mut self, from: PeerId, kind: u8, call: u64, record: &Record<S>, now: Now) -> bool {
         let Payload::Edit(delta) = &record.payload else { return false };
         if Electorate::is_written_by::<S>(delta)
@@ -224,28 +239,32 @@ impl<S: Model> Replica<S> {
         // One that cannot be decided would keep its place for a minute, here and at the leader.
         let is_early = record.own.first > self.journal.received().last(record.own.replica) + 1
             || !record.after.is_subset(self.journal.received());
-        let is_greedy = self.order.count_from(from) >= PROPOSALS_OF_WRITER_MAX;
-        let waits =
-            self.delivery.withheld.withhold(from, self.view().unvouched_causes(record), now) || is_early || is_greedy;
-        if waits {
+        let has_too_many = self.order.count_from(from) >= PROPOSALS_OF_WRITER_MAX;
+        let must_retry = self.delivery.withheld.withhold(from, self.view().unvouched_causes(record), now)
+            || is_early
+            || has_too_many;
+        if must_retry {
             self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Busy }));
         }
-        !waits
+        !must_retry
     }
 
-    /// Whether a step of a repair may be carried out. If not, that repair has ended.
+    /// Returns whether a step of a repair may be applied. What a client's repair would merge is validated, and checked
+    /// against the quota. If it fails, that repair has ended.
     pub(super) fn admit_action(&mut self, action: &RepairAction<S>, now: Now) -> bool {
         match action {
             RepairAction::Commit { peer, repair, delta, received, .. } if self.view().rank(*peer) != Rank::Server => {
                 self.admit_delta(*peer, *repair, delta, received, now)
-                    && self.ration_repair(*peer, *repair, delta, received, now)
+                    && !self.repair_exceeds_quota(*peer, *repair, delta, received, now)
             }
             _ => true,
         }
     }
 
+    /// Validates the entries that a client brings in a repair. Returns false if that has ended the repair: the link is
+    /// closed if they tamper with reserved entries, and the repair is postponed if they name unvouched dots.
     fn admit_delta(&mut self, from: PeerId, repair: RepairId, delta: &S::Delta, received: &DotSet, now: Now) -> bool {
-        if self.tampers(delta) {
+        if self.tampers_with_reserved(delta) {
             self.drop_repair(from, now);
             self.refuse(from, HELLO, RefuseReason::Forbidden);
             return false;
@@ -253,6 +272,8 @@ impl<S: Model> Replica<S> {
         self.admit_in_repair(from, repair, self.view().unvouched([delta.own(), delta.retired(), received]), now)
     }
 
+    /// Returns true if there are no `unvouched` dots. Otherwise it cancels the repair, which is retried once they
+    /// arrive.
     fn admit_in_repair(&mut self, from: PeerId, repair: RepairId, unvouched: DotSet, now: Now) -> bool {
         let is_withheld = self.delivery.withheld.withhold(from, unvouched, now);
         if is_withheld {
@@ -263,7 +284,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// Opens a repair with each writer whose dots have arrived, and reports those that have waited for long.
-    pub(super) fn look_at_withheld(&mut self, now: Now) {
+    pub(super) fn retry_withheld(&mut self, now: Now) {
         for peer in self.delivery.withheld.links() {
             if self.delivery.withheld.look(&view!(self), &mut self.events, peer, now) {
                 self.repair_with(peer, now);
@@ -271,7 +292,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// The voters have changed. A client may have come under the id of a new one.
+    /// Closes the links of clients that use a reserved id. After a change of the voters, one may have that of a new
+    /// voter.
     pub(super) fn refuse_impostors(&mut self) {
         for link in self.view().partners(|link, peer| !peer.names().all(|id| self.view().may_go_by(link, id))) {
             self.refuse(link, 0, RefuseReason::Forbidden);

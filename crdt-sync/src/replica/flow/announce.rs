@@ -1,6 +1,10 @@
 //! Voters that no configuration names: a relay announces them, and its clients follow.
 //!
 //! Nothing of this happens before the first call that needs voters. Until then both ends behave like replicas without any.
+//!
+//! A *home* is a relay through which a client syncs. A relay's store may be the only voter (it votes *alone*), and its
+//! *mandate* says for which scopes. It marks a scope as its own by a *claim* in the data. *Followers* are the clients
+//! that have asked it for the voters.
 
 #[cfg(feature = "relay")]
 use crdt_core::ReplicaId;
@@ -31,7 +35,7 @@ impl<S: Model> Replica<S> {
         if self.view().may_have_voters() && self.voting.begin_to_seek() {
             self.view().partners(|_, peer| peer.is_home).into_iter().for_each(|home| self.ask_for_voters(home));
         }
-        self.look_at_voters(now);
+        self.update_voters(now);
         self.view().may_have_voters()
     }
 
@@ -40,10 +44,12 @@ impl<S: Model> Replica<S> {
     #[cfg(feature = "relay")]
     pub(crate) fn announce_voters(&mut self, alone: Option<Alone>, former: &[ReplicaId], now: Now) {
         self.voting.serve(alone, former);
-        self.look_at_voters(now);
+        self.update_voters(now);
     }
 
-    /// The mandate of a store that votes alone, if a call has needed voters and that mandate does not cover this scope.
+    /// Explains why this relay offers no voter although a call needs one: returns the mandate of its store, which does
+    /// not cover this scope. Returns `None` if there are voters or a sequencer, none were needed, or the store does not
+    /// vote alone.
     #[cfg(feature = "relay")]
     pub(crate) fn abstention(&self) -> Option<Mandate> {
         let has_none = self.voting.seeks() && self.config.voters.is_none() && !self.voting.is_sequenced();
@@ -92,41 +98,47 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    pub(super) fn take_voters(&mut self, from: PeerId, said: Option<Announcement>) {
+    /// Stores a home's announcement of its voters, unless it is invalid.
+    pub(super) fn take_voters(&mut self, from: PeerId, announced: Option<Announcement>) {
         // Nobody gets a vote, or commits under the id of a writer, on the word of a home.
-        let fits =
-            |said: &Announcement| is_group(self.config.scope, said.group) && !said.voters.contains(self.identity.id());
-        self.voting.note_answer(from, said.filter(fits));
+        let fits = |announced: &Announcement| {
+            is_group(self.config.scope, announced.group) && !announced.voters.contains(self.identity.id())
+        };
+        self.voting.note_answer(from, announced.filter(fits));
     }
 
-    /// Finds out who votes. Call this before the replica votes or answers again.
-    pub(super) fn look_at_voters(&mut self, now: Now) {
+    /// Determines who votes, from the own store at a relay and from the homes at a client. If that has changed, it
+    /// adopts the new voters and informs the followers. Call this before the replica votes or answers again.
+    pub(super) fn update_voters(&mut self, now: Now) {
         if !self.voting.seeks() {
             return;
         }
 
         self.voting.read_claim(self.state.untyped(), &self.config, self.order.claimed_as());
         let view = view!(self);
-        let said = match self.voting.alone() {
+        let announced = match self.voting.alone() {
             _ if self.voting.is_sequenced() => None,
             Some(alone) => alone.offer(&view, self.order.claimed_as(), &mut self.draw),
             None => match view.told() {
-                Told::Voters(said) => Some(said.clone()),
+                Told::Voters(announced) => Some(announced.clone()),
                 Told::Nothing => return,
                 Told::Outdated | Told::NoVoters => None,
             },
         };
 
-        if said.as_ref() != self.voting.announcement() {
+        if announced.as_ref() != self.voting.announcement() {
+            // Slots are numbered within the id under which commits are written, so a new id voids what is known of
+            // them.
             let group = self.voting.group();
-            self.voting.adopt(said.clone(), self.state.untyped(), self.journal.received(), &mut self.config);
+            self.voting.adopt(announced.clone(), self.state.untyped(), self.journal.received(), &mut self.config);
             if group != self.voting.group() {
                 self.order.forget_slots();
             }
-            self.voting.followers().into_iter().for_each(|link| self.send(link, Message::Voters(said.clone())));
+            self.voting.followers().into_iter().for_each(|link| self.send(link, Message::Voters(announced.clone())));
             self.ask_present_voters(now);
         }
 
+        // Calls must not wait for voters that will never come.
         if !self.view().may_have_voters() {
             self.calls.give_up_on_voters(now);
         }

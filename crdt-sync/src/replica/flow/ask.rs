@@ -1,4 +1,12 @@
-//! Levels, acknowledgements and tokens: the questions of the application and of peers.
+//! Handles consistency levels, acknowledgements and tokens: the calls of the application, and the questions of peers.
+//!
+//! A peer's `Ask` wants a confirmation that some dots are on disk here (`need`), or the newest dots of this replica
+//! (`tell`). A *token* holds the dots that a client has read and written. To *fold* is to make an empty edit, whose one
+//! dot then stands for all that is here.
+//!
+//! A *call* is a request that is answered later, by its deadline at the latest. To *reissue* edits is to make them
+//! again under a fresh id, because a peer has other edits under their dots. The *frontier* is the set of the newest
+//! received dots: every other received edit is a cause of one of them.
 
 use crdt_core::{Dot, DotSet};
 
@@ -17,13 +25,22 @@ impl<S: Model> Replica<S> {
     ///
     /// A waiting call takes some 200 bytes, and adds nothing to the cost of edits that it does not wait for.
     pub fn wait_for(&mut self, need: &DotSet, by: Steady, now: Now) -> Call {
-        self.read_at(need.clone(), (Level::eventual(), None), false, by, now)
+        self.begin_read(need.clone(), (Level::eventual(), None), false, by, now)
     }
 
-    fn read_at(&mut self, need: DotSet, aim: (Level, Option<Token>), counts: bool, by: Steady, now: Now) -> Call {
+    /// Begins a call that is answered once the dots of `need` are here and the level of `aim` is met. Missing dots are
+    /// requested from peers. `counts_for_quorum` says whether this replica counts towards a quorum for that level.
+    fn begin_read(
+        &mut self,
+        need: DotSet,
+        aim: (Level, Option<Token>),
+        counts_for_quorum: bool,
+        by: Steady,
+        now: Now,
+    ) -> Call {
         let need = self.with_reissued(need);
         let lacking = (!need.is_subset(self.journal.received())).then(|| need.clone());
-        let call = self.with_calls(|calls, cx| calls.begin_read(cx, need, aim, counts, by, now));
+        let call = self.with_calls(|calls, cx| calls.begin_read(cx, need, aim, counts_for_quorum, by, now));
         if let Some(lacking) = lacking.filter(|_| self.calls.is_waiting(call)) {
             // A gap of which nobody has said anything yet.
             self.delivery.gaps.hear(&lacking);
@@ -32,13 +49,13 @@ impl<S: Model> Replica<S> {
         call
     }
 
-    /// These dots, with the new ones in place of those of edits that were issued again. The old ones may never arrive, so
-    /// all that a reader names passes through here.
+    /// Replaces the old dots of reissued edits by their new ones. The old ones may never arrive, so all dots that a
+    /// reader names pass through here.
     pub(crate) fn with_reissued(&self, dots: DotSet) -> DotSet {
         self.rescue.with_reissued_and_taken(self.journal.received(), dots)
     }
 
-    /// The same for a token.
+    /// Replaces the old dots of reissued edits in a token by their new ones.
     fn current_token(&self, token: Token) -> Token {
         if self.rescue.has_moved_edits() { token.map(&|dots| self.with_reissued(dots)) } else { token }
     }
@@ -56,30 +73,36 @@ impl<S: Model> Replica<S> {
         self.with_calls(|calls, cx| calls.begin_alarm(cx, by, now))
     }
 
-    /// Looks at all calls for which something has come. At the end of each input, so that an answer is about the state
-    /// that its reader finds.
-    pub(super) fn look_at_calls(&mut self, now: Now) {
+    /// Lets each part do the work that the last input has made possible, and answers the calls that are complete.
+    ///
+    /// It runs at the end of each input, so that an answer is about the state that its reader finds.
+    pub(super) fn process_pending(&mut self, now: Now) {
         #[cfg(feature = "drive")]
-        self.look_at_group(now);
-        self.look_at_voters(now);
-        self.look_at_order(now);
+        self.advance_group(now);
+        self.update_voters(now);
+        self.advance_order(now);
         if DECIDES {
-            self.look_at_change(now);
+            self.advance_voter_change(now);
         }
 
-        self.with_rights(|rights, cx| rights.look_at_rights(cx, now));
-        self.look_at_withheld(now);
-        self.look_at_quota(now);
+        self.with_rights(|rights, cx| rights.serve_callers(cx, now));
+        self.retry_withheld(now);
+        self.retry_held_writers(now);
+
+        // Without a disk, no report of a completed write will come to trigger this.
         if !self.journal.has_disk() {
-            self.confirm_here(now);
+            self.acknowledge_durable(now);
         }
 
         #[cfg(feature = "drive")]
-        self.with_calls(|calls, cx| calls.look_at_lag(cx, now));
-        self.with_calls(|calls, cx| calls.look_at_woken(cx, now));
+        self.with_calls(|calls, cx| calls.advance_probes(cx, now));
+        self.with_calls(|calls, cx| calls.resolve_woken(cx, now));
+
+        // The replica also begins calls of its own: to free its window of unconfirmed edits, and to confirm committed
+        // data.
         let begun = self.with_calls(|calls, cx| [calls.move_window(cx, now), calls.begin_confirmation(cx, now)]);
         for call in begun.into_iter().flatten() {
-            self.confirm_here(now);
+            self.acknowledge_durable(now);
             self.with_calls(|calls, cx| calls.ask_others(cx, call, now));
         }
     }
@@ -121,7 +144,7 @@ impl<S: Model> Replica<S> {
         };
         need.extend(self.order.open_slot(&self.view()).filter(|_| knows && level.is_linearizable()));
         let token = token.map(|token| self.current_token(token.clone()));
-        Ok(self.read_at(need, (*level, token), knows, by, now))
+        Ok(self.begin_read(need, (*level, token), knows, by, now))
     }
 
     /// Asks others to confirm that they have these dots on disk, and so everything that the edits were based on.
@@ -143,12 +166,13 @@ impl<S: Model> Replica<S> {
         let is_long = dots.run_count() > self.config.limits.ask_dots_max;
         let need = if is_long { self.in_few_dots(dots.clone(), now) } else { dots.clone() };
         let call = self.with_calls(|calls, cx| calls.begin_ack(cx, need, ack, by, now));
-        self.confirm_here(now);
+        self.acknowledge_durable(now);
         self.with_calls(|calls, cx| calls.ask_others(cx, call, now));
         Ok(call)
     }
 
-    /// The answer of a peer. One to a call that has ended says nothing any more.
+    /// Handles a peer's answer to a lag probe, to the handover between voters, or to a call. An answer to a call that
+    /// has ended is ignored. Fails if it names an implausible counter.
     pub(super) fn take_answer(&mut self, from: PeerId, answer: Answer, now: Now) -> Result<(), FrameError> {
         self.view().check_jump(&answer.frontier)?;
         #[cfg(feature = "drive")]
@@ -163,6 +187,7 @@ impl<S: Model> Replica<S> {
         if DECIDES && self.order.take_handover(&view!(self), from, &answer)
             || self.with_calls(|calls, cx| calls.count_answer(cx, from, &answer, now))
         {
+            // The answer names the peer's newest edits, which may be missing here or reveal another user of this id.
             self.check_identity(&answer.frontier, now);
             if answer.of.is_none() {
                 self.note_peer_has(from, &answer.frontier, now);
@@ -172,7 +197,7 @@ impl<S: Model> Replica<S> {
         Ok(())
     }
 
-    /// A question of a peer.
+    /// Handles a peer's question: passes it on, refuses it, answers it, or keeps it until its dots are on disk here.
     pub(super) fn take_ask(&mut self, from: PeerId, ask: Ask, now: Now) -> Result<(), FrameError> {
         self.view().check_jump(&ask.need)?;
         if !ask.pass_to.is_empty() {
@@ -216,6 +241,8 @@ impl<S: Model> Replica<S> {
         Ok(())
     }
 
+    /// Answers a question whose dots are on disk here, with the frontier if the peer has asked for that. If the
+    /// frontier is too long for an answer even after a fold, the verdict is `Busy`.
     fn answer_peer(&mut self, to: PeerId, asked: &Ask, now: Now) {
         let call = asked.call;
         let mut frontier = DotSet::new();
@@ -238,8 +265,8 @@ impl<S: Model> Replica<S> {
         self.send(to, Message::Answer(Answer { call, of: None, verdict, frontier }));
     }
 
-    /// Answers what waited for the disk: questions of peers, and one's own vote.
-    pub(super) fn confirm_here(&mut self, now: Now) {
+    /// Answers the questions of peers that waited for the disk, and counts this voter for its own calls.
+    pub(super) fn acknowledge_durable(&mut self, now: Now) {
         for (from, ask) in self.calls.take_answerable(&view!(self)) {
             self.answer_peer(from, &ask, now);
         }
@@ -259,6 +286,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Computes [`achieved`](Self::achieved) for a token that may name the old dots of reissued edits. It is kept out
+    /// of the hot path, as it copies the token.
     #[cold]
     fn achieved_after_move(&self, token: &Token, now: Now) -> Achieved {
         self.calls.achieved(&self.view(), Some(&self.current_token(token.clone())), now)
@@ -271,7 +300,8 @@ impl<S: Model> Replica<S> {
         self.calls.age(&self.view(), now)
     }
 
-    /// Whether [`achieved`](Self::achieved) has made a timeout due, which a driver that only reads would not notice.
+    /// Returns whether [`achieved`](Self::achieved) has requested a question to the voters that is due now. A driver
+    /// that only reads would not notice that new timeout by itself.
     #[cfg(feature = "drive")]
     #[inline]
     pub(crate) fn is_confirmation_due(&self, now: Now) -> bool {
@@ -333,27 +363,29 @@ impl<S: Model> Replica<S> {
         Ok((self.shorten(token, now), self.shown_with()))
     }
 
-    /// The same token in few dots, if they are many: one edit covers all that is here. That is made seldom, but always
-    /// where the token would be longer than anybody reads.
+    /// Shortens a token with many dots by a fold, whose one dot replaces all those that are here.
+    ///
+    /// A fold is an edit, so it is rate-limited, except where the token would be longer than any replica accepts. If
+    /// the fold fails, the token stays long.
     pub(crate) fn shorten(&mut self, token: Token, now: Now) -> Token {
         let token = self.current_token(token);
-        let count = |dots: &DotSet| dots.intersection(self.journal.received()).run_count();
-        let most = count(token.reads()).max(count(token.writes()));
-        let is_due = most > self.config.limits.token_dots_max && self.journal.may_fold(now);
-        if most < 2 || !is_due && token.encode().len() <= Token::BYTES_MAX {
+        let runs_here = |dots: &DotSet| dots.intersection(self.journal.received()).run_count();
+        let runs_max = runs_here(token.reads()).max(runs_here(token.writes()));
+        let is_due = runs_max > self.config.limits.token_dots_max && self.journal.may_fold(now);
+        if runs_max < 2 || !is_due && token.encode().len() <= Token::BYTES_MAX {
             return token;
         }
 
         let Ok((dot, _)) = self.fold(now) else { return token };
         self.journal.note_folded(&self.config, now);
-        let cover = |dots: &DotSet| {
-            let mut few = dots.difference(self.journal.received());
-            if few != *dots {
-                few.insert(dot);
+        let replace_received = |dots: &DotSet| {
+            let mut short = dots.difference(self.journal.received());
+            if short != *dots {
+                short.insert(dot);
             }
-            few
+            short
         };
-        Token::of(token.scope(), &cover(token.reads()), &cover(token.writes()))
+        Token::of(token.scope(), &replace_received(token.reads()), &replace_received(token.writes()))
     }
 
     /// The ticket that has to be durable before anything of the present state is shown outside of this process. It is
@@ -376,13 +408,13 @@ impl<S: Model> Replica<S> {
         self.view().check_jump(&token.dots()).map_err(|_| TokenError::Corrupt)
     }
 
-    /// One dot instead of these, if they are many and all of them are here.
+    /// Replaces these dots by the one of a fold, if they are many and all of them are here.
     pub(crate) fn in_few_dots(&mut self, dots: DotSet, now: Now) -> DotSet {
         let count = dots.run_count();
         let limits = &self.config.limits;
         // Where many replicas fold at once, their dots are many again: not at once.
-        let may = self.journal.may_fold(now) || count > limits.ask_dots_max;
-        if count <= limits.token_dots_max || !may || !dots.is_subset(self.journal.received()) {
+        let may_fold = self.journal.may_fold(now) || count > limits.ask_dots_max;
+        if count <= limits.token_dots_max || !may_fold || !dots.is_subset(self.journal.received()) {
             return dots;
         }
         let Ok((dot, _)) = self.fold(now) else { return dots };
@@ -397,7 +429,7 @@ impl<S: Model> Replica<S> {
     /// As [`edit`](Self::edit).
     pub fn fold(&mut self, now: Now) -> Result<(Dot, Ticket), EditError> {
         self.check_editable()?;
-        let own = self.mark(now);
+        let own = self.take_empty_dot(now);
         let delta = self.data_type().retiring(own.to_dot_set(), DotSet::new());
         self.write_record(own, Payload::Edit(delta), now);
         self.commit(now);

@@ -1,4 +1,8 @@
-//! Conflicts: from the merges that cause them to their events.
+//! Finds the conflicts that merges cause, and reports them to an application that watches for them.
+//!
+//! A *conflict* is a write that lost against a concurrent one. It is found by comparing the affected places before and
+//! after a merge. Reports about a value that writers keep overruling are delayed, so that only the last one is made
+//! (`replica/conflicts.rs`). Conflicts of replica ids are another matter: see `id_conflict.rs`.
 
 use core::any::Any;
 
@@ -11,7 +15,7 @@ use crate::replica::conflicts::Conflicts;
 use crate::types::{Event, LinkKind, Mode, Now, PeerId, Steady};
 use crate::wire::Record;
 
-/// How a delta has come.
+/// The source of a delta, which tells what its sender had seen.
 pub(super) enum Arrival<'a, S: Model> {
     /// In a record, perhaps from a peer.
     Record(&'a Record<S>, Option<PeerId>, Now),
@@ -21,12 +25,22 @@ pub(super) enum Arrival<'a, S: Model> {
     Other,
 }
 
-/// What is known before a merge.
+/// The snapshot that is taken before a merge, to find its conflicts afterwards.
 pub(super) struct Merging {
+    /// The affected places as they were. Only the model knows the type.
     before: Box<dyn Any>,
+    /// What the sender had seen and removed. Known only in causal mode.
     sender: Option<Sender>,
-    /// Whether it comes from a link whose ends are in step, and when.
-    timing: Option<(bool, Steady)>,
+    /// The time of arrival. `None` if reports must not be delayed.
+    timing: Option<Timing>,
+}
+
+/// The time and manner in which a delta has arrived.
+#[derive(Clone, Copy)]
+struct Timing {
+    /// It was pushed on a link with no repair under way, so a further write may follow at once.
+    is_live: bool,
+    now: Steady,
 }
 
 impl<S: Model> Replica<S> {
@@ -74,12 +88,14 @@ impl<S: Model> Replica<S> {
         self.state.removed_around(self.conflicts.as_ref()?.watch(), path)
     }
 
-    /// The conflicts of the events that were not polled yet.
+    /// Returns the conflicts of the events that were not polled yet, one slice for each event.
     #[cfg(feature = "documents")]
     pub(crate) fn queued_conflicts(&self) -> impl Iterator<Item = &[Conflict]> {
         self.events.iter().filter_map(|event| if let Event::Conflicts(all) = event { Some(&all[..]) } else { None })
     }
 
+    /// Takes the snapshot that [`after_watched_merge`](Self::after_watched_merge) needs. Call this just before the
+    /// merge.
     pub(super) fn before_watched_merge(&self, delta: &S::Delta, arrival: Arrival<'_, S>) -> Merging {
         let sender = |seen: Option<&DotSet>, frontier: Option<&DotSet>, has_causes| {
             let retired = delta.retired().clone();
@@ -90,36 +106,44 @@ impl<S: Model> Replica<S> {
             self.links.get(peer).is_some_and(|link| link.kind != LinkKind::Hint) && !self.delivery.repairs.is_open(peer)
         };
         let (sender, timing) = match arrival {
-            Arrival::Record(record, from, now) => {
-                (sender(None, None, !record.after.is_empty()), Some((from.is_some_and(is_live), now.steady)))
-            }
+            Arrival::Record(record, from, now) => (
+                sender(None, None, !record.after.is_empty()),
+                Some(Timing { is_live: from.is_some_and(is_live), now: now.steady }),
+            ),
             Arrival::State(received, frontier, now) => {
-                (sender(Some(received), frontier, true), Some((false, now.steady)))
+                (sender(Some(received), frontier, true), Some(Timing { is_live: false, now: now.steady }))
             }
             Arrival::Other => (None, None),
         };
         Merging { before: self.state.conflicts_before(delta), sender, timing }
     }
 
+    /// Finds the conflicts that a merge has caused. Reports them, or delays those of a value that may be overruled
+    /// again.
     pub(super) fn after_watched_merge(&mut self, Merging { before, sender, timing }: Merging) {
         let Some(conflicts) = &mut self.conflicts else { return };
         let found = self.state.conflicts_after(conflicts.watch_mut(), &*before, sender.as_ref());
-        let mut told = timing.filter(|_| !found.is_empty()).map(|(_, now)| conflicts.release(now)).unwrap_or_default();
+
+        // Delayed reports that are due go first, so that all stay in order.
+        let mut reports =
+            timing.filter(|_| !found.is_empty()).map(|Timing { now, .. }| conflicts.release(now)).unwrap_or_default();
         for conflict in found {
-            told.extend(match timing.filter(|_| self.state.is_whole_value(conflicts.watch(), &conflict)) {
-                Some((is_live, now)) => conflicts.hold(conflict, is_live, now),
+            reports.extend(match timing.filter(|_| self.state.is_whole_value(conflicts.watch(), &conflict)) {
+                Some(Timing { is_live, now }) => conflicts.hold(conflict, is_live, now),
                 None => Some(conflict),
             });
         }
-        self.tell_conflicts(told);
+        self.report_conflicts(reports);
     }
 
+    /// Reports the delayed conflicts whose wait has ended.
     pub(super) fn release_conflicts(&mut self, now: Steady) {
         let ended = self.conflicts.as_mut().map(|conflicts| conflicts.release(now));
-        self.tell_conflicts(ended.unwrap_or_default());
+        self.report_conflicts(ended.unwrap_or_default());
     }
 
-    fn tell_conflicts(&mut self, conflicts: Vec<Conflict>) {
+    /// Emits one event for these conflicts, unless there are none.
+    fn report_conflicts(&mut self, conflicts: Vec<Conflict>) {
         if !conflicts.is_empty() {
             self.events.push_back(Event::Conflicts(conflicts));
         }

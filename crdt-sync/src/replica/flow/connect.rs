@@ -1,4 +1,11 @@
-//! Links that come up, say who is there, break the rules, and go down.
+//! Handles the life of a link: it comes up, the peer introduces itself, it may send bad frames, and it goes down.
+//!
+//! Each end first sends an *introduction* (`Open`) with its id and its *instance*, a random number for this run. After
+//! a restart of its machine, a replica writes under a temporary id and also names its *former* one. It introduces
+//! itself again whenever its id changes.
+//!
+//! A *repair* is an anti-entropy session in which two replicas find and exchange what differs. A *hint link* leads to a
+//! shared message system: it has many senders, and no repair runs on it.
 
 use crdt_core::DotSet;
 
@@ -13,7 +20,7 @@ use crate::wire::{Message, Refuse};
 const OPEN: u8 = 0;
 pub(super) const HELLO: u8 = 8;
 pub(super) const CANCEL: u8 = 17;
-const BORROW: u8 = 22;
+pub(super) const BORROW: u8 = 22;
 
 impl<S: Model> Replica<S> {
     /// Reports that a link is up. Use a new [`PeerId`] for each link.
@@ -58,7 +65,7 @@ impl<S: Model> Replica<S> {
         self.calls.forget_asked(&view!(self), peer, replica);
         self.order.forget_in_order(peer);
         self.voting.forget_link(peer);
-        self.lose_ways(peer, replica);
+        self.reroute_writers(peer, replica);
         if replica.is_some() && !self.links.peers().values().any(Peer::is_open) {
             self.set_checkpoint_now(now);
         }
@@ -66,7 +73,7 @@ impl<S: Model> Replica<S> {
         #[cfg(feature = "drive")]
         self.with_calls(|calls, cx| calls.unlink_lag(cx, now));
         #[cfg(feature = "drive")]
-        self.look_at_group(now);
+        self.advance_group(now);
     }
 
     /// Returns whether records were left out on a [hint link](LinkKind::Hint) since the last call, because they were too
@@ -129,21 +136,25 @@ impl<S: Model> Replica<S> {
         self.send(to, Message::Open(self.greeting()));
     }
 
-    /// What both ends have to agree in: what the application said, else that the data is the same kind of container.
+    /// Returns the number in which both ends have to agree: the application's, or else the kind of the root container.
     /// Structs with more fields on one side stay compatible: each keeps what it does not know.
     fn schema(&self) -> u64 {
         if self.config.schema == 0 { self.data_type().kind() as u64 } else { self.config.schema }
     }
 
-    /// Says again who is here, under a new id.
+    /// Sends a new introduction on all links that have a peer, after this replica's id has changed.
     pub(super) fn introduce_again(&mut self) {
         let links = self.links.peers().iter().filter(|(_, peer)| peer.kind != LinkKind::Hint);
         let links: Vec<PeerId> = links.map(|(link, _)| *link).collect();
         links.into_iter().for_each(|link| self.greet(link));
     }
 
-    pub(super) fn opened(&mut self, from: PeerId, open: Open, now: Now) {
-        if let Some(reason) = self.objection(from, &open, now) {
+    /// Handles a peer's introduction, be it the first, a repetition, or one under a new id.
+    ///
+    /// It refuses a peer that does not fit. Otherwise it updates the roster, reports the peer, and begins what waited
+    /// for it, including the first repair.
+    pub(super) fn handle_open(&mut self, from: PeerId, open: Open, now: Now) {
+        if let Some(reason) = self.reason_to_refuse(from, &open, now) {
             return self.refuse(from, 0, reason);
         }
 
@@ -156,45 +167,51 @@ impl<S: Model> Replica<S> {
         }
 
         let open = Open { former: open.former.filter(|id| owners.is_none_or(|owners| owners.claim(*id))), ..open };
-        let in_use = open.former.is_some_and(|former| self.view().is_linked_with_another(former, open.instance));
-        if in_use {
-            self.say_refused(from, OPEN, RefuseReason::Busy);
+
+        // If another run writes under the peer's former id, the peer is a copy. It must not take that id back.
+        let is_former_in_use =
+            open.former.is_some_and(|former| self.view().is_linked_with_another(former, open.instance));
+        if is_former_in_use {
+            self.send_refusal(from, OPEN, RefuseReason::Busy);
         }
 
         self.with_rescue(|rescue, cx| rescue.remember_opening(cx, from));
-        self.meet_guarded(&open, now);
+        self.show_edits_to_tab(&open, now);
         let Some(peer) = self.links.get(from) else { return };
         if peer.kind == LinkKind::Stream && open.features & Open::TRANSFERS != 0 {
             let is_bounded = peer.rank != Rank::Server && self.quota.bytes_max().is_none();
             self.delivery.repairs.make_paced(from, is_bounded, now.steady);
         }
 
-        let goes_on = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
+        // Compare with the previous introduction on this link, if there was one.
+        let is_same_run = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
         let replica = open.replica;
-        let former = open.former.filter(|_| !in_use && !peer.only_reads());
-        let is_back =
-            goes_on && !peer.only_reads() && peer.open.as_ref().is_some_and(|before| before.former == Some(replica));
+        let former = open.former.filter(|_| !is_former_in_use && !peer.only_reads());
+        let has_resumed_former = is_same_run
+            && !peer.only_reads()
+            && peer.open.as_ref().is_some_and(|before| before.former == Some(replica));
         let before = self.links.note_open(from, open).map(|before| before.replica);
-        let first = before.is_none();
-        let same = before == Some(replica);
-        if !(same && goes_on) {
+        let is_first = before.is_none();
+        let is_same_id = before == Some(replica);
+        if !(is_same_id && is_same_run) {
             self.with_rescue(|rescue, cx| rescue.meet_opening(cx, from, replica));
         }
 
-        if same {
+        // Only a repetition. On a datagram link it may mean that this side's introduction was lost.
+        if is_same_id {
             if self.links.note_repeated_open(from, now) {
                 self.greet(from);
-                self.with_rescue(|rescue, cx| rescue.tell_opening(cx, from));
+                self.with_rescue(|rescue, cx| rescue.send_earlier_openings(cx, from));
             }
             return;
         }
 
-        if let Some(temporary) = before.filter(|_| is_back) {
+        if let Some(temporary) = before.filter(|_| has_resumed_former) {
             self.roster.rename(temporary, replica);
         }
 
         // One that goes by another name is not two that count.
-        let gone = before.filter(|before| goes_on || self.state.seen().last(*before) == 0);
+        let gone = before.filter(|before| is_same_run || self.state.seen().last(*before) == 0);
         former.into_iter().chain(gone).for_each(|gone| self.roster.forget(gone));
         let Some(peer) = self.links.get(from) else { return };
         if let Some(member) = peer.member() {
@@ -203,23 +220,23 @@ impl<S: Model> Replica<S> {
 
         self.identity.hear_lent(replica, now);
         self.events.push_back(Event::PeerOpened { peer: from, replica });
-        self.with_rescue(|rescue, cx| rescue.tell_opening(cx, from));
+        self.with_rescue(|rescue, cx| rescue.send_earlier_openings(cx, from));
         #[cfg(feature = "drive")]
         self.with_group(now, |group, cx| group.note_opened(cx, from));
         self.ask_for_voters(from);
         self.with_calls(|calls, cx| calls.ask_newcomer(cx, from, now));
         if self.roster.retired().contains_key(&replica) {
             // It may read on; to write, it needs a fresh id.
-            self.say_refused(from, 0, RefuseReason::RetiredId);
+            self.send_refusal(from, 0, RefuseReason::RetiredId);
         }
 
-        if first {
+        if is_first {
             self.begin_first_repair(from, replica, now);
         }
     }
 
-    /// In what another replica does not fit this one.
-    pub(super) fn misfit(&self, open: &Open) -> Option<RefuseReason> {
+    /// Returns why a replica with this introduction cannot sync with this one, if it cannot.
+    pub(super) fn incompatibility(&self, open: &Open) -> Option<RefuseReason> {
         let (oldest, newest) = open.versions;
         if oldest > Open::VERSION || newest < Open::VERSION {
             return Some(RefuseReason::Version);
@@ -235,9 +252,9 @@ impl<S: Model> Replica<S> {
         differs.then_some(RefuseReason::Schema)
     }
 
-    /// What speaks against a peer, if anything does.
-    fn objection(&mut self, from: PeerId, open: &Open, now: Now) -> Option<RefuseReason> {
-        if let Some(reason) = self.misfit(open) {
+    /// Returns why a peer is refused, if it is: it is incompatible, uses an id that it must not, or is not authorised.
+    fn reason_to_refuse(&mut self, from: PeerId, open: &Open, now: Now) -> Option<RefuseReason> {
+        if let Some(reason) = self.incompatibility(open) {
             return Some(reason);
         }
 
@@ -260,7 +277,8 @@ impl<S: Model> Replica<S> {
         (!may).then_some(RefuseReason::Forbidden)
     }
 
-    pub(super) fn refused(&mut self, from: PeerId, refuse: &Refuse, now: Now) {
+    /// Handles a peer's refusal of this replica, of its id, or of one message.
+    pub(super) fn handle_refusal(&mut self, from: PeerId, refuse: &Refuse, now: Now) {
         match refuse.reason {
             RefuseReason::IdInUse => {
                 let own_link = self.links.get(from).and_then(|peer| peer.open.as_ref());
@@ -277,13 +295,13 @@ impl<S: Model> Replica<S> {
             }
             RefuseReason::ReadOnly => {
                 if refuse.kind == BORROW {
-                    self.not_lent(from, refuse.reason);
+                    self.handle_not_lent(from, refuse.reason);
                 }
-                self.told_to_read(from, now);
+                self.handle_read_only(from, now);
             }
             // One thing was refused; the link goes on without.
             RefuseReason::Busy | RefuseReason::Unsupported | RefuseReason::Malformed => match refuse.kind {
-                BORROW => self.not_lent(from, refuse.reason),
+                BORROW => self.handle_not_lent(from, refuse.reason),
                 // A repair that lost one of its frames comes to no end. Records may be a part of one.
                 PUSH | HELLO..=CANCEL => self.drop_repair(from, now),
                 OPEN => self.links.note_knows_another(from),
@@ -292,17 +310,20 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Sends a refusal of a frame of this `kind`, and closes the link.
     pub(super) fn refuse(&mut self, to: PeerId, kind: u8, reason: RefuseReason) {
-        self.say_refused(to, kind, reason);
+        self.send_refusal(to, kind, reason);
         self.links.close_link(&mut self.events, to, reason);
     }
 
-    pub(super) fn say_refused(&mut self, to: PeerId, kind: u8, reason: RefuseReason) {
+    /// Sends a refusal of a frame of this `kind`. The link stays up.
+    pub(super) fn send_refusal(&mut self, to: PeerId, kind: u8, reason: RefuseReason) {
         self.send(to, Message::Refuse(Refuse { reason, kind, detail: reason.to_string() }));
     }
 
-    /// Counts a bad frame. The link ends after a few, and at once where nothing that follows could be read.
-    pub(super) fn strike(&mut self, from: PeerId, kind: u8, error: FrameError) -> FrameError {
+    /// Reports and counts a bad frame, and returns its error. The link ends after a few, and at once if nothing that
+    /// follows could be read.
+    pub(super) fn report_bad_frame(&mut self, from: PeerId, kind: u8, error: FrameError) -> FrameError {
         self.stats.frames_refused += 1;
         self.events.push_back(Event::BadFrame { peer: from, error: error.clone() });
         let Some(peer) = self.links.get(from) else { return error };
@@ -336,20 +357,21 @@ impl<S: Model> Replica<S> {
             FrameError::Unsupported(_) => RefuseReason::Unsupported,
             _ => RefuseReason::Malformed,
         };
-        let over = self.links.count_strike(&self.config, from, reason);
+        let must_close = self.links.count_strike(&self.config, from, reason);
 
         // On somebody else's message system everybody would hear it, and have it to refuse.
         if kind_of_link != LinkKind::Hint {
             let detail = error.to_string();
             self.send(from, Message::Refuse(Refuse { reason, kind, detail }));
         }
-        if over {
+        if must_close {
             self.links.end_link(&mut self.events, from);
         }
         error
     }
 
-    pub(super) fn hear(&mut self, from: PeerId, now: Now) {
+    /// Notes a sign of life from the peer on this link, which keeps it from falling dormant.
+    pub(super) fn note_alive(&mut self, from: PeerId, now: Now) {
         if let Some(member) = self.links.get(from).and_then(Peer::member) {
             self.roster.heard(member, &DotSet::new(), now.steady, &self.config.limits);
             #[cfg(any(test, feature = "sim"))]

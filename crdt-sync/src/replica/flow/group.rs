@@ -1,4 +1,11 @@
-//! Links to the other members of a group: what they say, and what is sent on those that are not near.
+//! Connects the replica to its group of servers: applies the group's actions, and serves the links that are not near.
+//!
+//! In a large group, each link has a *lane*. A *near* link pushes or announces all edits, a *direct* one only those
+//! that its two ends make, and a *far* one none. So an edit may take several hops, and such a group is called *sparse*.
+//!
+//! The *route* of a writer is the one link on which this replica wants that writer's records pushed. `Prune` asks a
+//! peer to stop pushing them, and `Graft` to resume. A member *counts* if an edit is stable only once that member has
+//! it. One that was silent for long is *dormant*, and does not count.
 
 use std::sync::Arc;
 
@@ -31,13 +38,15 @@ impl<S: Model> Replica<S> {
         self.group.exclude();
     }
 
-    /// A page forms no group, and neither does a tab.
+    /// Offers the peer on a new link to form a group, if this replica may. A page forms no group, and neither does a
+    /// tab.
     pub(super) fn offer_group(&mut self, link: PeerId) {
         if self.config.role == Role::Replica && self.journal.has_rows() && !self.group.is_excluded() {
             self.links.offer_group(link);
         }
     }
 
+    /// Runs `f` on the group part, and then applies the actions that it has listed.
     pub(super) fn with_group(&mut self, now: Now, f: impl FnOnce(&mut Group, &mut Context<'_>)) {
         let mut cx = Context { view: &view!(self), now: now.steady, actions: Vec::new() };
         f(&mut self.group, &mut cx);
@@ -57,15 +66,18 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Hands a member's message to the group part. Fails if it names an implausible counter.
     pub(super) fn take_group(&mut self, from: PeerId, message: GroupMessage, now: Now) -> Result<(), FrameError> {
         if let Body::Report(update) | Body::Result(update) = &message.0 {
             self.view().check_jump(&update.dots)?;
         }
-        self.with_group(now, |group, cx| group.take(cx, from, message.0));
+        self.with_group(now, |group, cx| group.handle(cx, from, message.0));
         Ok(())
     }
 
-    pub(super) fn look_at_group(&mut self, now: Now) {
+    /// Does the group's pending work at the end of an input: begins repairs that waited for their turn, and runs what
+    /// is due of elections and reports.
+    pub(super) fn advance_group(&mut self, now: Now) {
         if self.journal.has_failed() {
             return;
         }
@@ -76,19 +88,21 @@ impl<S: Model> Replica<S> {
                 self.journal.save_meta();
             }
             self.group.note_durable(self.journal.durable_ticket(), self.journal.durably_received(), now.steady);
-            self.with_group(now, Group::look);
+            self.with_group(now, Group::advance);
         }
     }
 
-    /// Names the members that count, before a message shows the peer what is here.
+    /// Sends a member the ids of the replicas that have begun to count here. Call this before a message shows it what
+    /// is here, so that it waits for those replicas, too.
     pub(super) fn introduce_members(&mut self, to: PeerId) {
         if self.group.has_link(to) {
-            let introduction = self.group.take_untold_members(&view!(self), to);
+            let introduction = self.group.take_unsent_members(&view!(self), to);
             self.introduce(to, introduction);
         }
     }
 
-    /// A replica that another member counts also counts here, even if its own link has not been repaired yet.
+    /// Counts the joining replicas that another member has named. A replica that counts there also counts here, even if
+    /// its own link has not been repaired yet.
     pub(super) fn count_introduced(&mut self, from: PeerId, rows: &[(ReplicaId, DotSet)], now: Now) {
         for (member, _) in rows.iter().filter(|_| self.group.has_link(from)) {
             if self.roster.standing(*member) == Some(Standing::Joining) && !self.roster.counts(*member) {
@@ -97,6 +111,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Sends the ids of members that count, and of those that have returned from being dormant, in parts that fit a
+    /// frame.
     fn introduce(&mut self, to: PeerId, Introduction { members, returned }: Introduction) {
         let ids_max = self.view().ids_per_frame(to).min(self.config.limits.roster_max.max(1));
         for part in members.chunks(ids_max) {
@@ -107,6 +123,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Makes these members count again, as a peer has reported that they are back.
     fn revive(&mut self, members: &[ReplicaId], now: Now) {
         for member in members {
             if !self.roster.counts(*member) {
@@ -115,12 +132,14 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Changes the lane of a link. If it is no longer near, its routes move to other links. If it becomes near, the
+    /// peer is sent all dots that are here.
     fn set_lane(&mut self, link: PeerId, lane: Lane, now: Now) {
         let Some(peer) = self.links.get(link) else { return };
         let writer = peer.member().filter(|_| lane != Lane::Far);
         self.links.set_lane(link, lane);
         if lane != Lane::Near {
-            return self.lose_ways(link, writer);
+            return self.reroute_writers(link, writer);
         }
 
         // The peer has heard of nothing that came while the link was not near.
@@ -130,7 +149,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Pushes the own records of a batch on the links that carry only those.
+    /// Pushes the own records of a batch on the direct links, which get no others.
     pub(super) fn push_directly(&mut self, records: &[Outgoing<S>]) {
         if self.links.near().is_none() {
             return;
@@ -145,40 +164,43 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Forwards a record whose effect a repair has brought a moment earlier. The peers that get this writer's records from here
-    /// would hold all later ones back, until they ask for this one.
+    /// Forwards a pushed record whose effect a repair has brought a moment earlier, so that it is not in the log. The
+    /// peers that get this writer's records from here would hold all later ones back, until they ask for this one.
     pub(super) fn forward_overtaken(&mut self, record: &Arc<Record<S>>, from: PeerId) {
         let is_overtaken = || self.journal.log().len_of(record.own) == 0 && !record.own.is_within(self.roster.stable());
-        if self.group.has_link(from) && self.delivery.ways.get(record.own.replica) == Some(from) && is_overtaken() {
+        if self.group.has_link(from) && self.delivery.routes.get(record.own.replica) == Some(from) && is_overtaken() {
             for to in self.open_near_links() {
                 self.push_new(to, &[(record.clone(), Some(from))]);
             }
         }
     }
 
-    /// Makes a link the way of a writer, if it is the first to bring one of its records. Returns whether it has.
+    /// Makes a link the route of a writer, if it is the first to bring one of its records. Returns whether it has. A
+    /// link to the writer itself is never replaced.
     ///
-    /// Were that link pruned, a peer could take this replica as its way while it is this replica's. Then neither gets the next record.
-    /// In a busy group, each such wait holds back the records of all writers, and so causes further changes of ways.
-    pub(super) fn take_quicker_way(&mut self, own: Own, from: PeerId) -> bool {
-        let way = self.delivery.ways.get(own.replica).and_then(|way| self.links.get(way));
+    /// If the quicker link were pruned, two replicas could each take the other as their route. Then neither gets the
+    /// next record. In a busy group, each such wait holds back the records of all writers, and so causes further
+    /// changes of routes.
+    pub(super) fn take_quicker_route(&mut self, own: Own, from: PeerId) -> bool {
+        let route = self.delivery.routes.get(own.replica).and_then(|route| self.links.get(route));
         let is_first = !own.is_within(self.journal.received()) && !self.delivery.inbox.holds(own);
-        if !is_first || !self.is_sparse_at(from) || way.is_some_and(|peer| peer.is(own.replica)) {
+        if !is_first || !self.is_sparse_at(from) || route.is_some_and(|peer| peer.is(own.replica)) {
             return false;
         }
 
-        self.delivery.ways.take_way(own.replica, from);
+        self.delivery.routes.set_route(own.replica, from);
         // An earlier Prune may still be on its way.
         self.send(from, Message::Graft(Vec::from([own.replica])));
         true
     }
 
-    /// A peer asks for the records of some writers. Where it is their way to this replica, they have to come from elsewhere.
-    pub(super) fn leave_circular_ways(&mut self, from: PeerId, mut writers: Vec<ReplicaId>) {
+    /// Breaks cycles when a peer asks for the records of some writers. If that peer is this replica's route for one of
+    /// them, each would wait for the other. So the other near links are asked to push those records.
+    pub(super) fn leave_circular_routes(&mut self, from: PeerId, mut writers: Vec<ReplicaId>) {
         if !self.is_sparse_at(from) {
             return;
         }
-        writers.retain(|writer| self.delivery.ways.forget(*writer, from));
+        writers.retain(|writer| self.delivery.routes.forget(*writer, from));
 
         for to in self.open_near_links().into_iter().filter(|to| *to != from) {
             for part in writers.chunks(self.view().ids_per_frame(to)) {
@@ -187,12 +209,13 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Whether this link leads to a member of a group in which edits take several hops.
+    /// Returns whether this link leads to a member of a group in which edits take several hops.
     fn is_sparse_at(&self, link: PeerId) -> bool {
         self.group.has_link(link) && (self.links.near().is_some() || self.group.is_sparse())
     }
 
-    /// Pushes the records that a voter is about to be asked for. They would take several hops, with a flush at each.
+    /// Pushes the records that a voter on a far link is about to be asked to confirm. They would otherwise take several
+    /// hops, with a flush at each.
     pub(super) fn push_ahead_of(&mut self, to: PeerId, ask: &Ask) {
         let Some(peer) = self.links.get(to).filter(|peer| peer.lane == Lane::Far && ask.voters.is_some()) else {
             return;
@@ -203,7 +226,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Says what is here ahead of an answer, as announcements in a large group come late or not at all.
+    /// Announces what is here to a member, just before it gets the answer to a question. In a large group, ordinary
+    /// announcements come late or not at all. An answer that names the frontier needs none.
     pub(super) fn announce_ahead_of(&mut self, to: PeerId, asked: &Ask, now: Now) {
         if self.links.near().is_none() || !self.group.has_link(to) || asked.tell {
             return;

@@ -1,4 +1,4 @@
-//! Edits that a relay makes for somebody without a replica.
+//! Makes edits at a relay on behalf of a *guest*: somebody without a replica, such as a caller of the HTTP API.
 //!
 //! They do not use the relay's own id. That may be a voter's, whose edits no client can bring back after a restore. They use an id
 //! that can be lent, as if a tab had borrowed it for one edit. So ids do not grow with the edits, or with the openings.
@@ -8,18 +8,21 @@ use std::sync::Arc;
 
 use crdt_core::{COUNTER_MAX, Causal, Document, Dot, DotSet, DotStore, ReplicaId, Writer};
 
-use super::edit::own_of;
+use super::edit::own_run_of;
 use super::receive::News;
 use crate::model::{Effect, Erased, ErasedDelta, Holds, with_editor};
 use crate::replica::Replica;
 use crate::types::{EditError, Now, OverQuota, Own, Ticket};
 use crate::wire::{Payload, Record};
 
+/// The dots and the delta of a guest's edit that is not merged yet.
 type GuestDraft = (Own, ErasedDelta);
 
 impl Replica<Erased> {
     /// Makes an empty replica a fork of another document's state, within the quota. A repetition changes nothing.
-    /// `exists` says whether a state has more than bookkeeping.
+    ///
+    /// `exists` says whether a state has more than bookkeeping, and `refuse` makes an error of a message. The inner
+    /// error refuses the request; the outer one means that the replica cannot edit.
     pub(crate) fn begin_as<E: From<OverQuota>>(
         &mut self,
         state: Causal<Document>,
@@ -55,8 +58,8 @@ impl Replica<Erased> {
         }
     }
 
-    /// Like [`try_edit`](Self::try_edit), within the quota. Returns the last dot: it takes one even if nothing changes.
-    /// `fresh` is a new random id.
+    /// Applies a guest's edit like [`try_edit`](Self::try_edit), within the quota, and commits it. Returns its last
+    /// dot: it takes one even if nothing changes. `fresh` is a new random id, which is used if no spare one is at hand.
     pub(crate) fn edit_as_guest<E: From<OverQuota>>(
         &mut self,
         fresh: ReplicaId,
@@ -67,13 +70,17 @@ impl Replica<Erased> {
             Ok(draft) => draft,
             Err(error) => return Ok(Err(error)),
         };
+
+        // The record depends on all that is here. Earlier edits of its own id go without saying.
         let replica = own.replica;
         let after = self.journal.newest().difference(&Own { replica, first: 1, last: COUNTER_MAX }.to_dot_set());
         let record =
             Record { own, after, time: self.stamp(now), payload: Payload::Edit(delta), extensions: Vec::new() };
         let mut news = News::default();
-        self.take_fresh(Arc::new(record), None, &mut news, now);
-        self.tell(news);
+        self.deliver_or_park(Arc::new(record), None, &mut news, now);
+        self.report_news(news);
+
+        // The id is free at once for the next guest or tab.
         self.identity.note_spare(replica, own.last);
         self.journal.save_meta();
         self.commit(now);
@@ -87,7 +94,7 @@ impl Replica<Erased> {
         self.shown_with()
     }
 
-    /// What that edit would write. The state stays as it is.
+    /// Computes the dots and the delta of a guest's edit, and checks them against the quota. The state stays as it is.
     pub(crate) fn draft_as_guest<E: From<OverQuota>>(
         &mut self,
         fresh: ReplicaId,
@@ -110,8 +117,9 @@ impl Replica<Erased> {
             Err(error) => return Ok(Err(error)),
         };
 
+        // An edit that changes nothing still takes one dot.
         let next = Own { replica, first: last + 1, last: last + 1 };
-        let (own, delta) = match own_of::<Erased>(&delta) {
+        let (own, delta) = match own_run_of::<Erased>(&delta) {
             Some(own) => (own, delta),
             None => (next, self.data_type().retiring(next.to_dot_set(), DotSet::new())),
         };

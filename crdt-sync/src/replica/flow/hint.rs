@@ -1,4 +1,8 @@
-//! Frames from a message system that many replicas share.
+//! Handles frames from a *hint link*: a message system or log that many replicas share.
+//!
+//! Such a link only brings records. Nobody there can be asked for anything, and no repair runs on it. A frame may have
+//! a *postmark*, which names the run of the replica that made its edits. By that, a writer notices that its store was
+//! restored from an older copy.
 
 use std::sync::Arc;
 
@@ -18,6 +22,8 @@ impl<S: Model> Replica<S> {
         self.try_hint(from, frame, now).inspect_err(|_| self.stats.frames_refused += 1)
     }
 
+    /// Decodes a frame, validates its records, and applies them. Returns the records, or an error for any other
+    /// message.
     fn try_hint(&mut self, from: PeerId, frame: &[u8], now: Now) -> Result<Vec<Arc<Record<S>>>, FrameError> {
         self.calls.notice_sleep(now);
         let Some((message, postmark, _)) = self.links.read(self.data_type(), &mut self.stats, from, frame)? else {
@@ -30,7 +36,9 @@ impl<S: Model> Replica<S> {
         self.journal.count_frame(frame.len());
         self.rescue.remember_postmark(&view!(self), from, postmark);
         records.iter().try_for_each(|record| self.view().check_record(record))?;
-        self.screen_hint(&records, postmark, now);
+
+        // Unsent own edits must get new dots before other edits under their old ones are merged.
+        self.reissue_on_conflict_with_hint(&records, postmark, now);
         self.take_push(from, records.clone(), now)?;
         self.check_postmark(from, postmark, now);
         Ok(records)
@@ -39,7 +47,7 @@ impl<S: Model> Replica<S> {
     /// Call this after one or more of [`take_hint`](Self::take_hint).
     pub(crate) fn end_hints(&mut self, now: Now) {
         self.commit_received(now);
-        self.look_at_calls(now);
+        self.process_pending(now);
     }
 
     /// Opens a hint link to a log. The log may hold lost edits of this store. So edits that can still be issued again do not go

@@ -1,4 +1,11 @@
-//! Holds back what peers say while own edits may clash with it, and issues these edits again. `rescue/` has the rules.
+//! Checks incoming data for a conflict of ids, and reissues the own edits that are affected. `rescue/` has the rules.
+//!
+//! If a store was restored from an older copy, its next edits take dots that peers already have for other edits (a
+//! *clash*). So until own edits have been *shown* to anybody, a message that names their dots is held back. The replica
+//! asks that peer for a *proof*: its record of the first such dot. If the peer has none, the replica *peeks* at its
+//! entries without merging them, or decides by weaker *signs*.
+//!
+//! To *reissue* edits is to roll them back to a *checkpoint*, and make them again under a fresh id.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -17,23 +24,25 @@ use crate::types::{Event, LinkKind, Now, Open, Own, PeerId, Plan, Role};
 use crate::wire::{CancelReason, Hello, Message, Payload, Record};
 
 impl<S: Model> Replica<S> {
-    /// Returns whether a message may be handled. The next repair brings the edits that were held back.
-    pub(super) fn screen(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
+    /// Checks a message for a conflict with unsent own edits, and reissues these if one is proven. Returns true if the
+    /// message must be dropped: it is held back, or it answers a peek. The next repair brings the edits that were held
+    /// back.
+    pub(super) fn may_conflict_with_own_edits(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
         if let Some(sight) = self.with_rescue(|rescue, cx| rescue.take_peek(cx, from, message)) {
-            if self.rescue.is_screening(&self.view()) && !matches!(sight, Sight::Nothing) {
+            if self.rescue.checks_id_conflicts(&self.view()) && !matches!(sight, Sight::Nothing) {
                 self.rescue.note_sight(&view!(self), &self.state, sight);
-                if self.do_without_proof(from, now) && self.reissued().is_some() {
-                    self.repair_anew(now);
+                if self.decide_without_proof(from, now) && self.reissued().is_some() {
+                    self.restart_repairs(now);
                 }
             }
-            return false;
+            return true;
         }
 
-        if self.rescue.is_screening(&self.view()) && self.holds_back(from, message, now) {
-            self.decline(from, message, now);
+        if self.rescue.checks_id_conflicts(&self.view()) && self.must_hold_back(from, message, now) {
+            self.decline_repair(from, message, now);
             // A hint can't wait, as no repair brings it again.
             if self.links.get(from).is_none_or(|peer| peer.kind != LinkKind::Hint) {
-                return false;
+                return true;
             }
             self.rescue.guard_mut().stop_asking();
         }
@@ -41,31 +50,32 @@ impl<S: Model> Replica<S> {
         if let Some(other_run) = self.rescue.take_missed().filter(|dot| dot.replica() == self.id()) {
             self.identity_lost(Some(other_run), now);
         }
-        true
+        false
     }
 
-    /// Looks at a parcel or a hint before it is merged. Nobody can be asked there. Returns whether the edits were issued again.
-    pub(super) fn screen_carried(&mut self, shown: &Shown<'_, S>, now: Now) -> bool {
-        if !self.rescue.is_screening(&self.view()) {
+    /// Checks a parcel, a hint or a foreign delta before it is merged, and reissues the own edits that clash with it.
+    /// Nobody can be asked for a proof there. Returns whether edits were reissued.
+    pub(super) fn reissue_on_conflict(&mut self, shown: &Shown<'_, S>, now: Now) -> bool {
+        if !self.rescue.checks_id_conflicts(&self.view()) {
             return false;
         }
 
-        let is_reissued = match self.examine(shown, now) {
+        let is_reissued = match self.compare_with_own_edits(shown, now) {
             Finding::Nothing | Finding::Same => false,
             Finding::Clash(first) => self.reissue(first, now),
-            Finding::Open(_) => self.go_by_signs(now),
+            Finding::Open(_) => self.reissue_by_signs(now),
         };
         let is_reissued = is_reissued && self.reissued().is_some();
         self.rescue.guard_mut().stop_asking();
         if is_reissued {
-            self.repair_anew(now);
+            self.restart_repairs(now);
         }
         is_reissued
     }
 
-    /// The same for the records of a frame that a message system has brought.
+    /// Checks the records of a frame from a message system, and reissues the own edits that clash with them.
     #[cfg(feature = "drive")]
-    pub(super) fn screen_hint(
+    pub(super) fn reissue_on_conflict_with_hint(
         &mut self,
         records: &[Arc<Record<S>>],
         postmark: Option<crate::types::Opening>,
@@ -77,10 +87,12 @@ impl<S: Model> Replica<S> {
             .runs()
             .filter_map(|(id, ..)| Dot::new(id, last_in(records, id)))
             .collect();
-        self.screen_carried(&Shown { records, openings: postmark.as_slice(), ..Shown::of(&named) }, now);
+        self.reissue_on_conflict(&Shown { records, openings: postmark.as_slice(), ..Shown::of(&named) }, now);
     }
 
-    fn holds_back(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
+    /// Returns whether a message has to be held back, because it names dots of unsent own edits or would reveal these
+    /// edits. On the way it asks for a proof, or reissues the edits.
+    fn must_hold_back(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
         let is_repair = matches!(message, Message::Hello(_) | Message::Summary(_) | Message::Same(_));
         let dots = self.rescue.reissuable(&self.state);
         if dots.is_empty() || self.links.get(from).is_none() {
@@ -93,7 +105,7 @@ impl<S: Model> Replica<S> {
             if now.steady < due && self.rescue.is_unclear(&self.state, first) && self.peek(from, first, now) {
                 return false;
             }
-            return self.do_without_proof(from, now);
+            return self.decide_without_proof(from, now);
         }
 
         let mut named = DotSet::new();
@@ -107,21 +119,22 @@ impl<S: Model> Replica<S> {
         let records = if let Message::Push(records) = message { &records[..] } else { &[] };
         let openings = if let Message::Heard(heard) = message { core::slice::from_ref(heard) } else { &[] };
         let openings = if named.is_empty() { &[] } else { openings };
-        match self.examine(&Shown { records, openings, ..Shown::of(&named) }, now) {
+        match self.compare_with_own_edits(&Shown { records, openings, ..Shown::of(&named) }, now) {
             // A repair with this peer would show it the edits, and then they could not move any more.
-            Finding::Nothing => is_repair && (self.rescue.stalls_repairs(now) || self.go_by_signs(now)),
-            Finding::Same => self.stop_waiting(now),
+            Finding::Nothing => is_repair && (self.rescue.stalls_repairs(now) || self.reissue_by_signs(now)),
+            Finding::Same => self.reopen_declined_repairs(now),
             Finding::Clash(first) => self.reissue(first, now),
             Finding::Open(first) => {
                 self.ask_for_proof(from, first, is_repair, now)
-                    || self.go_by_signs(now)
+                    || self.reissue_by_signs(now)
                     || self.rescue.guard_mut().ask(None)
             }
         }
     }
 
-    /// This peer has nothing more to show. Returns whether edits were issued again.
-    fn do_without_proof(&mut self, from: PeerId, now: Now) -> bool {
+    /// Ends the wait for this peer's proof. Unless another peer may still bring one, the signs decide. Returns whether
+    /// edits were reissued.
+    fn decide_without_proof(&mut self, from: PeerId, now: Now) -> bool {
         if self.rescue.give_up_proof(from, now) {
             return false;
         }
@@ -130,30 +143,30 @@ impl<S: Model> Replica<S> {
             self.rescue.acquit();
             self.show_edits(now);
         }
-        self.go_by_signs(now) || self.stop_waiting(now)
+        self.reissue_by_signs(now) || self.reopen_declined_repairs(now)
     }
 
     /// Notes the signs, and compares the records. It drops the checkpoints whose edits the sender has as well.
-    fn examine(&mut self, shown: &Shown<'_, S>, now: Now) -> Finding {
+    fn compare_with_own_edits(&mut self, shown: &Shown<'_, S>, now: Now) -> Finding {
         let Some(named) = self.rescue.note_signs(&self.state, shown) else { return Finding::Nothing };
         self.close_record(now);
         self.with_rescue(|rescue, cx| rescue.compare(cx, shown.records, named))
     }
 
     /// No record can be compared. Returns whether edits were issued again all the same.
-    fn go_by_signs(&mut self, now: Now) -> bool {
+    fn reissue_by_signs(&mut self, now: Now) -> bool {
         self.rescue.clash_by_signs(&self.view(), &self.state).is_some_and(|first| self.reissue(first, now))
     }
 
     /// Opens the repairs that were declined. Returns false, as nothing is held back any more.
-    fn stop_waiting(&mut self, now: Now) -> bool {
+    fn reopen_declined_repairs(&mut self, now: Now) -> bool {
         self.rescue.resume_repairs(now);
         self.view().partners(|_, _| true).into_iter().for_each(|peer| self.repair_with(peer, now));
         false
     }
 
     /// Ends the repair that a message belongs to, so that neither side waits for it.
-    fn decline(&mut self, from: PeerId, message: &Message<S>, now: Now) {
+    fn decline_repair(&mut self, from: PeerId, message: &Message<S>, now: Now) {
         let tries_left = self.rescue.tries_left(from);
         match message {
             Message::Hello(hello) => {
@@ -167,13 +180,13 @@ impl<S: Model> Replica<S> {
         // The link is not to blame, so the edits go on waiting.
         self.rescue.set_tries_left(from, tries_left);
         if self.reissued().is_some() {
-            self.repair_anew(now);
+            self.restart_repairs(now);
         } else if matches!(message, Message::Hello(_)) {
             self.peek_again(from, now);
         }
     }
 
-    /// The greatest counter of an own id that the sender of a message shows to know.
+    /// Returns the greatest counter of the own id `me` that a message shows its sender to know.
     fn last_named(&self, from: PeerId, message: &Message<S>, me: ReplicaId) -> u64 {
         let in_summary = |summary: &crate::wire::SummaryOf| summary.received.last(me).max(summary.ahead.last(me));
         match message {
@@ -218,7 +231,8 @@ impl<S: Model> Replica<S> {
         now.steady < due
     }
 
-    /// Asks, unless it has asked already. Returns whether an answer is to come on this link.
+    /// Asks a peer for its entries from the dot `first` on, unless a peek is open already. Returns whether an answer is
+    /// to come on this link.
     fn peek(&mut self, link: PeerId, first: Dot, now: Now) -> bool {
         if let Some(asked) = self.rescue.peeks_at().filter(|asked| self.links.peers().contains_key(asked)) {
             return asked == link;
@@ -252,7 +266,8 @@ impl<S: Model> Replica<S> {
         true
     }
 
-    /// A sync compares no entries under dots that both sides have. So this does, for edits that have left (`rescue/watch.rs`).
+    /// Peeks at a peer's entries for own edits that have left unconfirmed (`rescue/watch.rs`). A repair would not
+    /// notice a clash, as it compares no entries under dots that both sides have.
     pub(super) fn peek_for_watch(&mut self, link: PeerId, now: Now) {
         if self.rescue.peeks_at() != Some(link)
             && !self.delivery.repairs.is_open(link)
@@ -289,15 +304,19 @@ impl<S: Model> Replica<S> {
         self.rescue.guard_mut().ask(Some(first)) || self.reissue_now(first, now)
     }
 
+    /// Rolls back the own edits from the dot `first` on, and makes them again under a fresh id, in one batch. Returns
+    /// false if they have to keep their dots.
     fn reissue_now(&mut self, first: Dot, now: Now) -> bool {
         self.close_record(now);
         if !self.may_reissue() {
             return false;
         }
+
+        // Nothing is changed before the new delta has been built.
         let prepared = self.rescue.take_checkpoint(first).and_then(|(checkpoint, fresh)| {
             Some((checkpoint.dots(&self.state)?, checkpoint.reissue(&self.state, fresh)?, checkpoint, fresh))
         });
-        let Some((from, again, checkpoint, fresh)) = prepared else {
+        let Some((from, reissued_delta, checkpoint, fresh)) = prepared else {
             self.with_rescue(Rescue::keep_dots);
             return false;
         };
@@ -305,11 +324,13 @@ impl<S: Model> Replica<S> {
         let old = DotSet::from_iter([from]);
         let mut news = News::default();
         // Edits under later ids keep their dots, but they may have named the old ones.
-        let mut replaced = again.own().difference(&DotSet::from_iter([to]));
+        let mut replaced = reissued_delta.own().difference(&DotSet::from_iter([to]));
         replaced.union_with(&old);
 
         self.merge_own(&self.data_type().retiring(DotSet::new(), replaced.clone()), &mut news);
         let totals = checkpoint.roll_back(&mut self.state);
+
+        // All parts forget the old dots, which name the other run's edits from now on.
         self.journal.withdraw(&replaced, &old);
         self.delivery.outbox.withdraw(&replaced, &old);
         self.delivery.fetches.withdraw(&replaced);
@@ -317,8 +338,12 @@ impl<S: Model> Replica<S> {
         self.links.withdraw(&old);
         self.roster.withdraw(&old);
         self.rescue.withdraw(&old);
+
+        // Counters get their earlier totals back, and the edits return under their new dots.
         self.merge_own(&totals, &mut news);
-        self.merge_own(&again, &mut news);
+        self.merge_own(&reissued_delta, &mut news);
+
+        // The replica goes on under the fresh id. The edits have no record, so each peer needs a repair.
         self.doubt_former(first.replica(), u64::MAX, now);
         self.identity.switch_to(self.journal.received(), Writer::resume(fresh, to.len()));
         self.with_rescue(|rescue, cx| rescue.note_moved(cx, from, to));
@@ -328,8 +353,10 @@ impl<S: Model> Replica<S> {
         self.commit(now);
 
         self.events.push_back(Event::Reissued { from, to });
-        self.tell(news);
+        self.report_news(news);
         self.identity.doubt_lent(&self.config);
+
+        // Calls and proposals that wait may name the old dots.
         let rescue = &self.rescue;
         let received = self.journal.received();
         let to_read = |dots| rescue.with_reissued_and_taken(received, dots);
@@ -339,14 +366,15 @@ impl<S: Model> Replica<S> {
         true
     }
 
+    /// Merges a delta that a reissue has made, notes its entries for the store, and adds its changes to `news`.
     fn merge_own(&mut self, delta: &S::Delta, news: &mut News) {
         let (moves, changes) = self.merge_delta(Cow::Borrowed(delta), super::conflicts::Arrival::Other);
         self.journal.note_moves(&moves);
         news.changes.extend(changes);
     }
 
-    /// All repairs so far have counted the old dots as received.
-    fn repair_anew(&mut self, now: Now) {
+    /// Restarts the repairs with all peers. Those so far have counted the old dots as received.
+    fn restart_repairs(&mut self, now: Now) {
         for peer in self.view().partners(|_, _| true) {
             self.give_up_repair(peer, now);
             self.delivery.repairs.forget_agreed(peer);
@@ -410,9 +438,11 @@ impl<S: Model> Replica<S> {
                 self.show_edits(now);
             }
         }
-        self.repair_anew(now);
+        self.restart_repairs(now);
     }
 
+    /// Returns whether this dot was received, but the log has no record that begins with it. No proof can be given for
+    /// it then.
     #[cfg(feature = "sim")]
     pub(crate) fn lacks_record_of(&self, dot: Dot) -> bool {
         self.journal.received().contains(dot) && self.journal.log().hash_of(dot).is_none()
@@ -434,15 +464,16 @@ impl<S: Model> Replica<S> {
         self.guard_edits(self.unsent(), is_shared);
     }
 
-    /// Another tab may have read the edits from the store, so it proves nothing by naming them.
-    pub(super) fn meet_guarded(&mut self, open: &Open, now: Now) {
+    /// Fixes the dots of the own edits when another tab connects. It may have read them from the shared store, so it
+    /// proves nothing by naming them.
+    pub(super) fn show_edits_to_tab(&mut self, open: &Open, now: Now) {
         if self.rescue.guard().is_shared() && open.role == Role::Tab {
             self.show_edits(now);
         }
     }
 }
 
-/// The greatest counter of an id that these records name.
+/// Returns the greatest counter of an id that these records name: as their own dots, as causes, or as removed dots.
 fn last_in<S: Model>(records: &[Arc<Record<S>>], id: ReplicaId) -> u64 {
     let in_record = |record: &Arc<Record<S>>| {
         let own = if record.own.replica == id { record.own.last } else { 0 };

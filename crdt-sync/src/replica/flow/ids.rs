@@ -1,4 +1,12 @@
-//! Notices that the id is not safe to use, and goes on under a fresh, a former or a lent one.
+//! Notices that this replica's id is not safe to use, and goes on under a fresh, a former or a lent one.
+//!
+//! An id is unsafe if it has dots that this store has not made: the store was restored from an older copy, or cloned.
+//! After a restart of its machine, a replica therefore writes under a temporary id. It takes its *former* id back once
+//! peers have confirmed that it lacks no edit of it. A server *lends* ids to browser tabs, so that ids do not grow with
+//! page loads.
+//!
+//! An *opening* is one run of a replica on its store, named by a random nonce. A *postmark* on a frame names the
+//! opening that made the sender's edits. A *retired* replica will make no more edits.
 
 use crdt_core::{Dot, DotSet, ReplicaId, Writer};
 
@@ -22,8 +30,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// The same for all that a record names. What it was made on, and what it retires, may be the only sign of dots
-    /// that were made here before the store was put back, and whose own record nobody has any more.
+    /// Checks all dots that a record names for signs that this id is used elsewhere. Its causes and removals may be the
+    /// only sign of dots that were made here before the store was put back, and whose own record nobody has any more.
     pub(super) fn check_named(&mut self, record: &Record<S>, now: Now) {
         if self.rescue.has_unshown() {
             self.with_rescue(|rescue, cx| rescue.check_unshown(cx, &record.after));
@@ -44,7 +52,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Somebody says up to which dot this replica's id was used.
+    /// Gives up the present or the former id if it is `replica`, and a peer knows of a counter that this store has not
+    /// reached.
     pub(super) fn check_used(&mut self, replica: ReplicaId, last: u64, now: Now) {
         if replica == self.id() && last > self.identity.writer().last() {
             self.identity_lost(Dot::new(replica, last), now);
@@ -56,7 +65,7 @@ impl<S: Model> Replica<S> {
     pub(super) fn check_postmark(&mut self, from: PeerId, postmark: Option<Opening>, now: Now) {
         if let Some(own) = postmark.filter(|postmark| postmark.replica == self.id())
             && self.view().may_witness(from, own.replica)
-            && self.screen(from, &Message::Heard(own), now)
+            && !self.may_conflict_with_own_edits(from, &Message::Heard(own), now)
         {
             self.judge_opening(own, now);
         }
@@ -75,7 +84,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Somebody else writes under this id, or memory of it was lost.
+    /// Stops edits and asks the driver for a fresh id, as somebody else writes under this one or its edits were lost.
+    /// `dot` is the evidence, if there is any.
     pub(super) fn identity_lost(&mut self, dot: Option<Dot>, now: Now) {
         // The other edits are merged next, and must never move as own ones.
         if dot.is_some() {
@@ -98,7 +108,8 @@ impl<S: Model> Replica<S> {
         self.introduce_again();
     }
 
-    /// A peer says all that it has, before a repair brings it more.
+    /// Notes if a home has none of the edits that are here, before a repair brings it some. Such a home is new, and
+    /// cannot confirm the former id.
     pub(super) fn check_home(&mut self, peer: PeerId, has: &DotSet) {
         let home = self.links.get(peer).filter(|peer| peer.is_home);
         let here = self.journal.received();
@@ -111,7 +122,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// A repair with this peer has ended: everything that it had is here.
+    /// Counts a peer as a witness for the former id. A repair with it has ended, so everything that it had is here.
     pub(super) fn ask_for_former(&mut self, peer: PeerId, now: Now) {
         // One that may only read here has brought nothing.
         let witness = self.links.get(peer).filter(|peer| peer.member().is_some() && !peer.only_reads());
@@ -119,11 +130,11 @@ impl<S: Model> Replica<S> {
         if self.identity.meet_witness(&self.config, open, witness.is_some_and(|peer| peer.is_home)) {
             self.journal.save_meta();
         }
-        self.look_at_former(false, now);
+        self.try_resume_former_id(false, now);
     }
 
     /// Takes the former id again if enough peers have confirmed it, and the others have answered or have had their time.
-    pub(super) fn look_at_former(&mut self, has_waited: bool, now: Now) {
+    pub(super) fn try_resume_former_id(&mut self, has_waited: bool, now: Now) {
         if self.identity.confirm_former(&self.config, &self.roster, has_waited, now) {
             // What it has promised and accepted is in no repair.
             self.with_order(now, |order, cx| order.doubt_vote(cx, true));
@@ -153,6 +164,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Switches back to the former id, and retires the temporary ids that were used meanwhile. It does not switch if
+    /// the former id has turned out to be unsafe or retired.
     fn resume_former_id(&mut self, now: Now) {
         if self.identity.is_frozen() || self.journal.has_failed() || self.identity.former().is_none() {
             return;
@@ -160,9 +173,13 @@ impl<S: Model> Replica<S> {
 
         // What is open was written under the id of this run, and stays so.
         self.commit(now);
+
+        // The state may have seen dots of the former id that this store has not made.
         if let Some(former) = self.identity.former() {
             self.doubt_former(former.replica, self.state.seen().last(former.replica), now);
         }
+
+        // An id that is inherited from a lost store skips the counters which that store may have used.
         #[cfg(feature = "relay")]
         if let Some(skipped) = self.identity.skip_inherited(self.state.seen()) {
             // They count as removed. So nobody waits for them, and none gets a second meaning.
@@ -171,7 +188,7 @@ impl<S: Model> Replica<S> {
             let mut received = self.journal.received().clone();
             received.union_with(&dots);
             let delta = self.data_type().retiring(dots, DotSet::new());
-            self.take_told(std::borrow::Cow::Owned(delta), &received, &newest, None, now);
+            self.merge_remote_state(std::borrow::Cow::Owned(delta), &received, &newest, None, now);
         }
 
         let Some(mut former) = self.identity.take_former() else { return };
@@ -245,7 +262,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Whoever was asked has lent an id. From anybody else, or a second time, it may be another one's.
+    /// Reports a lent id, if the peer was asked for one. From anybody else, or a second time, it may be another tab's.
     pub(super) fn take_lent(&mut self, from: PeerId, replica: ReplicaId, next: u64) {
         if self.links.set_borrowing(from, false) {
             self.events.push_back(Event::Lent { replica, next });
@@ -253,7 +270,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// The home has none to lend, or does not lend: whatever comes later was not asked for.
-    pub(super) fn not_lent(&mut self, from: PeerId, reason: RefuseReason) {
+    pub(super) fn handle_not_lent(&mut self, from: PeerId, reason: RefuseReason) {
         if self.links.set_borrowing(from, false) {
             self.events.push_back(Event::NotLent { peer: from, reason });
         }
@@ -298,7 +315,8 @@ impl<S: Model> Replica<S> {
         self.send(home, Message::Return { replica, last });
     }
 
-    pub(super) fn lend(&mut self, to: PeerId, now: Now) {
+    /// Lends an id to the tab on this link, or refuses with `Busy` if there is none or the tab asks too often.
+    pub(super) fn lend_id(&mut self, to: PeerId, now: Now) {
         let is_admitted = self.links.admits_borrowing(to, now);
         let is_tab = self.links.get(to).is_some_and(|peer| {
             peer.kind == LinkKind::Stream && peer.open.as_ref().is_some_and(|open| open.role == Role::Tab)
@@ -306,7 +324,7 @@ impl<S: Model> Replica<S> {
         let loan = (is_admitted && is_tab)
             .then(|| self.identity.lend_one(&self.config, &mut self.events, self.journal.durably_received(), now));
         let Some((replica, last)) = loan.flatten() else {
-            return self.say_refused(to, 22, RefuseReason::Busy);
+            return self.send_refusal(to, super::connect::BORROW, RefuseReason::Busy);
         };
 
         if let Some(owners) = self.links.get(to).and_then(|peer| peer.owners.as_ref()) {
@@ -321,7 +339,8 @@ impl<S: Model> Replica<S> {
         self.send(to, Message::Lent { replica, next: last + 1 });
     }
 
-    pub(super) fn take_back(&mut self, from: PeerId, replica: ReplicaId, last: u64, now: Now) {
+    /// Takes back a lent id, whose last counter is `last`.
+    pub(super) fn take_returned_id(&mut self, from: PeerId, replica: ReplicaId, last: u64, now: Now) {
         // Only who writes under it can say that it is done.
         let peer = self.links.get(from).filter(|peer| peer.kind == LinkKind::Stream);
         let holder = peer.and_then(|peer| peer.open.as_ref()).map(|open| open.replica);
@@ -352,7 +371,7 @@ mod tests {
         let mut replica = open(Loaded { is_newest: false, ..store.load().unwrap() }, Config { voters, ..config }, 71);
         replica.stand_as(id(1));
         assert!(replica.stands());
-        replica.look_at_former(true, Now::default());
+        replica.try_resume_former_id(true, Now::default());
         assert_eq!(replica.id(), id(71), "it has not met the other voters");
         replica.adopt_id(id(72), Now::default());
         assert!(replica.stands(), "also after it has lost the id of this run");

@@ -1,4 +1,8 @@
-//! The repairs of a replica that catches up with a group, one at a time.
+//! Makes the repairs of a replica that catches up with a group of servers take turns.
+//!
+//! A *repair* is an anti-entropy session, which one side opens with a `Hello`. A newcomer that ran one with each member
+//! at once would download the state many times. So while it is *loading*, only one link has the *turn*. Repairs on
+//! other links wait, also those that peers open. `group/loading.rs` holds the queue.
 
 use crate::model::Model;
 use crate::replica::Replica;
@@ -8,7 +12,8 @@ use crate::types::{Now, PeerId};
 use crate::wire::{Message, Tier};
 
 impl<S: Model> Replica<S> {
-    /// Whether repairs on this link take turns. In a bounded group, so do those with earlier releases.
+    /// Returns whether repairs on this link take turns: this replica is still loading, and the link leads to a member.
+    /// In a bounded group that includes servers of earlier releases, which do not offer to form one.
     fn takes_turns(&self, link: PeerId) -> bool {
         let is_earlier_member = |peer: &Peer| peer.may_form_group() && peer.member().is_some();
         !self.group.loading.is_over()
@@ -16,6 +21,7 @@ impl<S: Model> Replica<S> {
                 || self.group.is_bounded() && self.links.get(link).is_some_and(is_earlier_member))
     }
 
+    /// Tries to take the turn for a new repair on this link. Returns true if another link has it.
     fn must_wait(&mut self, link: PeerId, now: Now) -> bool {
         if !self.takes_turns(link) || self.delivery.repairs.is_open(link) {
             return false;
@@ -24,13 +30,14 @@ impl<S: Model> Replica<S> {
         !self.group.loading.take_turn(link, now.steady)
     }
 
-    /// Whether the peer is still to open the first repair. If both ends did, replicas would wait for each other in a circle.
+    /// Returns whether it is up to the peer to open the first repair, as it has the higher id. If both ends opened one,
+    /// replicas would wait for each other's turns in a circle.
     pub(super) fn awaits_first_repair(&self, link: PeerId) -> bool {
         let is_theirs = |peer: &Peer| !peer.is_repaired && !peer.has_failed_repair && peer.member() > Some(self.id());
         self.takes_turns(link) && self.links.peers().len() > 1 && self.links.get(link).is_some_and(is_theirs)
     }
 
-    /// Returns whether a repair that this side wants to open has to wait for its turn.
+    /// Queues a repair that this side wants to open, if another link has the turn. Returns whether it did.
     pub(super) fn defer_repair(&mut self, link: PeerId, now: Now) -> bool {
         let must_wait = self.must_wait(link, now);
         if must_wait {
@@ -39,7 +46,8 @@ impl<S: Model> Replica<S> {
         must_wait
     }
 
-    /// Returns a message, unless it opens a repair that has to wait for its turn.
+    /// Buffers a `Hello` whose repair has to wait for its turn, and returns any other message. Messages of the running
+    /// repair extend its turn.
     pub(super) fn defer_hello(
         &mut self,
         from: PeerId,
@@ -61,12 +69,13 @@ impl<S: Model> Replica<S> {
         Some(message)
     }
 
-    /// The link from which this replica is loading. What is missing here is on its way.
+    /// Returns the link from which this replica is loading. Edits that are missing meanwhile are on their way from
+    /// there.
     pub(super) fn loads_from(&self, now: Now) -> Option<PeerId> {
         self.group.loading.source(now.steady).filter(|source| self.delivery.repairs.is_open(*source))
     }
 
-    /// Begins the repairs whose turn has come.
+    /// Begins the queued repairs whose turn has come: handles the peer's buffered `Hello`, or opens one from this side.
     pub(super) fn load_in_turn(&mut self, now: Now) {
         if self.group.loading.is_over() {
             return;
@@ -85,6 +94,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Notes that a repair has succeeded, which may end the loading. After the first one on a link the peer counts as a
+    /// member, so the group reviews its tree and neighbours.
     pub(super) fn note_repaired_in_group(&mut self, is_first: bool, now: Now) {
         if !self.group.loading.is_over() {
             self.review_loading();
@@ -94,7 +105,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// A replica catches up after it was opened, and again after it has lost all its peers.
+    /// Decides whether the replica is loading. It does so after it was opened, and again after it has lost all its
+    /// peers.
     pub(super) fn review_loading(&mut self) {
         let has_source = self.links.peers().values().any(|peer| peer.is_repaired && peer.is_open());
         self.group.loading.set_over(has_source && self.calls.has_caught_up());

@@ -1,4 +1,8 @@
-//! From what a store holds to a replica, and from a replica to a store that was closed cleanly.
+//! Builds a replica from the content of its store, and closes it cleanly.
+//!
+//! A store holds the entries as *rows*, unless it keeps the state in its own form. Its `Meta` holds the identity and
+//! the roster. A random *marker* is stored both in it and beside it, and shows if the store was copied. The *instance*
+//! is a random number for this run.
 
 use std::collections::VecDeque;
 
@@ -76,6 +80,8 @@ impl<S: DotStore> Replica<S> {
 }
 
 impl<S: Model> Replica<S> {
+    /// Decodes the state from the rows of a store, and opens a replica on it. This is the body of [`open`](Self::open)
+    /// for any model.
     pub(crate) fn open_as(
         data: DataType<S>,
         loaded: Loaded,
@@ -93,6 +99,10 @@ impl<S: Model> Replica<S> {
         Self::open_on((state, Some(stored)), &loaded, config, fresh, (seed, draw, store_seed), now)
     }
 
+    /// Builds all parts of a replica around a decoded state, and queues its first batch.
+    ///
+    /// `stored` is the index of the rows, or `None` for a store that keeps the state in its own form. `seed` is the
+    /// caller's, `draw` the generator made from it, and `store_seed` keys the hash tables.
     fn open_on(
         (state, stored): (Box<S::State>, Option<Stored>),
         loaded: &Loaded,
@@ -108,23 +118,24 @@ impl<S: Model> Replica<S> {
 
         let voting = Voting::open(state.untyped(), &mut config);
         // Not of the seed alone: a copy of this store may be opened with the same one.
-        let mut unlike = Draw::new(seed_with(seed, fresh));
-        let instance = unlike.next();
-        let marker = unlike.next();
+        let mut per_run = Draw::new(seed_with(seed, fresh));
+        let instance = per_run.next();
+        let marker = per_run.next();
         let identity = Identity::open(loaded, &config, fresh, instance, now);
         if identity.stands(&config) && !may_vote(&config) {
             return Err(OpenError::MayNotVote);
         }
 
+        // Each part is built from those before it.
         let mut roster =
             meta.map(|meta| Roster::load(&meta.acked, &loaded.retired, &meta.stable, now.steady)).unwrap_or_default();
         roster.note_met(identity.past().peers());
         let journal = Journal::open(loaded, stored, &config, identity.writer().last(), marker, now);
         let links = Links::new(store_seed);
         let view = view!(config, state, roster, identity, journal, links, voting);
-        let ids = Draw::new(seed_with(seed.map(|byte| !byte), fresh));
+        let id_draw = Draw::new(seed_with(seed.map(|byte| !byte), fresh));
         let mut replica = Self {
-            rescue: Rescue::open(&view, &*state, loaded, fresh, ids, now),
+            rescue: Rescue::open(&view, &*state, loaded, fresh, id_draw, now),
             delivery: Delivery::open(state.data_type(), loaded, &config, draw.next(), now),
             order: Order::load(state.data_type(), loaded.slot.as_deref())?,
             calls: Calls::new(&config, instance, now.steady),
@@ -159,6 +170,8 @@ impl<S: Model> Replica<S> {
         if let Some(bytes_max) = replica.config.feed_bytes_max {
             replica.journal.open_feed(loaded, bytes_max, instance)?;
         }
+
+        // The store itself has noticed that it lost its latest writes.
         if let (Some(meta), commits @ 1..) = (meta, loaded.commits_missing) {
             replica.events.push_back(Event::RolledBack { was: meta.replica, commits });
         }
@@ -187,6 +200,7 @@ impl<S: Model> Replica<S> {
         self.commit(now);
     }
 
+    /// Collects the identity and the roster for the next batch.
     pub(super) fn meta(&mut self) -> Meta {
         let writers = self.links.peers().values().filter(|peer| peer.member().is_some() && !peer.only_reads());
         self.identity.review_past(&self.roster, writers.flat_map(|peer| peer.names()));
@@ -210,7 +224,7 @@ impl<S: Model> Replica<S> {
     }
 }
 
-/// The seed of what must differ from run to run.
+/// Mixes the fresh id into a seed, for random numbers that must differ from run to run.
 fn seed_with(mut seed: [u8; 32], fresh: ReplicaId) -> [u8; 32] {
     seed.iter_mut().zip(fresh.to_bytes()).for_each(|(byte, id)| *byte ^= id);
     seed
@@ -225,6 +239,7 @@ impl Loaded {
         self.state_as(data_type::<S, S>(), seed).map(|state| *state)
     }
 
+    /// Rebuilds the state by merging all rows, and validates it against the stored sets of dots.
     pub(super) fn state_as<S: Model>(&self, data: DataType<S>, seed: u64) -> Result<Box<S::State>, OpenError> {
         let mut state = data.state_with_seed(seed);
         let mut entries = 0;
@@ -243,6 +258,7 @@ impl Loaded {
             return Err(OpenError::Inconsistent("an entry or a record is missing from the seen dots"));
         }
 
+        // A dot that was seen and has no entry was removed.
         state.merge_owned(data.retiring(self.seen.difference(&live), DotSet::new()));
         Ok(state)
     }

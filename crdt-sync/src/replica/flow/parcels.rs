@@ -1,4 +1,8 @@
-//! Parcels: synchronisation without a link, for example through files.
+//! Exports and imports parcels, which synchronise replicas without a link, for example through files.
+//!
+//! One replica exports a *request* that says what it has. Another answers with a *parcel*: the messages that a repair
+//! would send, packed into one byte string. A parcel also names *openings*, the runs of a replica on its store, by
+//! which a writer notices that its store was restored from an older copy.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -29,14 +33,14 @@ impl<S: Model> Replica<S> {
     /// # Errors
     /// If the store has failed, or the request would not fit a frame.
     pub fn export_request(&mut self, now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
-        self.close_for_parcel(now)?;
+        self.commit_before_parcel(now)?;
         // The peer may have other edits under dots that can still be issued again. Its answer should bring them.
         let doubted = self.rescue.reissuable(&self.state);
         let summary = self.with_repairs(None, now, |_, view| ask(&doubted, view));
         let messages = core::iter::once(summary);
         let messages =
             messages.chain(self.rescue.openings_for_parcel(&self.view(), &[]).into_iter().map(Message::Heard));
-        let bytes = pack(Kind::Request, self.label(), messages.collect(), u32::MAX, &self.config)?;
+        let bytes = pack(Kind::Request, self.parcel_greeting(), messages.collect(), u32::MAX, &self.config)?;
         Ok((bytes, self.journal.last_ticket()))
     }
 
@@ -51,7 +55,7 @@ impl<S: Model> Replica<S> {
     /// If the bytes are not a valid request for this replica's data, or the parcel would be larger than
     /// [`staged_bytes_max`](crate::Limits::staged_bytes_max). Nothing has changed.
     pub fn export(&mut self, request: &[u8], now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
-        self.close_for_parcel(now)?;
+        self.commit_before_parcel(now)?;
         let Unpacked { open, mut messages } = self.unpack(Kind::Request, request)?;
         let (Some((Message::Summary(summary), _)), None) =
             (messages.next(self.data_type())?, messages.next(self.data_type())?)
@@ -62,14 +66,14 @@ impl<S: Model> Replica<S> {
         let asked = self.with_repairs(None, now, |_, view| Asked::read(*summary, view));
         let asked = asked.map_err(|reason| ParcelError::of(reason, &self.config))?;
         // A replica that was put back hears of its own dots here.
-        self.screen_carried(&Shown { openings: &messages.openings, ..Shown::of(asked.received()) }, now);
+        self.reissue_on_conflict(&Shown { openings: &messages.openings, ..Shown::of(asked.received()) }, now);
         self.check_identity(asked.received(), now);
         self.with_rescue(|rescue, cx| rescue.check_unshown(cx, asked.received()));
 
         // Whoever asks may be allowed only to read. So nothing that it says of others is kept.
         messages.openings.iter().for_each(|opening| self.judge_opening(*opening, now));
         let ids = [open.replica, open.former.unwrap_or(open.replica)];
-        self.answer(&asked, &ids, self.config.limits.staged_bytes_max, open.frame_bytes_max, now)
+        self.export_answer(&asked, &ids, self.config.limits.staged_bytes_max, open.frame_bytes_max, now)
     }
 
     /// Exports all data as a parcel that any peer can import, without a request.
@@ -77,8 +81,8 @@ impl<S: Model> Replica<S> {
     /// # Errors
     /// As [`export`](Self::export).
     pub fn export_all(&mut self, now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
-        self.close_for_parcel(now)?;
-        self.answer(&Asked::nothing(), &[], self.config.limits.staged_bytes_max, u32::MAX, now)
+        self.commit_before_parcel(now)?;
+        self.export_answer(&Asked::nothing(), &[], self.config.limits.staged_bytes_max, u32::MAX, now)
     }
 
     /// Exports a parcel for every peer that has received these dots. It gives up once its entries have more than `bytes_max`.
@@ -89,8 +93,8 @@ impl<S: Model> Replica<S> {
         bytes_max: usize,
         now: Now,
     ) -> Result<(Vec<u8>, Ticket), ParcelError> {
-        self.close_for_parcel(now)?;
-        self.answer(&Asked::having(base), &[], bytes_max, u32::MAX, now)
+        self.commit_before_parcel(now)?;
+        self.export_answer(&Asked::having(base), &[], bytes_max, u32::MAX, now)
     }
 
     /// Imports a parcel that a peer made with [`export`](Self::export) or [`export_all`](Self::export_all). Afterwards
@@ -105,15 +109,15 @@ impl<S: Model> Replica<S> {
     /// # Errors
     /// If the bytes are not a valid parcel for this replica; see [`ParcelError`]. The data has not changed.
     pub fn import(&mut self, parcel: &[u8], now: Now) -> Result<(DotSet, Ticket), ParcelError> {
-        self.close_for_parcel(now)?;
+        self.commit_before_parcel(now)?;
         let mut unpacked = self.unpack(Kind::Answer, parcel)?;
-        let carried = self.with_repairs(None, now, |_, view| read(&mut unpacked.messages, view))?;
-        if self.screen_parcel(&carried, &unpacked.messages.openings, now) {
+        let contents = self.with_repairs(None, now, |_, view| read(&mut unpacked.messages, view))?;
+        if self.reissue_on_conflict_with_parcel(&contents, &unpacked.messages.openings, now) {
             // It was read against the old dots.
             return self.import(parcel, now);
         }
 
-        let Carried { received, frontier, news, retirements } = carried;
+        let Carried { received, frontier, news, retirements } = contents;
         let fresh = received.difference(self.journal.received());
         self.with_rescue(|rescue, cx| rescue.check_unshown(cx, &received));
         match news {
@@ -122,28 +126,37 @@ impl<S: Model> Replica<S> {
                 self.take_records(records, now);
             }
             CarriedNews::Merge(None) => return Err(ParcelError::Gap),
-            CarriedNews::Merge(Some(delta)) => self.take_told(Cow::Owned(delta), &received, &frontier, None, now),
+            CarriedNews::Merge(Some(delta)) => {
+                self.merge_remote_state(Cow::Owned(delta), &received, &frontier, None, now)
+            }
         }
 
         self.check_identity(&received, now);
-        self.take_carried_openings(unpacked.open.replica, &unpacked.messages.openings, now);
+        self.take_parcel_openings(unpacked.open.replica, &unpacked.messages.openings, now);
         retirements.iter().for_each(|(replica, last)| self.check_used(*replica, *last, now));
         self.take_retirements(retirements);
         self.notice_gaps(now);
         self.commit(now);
-        self.look_at_calls(now);
+        self.process_pending(now);
         Ok((fresh, self.journal.last_ticket()))
     }
 
-    fn screen_parcel(&mut self, carried: &Carried<S>, openings: &[crate::types::Opening], now: Now) -> bool {
-        let (records, entries) = match &carried.news {
+    /// Checks a parcel for other edits under the dots of unsent own ones. Returns whether the own ones got new dots.
+    fn reissue_on_conflict_with_parcel(
+        &mut self,
+        contents: &Carried<S>,
+        openings: &[crate::types::Opening],
+        now: Now,
+    ) -> bool {
+        let (records, entries) = match &contents.news {
             CarriedNews::Records(records) => (&records[..], None),
             CarriedNews::Merge(entries) => (&[][..], entries.as_ref()),
         };
-        self.screen_carried(&Shown { dots: &carried.received, records, entries, openings }, now)
+        self.reissue_on_conflict(&Shown { dots: &contents.received, records, entries, openings }, now)
     }
 
-    fn close_for_parcel(&mut self, now: Now) -> Result<(), ParcelError> {
+    /// Closes the open record into a batch, as a parcel speaks only of closed records. Fails if the store has failed.
+    fn commit_before_parcel(&mut self, now: Now) -> Result<(), ParcelError> {
         if self.journal.has_failed() {
             return Err(ParcelError::StoreFailed);
         }
@@ -151,33 +164,41 @@ impl<S: Model> Replica<S> {
         Ok(())
     }
 
-    /// Who packs. What differs from run to run is left out.
-    fn label(&self) -> crate::types::Open {
+    /// Returns the introduction at the head of a parcel. What differs from run to run is left out, so that equal states
+    /// give equal bytes.
+    fn parcel_greeting(&self) -> crate::types::Open {
         let open = self.greeting();
         crate::types::Open { instance: 0, features: open.features & !crate::types::Open::TRANSFERS, ..open }
     }
 
+    /// Reads the head of a request or parcel, and validates that its sender has the same protocol, scope, mode and
+    /// schema.
     fn unpack<'b>(&self, kind: Kind, bytes: &'b [u8]) -> Result<Unpacked<'b>, ParcelError> {
         let unpacked = unpack(self.data_type(), kind, bytes, self.links.seed(), &self.config)?;
-        self.misfit(&unpacked.open).map_or(Ok(unpacked), |reason| Err(ParcelError::Incompatible(reason)))
+        self.incompatibility(&unpacked.open).map_or(Ok(unpacked), |reason| Err(ParcelError::Incompatible(reason)))
     }
 
-    /// Reads only the openings of a parcel whose dots are all here. They may name other edits there.
+    /// Reads only the openings of a parcel whose dots are all here. They may show that its sender has other edits under
+    /// those dots.
     #[cfg(feature = "engine")]
     pub(super) fn import_openings(&mut self, parcel: &[u8], now: Now) -> Result<(), ParcelError> {
         let Unpacked { open, mut messages } = self.unpack(Kind::Answer, parcel)?;
+
+        // The openings come first, and are collected on the way to the first other message.
         messages.next(self.data_type())?;
-        self.take_carried_openings(open.replica, &messages.openings, now);
+        self.take_parcel_openings(open.replica, &messages.openings, now);
         Ok(())
     }
 
-    fn take_carried_openings(&mut self, packer: ReplicaId, openings: &[crate::types::Opening], now: Now) {
+    /// Checks the openings of a parcel against this store's own, and stores those of other replicas.
+    fn take_parcel_openings(&mut self, packer: ReplicaId, openings: &[crate::types::Opening], now: Now) {
         openings.iter().for_each(|opening| self.take_opening(*opening, opening.replica == packer, now));
         self.with_rescue(Rescue::remember_openings);
     }
 
-    /// `asker` has the present and the former id of the replica that has asked, if one has.
-    fn answer(
+    /// Packs what a replica lacks, and notes that own edits have left. `asker` has the present and the former id of the
+    /// replica that has asked, if one has.
+    fn export_answer(
         &mut self,
         asked: &Asked,
         asker: &[ReplicaId],
@@ -198,6 +219,9 @@ impl<S: Model> Replica<S> {
         Ok((bytes, self.journal.last_ticket()))
     }
 
+    /// Encodes the parcel for a replica that has what `asked` says: the missing records or entries, the table of
+    /// retired replicas, and the openings. With `wants_records`, records are preferred if the log has all of them in
+    /// memory.
     fn pack_answer(
         &mut self,
         asked: &Asked,
@@ -206,17 +230,23 @@ impl<S: Model> Replica<S> {
         (bytes_max, frame_bytes_max): (usize, u32),
         now: Now,
     ) -> Result<Vec<u8>, ParcelError> {
-        let frame = self.config.limits.frame_bytes_max.min(usize::try_from(frame_bytes_max).unwrap_or(usize::MAX));
+        let frame_bytes =
+            self.config.limits.frame_bytes_max.min(usize::try_from(frame_bytes_max).unwrap_or(usize::MAX));
         let lacking = self.journal.received().difference(asked.received());
-        let records = self.in_causal_order(&lacking, asked.received()).map(|records| self.in_frames(records, frame));
+        let records = self
+            .in_causal_order(&lacking, asked.received())
+            .map(|records| self.split_into_frames(records, frame_bytes));
         let is_proof = wants_records && records.is_some();
-        let told = self.with_repairs(None, now, |_, view| {
-            let view = crate::repair::View { frame_bytes_max: frame, ..*view };
+        let news = self.with_repairs(None, now, |_, view| {
+            let view = crate::repair::View { frame_bytes_max: frame_bytes, ..*view };
             tell(asked, |_| records, is_proof, bytes_max, &view)
         });
-        let mut messages = told.map_err(|reason| ParcelError::of(reason, &self.config))?;
+        let mut messages = news.map_err(|reason| ParcelError::of(reason, &self.config))?;
+
+        // Retirements travel in parts that fill at most half a frame.
         let rows: Vec<_> = self.retired().collect();
-        let parts = rows.chunks((frame / 2 / RETIREMENT_BYTES).max(1)).map(|part| Message::Retirements(part.to_vec()));
+        let parts =
+            rows.chunks((frame_bytes / 2 / RETIREMENT_BYTES).max(1)).map(|part| Message::Retirements(part.to_vec()));
         messages.extend(parts);
 
         // A message system carries many small parcels for all. Its readers have seen the postmarks themselves.
@@ -224,17 +254,17 @@ impl<S: Model> Replica<S> {
         let others = if is_passed_on { self.rescue.openings_for_parcel(&self.view(), asker) } else { Vec::new() };
         let own = self.rescue.postmark(&self.view(), self.journal.received().last(self.id()));
         messages.splice(..0, own.into_iter().chain(others).map(Message::Heard));
-        pack(Kind::Answer, self.label(), messages, frame_bytes_max, &self.config)
+        pack(Kind::Answer, self.parcel_greeting(), messages, frame_bytes_max, &self.config)
     }
 
-    /// The records of these dots, each after what it was made on, where all of them are in memory.
+    /// Returns the records of these dots, each after its causes. Returns `None` unless all of them are in memory.
     fn in_causal_order(&self, dots: &DotSet, received: &DotSet) -> Option<Vec<Arc<Record<S>>>> {
         let found = self.journal.log().find(dots);
         let here = found.missing.is_empty() && found.on_disk.is_empty();
         here.then(|| in_causal_order(found.records, received.clone(), self.config.mode)).flatten()
     }
 
-    /// Whether these records, one after the other, bring all that was received there.
+    /// Validates that these records can be applied one after the other, and bring `all` that their sender has received.
     fn check_records(&self, records: &[Arc<Record<S>>], all: &DotSet) -> Result<(), ParcelError> {
         let mut received = self.journal.received().clone();
         for record in records {
@@ -250,6 +280,7 @@ impl<S: Model> Replica<S> {
         if all.is_subset(&received) { Ok(()) } else { Err(ParcelError::Gap) }
     }
 
+    /// Applies the records of a parcel, and compares those that are here already with the log.
     fn take_records(&mut self, records: Vec<Arc<Record<S>>>, now: Now) {
         let mut news = News::default();
         for record in records {
@@ -257,9 +288,9 @@ impl<S: Model> Replica<S> {
                 self.stats.records_repeated += 1;
                 self.compare_repeated(&record, &mut news);
             } else if !self.delivery.inbox.holds(record.own) {
-                self.take_fresh(record, None, &mut news, now);
+                self.deliver_or_park(record, None, &mut news, now);
             }
         }
-        self.tell(news);
+        self.report_news(news);
     }
 }

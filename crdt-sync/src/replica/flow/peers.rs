@@ -1,4 +1,8 @@
-//! What a driver asks about the other replicas: who they are, who lacks edits, and how far this one is behind them.
+//! Answers a driver's questions about the other replicas: who they are, who lacks edits, and how far this one is behind
+//! them.
+//!
+//! A driver with a membership protocol also reports here what that finds. `calls/lag.rs` uses it to decide whether this
+//! replica has *caught up*, which means that it has had all edits of its linked peers at some time.
 
 use core::time::Duration;
 
@@ -27,6 +31,7 @@ pub struct ReplicaStatus {
 }
 
 impl<S: Model> Replica<S> {
+    /// Returns the status of each other replica in the roster. Earlier ids of this store are left out.
     pub(crate) fn replicas(&self, now: Now) -> Vec<ReplicaStatus> {
         let view = self.view();
         let own = self.written();
@@ -44,7 +49,7 @@ impl<S: Model> Replica<S> {
         others.filter_map(|(id, known)| status(id, known.lacking(&own))).collect()
     }
 
-    /// The replicas that could have confirmed these edits, and have not.
+    /// Returns the replicas that could have confirmed the edits of this receipt and have not, sorted by id.
     pub(crate) fn unconfirmed(&self, receipt: &Receipt) -> Vec<ReplicaId> {
         let view = self.view();
         let mut asked = match (receipt.ack, &self.config.voters) {
@@ -60,7 +65,7 @@ impl<S: Model> Replica<S> {
     /// Begins a call that is answered once all that the linked peers have sent or announced by now is here.
     pub(crate) fn sync(&mut self, by: Steady, now: Now) -> Call {
         let call = self.with_calls(|calls, cx| calls.begin_sync(cx, by, now));
-        self.look_at_calls(now);
+        self.process_pending(now);
         call
     }
 
@@ -70,10 +75,11 @@ impl<S: Model> Replica<S> {
         self.calls.set_searching(is_searching);
         self.calls.review_catch_up(&view!(self), now);
         self.review_loading();
-        self.look_at_calls(now);
+        self.process_pending(now);
     }
 
-    /// Whether the store had edits when it was opened. Later ones may be all that new replicas have told each other.
+    /// Returns whether the store had edits when it was opened. Later ones may be all that new replicas have told each
+    /// other.
     #[cfg(feature = "foca")]
     pub(crate) fn had_data(&self) -> bool {
         self.calls.had_data()
@@ -101,7 +107,7 @@ impl<S: Model> Replica<S> {
     #[cfg(feature = "foca")]
     pub(crate) fn probe(&mut self, link: crate::types::PeerId, now: Now) {
         self.calls.note_busy(link);
-        self.look_at_calls(now);
+        self.process_pending(now);
     }
 
     /// Reports that the driver has found no peer, so there is nobody to catch up with.

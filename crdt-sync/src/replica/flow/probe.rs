@@ -1,4 +1,4 @@
-//! What the simulator may see of a replica beyond its public methods.
+//! Shows the simulator the internals of a replica that its checks need.
 
 use crdt_core::Dot;
 
@@ -32,8 +32,8 @@ impl<S: Model> Replica<S> {
         let (repairs, heaviest_repair, staged) = self.delivery.repairs.load();
         Load {
             links: self.links.peers().len(),
-            all_links_bytes: self.links.peers().values().map(|peer| peer.held).sum(),
-            heaviest_link_bytes: self.links.peers().values().map(|peer| peer.held).max().unwrap_or(0),
+            all_links_bytes: self.links.peers().values().map(|peer| peer.held_bytes).sum(),
+            heaviest_link_bytes: self.links.peers().values().map(|peer| peer.held_bytes).max().unwrap_or(0),
             repairs,
             heaviest_repair_bytes: heaviest_repair,
             staged_bytes: staged,
@@ -45,6 +45,8 @@ impl<S: Model> Replica<S> {
         self.order.slots_taken()
     }
 
+    /// Returns the dots, the hash and the delta of the commit that was proposed by this call, while it waits for its
+    /// slot.
     pub(crate) fn proposal(&self, commit: Call) -> Option<(Own, u64, S::Delta)> {
         self.order.proposal(commit)
     }

@@ -1,4 +1,10 @@
-//! Commits: proposals, the votes on them, and changes of the voters.
+//! Handles commits: edits on whose order the voters agree. That covers proposals, the votes on them, and changes of the
+//! voters.
+//!
+//! A *slot* is a position in the total order of commits. Commits are written under a shared id, called the *group*, so
+//! the counter of a dot names a slot. A proposal is drafted on the state and rolled back. It takes effect only if it
+//! wins its slot. A store that is the only voter votes *alone*, and begins its group with a *claim* on the scope. A
+//! change of the voters takes two commits: a *seal*, and then its end.
 
 use std::sync::Arc;
 
@@ -16,9 +22,10 @@ use crate::types::{
 use crate::wire::{Fate, Message, Payload, Promise, Record, Reply, SlotMessage};
 
 impl<S: Model> Replica<S> {
-    /// The body of [`propose`](Self::propose).
+    /// Runs the editor for the open slot, rolls its edit back, and proposes the delta. Returns the call that brings the
+    /// outcome, if the edit changed anything. This is the body of [`propose`](Self::propose) for any model.
     pub(crate) fn propose_edit(&mut self, editor: &mut Editor<'_, S>, by: Steady, now: Now) -> Edited<Option<Call>> {
-        let mut writer = self.writer_in_order(now)?;
+        let mut writer = self.writer_for_open_slot(now)?;
         let effect = Effect::RollBack { bytes_max: self.entry_bytes_max() };
         editor(&mut self.state, &mut writer, effect)?.map(|delta| self.propose_delta(delta, by, now)).transpose()
     }
@@ -34,7 +41,7 @@ impl<S: Model> Replica<S> {
     }
 
     /// The writer of a commit for the slot that is open.
-    fn writer_in_order(&mut self, now: Now) -> Result<Writer, EditError> {
+    fn writer_for_open_slot(&mut self, now: Now) -> Result<Writer, EditError> {
         self.check_editable()?;
         self.seek_voters(now);
         if self.config.voters.is_none() && !self.is_sequenced() || self.config.mode != Mode::Causal {
@@ -57,12 +64,14 @@ impl<S: Model> Replica<S> {
         Ok(Writer::in_order(self.voting.group(), self.view().slot()))
     }
 
-    /// Proposes what that writer has made of the present state.
+    /// Proposes a delta that was drafted with [`writer_for_open_slot`](Self::writer_for_open_slot), for a caller who
+    /// awaits the outcome.
     fn propose_delta(&mut self, delta: S::Delta, by: Steady, now: Now) -> Result<Option<Call>, EditError> {
         self.propose_record(delta, true, by, now)
     }
 
-    /// The same. A call that is not awaited gets no answer.
+    /// Wraps a drafted delta in a record whose causes are all edits here, and proposes it. Returns its call, or `None`
+    /// for an empty delta. A call that is not awaited gets no answer.
     fn propose_record(
         &mut self,
         delta: S::Delta,
@@ -80,13 +89,14 @@ impl<S: Model> Replica<S> {
         let record =
             Record { own, after, time: self.stamp(now), payload: Payload::Edit(delta), extensions: Vec::new() };
 
-        // On some links no repair succeeds.
-        let has_waited = |(link, peer): (&PeerId, &Peer)| {
+        // The proposal may wait until some peer has said what it has, as own edits among its causes may still need new
+        // dots. On some links no repair succeeds, so that wait also ends after a few tries.
+        let is_done_waiting = |(link, peer): (&PeerId, &Peer)| {
             peer.member().is_some() && !peer.only_reads() && self.rescue.tries_left(*link) == 0
         };
-        let may_hold = !self.links.peers().iter().any(has_waited);
+        let may_hold = !self.links.peers().iter().any(is_done_waiting);
         let call = self.with_order(now, |order, cx| order.propose_own(cx, record, is_awaited, may_hold, by, now))?;
-        self.look_at_order(now);
+        self.advance_order(now);
         Ok(Some(call))
     }
 
@@ -98,12 +108,12 @@ impl<S: Model> Replica<S> {
     pub fn follow(&mut self, commit: Call, by: Steady, now: Now) -> Call {
         let call = self.calls.next_call();
         if self.with_order(now, |order, cx| order.wait_again(cx, commit, call, by, now)) {
-            self.look_at_order(now);
+            self.advance_order(now);
         }
         call
     }
 
-    /// Somebody wants a record in a slot.
+    /// Queues a peer's proposal, unless it is meant for other voters or has to be retried later.
     fn take_proposal(&mut self, from: PeerId, call: u64, hops: u8, within_ms: u32, record: Arc<Record<S>>, now: Now) {
         // Whoever proposes under the scope's own group has other voters than a store.
         let is_for_others = record.own.replica != self.voting.group()
@@ -128,16 +138,17 @@ impl<S: Model> Replica<S> {
     }
 
     /// Does what there is to do about slots. After each input, before calls are answered: they see what it brings.
-    pub(super) fn look_at_order(&mut self, now: Now) {
+    pub(super) fn advance_order(&mut self, now: Now) {
         if !self.voting.has_order() && !self.voting.seeks() || self.journal.has_failed() {
             return;
         }
-        while self.advance(now) {}
+        while self.step_order(now) {}
         self.order.plan_next(&view!(self), now);
     }
 
-    /// One step. Says whether it took a record in, so that there may be more to do.
-    fn advance(&mut self, now: Now) -> bool {
+    /// Takes one step of the consensus on the open slot. Returns whether a record was chosen, so that there may be more
+    /// to do.
+    fn step_order(&mut self, now: Now) -> bool {
         self.with_order(now, |order, cx| order.settle(cx, now));
         if !self.view().decides() {
             self.order.stop_leading();
@@ -154,7 +165,7 @@ impl<S: Model> Replica<S> {
             self.with_order(now, |order, cx| order.offered(cx, &record));
             self.voting.note_decided(record.own.last);
             self.take_chosen(record, now);
-            self.look_at_voters(now);
+            self.update_voters(now);
             return true;
         }
 
@@ -183,18 +194,19 @@ impl<S: Model> Replica<S> {
 
     fn take_chosen(&mut self, record: Arc<Record<S>>, now: Now) {
         let mut news = News::default();
-        self.take_fresh(record, None, &mut news, now);
-        self.tell(news);
+        self.deliver_or_park(record, None, &mut news, now);
+        self.report_news(news);
         self.commit(now);
     }
 
-    /// Proposes the first commit of the group, if others wait for that.
+    /// Proposes the first commit under the group's id, if other proposals wait for that. It comes after all commits of
+    /// earlier groups, and holds the claim of a store that votes alone.
     fn begin_group(&mut self, now: Now) {
         self.voting.read_claim(self.state.untyped(), &self.config, self.order.claimed_as());
         if !self.order.needs_first_commit(&self.view()) {
             return;
         }
-        let Ok(mut writer) = self.writer_in_order(now) else { return };
+        let Ok(mut writer) = self.writer_for_open_slot(now) else { return };
         let greatest = || Claim::read(self.state.untyped()?, self.config.scope);
         let claim = self.voting.alone().map(|alone| alone.next_claim(&self.view(), greatest()));
         let Ok(delta) = self.data_type().decode(&Claim::write(claim, &mut writer)) else { return };
@@ -205,7 +217,7 @@ impl<S: Model> Replica<S> {
         let _ = self.propose_record(delta, false, Steady(u64::MAX), now);
     }
 
-    /// A message about slots.
+    /// Handles a message about slots: a proposal, its outcome, or a vote.
     pub(super) fn take_slot(
         &mut self,
         from: PeerId,
@@ -239,7 +251,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// What voters say to each other. Nobody else is heard.
+    /// Handles a message of the consensus protocol. It is ignored unless both ends are voters.
     fn take_vote(&mut self, from: PeerId, message: SlotMessage<Arc<Record<S>>>, now: Now) -> Result<(), FrameError> {
         let member = self.links.get(from).and_then(Peer::member);
         let Some(voters) = self.config.voters.as_ref().filter(|_| self.view().decides()) else { return Ok(()) };
@@ -307,10 +319,13 @@ impl<S: Model> Replica<S> {
         self.voting.electorate()
     }
 
-    /// Commits have arrived. Call this before the replica votes or answers again.
+    /// Adopts a change of the voters, if the commits that have just arrived hold one. Call this before the replica
+    /// votes or answers again.
     pub(super) fn follow_voters(&mut self, now: Now) {
-        let Some(are_same) = self.voting.follow(self.state.untyped(), &mut self.config) else { return };
-        if DECIDES && !are_same {
+        let Some(have_same_voters) = self.voting.follow(self.state.untyped(), &mut self.config) else { return };
+
+        // The promises of the old voters make no majority of the new ones.
+        if DECIDES && !have_same_voters {
             self.with_order(now, Order::reseat);
         }
         self.refuse_impostors();
@@ -350,14 +365,15 @@ impl<S: Model> Replica<S> {
         self.propose_step(&seal, true, by, now)
     }
 
+    /// Proposes a commit that writes this step of a change of the voters into the data.
     fn propose_step(&mut self, step: &Electorate, is_awaited: bool, by: Steady, now: Now) -> Result<Call, SealError> {
-        let mut writer = self.writer_in_order(now).map_err(SealError::Refused)?;
+        let mut writer = self.writer_for_open_slot(now).map_err(SealError::Refused)?;
         let delta = self.data_type().decode(&step.write(&mut writer)).map_err(|_| SealError::NotARecord)?;
         self.propose_record(delta, is_awaited, by, now).map_err(SealError::Refused)?.ok_or(SealError::NotARecord)
     }
 
     /// Works towards the end of a change, after each input.
-    pub(super) fn look_at_change(&mut self, now: Now) {
+    pub(super) fn advance_voter_change(&mut self, now: Now) {
         if self.order.is_doubted_after_change() && !self.journal.has_failed() {
             self.with_order(now, Order::end_doubt_by_repairs);
             if !self.order.is_doubted_after_change() {
@@ -392,7 +408,7 @@ impl<S: DotStore> Replica<S> {
     /// # Errors
     /// As [`propose`](Self::propose).
     pub fn draft(&mut self, now: Now) -> Result<Draft<S>, EditError> {
-        let writer = self.writer_in_order(now)?;
+        let writer = self.writer_for_open_slot(now)?;
         Ok(Draft::new(core::mem::replace(&mut *self.state, Causal::new()), writer))
     }
 

@@ -1,4 +1,12 @@
-//! New records to peers, and word of them to those that are not pushed to.
+//! Pushes new records to peers, announces the dots that are not pushed, and serves requests for records from the log.
+//!
+//! A peer is *spared* the records of a writer if it has asked for that, as another link brings them sooner. `Graft`
+//! undoes that, and `Want` requests records. `faulty!` is false outside tests, where it switches on a deliberate bug.
+//!
+//! A *record* holds consecutive edits of one writer, and names the edits that they were based on (its *causes*). The
+//! *route* of a writer is the one link on which this replica wants that writer's records pushed. A *near* link pushes
+//! or announces all edits. Only a large group of servers has other links. A *repair* is an anti-entropy session in
+//! which two replicas find and exchange what differs.
 
 use std::sync::Arc;
 
@@ -13,9 +21,8 @@ use crate::types::{LinkKind, Now, PeerId};
 use crate::wire::{Message, Record};
 
 impl<S: Model> Replica<S> {
-    /// Tells peers of what the last batch brought. No record goes back to where it came from, or to a peer that has it (Enes
-    /// et al. 2019), or to one that gets this writer's records by another link.
-    pub(super) fn spread(&mut self, now: Now) {
+    /// Pushes the records of the last batch on each near link, and plans an announcement of all its other dots.
+    pub(super) fn push_outbox(&mut self, now: Now) {
         let (records, news) = self.delivery.outbox.take();
         if news.is_empty() {
             return;
@@ -35,6 +42,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Returns the open links that push or announce all edits.
     #[inline]
     pub(super) fn open_near_links(&self) -> Vec<PeerId> {
         #[cfg(feature = "drive")]
@@ -48,6 +56,10 @@ impl<S: Model> Replica<S> {
         self.links.peers().iter().filter(|(_, peer)| peer.is_open()).map(|(id, _)| *id).collect()
     }
 
+    /// Pushes those of these records that the peer needs from here, and returns their dots.
+    ///
+    /// No record goes back to where it came from, or to a peer that has it (Enes et al. 2019), or to one that gets this
+    /// writer's records by another link.
     pub(super) fn push_new(&mut self, to: PeerId, records: &[Outgoing<S>]) -> DotSet {
         let none = DotSet::new();
         let Some(peer) = self.links.get(to) else { return none };
@@ -75,16 +87,17 @@ impl<S: Model> Replica<S> {
         self.push(to, lacking)
     }
 
-    /// Pushes records, in frames that the peer takes; says which dots went. If too much is on its way there already,
-    /// nothing does, and a repair brings them later.
+    /// Pushes records in frames that the peer accepts, and returns the dots that were sent. If too much is on its way
+    /// there already, nothing is sent, and a repair brings them later.
     pub(super) fn push(&mut self, to: PeerId, records: Vec<Arc<Record<S>>>) -> DotSet {
+        // Own edits wait until the peer has said what it has, as it may have other edits under their dots.
         let records = self.with_rescue(|rescue, cx| rescue.hold_back(cx, to, records));
         let mut pushed = DotSet::new();
         let Some(peer) = self.links.get(to) else { return pushed };
         if records.is_empty() {
             return pushed;
         }
-        if peer.held + peer.backlog > self.config.limits.link_bytes_max {
+        if peer.held_bytes + peer.backlog > self.config.limits.link_bytes_max {
             self.links.set_behind(to, true);
             self.stats.pushes_dropped += records.len() as u64;
             return pushed;
@@ -108,14 +121,18 @@ impl<S: Model> Replica<S> {
             members.into_iter().for_each(|member| self.roster.believe(member, &pushed));
         }
 
-        for frame in self.in_frames(records, self.view().frame_bytes_max(to)) {
+        for frame in self.split_into_frames(records, self.view().frame_bytes_max(to)) {
             self.send(to, Message::Push(frame));
         }
         pushed
     }
 
-    /// The same records, in parts that each fit a frame of that size.
-    pub(super) fn in_frames(&self, records: Vec<Arc<Record<S>>>, frame_bytes_max: usize) -> Vec<Vec<Arc<Record<S>>>> {
+    /// Splits records into groups that each fit a frame of this size, and the limits on its entries and records.
+    pub(super) fn split_into_frames(
+        &self,
+        records: Vec<Arc<Record<S>>>,
+        frame_bytes_max: usize,
+    ) -> Vec<Vec<Arc<Record<S>>>> {
         if records.len() == 1 {
             return Vec::from([records]);
         }
@@ -128,20 +145,23 @@ impl<S: Model> Replica<S> {
         let mut bytes = 0;
         let mut dots = 0;
         for record in records {
+            // A replica with only hint links and no disk keeps no log, so the size is estimated there.
             let logged = self.journal.log().len_of(record.own);
-            let len = if logged == 0 && !self.links.had_peer() { Journal::bytes_of(&record) } else { logged }.max(64);
+            let record_bytes =
+                if logged == 0 && !self.links.had_peer() { Journal::bytes_of(&record) } else { logged }.max(64);
             // A record of few bytes may have many entries, as one byte can stand for sixteen.
-            let count = record.own.last - record.own.first + 1;
-            let is_full =
-                bytes + len > room || dots + count > limits.frame_entries_max || frame.len() >= limits.push_records_max;
+            let record_dots = record.own.last - record.own.first + 1;
+            let is_full = bytes + record_bytes > room
+                || dots + record_dots > limits.frame_entries_max
+                || frame.len() >= limits.push_records_max;
             if !frame.is_empty() && is_full {
                 frames.push(core::mem::take(&mut frame));
                 bytes = 0;
                 dots = 0;
             }
 
-            bytes += len;
-            dots += count;
+            bytes += record_bytes;
+            dots += record_dots;
             frame.push(record);
         }
 
@@ -149,12 +169,14 @@ impl<S: Model> Replica<S> {
         frames
     }
 
-    /// A repair has ended. It may have begun before the records that were held back.
+    /// Pushes the own records that waited for the first repair on this link. That repair may have begun before them.
     pub(super) fn push_held_back(&mut self, to: PeerId) {
         let Some(lacking) = self.rescue.take_held_back(&view!(self), to) else { return };
         self.push(to, self.journal.log().find(&lacking).records);
     }
 
+    /// Answers a request for records: pushes those in memory, fetches those on disk, and names those that the log
+    /// lacks.
     pub(super) fn answer_want(&mut self, from: PeerId, dots: &DotSet) {
         // One that does not read what it asks for is not answered. It may ask again.
         if !self.view().has_room(from) {
@@ -202,8 +224,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Asks a peer for dots that should have come and did not, and for the records of their writers from now on.
-    pub(super) fn want_from(&mut self, holder: PeerId, dots: DotSet) {
+    /// Requests missing dots from a peer, and makes its link the route of their writers.
+    pub(super) fn request_from(&mut self, holder: PeerId, dots: DotSet) {
         if self.quota.holds(holder)
             || self.delivery.repairs.transfer(holder).is_some_and(|transfer| !transfer.is_upload)
         {
@@ -212,14 +234,16 @@ impl<S: Model> Replica<S> {
         }
         let mut writers: Vec<ReplicaId> = dots.runs().map(|(writer, ..)| writer).collect();
         writers.dedup();
-        writers.iter().for_each(|writer| self.delivery.ways.take_way(*writer, holder));
+        writers.iter().for_each(|writer| self.delivery.routes.set_route(*writer, holder));
         self.send(holder, Message::Graft(writers));
         self.send(holder, Message::Want(dots));
     }
 
-    /// A link is down: what came by it may come by any other one now, until the first has been found again.
-    pub(super) fn lose_ways(&mut self, by: PeerId, end: Option<ReplicaId>) {
-        let lost = self.delivery.ways.lose(by, end);
+    /// Asks all near peers to push the writers whose route was the link `by`, which is down or no longer near. The
+    /// first one to deliver becomes the new route. `end` is the replica at that link, whose own records get no other
+    /// route.
+    pub(super) fn reroute_writers(&mut self, by: PeerId, end: Option<ReplicaId>) {
+        let lost = self.delivery.routes.lose(by, end);
         if lost.is_empty() {
             return;
         }

@@ -3,6 +3,10 @@
 //! A record that does not fit is dropped, and the writer's later records cannot pass without it. So the server repairs with
 //! that writer by state, not by log. That yields the sum of all its waiting edits, deletions included, which passes or is refused
 //! as one. The next attempt comes when the writer has deleted something, or there is room.
+//!
+//! Such a writer is *held*. A *repair* is an anti-entropy session, and the entries that a writer sends in one are its
+//! *upload*. The *stage* keeps the entries of interrupted repairs for the next attempt. `replica/quota.rs` has the
+//! accounting.
 
 use crdt_core::DotSet;
 
@@ -14,6 +18,9 @@ use crate::replica::quota::{Excess, Overflow, size_of, upload_bytes_max};
 use crate::types::{Event, Now, Open, OverQuota, PeerId};
 use crate::wire::{CancelReason, Fate, Message, Payload, Record, RepairId, SlotMessage, TransferMessage};
 
+/// The stage may take this many times the largest size that the data may reach.
+const STAGE_PER_CEILING: u64 = 3;
+
 impl<S: Model> Replica<S> {
     /// Limits the [size](Self::data_bytes) to which [writers](Self::limit_to_writing) may bring the data.
     ///
@@ -24,13 +31,13 @@ impl<S: Model> Replica<S> {
         self.quota.set(bytes_max);
     }
 
-    /// Has the quota also limit the memory that the data takes. `seed` is a random number.
+    /// Makes the quota also limit the memory that the data takes. `seed` is a random number for hash tables.
     #[cfg(feature = "relay")]
     pub(crate) fn limit_memory(&mut self, bytes_max: u64, seed: u64) {
         self.quota.limit_memory(bytes_max, seed);
     }
 
-    /// Changes that limit.
+    /// Changes the limit that [`limit_memory`](Self::limit_memory) has set.
     #[cfg(feature = "relay")]
     pub(crate) fn set_memory_quota(&mut self, bytes_max: u64) {
         self.quota.set_memory(bytes_max);
@@ -41,32 +48,35 @@ impl<S: Model> Replica<S> {
         self.quota.measure::<S>(&self.state)
     }
 
-    /// The entries that unfinished repairs have brought.
+    /// Returns the amount of entries that unfinished repairs hold in memory.
     #[cfg(feature = "relay")]
     pub(crate) fn unmerged(&self) -> crate::repair::Amount {
         self.delivery.repairs.unmerged()
     }
 
-    /// The bytes of long messages that have arrived in part.
+    /// Returns the bytes that are buffered for long messages which have arrived only in part.
     #[cfg(feature = "relay")]
     pub(crate) fn unfinished_bytes(&self) -> usize {
         self.links.unfinished_bytes()
     }
 
-    /// The body of [`check_quota`](Self::check_quota).
+    /// Checks that the data would stay within the quota if this delta were merged. This is the body of
+    /// [`check_quota`](Self::check_quota) for any model.
     pub(super) fn check_delta(&mut self, delta: &S::Delta) -> Result<(), OverQuota> {
         self.quota.check::<S>(&self.state, delta).map_err(|excess| excess.over)
     }
 
+    /// Returns the quota that applies to the peer on this link. Only writers have one.
     fn quota_of(&self, link: PeerId) -> Option<u64> {
         self.quota.bytes_max().filter(|_| self.view().rank(link) == Rank::Writer)
     }
 
-    /// Returns whether a message may be handled.
-    pub(super) fn ration(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
-        let (Some(bytes_max), Some(peer)) = (self.quota_of(from), self.links.get(from)) else { return true };
+    /// Applies the quota to a message. Returns true if it must be dropped, in which case its repair or proposal has
+    /// been refused. Pushed records are checked later, one by one.
+    pub(super) fn exceeds_quota(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
+        let (Some(bytes_max), Some(peer)) = (self.quota_of(from), self.links.get(from)) else { return false };
         let received = self.journal.received();
-        let is_only_ahead = |hash| {
+        let has_only_refused_edits = |hash| {
             let mut all = received.clone();
             all.union_with(&peer.acked) && self.journal.sketch().key().set(&all) == hash
         };
@@ -74,52 +84,71 @@ impl<S: Model> Replica<S> {
             // Edits without a record may be deletions.
             (Message::Have(dots), _) if self.quota.holds(from) && !dots.difference(received).is_subset(&peer.acked) => {
                 self.quota.hold(from, true);
-                true
+                false
             }
             // It lacks nothing, so it would only send the same again.
-            (Message::Hello(hello), Some(_)) if is_only_ahead(hello.received_hash) => {
-                self.end_repair(from, hello.repair, now);
-                false
+            (Message::Hello(hello), Some(_)) if has_only_refused_edits(hello.received_hash) => {
+                self.cancel_repair_as_busy(from, hello.repair, now);
+                true
             }
+
+            // A refused writer must not start its upload again before its next attempt is due.
             (Message::Transfer(repair, TransferMessage::Offer { done: 0, .. }), Some(over)) => {
-                self.end_repair(from, *repair, now);
-                self.say_over_quota(from, over);
-                false
+                self.cancel_repair_as_busy(from, *repair, now);
+                self.report_over_quota(from, over);
+                true
             }
-            (Message::Entries { repair, entries, .. }, _) => self.ration_upload(from, *repair, entries, bytes_max, now),
+            (Message::Entries { repair, entries, .. }, _) => {
+                self.upload_exceeds_quota(from, *repair, entries, bytes_max, now)
+            }
             (Message::Slot(SlotMessage::Propose { call, value, .. }), _) => {
-                let Payload::Edit(delta) = &value.payload else { return true };
+                let Payload::Edit(delta) = &value.payload else { return false };
                 // If its slot is taken, it has to hear by which commit.
                 let is_open = value.own.first > self.view().slot();
-                let Some(over) = self.check_delta(delta).err().filter(|_| is_open) else { return true };
-                self.say_over_quota(from, over);
+                let Some(over) = self.check_delta(delta).err().filter(|_| is_open) else { return false };
+                self.report_over_quota(from, over);
                 self.send(from, Message::Slot(SlotMessage::Proposed { call: *call, fate: Fate::Dropped }));
-                false
+                true
             }
-            _ => true,
+            _ => false,
         }
     }
 
-    /// Bounds the stage. An upload may replace all the data, so only its own size can refuse it early.
-    fn ration_upload(&mut self, from: PeerId, repair: RepairId, entries: &S::Delta, bytes_max: u64, now: Now) -> bool {
+    /// Checks the next entries of an upload, which bounds the stage. Returns true if that has ended the repair. An
+    /// upload may replace all the data, so only its own size can refuse it early.
+    fn upload_exceeds_quota(
+        &mut self,
+        from: PeerId,
+        repair: RepairId,
+        entries: &S::Delta,
+        bytes_max: u64,
+        now: Now,
+    ) -> bool {
         match self.check_upload(from, repair, entries, bytes_max, now) {
-            Ok(()) => return true,
+            Ok(()) => return false,
             Err(Overflow::Upload(over)) => self.refuse_repair(from, repair, Excess::of_upload(over), now),
+
+            // Leftovers of other repairs are in the way. They are dropped, and the writer retries.
             Err(Overflow::Stage) => {
                 self.quota.postpone(from, now);
-                self.end_repair(from, repair, now);
+                self.cancel_repair_as_busy(from, repair, now);
                 self.step_repair(None, now, |repairs, _, actions| repairs.clear_stage(actions));
             }
+
+            // Another writer's large upload has to end first.
             #[cfg(feature = "relay")]
             Err(Overflow::Turn) => {
                 self.quota.postpone(from, now);
-                self.end_repair(from, repair, now);
+                self.cancel_repair_as_busy(from, repair, now);
                 self.step_repair(Some(from), now, |repairs, _, actions| repairs.discard(from, false, actions));
             }
         }
-        false
+
+        true
     }
 
+    /// Checks the size of an upload so far, and that of the stage. At a relay, it also checks the memory that they
+    /// would take with these `entries`.
     #[cfg_attr(not(feature = "relay"), allow(unused_variables, reason = "only a relay limits the memory of entries"))]
     fn check_upload(
         &mut self,
@@ -129,12 +158,12 @@ impl<S: Model> Replica<S> {
         bytes_max: u64,
         now: Now,
     ) -> Result<(), Overflow> {
-        if let Some((came, staged)) = self.delivery.repairs.taken(from, repair) {
+        if let Some((uploaded, staged)) = self.delivery.repairs.taken(from, repair) {
             let ceiling = self.quota.ceiling::<S>(&self.state);
-            if size_of(came) > upload_bytes_max(ceiling) {
-                return Err(Overflow::Upload(OverQuota { bytes: size_of(came), bytes_max }));
+            if size_of(uploaded) > upload_bytes_max(ceiling) {
+                return Err(Overflow::Upload(OverQuota { bytes: size_of(uploaded), bytes_max }));
             }
-            if size_of(staged) > ceiling.saturating_mul(3) {
+            if size_of(staged) > ceiling.saturating_mul(STAGE_PER_CEILING) {
                 return Err(Overflow::Stage);
             }
         }
@@ -146,22 +175,25 @@ impl<S: Model> Replica<S> {
         Ok(())
     }
 
-    /// Returns whether a pushed record may be taken in.
-    pub(super) fn ration_record(&mut self, from: PeerId, record: &Record<S>) -> bool {
-        let (Some(_), Payload::Edit(delta)) = (self.quota_of(from), &record.payload) else { return true };
-        let passes = if missing_cause(record, self.journal.received(), self.config.mode).is_some() {
+    /// Applies the quota to a pushed record. Returns true if it must be dropped, in which case its writer is held.
+    pub(super) fn record_exceeds_quota(&mut self, from: PeerId, record: &Record<S>) -> bool {
+        let (Some(_), Payload::Edit(delta)) = (self.quota_of(from), &record.payload) else { return false };
+
+        // A record that has to wait for its causes is merged later without a check, so it needs ample room now.
+        let fits = if missing_cause(record, self.journal.received(), self.config.mode).is_some() {
             !self.quota.holds(from) && self.quota.may_park::<S>(&self.state, delta, self.delivery.inbox.bytes())
         } else {
             self.check_delta(delta).is_ok()
         };
-        if !passes {
+        if !fits {
             self.quota.hold(from, !delta.retired().is_empty());
         }
-        passes
+        !fits
     }
 
-    /// Returns whether the result of a repair may be merged. If not, that repair has ended.
-    pub(super) fn ration_repair(
+    /// Applies the quota to the result of a repair. Returns true if it must not be merged, in which case that repair
+    /// has ended.
+    pub(super) fn repair_exceeds_quota(
         &mut self,
         from: PeerId,
         repair: RepairId,
@@ -170,27 +202,31 @@ impl<S: Model> Replica<S> {
         now: Now,
     ) -> bool {
         let Some(excess) = self.quota_of(from).and_then(|_| self.quota.check::<S>(&self.state, delta).err()) else {
-            return true;
+            return false;
         };
         self.note_peer_has(from, received, now);
         self.refuse_repair(from, repair, excess, now);
-        false
+        true
     }
 
+    /// Ends a repair whose edits do not fit: holds its writer, discards its entries, and reports the excess to both
+    /// ends.
     fn refuse_repair(&mut self, peer: PeerId, repair: RepairId, excess: Excess, now: Now) {
         self.quota.refuse(peer, excess, now);
-        self.end_repair(peer, repair, now);
+        self.cancel_repair_as_busy(peer, repair, now);
         self.step_repair(Some(peer), now, |repairs, _, actions| repairs.discard(peer, excess.is_early, actions));
-        self.say_over_quota(peer, excess.over);
+        self.report_over_quota(peer, excess.over);
     }
 
-    /// Not "too large": an older peer would then not bring its deletions for ten minutes.
-    fn end_repair(&mut self, peer: PeerId, repair: RepairId, now: Now) {
+    /// Cancels a repair. The reason is not "too large": an older peer would then not bring its deletions for ten
+    /// minutes.
+    fn cancel_repair_as_busy(&mut self, peer: PeerId, repair: RepairId, now: Now) {
         self.send(peer, Message::Cancel { repair, reason: CancelReason::Busy });
         self.drop_repair(peer, now);
     }
 
-    fn say_over_quota(&mut self, peer: PeerId, over: OverQuota) {
+    /// Reports a refusal to the application, and to the writer if its release knows that message.
+    fn report_over_quota(&mut self, peer: PeerId, over: OverQuota) {
         self.events.push_back(Event::WriterOverQuota { peer, over });
         if self
             .links
@@ -202,7 +238,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    pub(super) fn told_over_quota(&mut self, peer: PeerId, over: OverQuota, now: Now) {
+    /// Handles a server's notice that this replica's edits exceed its quota.
+    pub(super) fn handle_over_quota(&mut self, peer: PeerId, over: OverQuota, now: Now) {
         self.events.push_back(Event::OverQuota { peer, over });
         // Only a repair ends the refusal, so the link must not rest.
         self.links.set_behind(peer, true);
@@ -212,7 +249,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// A repair has succeeded. Records that were dropped while it ran are asked for again.
+    /// Stops holding a writer after a successful repair. Records that were dropped while it ran are asked for again.
     pub(super) fn end_hold(&mut self, link: PeerId, now: Now) {
         let held = self.links.get(link).filter(|_| self.quota.holds(link));
         self.quota.forget(link);
@@ -222,7 +259,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    pub(super) fn look_at_quota(&mut self, now: Now) {
+    /// Opens a repair by state with each held writer that is due for another attempt.
+    pub(super) fn retry_held_writers(&mut self, now: Now) {
         if self.quota.bytes_max().is_none() {
             return;
         }

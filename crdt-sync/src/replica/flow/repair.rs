@@ -1,4 +1,13 @@
-//! Repairs: anti-entropy between two replicas, for edits that the pushes missed.
+//! Drives repairs: anti-entropy sessions between two replicas, which bring the edits that pushes have missed.
+//!
+//! The protocol lies in `crate::repair`. This file opens repairs, feeds them messages and applies their actions. One
+//! side opens with a `Hello`, *summaries* say which dots each has, records or entries follow, and `Done` says that the
+//! result is on disk. A repair in paced parts is a *transfer*. Merges of whole states from other sources pass through
+//! here, too.
+//!
+//! A *batch* is one atomic write to the store, and its *ticket* is its sequence number. The *frontier* is the set of
+//! the newest received dots: every other received edit is a cause of one of them. An edit is *stable* once every active
+//! replica has it on disk. A *retired* replica will make no more edits.
 
 use std::borrow::Cow;
 
@@ -42,7 +51,8 @@ impl<S: Model> Replica<S> {
         self.open_repair(server, now);
     }
 
-    /// Decides who opens the first repair on a link. Only one side does, or both would do the same work.
+    /// Opens the first repair on a link, if that is up to this side. Only one side does, or both would do the same
+    /// work: the one that has promised it in its introduction, or else the one with the higher id.
     pub(super) fn begin_first_repair(&mut self, link: PeerId, other: ReplicaId, now: Now) {
         let Some(peer) = self.links.get(link) else { return };
         if peer.is_repaired_at_once {
@@ -64,6 +74,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Opens a repair on this link, unless the store has failed or the repair has to wait for its turn in a group.
     fn open_repair(&mut self, peer: PeerId, now: Now) {
         if self.journal.has_failed() {
             return;
@@ -81,10 +92,11 @@ impl<S: Model> Replica<S> {
         self.commit(now);
         let mut actions = Vec::new();
         self.with_repairs(Some(peer), now, |repairs, view| repairs.open(peer, view, &mut actions));
-        self.tell_repair(peer);
-        self.carry_out(actions, now);
+        self.report_open_repair(peer);
+        self.apply_repair_actions(actions, now);
     }
 
+    /// Hands a peer's message to its repair, applies the resulting actions, and reports the progress of a transfer.
     pub(super) fn take_repair(&mut self, from: PeerId, message: Message<S>, frame_bytes: usize, now: Now) {
         #[cfg(feature = "drive")]
         self.introduce_members(from);
@@ -106,31 +118,32 @@ impl<S: Model> Replica<S> {
         if let Some(progress) = progress {
             self.events.push_back(Event::Progress(progress));
         }
-        self.carry_out(actions, now);
-        self.tell_repair(from);
+        self.apply_repair_actions(actions, now);
+        self.report_open_repair(from);
 
-        if let Some(repair) = self.needs_no_done(from) {
+        // Such a repair ends as soon as the last batch is durable, which it may be already.
+        if let Some(repair) = self.repair_needing_no_done(from) {
             self.delivery.rounds.await_disk(self.journal.last_ticket(), from, repair);
             self.repairs_durable(self.journal.durable_ticket(), now);
         }
     }
 
-    /// The repair with a server that is over as soon as its result is stored here. This side had nothing to send in it, and
-    /// awaits no record to compare, so the server's Done would tell nothing.
-    fn needs_no_done(&self, server: PeerId) -> Option<RepairId> {
+    /// Returns the repair with a server that is over as soon as its result is stored here, if there is one. This side
+    /// had nothing to send in it, and awaits no record to compare, so the server's `Done` would tell nothing.
+    fn repair_needing_no_done(&self, server: PeerId) -> Option<RepairId> {
         self.links.get(server).filter(|peer| peer.is_repaired_at_once && !self.rescue.has_doubts(server))?;
         self.delivery.repairs.with_empty_reply(server)
     }
 
-    /// Says that a repair is under way, if one is and it was not said.
-    fn tell_repair(&mut self, with: PeerId) {
+    /// Emits the event that a repair is under way, once for each repair.
+    fn report_open_repair(&mut self, with: PeerId) {
         if self.delivery.repairs.is_open(with) {
             self.links.note_repairing(&mut self.events, with);
         }
     }
 
-    /// A summary may name dots of this replica's id that were not made here, and tells which retirements are known
-    /// there.
+    /// Reads the summary in a message, if it has one. It may name dots of this replica's id that were not made here,
+    /// and tells which retirements the peer knows.
     fn learn_from_repair(&mut self, from: PeerId, message: &Message<S>, now: Now) {
         let summary = match message {
             Message::Hello(hello) => hello.summary.as_deref(),
@@ -170,6 +183,7 @@ impl<S: Model> Replica<S> {
         self.step_repair(None, now, |repairs, view, actions| repairs.timeout(view, actions));
     }
 
+    /// Runs one step of the repairs, and applies the actions that it has listed.
     pub(super) fn step_repair(
         &mut self,
         peer: Option<PeerId>,
@@ -178,9 +192,10 @@ impl<S: Model> Replica<S> {
     ) {
         let mut actions = Vec::new();
         self.with_repairs(peer, now, |repairs, view| f(repairs, view, &mut actions));
-        self.carry_out(actions, now);
+        self.apply_repair_actions(actions, now);
     }
 
+    /// Runs `f` on the repairs, with a view of this replica. `peer` selects the frame size and the timeout of its link.
     pub(super) fn with_repairs<R>(
         &mut self,
         peer: Option<PeerId>,
@@ -188,15 +203,17 @@ impl<S: Model> Replica<S> {
         f: impl FnOnce(&mut Repairs<S>, &View<'_, S>) -> R,
     ) -> R {
         let frame_bytes_max = peer.map_or(self.config.limits.frame_bytes_max, |peer| self.view().frame_bytes_max(peer));
-        // The application's own bytes are never repaired.
+
+        // The sketch, a digest of the live entries, is built on first use. A hint link is never repaired, so it needs
+        // none.
         if !peer.and_then(|peer| self.links.get(peer)).is_some_and(|peer| peer.kind == LinkKind::Hint) {
             self.journal.wake_sketch(&self.state);
         }
 
-        let lossy = peer.and_then(|peer| self.links.get(peer)).is_some_and(|peer| peer.kind == LinkKind::Datagram);
+        let is_lossy = peer.and_then(|peer| self.links.get(peer)).is_some_and(|peer| peer.kind == LinkKind::Datagram);
         let timing = &self.config.timing;
         let peers = self.links.peers();
-        let is_sending = |peer| peers.get(&peer).is_some_and(|peer| peer.backlog + peer.held > 0);
+        let is_sending = |peer| peers.get(&peer).is_some_and(|peer| peer.backlog + peer.held_bytes > 0);
         let view = View {
             state: &*self.state,
             received: self.journal.received(),
@@ -206,7 +223,7 @@ impl<S: Model> Replica<S> {
             retired: self.roster.retired_digest(),
             retired_dots: self.roster.retired_dots(),
             frame_bytes_max,
-            idle_max: if lossy { timing.datagram_idle_max } else { timing.repair_idle_max },
+            idle_max: if is_lossy { timing.datagram_idle_max } else { timing.repair_idle_max },
             is_sending: &is_sending,
             config: &self.config,
             now,
@@ -214,7 +231,8 @@ impl<S: Model> Replica<S> {
         f(&mut self.delivery.repairs, &view)
     }
 
-    fn carry_out(&mut self, actions: Vec<RepairAction<S>>, now: Now) {
+    /// Applies the actions of a repair in order. It stops at the first one that a client's rank or the quota forbids.
+    fn apply_repair_actions(&mut self, actions: Vec<RepairAction<S>>, now: Now) {
         for action in actions {
             if !self.admit_action(&action, now) {
                 break;
@@ -225,8 +243,8 @@ impl<S: Model> Replica<S> {
                 RepairAction::PushFromLog { peer, dots, then } => self.push_from_log(peer, dots, then, now),
                 RepairAction::Commit { peer, repair, delta, received, frontier, tier: _ } => {
                     self.note_peer_has(peer, &received, now);
-                    self.tell_peer_has(peer);
-                    self.take_told(Cow::Owned(delta), &received, &frontier, Some(peer), now);
+                    self.report_peer_has(peer);
+                    self.merge_remote_state(Cow::Owned(delta), &received, &frontier, Some(peer), now);
                     self.commit(now);
                     self.delivery.rounds.await_disk(self.journal.last_ticket(), peer, repair);
                 }
@@ -237,7 +255,7 @@ impl<S: Model> Replica<S> {
                 RepairAction::ClearStage => self.journal.save_stage(Stage::Clear),
                 RepairAction::Has { peer, received } => {
                     self.note_peer_has(peer, &received, now);
-                    self.tell_peer_has(peer);
+                    self.report_peer_has(peer);
                 }
                 RepairAction::SameTable { peer, retired } => self.links.note_retirements(peer, retired),
                 RepairAction::Ended { peer, tier } => self.repair_ended(peer, tier, now),
@@ -265,13 +283,16 @@ impl<S: Model> Replica<S> {
             self.repair_with(next, now);
         }
         if !actions.is_empty() {
-            self.carry_out(actions, now);
+            self.apply_repair_actions(actions, now);
         }
     }
 
-    /// Takes in what somebody told of all that it has received: in one step, so that what is here stays the effect of
-    /// what was received.
-    pub(super) fn take_told(
+    /// Merges what this replica lacks of another one's state, which has `received` these dots and this `frontier`.
+    ///
+    /// The delta and the dots are taken in one step, so that the state stays the effect of what was received. There are
+    /// no records, so the new dots are only announced to other peers. `from` is the link, if a repair has brought the
+    /// delta.
+    pub(super) fn merge_remote_state(
         &mut self,
         delta: Cow<'_, S::Delta>,
         received: &DotSet,
@@ -280,23 +301,28 @@ impl<S: Model> Replica<S> {
         now: Now,
     ) {
         let mut news = News { received: received.difference(self.journal.received()), ..News::default() };
+
+        // To find conflicts, it matters what the peer had before this repair, if that is known.
         let had = from.and_then(|peer| self.delivery.repairs.take_had(peer));
         let arrival = Arrival::State(had.as_ref().unwrap_or(received), from.map(|_| frontier), now);
         let (moves, changes) = self.merge_delta(delta, arrival);
         self.journal.note_moves(&moves);
         news.changes = changes;
         self.delivery.outbox.announce(&news.received);
-        self.journal.note_told(received, frontier);
+        self.journal.note_remote_state(received, frontier);
         if !faulty!(self.config, VotersBesideState) {
             self.follow_voters(now);
         }
 
+        // Records that waited for their causes may be obsolete now, or ready.
         self.delivery.inbox.drop_received(self.journal.received());
         self.wake_parked(&news.received.clone(), from, &mut news, now);
-        self.tell(news);
+        self.report_news(news);
     }
 
-    /// The body of [`merge_outside_with_frontier`](Self::merge_outside_with_frontier).
+    /// Merges a delta that did not arrive on a link, and was made for a replica that has `seen`. Returns false if this
+    /// one lacks some of that, or the store has failed. This is the body of
+    /// [`merge_outside_with_frontier`](Self::merge_outside_with_frontier) for any model.
     pub(crate) fn merge_foreign(
         &mut self,
         delta: Cow<'_, S::Delta>,
@@ -315,7 +341,8 @@ impl<S: Model> Replica<S> {
             return Ok(false);
         }
 
-        if self.screen_carried(&Shown { entries: Some(&delta), ..Shown::of(&received) }, now) {
+        // If own edits had to get new dots, the checks above are out of date.
+        if self.reissue_on_conflict(&Shown { entries: Some(&delta), ..Shown::of(&received) }, now) {
             return self.merge_foreign(delta, seen, frontier, now);
         }
 
@@ -327,17 +354,21 @@ impl<S: Model> Replica<S> {
 
         // As in a repair: what is open was made before this.
         self.commit(now);
+
+        // Without a plausible frontier, the last dot of each writer stands in for it.
         let last = last_dots(&received);
         let frontier = if !frontier.is_empty() && frontier.is_subset(&last) { frontier } else { &last };
-        self.take_told(delta, &received, frontier, None, now);
+        self.merge_remote_state(delta, &received, frontier, None, now);
 
         // At once, even if the disk is busy. A store that makes its rows from the state would otherwise write the batch above
         // with the removals of this one, and without their replacements.
         self.commit(now);
-        self.look_at_calls(now);
+        self.process_pending(now);
         Ok(true)
     }
 
+    /// Pushes the logged records of these dots for a repair, followed by the message `then`. Ends the repair if it
+    /// cannot.
     fn push_from_log(&mut self, peer: PeerId, dots: DotSet, then: Message<S>, now: Now) {
         let found = self.journal.log().find(&dots);
         if !found.missing.is_empty() {
@@ -357,17 +388,19 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Applies the records in the inbox that waited for the dots which have `arrived`.
     fn wake_parked(&mut self, arrived: &DotSet, from: Option<PeerId>, news: &mut News, now: Now) {
         for record in self.delivery.inbox.ready(arrived, self.journal.received(), self.config.mode) {
-            self.take_fresh(record, from, news, now);
+            self.deliver_or_park(record, from, news, now);
         }
     }
 
-    /// Commits of repairs that are on disk now: the other side may know.
+    /// Continues the repairs whose result is on disk with this ticket. Only now may their peers be told that it is
+    /// here.
     pub(super) fn repairs_durable(&mut self, ticket: Ticket, now: Now) {
         while let Some((peer, repair)) = self.delivery.rounds.take_durable(ticket) {
             self.step_repair(Some(peer), now, |repairs, view, actions| repairs.committed(peer, repair, view, actions));
-            if self.needs_no_done(peer) == Some(repair) {
+            if self.repair_needing_no_done(peer) == Some(repair) {
                 self.step_repair(Some(peer), now, |repairs, view, actions| {
                     repairs.end_without_done(peer, view, actions)
                 });
@@ -375,11 +408,13 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Records the end of a repair, and reports it. `tier` is the method by which it has succeeded, or `None` if it
+    /// failed.
     fn repair_ended(&mut self, peer: PeerId, tier: Option<RepairTier>, now: Now) {
         #[cfg(feature = "drive")]
         let is_first = self.links.get(peer).is_some_and(|peer| !peer.is_repaired);
         let bytes = self.links.end_repair(&mut self.events, peer, tier.is_some());
-        self.with_rescue(|rescue, cx| rescue.tell_opening_again(cx, peer));
+        self.with_rescue(|rescue, cx| rescue.resend_earlier_openings(cx, peer));
 
         let Some(tier) = tier else {
             self.stats.repairs_failed += 1;
@@ -396,6 +431,7 @@ impl<S: Model> Replica<S> {
         self.rescue.watch_mut().repaired(peer);
         self.events.push_back(Event::Repaired { peer, by: tier, bytes });
 
+        // The two replicas are level now. So stability waits for the peer, and all that waited for this repair goes on.
         let Some(link) = self.links.get(peer) else { return };
         if let Some(member) = link.member() {
             self.roster.caught_up(member, now.steady);
@@ -411,14 +447,15 @@ impl<S: Model> Replica<S> {
     /// After a repair both sides should know of the same retirements, whatever the logs still hold. What the other side
     /// is known to know is not told again: the table may have a million rows, and grows by one.
     fn exchange_retirements(&mut self, peer: PeerId, now: Now) {
-        let Some(since) = self.links.take_untold_retirements(peer, &self.roster, now) else { return };
+        let Some(since) = self.links.take_unsent_retirements(peer, &self.roster, now) else { return };
         let per_frame = self.view().ids_per_frame(peer);
         for part in self.roster.retired_since(since).chunks(per_frame) {
             self.send(peer, Message::Retirements(part.to_vec()));
         }
     }
 
-    /// Looks at what that completes once for all of them: there may be as many as fit a frame.
+    /// Adds rows to the table of retired replicas, each an id with its last counter. Stability is advanced once for all
+    /// of them, as there may be as many as fit a frame.
     pub(super) fn take_retirements(&mut self, rows: impl IntoIterator<Item = (ReplicaId, u64)>) {
         for (replica, last) in rows {
             if self.roster.retire(replica, last, self.config.limits.retired_max) {
@@ -429,6 +466,8 @@ impl<S: Model> Replica<S> {
         self.advance_stable();
     }
 
+    /// Recomputes which edits are stable, activates the members that have caught up, and reports the retirements that
+    /// are complete. It does nothing if the roster's rate limit says so.
     pub(super) fn advance_stable(&mut self) {
         if !self.roster.is_due(self.links.peers().len()) {
             return;

@@ -77,7 +77,7 @@ impl<S: Model> Replica<S> {
     /// The sequencer was asked for this slot. If proposals still wait for it, its entry was trimmed.
     pub(crate) fn give_up_slot(&mut self, first: u64, now: Now) {
         self.order.forget_slot(first);
-        self.look_at_calls(now);
+        self.process_pending(now);
     }
 
     /// Takes in an entry of the sequencer. If its causes are missing, the record waits for them like a pushed one.
@@ -104,13 +104,13 @@ impl<S: Model> Replica<S> {
         if record.own.is_within(self.journal.received()) {
             self.compare_repeated(record, &mut news);
         } else if !self.delivery.inbox.holds(record.own) {
-            self.take_fresh(Arc::clone(record), None, &mut news, now);
+            self.deliver_or_park(Arc::clone(record), None, &mut news, now);
             self.notice_gaps(now);
         }
 
-        self.tell(news);
+        self.report_news(news);
         self.commit(now);
-        self.look_at_calls(now);
+        self.process_pending(now);
         Ok(())
     }
 }

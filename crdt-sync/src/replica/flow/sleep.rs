@@ -2,6 +2,9 @@
 //!
 //! [`Sleeping`] has no state to read. It answers what the version can answer (`sleep/inputs.rs`), and keeps every other input
 //! until the driver has loaded the store.
+//!
+//! A relay does this to save the memory of idle documents. The *version* is the set of seen dots, with the hashes that
+//! a peer sends when it opens a repair (anti-entropy). So a peer that has the same data is answered without waking.
 
 mod inputs;
 
@@ -31,7 +34,7 @@ use crate::types::schedule::Draw;
 use crate::types::{Config, Event, LinkKind, Now, OpenError, PeerId, Steady};
 use crate::wire::Stats;
 
-/// What a sleeping replica knows of its state.
+/// The digests that a sleeping replica keeps in place of its state.
 pub(crate) struct Version {
     seen: DotSet,
     /// The hashes of a Hello.
@@ -41,6 +44,7 @@ pub(crate) struct Version {
 }
 
 impl Version {
+    /// Returns the dots that the state had seen. With this, `view!` takes a version in place of a state.
     fn seen(&self) -> &DotSet {
         &self.seen
     }
@@ -53,8 +57,9 @@ pub(crate) struct Sleeping<S: Model> {
     /// What only the data can answer, in the order in which it came.
     deferred: Vec<Input<S>>,
     needs_data: bool,
-    /// The links that may not have heard yet what the other replicas have, and when the next one does.
-    untold: VecDeque<PeerId>,
+    /// The links that may not have heard yet what the other replicas have.
+    links_to_update: VecDeque<PeerId>,
+    /// When the next of those links is sent that.
     known_due: Steady,
     config: Config,
     roster: Roster,
@@ -88,8 +93,8 @@ pub(crate) struct Restored<S: Model> {
 pub(crate) struct Deferred<S: Model>(Vec<Input<S>>);
 
 impl<S: Model> Replica<S> {
-    /// Returns the version to [sleep](Self::fall_asleep) with, if the store has everything and nothing is under way.
-    /// Take all outputs first.
+    /// Returns the version to [sleep](Self::fall_asleep) with, or `None` unless the store has everything and nothing is
+    /// under way. Take all outputs first.
     pub(crate) fn prepare_sleep(&mut self) -> Option<Version> {
         if !self.is_at_rest() {
             return None;
@@ -104,6 +109,8 @@ impl<S: Model> Replica<S> {
         })
     }
 
+    /// Returns whether the replica may sleep: the store has everything, and no timer, call, peer or other voter needs
+    /// the data. Own edits that were never sent also keep it awake, as each message must be checked against them.
     fn is_at_rest(&self) -> bool {
         #[cfg(feature = "drive")]
         if self.group.due().is_some() {
@@ -125,17 +132,19 @@ impl<S: Model> Replica<S> {
             && self.rescue.reissuable(&self.state).is_empty()
     }
 
-    /// A sleeping replica opens no repairs. Clients do, but another server may sleep, too, so it must have everything.
+    /// Returns whether a link can do without repairs from this side, as a sleeping replica opens none. Clients open
+    /// their own. Another server may sleep, too, so it must have all edits and know all retired replicas.
     fn needs_no_repair(&self, link: PeerId, peer: &Peer) -> bool {
         let has_retirements = peer.retirements_heard == Some(self.roster.retired_digest().1)
-            || peer.retirements_told == self.roster.newest_change();
+            || peer.retirements_sent == self.roster.newest_change();
         let will_catch_up = peer.rank != Rank::Server || has_retirements && peer.acked == *self.journal.received();
         peer.kind == LinkKind::Stream
             && peer.is_open()
             && (peer.only_reads() || peer.is_in_step() && will_catch_up && !self.quota.holds(link))
     }
 
-    /// Drops the data. No input may come between [`prepare_sleep`](Self::prepare_sleep) and this.
+    /// Drops the data, frees the buffers, and moves all other parts into a sleeping replica. No input may come between
+    /// [`prepare_sleep`](Self::prepare_sleep) and this.
     pub(crate) fn fall_asleep(self, version: Version, now: Now) -> Sleeping<S> {
         let Self {
             config,
@@ -172,7 +181,7 @@ impl<S: Model> Replica<S> {
             state: version,
             deferred: Vec::new(),
             needs_data: false,
-            untold: VecDeque::new(),
+            links_to_update: VecDeque::new(),
             known_due: now.steady + config.timing.known_every,
             config,
             roster,
@@ -198,20 +207,20 @@ impl<S: Model> Replica<S> {
         sleeping
     }
 
-    /// Handles what came while the replica slept.
+    /// Handles the inputs that were deferred during the sleep, in their order.
     pub(crate) fn resume(&mut self, Deferred(inputs): Deferred<S>, now: Now) {
         inputs.into_iter().for_each(|input| self.take_deferred(input, now));
         self.commit_received(now);
     }
 
-    /// Whether the store failed while the replica slept, so that it has no data to show.
+    /// Returns whether the store failed while the replica slept, so that its state is empty and must not be read.
     pub(in crate::replica) fn has_lost_data(&self) -> bool {
         self.journal.has_failed() && !self.journal.received().is_subset(self.state.seen())
     }
 }
 
 impl<S: Model> Sleeping<S> {
-    /// Whether the driver should load the store now.
+    /// Returns whether the driver should load the store now, and wake the replica.
     pub(crate) fn needs_data(&self) -> bool {
         self.needs_data
     }
@@ -230,12 +239,15 @@ impl<S: Model> Sleeping<S> {
         Ok(Restored { stored: Stored::load::<S>(&loaded.rows, &state), state, log: loaded.log })
     }
 
+    /// Turns this back into a full replica with the restored data. Returns it with the inputs that it still has to
+    /// handle.
     pub(crate) fn wake(mut self, Restored { state, stored, log }: Restored<S>) -> (Replica<S>, Deferred<S>) {
         self.journal.reload(stored, &log);
         self.into_replica(state)
     }
 
-    /// The store has failed. The replica that this returns takes no input, and panics if its data is read.
+    /// Turns this into a failed replica, as the store could not be loaded. That takes no input, and panics if its data
+    /// is read.
     #[cfg(feature = "relay")]
     pub(crate) fn give_up(self) -> Replica<S> {
         let state = self.data.state_with_seed(0);
@@ -244,6 +256,7 @@ impl<S: Model> Sleeping<S> {
         replica
     }
 
+    /// Moves all parts into a replica with this state, and returns it with the deferred inputs.
     fn into_replica(self, state: Box<S::State>) -> (Replica<S>, Deferred<S>) {
         let replica = Replica {
             config: self.config,
@@ -272,7 +285,7 @@ impl<S: Model> Sleeping<S> {
         (replica, Deferred(self.deferred))
     }
 
-    /// An estimate.
+    /// Estimates the memory that the sleeping replica takes, with its links.
     #[cfg(feature = "relay")]
     pub(crate) fn memory_bytes(&self) -> usize {
         /// A run of dots in a set.

@@ -1,4 +1,11 @@
-//! Timers: everything that a replica does by itself after some time.
+//! Runs the timers: everything that a replica does by itself after some time.
+//!
+//! That includes announcements of new dots (`Have`), requests for *gaps* (dots that are known to exist and are missing
+//! here), periodic repairs, and `Known` messages, which say what other replicas have.
+//!
+//! A *repair* is an anti-entropy session in which two replicas find and exchange what differs. A *near* link pushes or
+//! announces all edits. Only a large group of servers has other links. An edit is *stable* once every active replica
+//! has it on disk.
 
 use crdt_core::{DotSet, ReplicaId};
 
@@ -55,11 +62,11 @@ impl<S: Model> Replica<S> {
         self.send_announcements(now);
         self.links.take_unheard(now).into_iter().for_each(|link| self.greet(link));
         if self.identity.end_wait(now) {
-            self.look_at_former(true, now);
+            self.try_resume_former_id(true, now);
         }
 
         if self.delivery.gaps.due().is_some_and(|due| due <= now.steady) {
-            self.look_at_gaps(now);
+            self.request_missing(now);
         }
         if self.delivery.repairs.deadline().is_some_and(|due| due <= now.steady) {
             self.repairs_timeout(now);
@@ -68,10 +75,10 @@ impl<S: Model> Replica<S> {
         if self.delivery.rounds.is_repair_due(now) {
             self.with_rescue(Rescue::remember_openings);
             self.with_rescue(|rescue, cx| rescue.pass_on_openings(cx, now));
-            self.repair_somebody(now);
+            self.run_periodic_repair(now);
         }
         if self.delivery.rounds.is_known_due(now) {
-            self.tell_what_is_known();
+            self.send_known_rows();
             // Once every active replica has every removal, none of them can type beside removed text any more.
             if self.delivery.rounds.plan_known(&self.config, now) && self.state.seen().is_subset(self.roster.stable()) {
                 self.state.forget_removed();
@@ -90,29 +97,38 @@ impl<S: Model> Replica<S> {
         self.advance_stable();
         self.commit_received(now);
         self.with_calls(|calls, cx| calls.calls_timeout(cx, now));
-        self.look_at_calls(now);
+        self.process_pending(now);
     }
 
+    /// Sends the announcements that are due. Each names a writer's dots from the first one on where these are on disk,
+    /// which makes up for earlier ones that were lost.
     pub(super) fn send_announcements(&mut self, now: Now) {
         for (to, dots) in self.links.take_announcements(now) {
             self.send(to, Message::Have(from_the_first(&dots, self.journal.durably_received())));
         }
     }
 
-    /// With a random peer now and then: what the pushes lost is found by nothing else.
-    fn repair_somebody(&mut self, now: Now) {
+    /// Opens a repair with one random peer, and plans the next round. Nothing else finds what pushes have lost
+    /// unnoticed.
+    fn run_periodic_repair(&mut self, now: Now) {
         self.delivery.rounds.plan_repair(&self.config, &mut self.draw, now);
+
+        // A replica that is loading from its group runs one repair at a time.
         #[cfg(feature = "drive")]
         if self.loads_from(now).is_some() {
             return;
         }
 
+        // Idle links may pause their repairs.
         let mut rest = self.delivery.rounds.rest;
-        let repairs = rest.begin(&self.view(), &self.stats, now);
+        let may_repair = rest.begin(&self.view(), &self.stats, now);
         self.delivery.rounds.rest = rest;
+
+        // Most rounds among very many writers skip the peers that seem to lack nothing.
         let checks_all = self.delivery.rounds.checks_all(self.journal.received().replica_count());
-        let is_due = |peer: &Peer| repairs && !rest.spares(&self.view(), peer) && self.view().is_worth_a_repair(peer);
-        let mut free = self.view().partners(|id, peer| {
+        let is_due =
+            |peer: &Peer| may_repair && !rest.spares(&self.view(), peer) && self.view().is_worth_a_repair(peer);
+        let mut candidates = self.view().partners(|id, peer| {
             let is_busy = self.delivery.repairs.is_open(id) || peer.owes_first_repair() && !peer.is_repaired_at_once;
             // Only a repair makes a dormant replica count again.
             let is_dormant = || peer.member().and_then(|id| self.roster.standing(id)) == Some(Standing::Dormant);
@@ -120,31 +136,31 @@ impl<S: Model> Replica<S> {
         });
 
         #[cfg(feature = "drive")]
-        free.retain(|link| !self.awaits_first_repair(*link));
+        candidates.retain(|link| !self.awaits_first_repair(*link));
         // Peers for which pushes were dropped come first.
         let behind: Vec<PeerId> =
-            free.iter().copied().filter(|id| self.links.get(*id).is_some_and(|peer| peer.behind)).collect();
+            candidates.iter().copied().filter(|id| self.links.get(*id).is_some_and(|peer| peer.behind)).collect();
         if !behind.is_empty() {
-            free = behind;
+            candidates = behind;
         }
 
-        if !free.is_empty() {
-            let chosen = free[self.draw.below(free.len())];
+        if !candidates.is_empty() {
+            let chosen = candidates[self.draw.below(candidates.len())];
             self.repair_with(chosen, now);
         }
     }
 
-    /// Dots that are known to exist and are missing here.
-    fn missing(&mut self) -> DotSet {
+    /// Returns the dots that are known to exist and are missing here.
+    fn missing_dots(&mut self) -> DotSet {
         let mut exist = self.delivery.inbox.causes();
         exist.union_with(&self.delivery.gaps.claimed(&view!(self), &|link| !self.quota.holds(link)));
-        exist.union_with(&self.needs());
+        exist.union_with(&self.dots_needed_by_calls());
         exist.difference(self.journal.received()).difference(&self.delivery.inbox.dots())
     }
 
-    /// What calls wait for and somebody may have. A client can make up ids in its token: nobody is asked for those that no
-    /// peer has mentioned.
-    fn needs(&self) -> DotSet {
+    /// Returns the missing dots that calls wait for and somebody may have. A client can make up ids in its token:
+    /// nobody is asked for those that no peer has mentioned.
+    fn dots_needed_by_calls(&self) -> DotSet {
         let names = |peer: &Peer, id| {
             let is_there = peer.open.as_ref().is_some_and(|open| open.replica == id || open.former == Some(id));
             is_there || peer.acked.last(id) > 0
@@ -159,31 +175,35 @@ impl<S: Model> Replica<S> {
         needs
     }
 
-    /// Starts the wait for what is missing; most of it is on its way along another path.
+    /// Starts the timer for missing dots, if there are new ones. They are not requested at once, as most are on their
+    /// way along another path.
     pub(super) fn notice_gaps(&mut self, now: Now) {
-        if self.delivery.gaps.take_reason(self.journal.received(), self.delivery.inbox.len() > 0) {
-            let missing = self.missing();
+        if self.delivery.gaps.take_wait_needed(self.journal.received(), self.delivery.inbox.len() > 0) {
+            let missing = self.missing_dots();
             self.delivery.gaps.wait_for(missing, now.steady + want_after(&self.view()));
         }
     }
 
-    /// Asks for what has been missing for a while: each dot one holder, another one each time.
-    fn look_at_gaps(&mut self, now: Now) {
-        let missing = self.missing();
+    /// Requests the dots that have been missing for a while: each from one peer that has it, another one each time.
+    /// After several vain attempts it also opens a repair.
+    fn request_missing(&mut self, now: Now) {
+        let missing = self.missing_dots();
+
+        // In a group, dots that are most likely on their way are not requested yet.
         #[cfg(feature = "drive")]
         if self.loads_from(now).is_some() {
             self.delivery.gaps.excuse(&missing);
         } else if self.group.has_links() {
-            let late = self.group.patience.late(&view!(self), &self.delivery.ways, &missing, now.steady);
+            let late = self.group.patience.late(&view!(self), &self.delivery.routes, &missing, now.steady);
             self.delivery.gaps.excuse(&late);
         }
 
-        let (wanted, gives_up) = self.delivery.gaps.look(&view!(self), &missing, now);
+        let (wanted, needs_repair) = self.delivery.gaps.take_overdue(&view!(self), &missing, now);
         if wanted.is_empty() {
             return;
         }
 
-        if gives_up {
+        if needs_repair {
             if faulty!(self.config, HoleVoid) {
                 self.journal.note_all_received(&wanted);
             }
@@ -195,15 +215,19 @@ impl<S: Model> Replica<S> {
             }
         }
 
-        for (holder, part) in
-            self.delivery.gaps.share_out(&self.view(), wanted, &self.delivery.inbox.dots(), &self.needs())
-        {
-            self.want_from(holder, part);
+        for (holder, part) in self.delivery.gaps.assign_requests(
+            &self.view(),
+            wanted,
+            &self.delivery.inbox.dots(),
+            &self.dots_needed_by_calls(),
+        ) {
+            self.request_from(holder, part);
         }
     }
 
-    /// Tells one peer what every active replica is known to have, as far as that changed since it was told.
-    fn tell_what_is_known(&mut self) {
+    /// Sends one random peer what each active replica is known to have, as far as that has changed since it was last
+    /// sent. So stability advances between replicas that have no link.
+    fn send_known_rows(&mut self) {
         let partners = self.view().partners(|_, peer| peer.is_near() && peer.member().is_some());
         if partners.is_empty() {
             return;
@@ -215,21 +239,23 @@ impl<S: Model> Replica<S> {
             .filter(|dots| dots.replica_count() <= MANY_WRITERS)
             .cloned()
             .map(Known::of);
+
         let rows: Vec<_> = self.roster.active().chain(own.iter().map(|own| (self.id(), own))).collect();
         #[cfg(feature = "drive")]
         let rows: Vec<_> =
             rows.into_iter().filter(|(id, _)| !(self.group.has_link(chosen) && self.group.aggregates(*id))).collect();
         let start = self.draw.below(rows.len());
-        let full = self.view().frame_bytes_max(chosen) / 2;
+        let bytes_max = self.view().frame_bytes_max(chosen) / 2;
 
         // As much as fits a frame; from another place on each time, so that each row has its turn.
         let rows = (start..start + rows.len()).map(|at| rows[at % rows.len()]).collect::<Vec<_>>();
-        let rows = self.links.take_untold(chosen, &rows, &self.roster, full);
+        let rows = self.links.take_unsent(chosen, &rows, &self.roster, bytes_max);
         if !rows.is_empty() {
             self.send(chosen, Message::Known(rows));
         }
     }
 
+    /// Notes what a peer says that other replicas have, and advances stability.
     pub(super) fn take_known(&mut self, rows: Vec<(ReplicaId, DotSet)>, now: Now) -> Result<(), FrameError> {
         for (_, known) in &rows {
             self.view().check_jump(known)?;

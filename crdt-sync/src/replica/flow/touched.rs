@@ -6,19 +6,20 @@ use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
 
 impl<S: Model> Replica<S> {
-    /// Returns the paths since the last call, and sets whether further ones are collected.
+    /// Returns the paths that were collected since the last call, and sets whether further ones are collected.
     pub(crate) fn take_touched(&mut self, is_wanted: bool) -> Vec<Path> {
         std::mem::replace(&mut self.touched, is_wanted.then(Vec::new)).unwrap_or_default()
     }
 
-    /// Notes the paths of a delta that the state does not have yet.
+    /// Collects the paths that a delta writes to or removes from. Call this before it is merged.
     pub(super) fn note_touched(&mut self, delta: &S::Delta) {
         if let Some(touched) = &mut self.touched {
             touched.append(&mut self.state.paths_of(delta));
         }
     }
 
-    /// Notes the paths of the entries of a delta that the state has already.
+    /// Collects the paths of the entries of a delta that the state has already. It compares the delta with an empty
+    /// state, as nothing in it is new to the present one.
     pub(super) fn note_written(&mut self, delta: &S::Delta) {
         if let Some(touched) = &mut self.touched {
             touched.append(&mut self.state.data_type().state_with_seed(0).paths_of(delta));

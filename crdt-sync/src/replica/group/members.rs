@@ -21,42 +21,42 @@ pub(crate) struct Introduction {
 
 impl Group {
     /// Tells the near links of the members that are new here.
-    pub(super) fn spread_members(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn announce_new_members(&mut self, cx: &mut Context<'_>) {
         // A link that has just come up hears of all members once it is chosen, or is to show something.
-        let told = self.links.iter().filter(|(_, link)| link.members_told.is_some()).map(|(id, _)| *id);
-        let near: Vec<PeerId> = told.filter(|link| cx.peer(*link).is_some_and(Peer::is_near)).collect();
+        let sent = self.links.iter().filter(|(_, link)| link.members_sent.is_some()).map(|(id, _)| *id);
+        let near: Vec<PeerId> = sent.filter(|link| cx.peer(*link).is_some_and(Peer::is_near)).collect();
         near.into_iter().for_each(|link| self.introduce_members(cx, link));
     }
 
     /// Tells a peer of the members that count, as far as it has not been told.
     pub(super) fn introduce_members(&mut self, cx: &mut Context<'_>, to: PeerId) {
         if let Some(link) = self.links.get_mut(&to) {
-            cx.actions.push(Action::Introduce(to, take_untold(cx.view, to, &mut link.members_told)));
+            cx.actions.push(Action::Introduce(to, take_unsent(cx.view, to, &mut link.members_sent)));
         }
     }
 
     /// The members of which a peer has to hear before it learns what is here. One that the tree reaches has heard of all that the
     /// tree lists, which saves a newcomer one list on each link.
-    pub(crate) fn take_untold_members(&mut self, view: &View<'_>, to: PeerId) -> Introduction {
+    pub(crate) fn take_unsent_members(&mut self, view: &View<'_>, to: PeerId) -> Introduction {
         let Some(link) = self.links.get_mut(&to) else { return Introduction::default() };
         let is_reached = || view.peers.get(&to).and_then(Peer::member).is_some_and(|id| self.stability.lists(id));
-        if link.members_told.is_some() || !is_reached() {
-            return take_untold(view, to, &mut link.members_told);
+        if link.members_sent.is_some() || !is_reached() {
+            return take_unsent(view, to, &mut link.members_sent);
         }
 
-        let is_first = link.news_told.is_none();
-        let mut untold = take_untold(view, to, &mut link.news_told);
+        let is_first = link.news_sent.is_none();
+        let mut unsent = take_unsent(view, to, &mut link.news_sent);
         if is_first {
-            untold.members.retain(|member| !self.stability.lists(*member));
+            unsent.members.retain(|member| !self.stability.lists(*member));
         }
-        untold
+        unsent
     }
 }
 
-/// The members that have begun to count since the version that was `told`. They count as told.
-fn take_untold(view: &View<'_>, to: PeerId, told: &mut Option<u64>) -> Introduction {
+/// The members that have begun to count since the version that was `sent`. They count as told.
+fn take_unsent(view: &View<'_>, to: PeerId, sent: &mut Option<u64>) -> Introduction {
     let version = view.roster.version();
-    let before = told.replace(version);
+    let before = sent.replace(version);
     if before == Some(version) || faulty!(view.config, MembersUntold) {
         return Introduction::default();
     }

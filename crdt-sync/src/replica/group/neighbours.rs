@@ -24,7 +24,7 @@ const SETTLES_WITHIN: Duration = Duration::from_secs(2);
 /// What the two ends need a link for.
 #[derive(Default)]
 pub(super) struct Usage {
-    told: LinkUse,
+    sent: LinkUse,
     heard: LinkUse,
     reach: Reach,
     /// Since when the tree shows another reach, which counts only once the tree has settled.
@@ -46,7 +46,7 @@ impl Usage {
     }
 
     pub(super) fn is_neighbour(&self) -> bool {
-        self.told.min(self.heard) == LinkUse::Neighbour
+        self.sent.min(self.heard) == LinkUse::Neighbour
     }
 
     pub(super) fn is_near(&self) -> bool {
@@ -54,7 +54,7 @@ impl Usage {
     }
 
     fn lane(&self) -> Lane {
-        match self.told.min(self.heard) {
+        match self.sent.min(self.heard) {
             LinkUse::Neighbour | LinkUse::Bridge => Lane::Near,
             LinkUse::OwnEdits => Lane::Direct,
             LinkUse::Calls => Lane::Far,
@@ -91,7 +91,7 @@ impl Group {
             } else {
                 released
             };
-            if core::mem::replace(&mut link.usage.told, link_use) != link_use {
+            if core::mem::replace(&mut link.usage.sent, link_use) != link_use {
                 cx.actions.push(Action::Send(*id, Body::Use(link_use)));
             }
             if link.usage.is_near() && cx.counted_member(*id).is_some() {

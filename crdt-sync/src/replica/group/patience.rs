@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use crdt_core::DotSet;
 
-use crate::replica::delivery::routes::Ways;
+use crate::replica::delivery::routes::Routes;
 use crate::replica::view::View;
 use crate::types::few::Few;
 use crate::types::{PeerId, Steady};
@@ -34,13 +34,13 @@ impl Patience {
     }
 
     /// Those of the missing dots that are not to be asked for yet.
-    pub(crate) fn late(&mut self, view: &View<'_>, ways: &Ways, missing: &DotSet, now: Steady) -> DotSet {
+    pub(crate) fn late(&mut self, view: &View<'_>, routes: &Routes, missing: &DotSet, now: Steady) -> DotSet {
         let is_busy = |link| self.pushed_at.get(&link).is_some_and(|at| now - *at < view.config.timing.want_after);
         let mut late = DotSet::new();
         for (writer, first, last) in missing.runs() {
-            let way = ways.get(writer).filter(|way| is_busy(*way)).and_then(|way| view.peers.get(&way));
+            let route = routes.get(writer).filter(|route| is_busy(*route)).and_then(|route| view.peers.get(&route));
             // A peer announces only what it does not push.
-            if way.is_some_and(|peer| peer.acked.last(writer) < first) {
+            if route.is_some_and(|peer| peer.acked.last(writer) < first) {
                 late.insert_run(writer, first, last);
             }
         }

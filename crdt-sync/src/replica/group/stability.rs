@@ -64,7 +64,7 @@ struct Child {
     has_news: bool,
     heard: Steady,
     /// The result, as far as it was told.
-    told: Aggregate,
+    sent: Aggregate,
 }
 
 /// Heartbeats keep distant members of an idle group from falling dormant.
@@ -297,7 +297,7 @@ impl Group {
             return;
         }
         for (link, child) in children.iter_mut() {
-            let update = child.told.advance_to(result, result.is_sparse());
+            let update = child.sent.advance_to(result, result.is_sparse());
             cx.actions.extend(update.map(|update| Action::Send(*link, Body::Result(update))));
         }
         if result.is_sparse() {

@@ -30,7 +30,7 @@ struct Parent {
 /// The elections that the two ends of a link have told each other.
 #[derive(Default)]
 pub(super) struct Candidacy {
-    told: Election,
+    sent: Election,
     heard: Election,
     heard_at: Steady,
 }
@@ -121,8 +121,8 @@ impl Group {
         let Tree { election, .. } = self.tree;
         for (id, link) in self.links.iter_mut() {
             let is_near = link.usage.is_near() && cx.counted_member(*id).is_some();
-            if is_near && link.candidacy.told != election {
-                link.candidacy.told = election;
+            if is_near && link.candidacy.sent != election {
+                link.candidacy.sent = election;
                 cx.actions.push(Action::Send(*id, Body::Elect(election)));
             }
         }

@@ -15,7 +15,7 @@ use crate::wire::frame::{FrameReader, FrameWriter};
 pub(crate) const GREET_EVERY: Duration = Duration::from_secs(1);
 
 /// Writers whose ways are known. Those of more are found anew.
-pub(crate) const WAYS_MAX: usize = 4_096;
+pub(crate) const ROUTES_MAX: usize = 4_096;
 
 /// How far the other end of a link is trusted. `view/rank.rs` has the rules.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -84,7 +84,7 @@ pub(crate) struct Peer {
     /// What the path to it takes in one frame, where that was found to be less than the ends would.
     pub(crate) path_bytes_max: usize,
     /// Bytes of messages to it that wait inside the machine.
-    pub(crate) held: usize,
+    pub(crate) held_bytes: usize,
     /// Pushes were left out: a repair has to bring what was in them.
     pub(crate) behind: bool,
     /// An entry or a summary did not fit a frame, and the application was told.
@@ -94,7 +94,7 @@ pub(crate) struct Peer {
     /// Whether the last repair did not end well.
     pub(crate) has_failed_repair: bool,
     /// The last change of the table of retirements that it was told of.
-    pub(crate) retirements_told: u64,
+    pub(crate) retirements_sent: u64,
     /// A digest of those that it knows, as far as heard.
     pub(crate) retirements_heard: Option<u64>,
     /// Whether a repair with it was told of.
@@ -124,12 +124,12 @@ pub(crate) struct Peer {
     /// Its questions for rights: each may be a batch for the disk, or go on to somebody else. A link between servers brings
     /// those of many buyers.
     pub(crate) rights: Allowance<256, 10>,
-    pub(crate) told: Few<ReplicaId, ToldRow>,
+    pub(crate) sent_rows: Few<ReplicaId, SentRow>,
 }
 
 /// The last row about one replica that a peer was sent.
 #[derive(Clone, Copy)]
-pub(crate) struct ToldRow {
+pub(crate) struct SentRow {
     pub(crate) digests: (u64, u64),
     /// The hash of the table of retirements, if the row had all dots of that table.
     pub(crate) retired: Option<u64>,
@@ -166,12 +166,12 @@ impl Peer {
             closed: false,
             backlog: 0,
             path_bytes_max: usize::MAX,
-            held: 0,
+            held_bytes: 0,
             behind: false,
             is_too_narrow: false,
             is_repaired: false,
             has_failed_repair: false,
-            retirements_told: 0,
+            retirements_sent: 0,
             retirements_heard: None,
             repairing: false,
             repair_bytes: 0,
@@ -187,7 +187,7 @@ impl Peer {
             borrows: Allowance::new(now),
             tables: Allowance::new(now),
             rights: Allowance::new(now),
-            told: Few::new(),
+            sent_rows: Few::new(),
         }
     }
 
@@ -207,7 +207,7 @@ impl Peer {
     }
 
     #[cfg(feature = "drive")]
-    pub(crate) fn carries_edits_of(&self, writer: ReplicaId) -> bool {
+    pub(crate) fn delivers_edits_of(&self, writer: ReplicaId) -> bool {
         self.lane == Lane::Near || self.lane == Lane::Direct && self.is(writer)
     }
 

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::Links;
-use super::peer::{ToldRow, WAYS_MAX};
+use super::peer::{ROUTES_MAX, SentRow};
 use crate::model::Model;
 use crate::replica::journal::LEAF_DELAY;
 use crate::replica::roster::{Known, Roster};
@@ -45,7 +45,7 @@ impl<S: Model> Links<S> {
         for writer in writers {
             if pushed {
                 peer.spared.remove(writer);
-            } else if peer.spared.len() < WAYS_MAX {
+            } else if peer.spared.len() < ROUTES_MAX {
                 peer.spared.insert(*writer, ());
             }
         }
@@ -86,23 +86,23 @@ impl<S: Model> Links<S> {
     }
 
     /// What the peer was not told yet of these rows, as far as it fits so many bytes. That counts as told.
-    pub(crate) fn take_untold(
+    pub(crate) fn take_unsent(
         &mut self,
         link: PeerId,
         rows: &[(ReplicaId, &Known)],
         roster: &Roster,
         full: usize,
     ) -> Vec<(ReplicaId, DotSet)> {
-        let mut untold = Vec::new();
+        let mut unsent = Vec::new();
         let mut room = full;
-        let Some(peer) = self.peers.get_mut(&link) else { return untold };
-        if peer.told.len() > 2 * rows.len() {
-            peer.told.retain(|replica, _| roster.standing(*replica).is_some());
+        let Some(peer) = self.peers.get_mut(&link) else { return unsent };
+        if peer.sent_rows.len() > 2 * rows.len() {
+            peer.sent_rows.retain(|replica, _| roster.standing(*replica).is_some());
         }
 
         let table = roster.retired_digest().1;
         for &(replica, known) in rows {
-            let told = peer.told.get(&replica).copied();
+            let told = peer.sent_rows.get(&replica).copied();
             let digests = known.digests();
             if Some(replica) == peer.member() || told.is_some_and(|told| told.digests == digests) {
                 continue;
@@ -115,16 +115,16 @@ impl<S: Model> Links<S> {
             let bytes = 24 + 24 * if has_base { known.rest().run_count() } else { known.run_count() };
             if room == full || bytes <= room {
                 let retired = known.has(roster.retired_dots()).then_some(table);
-                peer.told.insert(replica, ToldRow { digests, retired });
+                peer.sent_rows.insert(replica, SentRow { digests, retired });
                 let mut row = if has_base { known.rest().clone() } else { known.to_dot_set() };
                 if has_retired {
                     row.subtract(roster.retired_dots());
                 }
-                untold.push((replica, row));
+                unsent.push((replica, row));
             }
             room = room.saturating_sub(bytes);
         }
-        untold
+        unsent
     }
 
     pub(crate) fn note_retirements(&mut self, link: PeerId, digest: u64) {
@@ -132,7 +132,7 @@ impl<S: Model> Links<S> {
     }
 
     /// The change of the table of retirements after which the peer has to be told the rows. They count as told.
-    pub(crate) fn take_untold_retirements(&mut self, link: PeerId, roster: &Roster, now: Now) -> Option<u64> {
+    pub(crate) fn take_unsent_retirements(&mut self, link: PeerId, roster: &Roster, now: Now) -> Option<u64> {
         let peer = self.peers.get_mut(&link)?;
         let heard = peer.retirements_heard;
         // At the end of the next repair it is looked again.
@@ -140,10 +140,10 @@ impl<S: Model> Links<S> {
             return None;
         }
         // What was told may have been lost on its way, where a link loses frames and a summary shows that they differ.
-        let told = if peer.kind == LinkKind::Stream || heard.is_none() { peer.retirements_told } else { 0 };
+        let told = if peer.kind == LinkKind::Stream || heard.is_none() { peer.retirements_sent } else { 0 };
         // Its table may be what this one was once.
         let knows = if told == roster.newest_change() { None } else { heard };
-        peer.retirements_told = roster.newest_change();
+        peer.retirements_sent = roster.newest_change();
         Some(knows.and_then(|hash| roster.change_with(hash)).unwrap_or(0).max(told))
     }
 

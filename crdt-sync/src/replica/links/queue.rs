@@ -46,7 +46,7 @@ impl<S: Model> Links<S> {
         // The answer to a probe must not overtake the announcement that was made for it.
         #[cfg(feature = "drive")]
         let ticket = match &message {
-            Message::Answer(_) if !peer.is_near() && peer.held > 0 => ticket.max(journal.last_ticket()),
+            Message::Answer(_) if !peer.is_near() && peer.held_bytes > 0 => ticket.max(journal.last_ticket()),
             _ => ticket,
         };
 
@@ -61,7 +61,7 @@ impl<S: Model> Links<S> {
         }
 
         // Questions come again until they are answered, so they and their answers would pile up behind a slow disk.
-        if peer.held > config.limits.link_bytes_max + QUESTIONS_BYTES_MAX {
+        if peer.held_bytes > config.limits.link_bytes_max + QUESTIONS_BYTES_MAX {
             match message {
                 Message::Answer(answer) if !answer.frontier.is_empty() => {
                     let busy = Answer { verdict: Verdict::Busy, frontier: DotSet::new(), ..answer };
@@ -76,7 +76,7 @@ impl<S: Model> Links<S> {
         }
 
         let len = len_of(&message, journal.log());
-        peer.held += len;
+        peer.held_bytes += len;
         self.held_bytes += len;
         self.held.push_back(Held { ticket, peer: to, len, message });
     }
@@ -90,8 +90,8 @@ impl<S: Model> Links<S> {
             }
             self.held_bytes -= held.len;
             if let Some(peer) = self.peers.get_mut(&held.peer) {
-                peer.held -= held.len;
-                if peer.closed && peer.held == 0 {
+                peer.held_bytes -= held.len;
+                if peer.closed && peer.held_bytes == 0 {
                     events.push_back(Event::Close { peer: held.peer });
                 }
             }
@@ -103,7 +103,7 @@ impl<S: Model> Links<S> {
     pub(crate) fn drop_messages(&mut self) {
         self.held.clear();
         self.held_bytes = 0;
-        self.peers.values_mut().for_each(|peer| peer.held = 0);
+        self.peers.values_mut().for_each(|peer| peer.held_bytes = 0);
         self.ready.clear();
     }
 
@@ -196,7 +196,7 @@ impl<S: Model> Links<S> {
         // Later frames may build on the ids and bytes of that one.
         self.ready.retain(|(to, _)| *to != peer);
         self.held.retain(|held| held.peer != peer);
-        self.held_bytes -= self.change(peer, |link| core::mem::take(&mut link.held));
+        self.held_bytes -= self.change(peer, |link| core::mem::take(&mut link.held_bytes));
         let reason = RefuseReason::Version;
         let detail = Refuse::NEWER_TYPE.to_owned();
         self.ready.push_front((peer, Message::Refuse(Refuse { reason, kind: 0, detail })));

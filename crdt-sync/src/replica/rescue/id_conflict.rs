@@ -71,7 +71,7 @@ pub(crate) enum Finding {
 }
 
 impl<S: Model> Rescue<S> {
-    pub(crate) fn is_screening(&self, view: &View<'_>) -> bool {
+    pub(crate) fn checks_id_conflicts(&self, view: &View<'_>) -> bool {
         matches!(self.reissue, Reissue::Possible(..))
             && !view.identity.is_frozen()
             && !faulty!(view.config, UnshownUnchecked)

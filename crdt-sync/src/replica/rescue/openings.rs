@@ -266,7 +266,7 @@ impl<S: Model> Rescue<S> {
 /// Telling the writer.
 impl<S: Model> Rescue<S> {
     /// The openings that may be told, newest first.
-    fn openings_to_tell(&self, view: &View<'_>) -> impl Iterator<Item = Opening> {
+    fn openings_to_send(&self, view: &View<'_>) -> impl Iterator<Item = Opening> {
         self.openings
             .heard
             .0
@@ -288,23 +288,23 @@ impl<S: Model> Rescue<S> {
     }
 
     /// Tells the replica at a link what was heard of its id, and of its former one, before its present opening.
-    pub(crate) fn tell_opening(&mut self, cx: &mut Context<'_, S>, to: PeerId) {
+    pub(crate) fn send_earlier_openings(&mut self, cx: &mut Context<'_, S>, to: PeerId) {
         let Some(open) = cx.view.peers.get(&to).filter(|peer| is_writer(peer)).and_then(|peer| peer.open.as_ref())
         else {
             return;
         };
         let ids = [Some(open.replica), open.former];
         let is_earlier = |heard: &Opening| ids.contains(&Some(heard.replica)) && heard.nonce != open.instance;
-        for opening in self.openings_to_tell(cx.view).filter(is_earlier).collect::<Vec<_>>() {
+        for opening in self.openings_to_send(cx.view).filter(is_earlier).collect::<Vec<_>>() {
             cx.actions.push(Action::Send(to, Message::Heard(opening)));
         }
     }
 
     /// A repair ends. A datagram may have been lost, and the last edits of the earlier opening may have only just arrived.
-    pub(crate) fn tell_opening_again(&mut self, cx: &mut Context<'_, S>, to: PeerId) {
+    pub(crate) fn resend_earlier_openings(&mut self, cx: &mut Context<'_, S>, to: PeerId) {
         if let Some(link) = self.links.get_mut(&to).filter(|link| link.reminders_left > 0) {
             link.reminders_left -= 1;
-            self.tell_opening(cx, to);
+            self.send_earlier_openings(cx, to);
         }
     }
 
@@ -318,25 +318,25 @@ impl<S: Model> Rescue<S> {
         self.openings.heard.0.retain(|heard| !cx.view.roster.retired().contains_key(&heard.replica));
         let linked: Vec<ReplicaId> = cx.view.peers.values().filter_map(Peer::member).collect();
         let absent: Vec<Opening> =
-            self.openings_to_tell(cx.view).filter(|heard| !linked.contains(&heard.replica)).collect();
+            self.openings_to_send(cx.view).filter(|heard| !linked.contains(&heard.replica)).collect();
         let peers = cx.view.partners(|link, peer| is_writer(peer) && cx.view.has_room(link));
-        for to in Self::some_of(cx, &peers, FAN_OUT) {
-            self.tell_opening(cx, to);
-            Self::some_of(cx, &absent, PASSED_ON_MAX)
+        for to in Self::random_window(cx, &peers, FAN_OUT) {
+            self.send_earlier_openings(cx, to);
+            Self::random_window(cx, &absent, PASSED_ON_MAX)
                 .into_iter()
                 .for_each(|heard| cx.actions.push(Action::Send(to, Message::Heard(heard))));
         }
     }
 
     /// At most `count` neighbours, from a random place on.
-    fn some_of<T: Copy>(cx: &mut Context<'_, S>, all: &[T], count: usize) -> Vec<T> {
+    fn random_window<T: Copy>(cx: &mut Context<'_, S>, all: &[T], count: usize) -> Vec<T> {
         let start = if all.len() > count { cx.draw.below(all.len()) } else { 0 };
         (start..start + count.min(all.len())).map(|at| all[at % all.len()]).collect()
     }
 
     /// The openings that a parcel passes on. Those of its receiver's ids come first.
     pub(crate) fn openings_for_parcel(&self, view: &View<'_>, receiver: &[ReplicaId]) -> Vec<Opening> {
-        let mut openings: Vec<Opening> = self.openings_to_tell(view).collect();
+        let mut openings: Vec<Opening> = self.openings_to_send(view).collect();
         openings.sort_by_key(|heard| !receiver.contains(&heard.replica));
         openings.truncate(PASSED_ON_MAX);
         openings

@@ -22,12 +22,12 @@ impl Roster {
 
     /// What a member that counts is known to have.
     pub(crate) fn known_of(&self, replica: ReplicaId) -> Option<&super::Known> {
-        self.members.get(&replica).filter(|member| member.repaired).map(|member| &member.known)
+        self.members.get(&replica).filter(|member| member.is_counted).map(|member| &member.known)
     }
 
     /// The members that have begun to count after a version, or all that count.
     pub(crate) fn counted_since(&self, version: Option<u64>) -> impl Iterator<Item = ReplicaId> {
-        let new = self.members.iter().filter(move |(_, member)| member.repaired && Some(member.counted_at) > version);
+        let new = self.members.iter().filter(move |(_, member)| member.is_counted && Some(member.counted_at) > version);
         new.map(|(replica, _)| *replica)
     }
 
@@ -61,7 +61,8 @@ impl Roster {
 
     /// Whether the members that count, and are not active yet, have these dots. They may lack what was stable before they came.
     pub(crate) fn joiners_have(&self, dots: &DotSet) -> bool {
-        let mut joiners = self.members.values().filter(|member| member.repaired && member.standing != Standing::Active);
+        let mut joiners =
+            self.members.values().filter(|member| member.is_counted && member.standing != Standing::Active);
         !self.has_joiners || joiners.all(|member| member.known.has(dots))
     }
 
@@ -105,6 +106,6 @@ impl Roster {
             return false;
         }
         let unstable = self.unstable.as_ref().map_or_else(|| Cow::Owned(mine.difference(&self.stable)), Cow::Borrowed);
-        self.members.values().any(|member| member.repaired && member.known.among(&unstable).is_empty())
+        self.members.values().any(|member| member.is_counted && member.known.among(&unstable).is_empty())
     }
 }

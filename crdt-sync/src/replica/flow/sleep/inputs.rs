@@ -1,4 +1,11 @@
-//! The inputs and outputs of a sleeping replica. Each method stands for the one of its name in [`Replica`].
+//! Handles the inputs and outputs of a sleeping replica, which has dropped its data. Each method stands for the one of
+//! its name in [`Replica`].
+//!
+//! Four messages can do without the data: `Gossip`, `Have` (the dots that the peer has), `Known` (the dots that other
+//! replicas have), and a `Hello` that opens a repair between equal states. Any other input is *deferred*, and makes the
+//! driver wake the replica.
+//!
+//! An edit is *stable* once every active replica has it on disk.
 
 use crdt_core::{DotSet, ReplicaId};
 
@@ -12,7 +19,7 @@ use crate::types::{Event, FrameError, Now, Opening, PeerId, Plan, RepairTier, St
 use crate::wire::frame::{GOSSIP, HAVE, KNOWN};
 use crate::wire::{Hello, Message};
 
-/// What waits for the data.
+/// An input that waits until the replica is awake.
 pub(super) enum Input<S: Model> {
     Frame(PeerId, Vec<u8>),
     /// A frame that was read already. A link's reader takes each frame only once.
@@ -27,14 +34,15 @@ pub(super) enum Input<S: Model> {
 }
 
 impl<S: Model> Replica<S> {
-    /// A refused frame is reported as an event.
+    /// Handles an input that was deferred during the sleep. Errors are dropped, as a refused frame is also reported as
+    /// an event.
     pub(super) fn take_deferred(&mut self, input: Input<S>, now: Now) {
         match input {
             Input::Frame(from, frame) => drop(self.handle_message(from, &frame, now)),
             Input::Message { from, message, postmark, bytes } => {
-                drop(self.take_read(from, *message, postmark, bytes, now));
+                drop(self.handle_decoded(from, *message, postmark, bytes, now));
             }
-            Input::BadFrame(from, kind, error) => drop(self.strike(from, kind, error)),
+            Input::BadFrame(from, kind, error) => drop(self.report_bad_frame(from, kind, error)),
             Input::Down(link) => self.peer_down(link, now),
         }
     }
@@ -45,7 +53,8 @@ impl<S: Model> Sleeping<S> {
         self.identity.id()
     }
 
-    /// Once one frame waits for the data, all later ones do. The driver has to stop reading its links until then.
+    /// Handles a frame if that needs no data, and defers it otherwise. Once one frame is deferred, all later ones are,
+    /// which keeps their order. The driver has to stop reading its links until the replica is awake.
     pub(crate) fn handle_message(&mut self, from: PeerId, frame: &[u8], now: Now) {
         if !self.links.get(from).is_some_and(Peer::is_open) {
             return;
@@ -67,24 +76,29 @@ impl<S: Model> Sleeping<S> {
 
         let is_here = |dots: &DotSet| dots.is_subset(self.journal.received());
         match message {
+            // A postmark may show that the store is an older copy, which only the woken replica can handle.
             _ if postmark.is_some() => {}
             Message::Gossip(bytes) => return self.events.push_back(Event::Gossip { peer: from, bytes }),
             Message::Have(ref dots) if is_here(dots) => return self.note_peer_has(from, dots, now),
             Message::Known(ref rows) if rows.iter().all(|(_, has)| is_here(has)) => {
                 return self.take_known(from, rows, now);
             }
-            Message::Hello(ref hello) if self.is_same(hello) && self.answer_same(from, hello, bytes, now) => return,
+            Message::Hello(ref hello) if self.is_same_version(hello) && self.answer_same(from, hello, bytes, now) => {
+                return;
+            }
             _ => {}
         }
         self.defer(Input::Message { from, message: Box::new(message), postmark, bytes });
     }
 
+    /// Queues an input, and asks the driver to wake the replica.
     fn defer(&mut self, input: Input<S>) {
         self.deferred.push(input);
         self.needs_data = true;
     }
 
-    /// This wakes nothing. The link's frames that wait are lost, as if they had still been on their way.
+    /// Closes a link without waking the replica, which removes it later. The link's deferred frames are lost, as if
+    /// they had still been on their way.
     pub(crate) fn peer_down(&mut self, link: PeerId) {
         self.deferred.retain(|input| match input {
             Input::Frame(from, _) | Input::Message { from, .. } | Input::BadFrame(from, ..) => *from != link,
@@ -95,13 +109,14 @@ impl<S: Model> Sleeping<S> {
         }
     }
 
+    /// Notes a sign of life from the peer on this link, and that it has these dots.
     fn note_alive(&mut self, from: PeerId, has: &DotSet, now: Now) {
         if let Some(member) = self.links.get(from).and_then(Peer::member) {
             self.roster.heard(member, has, now.steady, &self.config.limits);
         }
     }
 
-    /// The dots are all here.
+    /// Notes that a peer has these dots on disk, and advances stability. All of them must be here.
     fn note_peer_has(&mut self, from: PeerId, dots: &DotSet, now: Now) {
         if self.links.get(from).is_some_and(|peer| !dots.is_subset(&peer.acked)) {
             self.plan_known();
@@ -112,6 +127,7 @@ impl<S: Model> Sleeping<S> {
         self.advance_stable();
     }
 
+    /// Notes what a peer says that other replicas have. Readers are not believed, nor writers about reserved ids.
     fn take_known(&mut self, from: PeerId, rows: &[(ReplicaId, DotSet)], now: Now) {
         let rank = view!(self).rank(from);
         for (replica, has) in rows {
@@ -124,14 +140,17 @@ impl<S: Model> Sleeping<S> {
         self.advance_stable();
     }
 
-    fn is_same(&self, hello: &Hello) -> bool {
+    /// Returns whether a `Hello` shows the same edits, state and retirements as this replica has, so that its repair
+    /// has nothing to exchange.
+    fn is_same_version(&self, hello: &Hello) -> bool {
         let summary = hello.summary.as_deref();
         (hello.received_hash, hello.state_hash) == (self.state.received_hash, self.state.state_hash)
             && hello.content_hash.is_none_or(|theirs| theirs == self.state.content_hash)
             && summary.is_none_or(|theirs| theirs.plan != Plan::Whole && theirs.retired == self.roster.retired_digest())
     }
 
-    /// Returns false if the Hello is to be declined, which the woken replica does.
+    /// Answers a `Hello` with `Same`, and records a successful repair. Returns false if the `Hello` is to be declined,
+    /// which the woken replica does.
     fn answer_same(&mut self, from: PeerId, hello: &Hello, bytes: usize, now: Now) -> bool {
         let received = self.journal.received().clone();
         if !self.delivery.repairs.end_as_same(from, hello, &received, now.steady) {
@@ -155,7 +174,10 @@ impl<S: Model> Sleeping<S> {
         true
     }
 
-    /// Members are admitted only after the sleep, as that has to be stored. Until then, they hold back what they lack all the same.
+    /// Recomputes which edits are stable, and reports the retirements that are complete.
+    ///
+    /// Members become active only after the sleep, as that has to be stored. Until then, they hold back what they lack
+    /// all the same.
     fn advance_stable(&mut self) {
         if !self.roster.is_due(self.links.peers().len()) {
             return;
@@ -169,47 +191,51 @@ impl<S: Model> Sleeping<S> {
         }
     }
 
-    /// Nothing is written during the sleep, as the store may compact itself.
+    /// Marks the roster for the next batch, and asks to be woken for it. Nothing is written during the sleep, as the
+    /// store may compact itself.
     fn save_meta(&mut self) {
         self.journal.save_meta();
         self.needs_data = true;
     }
 
-    /// Has each peer told what the others have. A single one has nobody to hear of.
+    /// Queues all peers for a `Known` message about the others. A single peer has nobody to hear of.
     pub(super) fn plan_known(&mut self) {
         if self.roster.known().nth(1).is_some() {
-            self.untold = view!(self).partners(|_, peer| peer.member().is_some()).into();
+            self.links_to_update = view!(self).partners(|_, peer| peer.member().is_some()).into();
         }
     }
 
-    /// Tells the next peer for which there is news.
-    fn tell_what_is_known(&mut self) {
+    /// Sends one `Known` message, to the first queued peer for which there is news.
+    fn send_known_rows(&mut self) {
         let own = Some(self.journal.durably_received()).filter(|dots| dots.replica_count() <= MANY_WRITERS);
         let me = self.id();
         let own = own.cloned().map(Known::of);
         let rows: Vec<_> = self.roster.active().chain(own.iter().map(|own| (me, own))).collect();
         let mut news = None;
         while news.is_none()
-            && let Some(link) = self.untold.pop_front()
+            && let Some(link) = self.links_to_update.pop_front()
         {
-            let full = view!(self).frame_bytes_max(link) / 2;
-            let untold = self.links.take_untold(link, &rows, &self.roster, full);
-            news = (!untold.is_empty()).then_some((link, untold));
+            let bytes_max = view!(self).frame_bytes_max(link) / 2;
+            let unsent = self.links.take_unsent(link, &rows, &self.roster, bytes_max);
+            news = (!unsent.is_empty()).then_some((link, unsent));
         }
 
         if let Some((link, rows)) = news {
             // There may be more than fits a frame.
-            self.untold.push_back(link);
+            self.links_to_update.push_back(link);
             self.send(link, Message::Known(rows));
         }
     }
 
+    /// Returns when the next timer is due. There is none while the replica waits to be woken.
     pub(crate) fn poll_timeout(&self) -> Option<Steady> {
-        let known = (!self.untold.is_empty()).then_some(self.known_due);
+        let known = (!self.links_to_update.is_empty()).then_some(self.known_due);
         let timers = [self.roster.deadline(self.config.timing.dormant_after), self.identity.due(&self.config), known];
         timers.into_iter().flatten().min().filter(|_| !self.needs_data)
     }
 
+    /// Runs the timers that need no data: sends `Known`, and makes silent members dormant. A timer of the identity,
+    /// such as for a lent id that has expired, wakes the replica.
     pub(crate) fn handle_timeout(&mut self, now: Now) {
         if self.needs_data {
             return;
@@ -217,7 +243,7 @@ impl<S: Model> Sleeping<S> {
         self.needs_data = self.identity.due(&self.config).is_some_and(|due| due <= now.steady);
         if self.known_due <= now.steady {
             self.known_due = now.steady + self.config.timing.known_every;
-            self.tell_what_is_known();
+            self.send_known_rows();
         }
         for replica in self.roster.fall_dormant(now.steady, self.config.timing.dormant_after) {
             self.events.push_back(Event::Dormant(replica));
@@ -232,6 +258,7 @@ impl<S: Model> Sleeping<S> {
         }
     }
 
+    /// Encodes the queued messages, and returns the next frame to send.
     pub(crate) fn poll_transmit(&mut self) -> Option<Transmit> {
         while self.links.next_message().is_some() {
             // Streams have no postmarks.
