@@ -1,4 +1,4 @@
-//! Calls that wait: for edits to arrive, for others to answer, and for their deadline.
+//! Holds the calls that wait: for edits to arrive, for others to answer, and for their deadline.
 //!
 //! ```text
 //!   wait_for, ask, acknowledge ──► waiting ──► Event::Answered, once, by the deadline at the latest
@@ -8,6 +8,11 @@
 //!         the disk has flushed ──────┘
 //! ```
 //! What is missing for a call is a gap like any other: it is asked for, of one replica after the other (delivery/gaps.rs).
+//!
+//! A *call* is a read at a consistency level, a request for acknowledgements, or a question that the replica asks by
+//! itself. Its [`Aim`] says when it is complete. A call is *woken* when something has arrived for it, and is then
+//! checked at the end of that input. To *reissue* own edits is to give them new dots, because a peer has other edits
+//! under the old ones.
 
 mod achieved;
 mod age;
@@ -67,21 +72,24 @@ pub(super) struct Calls {
     lag: lag::Lag,
 }
 
+/// A call that has no answer yet.
 struct Waiting {
-    /// What is answered was true then; none if the machine has slept since.
+    /// When the call began. The answers of peers are at least as new as that. `None` if the machine has slept since.
     asked: Option<Steady>,
+    /// The deadline.
     by: Steady,
     /// When others are asked again.
     again: Option<Steady>,
     /// Dots that have to be here; for an acknowledgement, elsewhere.
     need: DotSet,
     aim: Aim,
-    /// The links on which it was asked, and whether that was of use.
+    /// The links on which it was asked, each with whether the peer has answered yes.
     asked_links: Few<PeerId, bool>,
+    /// The missing dot whose arrival wakes the call.
     watched: Option<Dot>,
 }
 
-/// When a call has its answer.
+/// The condition on which a call is complete.
 enum Aim {
     /// All that is needed is here, and the level is met, but for what is confirmed after the read.
     Read { level: Level, token: Option<Token>, heard: Vec<ReplicaId> },
@@ -118,15 +126,16 @@ pub(super) enum Action {
 }
 
 impl Calls {
-    /// Each run of a replica starts its numbers at another place. Otherwise an answer to the run before, such as a late
-    /// datagram, would confirm a new call.
+    /// Creates the part without calls. Each run of a replica starts its numbers at another place. Otherwise an answer
+    /// to the run before, such as a late datagram, would confirm a new call.
     pub(super) fn new(config: &Config, instance: u64, now: Steady) -> Self {
         // 26 random bits, in a number that takes four bytes in a frame.
         let next = 1 << 27 | instance >> 38;
         Self { next, due: config.keep_fresh.map(|_| now), ..Self::default() }
     }
 
-    /// Notes whether the store had edits when it was opened.
+    /// Resets the measurement of lag for a replica that was just opened. `has_data` says whether its store had edits,
+    /// and had met other replicas.
     #[cfg(feature = "drive")]
     pub(super) fn note_opened(&mut self, has_data: bool) {
         self.lag = lag::Lag::new(has_data);
@@ -143,7 +152,7 @@ impl Calls {
         Call(self.next)
     }
 
-    /// Dots that calls lack, or have: the caller knows.
+    /// Returns the dots that reads and rounds of questions wait for. Some of them may be here already.
     pub(super) fn needs(&self) -> DotSet {
         let mut needs = DotSet::new();
         for waiting in self.waiting.values().filter(|waiting| matches!(waiting.aim, Aim::Read { .. })) {
@@ -157,7 +166,7 @@ impl Calls {
         needs
     }
 
-    /// Edits have arrived.
+    /// Wakes the calls that watch one of these dots.
     pub(super) fn arrived(&mut self, dots: &DotSet) {
         if self.watched.len() == 0 {
             return;
@@ -169,6 +178,7 @@ impl Calls {
         }
     }
 
+    /// Sets the dot whose arrival wakes a call.
     fn watch(&mut self, call: Call, waiting: &mut Waiting, dot: Option<Dot>) {
         if waiting.watched == dot {
             return;
@@ -182,7 +192,7 @@ impl Calls {
         waiting.watched = dot;
     }
 
-    /// More is stable than before, or others count.
+    /// Wakes the calls that wait for all active replicas. Call this when more is stable, or other replicas count.
     pub(super) fn wake_active(&mut self) {
         let active = |aim: &Aim| matches!(aim, Aim::Acked { ack: Ack::Active, .. });
         let waiting = self.waiting.iter().filter(|(_, waiting)| active(&waiting.aim));
@@ -204,6 +214,7 @@ impl Calls {
 }
 
 impl Calls {
+    /// Returns the earliest time at which a deadline, a retry, a confirmation or a probe may be due.
     pub(super) fn due(&self) -> Option<Steady> {
         let due = self.due.into_iter().chain(self.confirmation_due());
         #[cfg(feature = "drive")]
@@ -215,7 +226,8 @@ impl Calls {
         self.asked.len() + self.waiting.len() == 0
     }
 
-    /// Whether no call waits, and none is planned. `due` may still hold the deadline of one that was answered early.
+    /// Returns whether no call waits and none is planned, so that the replica may sleep. It ignores `due`, which may
+    /// still hold the deadline of a call that was answered early.
     #[cfg(any(feature = "relay", feature = "sim"))]
     pub(super) fn is_at_rest(&self, config: &Config) -> bool {
         #[cfg(feature = "drive")]
@@ -266,7 +278,7 @@ impl Calls {
         call
     }
 
-    /// Takes in a call, and answers it if it can.
+    /// Registers a new call, and answers it at once if it is refused or already complete.
     fn call(&mut self, cx: &mut Context<'_>, need: DotSet, aim: Aim, by: Steady, now: Now) -> Call {
         self.notice_sleep(now);
         let call = self.next_call();
@@ -296,16 +308,19 @@ impl Calls {
         matches!(aim, Aim::Acked { .. }) && need.run_count() > view.config.limits.ask_dots_max
     }
 
+    /// Delivers the outcome of a call to whoever began it: a peer, the replica itself, or else the application.
     fn end_call(&mut self, cx: &mut Context<'_>, call: Call, aim: &Aim, outcome: Outcome) {
         match aim {
             Aim::Fresh { .. } => {}
             Aim::PassedOn(passed) => Self::end_passing(cx, passed, &outcome),
+
+            // The window and the confirmation ask on their own behalf, so their outcomes cause no event.
             _ if self.window.take_outcome(call, &outcome) || self.confirmation.take_outcome(call, &outcome) => {}
             _ => cx.events.push_back(Event::Answered { call, outcome }),
         }
     }
 
-    /// Looks at all calls for which something has come.
+    /// Answers the woken calls that are complete.
     pub(super) fn resolve_woken(&mut self, cx: &mut Context<'_>, now: Now) {
         self.update_ages(cx.view);
         let mut woken = core::mem::take(&mut self.woken);
@@ -315,7 +330,7 @@ impl Calls {
         self.ask_for_latecomers(cx, now);
     }
 
-    /// Answers a call, if there is an answer or the time is over.
+    /// Ends a call if it is complete or its deadline has passed. Otherwise a read watches the next dot that it lacks.
     fn try_resolve(&mut self, cx: &mut Context<'_>, call: Call, now: Now) {
         let Some(mut waiting) = self.waiting.remove(&call) else { return };
         let mut outcome = self.outcome(cx.view, &waiting, now);
@@ -341,7 +356,8 @@ impl Calls {
         }
     }
 
-    /// Runs what is due of all calls.
+    /// Runs the timers of all calls: ends those whose deadline has passed, repeats their questions, and sets the next
+    /// timer.
     pub(super) fn calls_timeout(&mut self, cx: &mut Context<'_>, now: Now) {
         if self.due.is_none_or(|due| due > now.steady) {
             return;
@@ -362,7 +378,9 @@ impl Calls {
         self.due = waiting.chain(asked).chain(self.fresh_due).min();
     }
 
-    /// Own edits have other dots. No peer was asked for the old ones (`ask.rs`), so no late answer can pass for one about the new.
+    /// Rewrites the waiting calls after own edits were reissued. `to_ack` maps the dots of acknowledgements, and
+    /// `to_read` those of reads. No peer was asked for the old dots (`ask.rs`), so no late answer can pass for one
+    /// about the new.
     pub(super) fn follow_reissued(&mut self, to_ack: &dyn Fn(DotSet) -> DotSet, to_read: &dyn Fn(DotSet) -> DotSet) {
         for waiting in self.waiting.values_mut() {
             match &mut waiting.aim {
@@ -378,9 +396,11 @@ impl Calls {
         self.ask_for_acknowledgements();
     }
 
-    /// The store has failed: nothing will be answered any more.
+    /// Ends all calls with [`Outcome::Closed`], as the store has failed.
     pub(super) fn close_calls(&mut self, cx: &mut Context<'_>) {
         let calls = core::mem::take(self);
+
+        // Numbers stay unique, and `end_call` must still recognise the replica's own calls.
         self.next = calls.next;
         self.window = calls.window;
         self.confirmation = calls.confirmation;

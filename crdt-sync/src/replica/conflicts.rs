@@ -1,4 +1,4 @@
-//! The watch for conflicts, and the reports that wait for the end of a stream of writes.
+//! Delays the reports of conflicts while writers keep overruling each other at one value. Such a series is a *stream*.
 //!
 //! While two people drag one shape, each frame overrules a write. Its writer replaces it in the next frame, so only the last one
 //! needs a report.
@@ -16,6 +16,7 @@ const QUIET: Duration = Duration::from_millis(250);
 /// A call that merges bytes reports before it returns, except after so many conflicts of one stream.
 const PROMPT_REPORTS: u32 = 2;
 
+/// The application's watch for conflicts, with the reports that are delayed.
 pub(super) struct Conflicts {
     watch: ConflictWatch,
     /// By path.
@@ -50,7 +51,8 @@ impl Conflicts {
         self.due
     }
 
-    /// Takes the conflict of a whole value. Returns it unless it has to wait.
+    /// Adds the conflict of a whole value to its stream. Returns it if it is to be reported now, and keeps it
+    /// otherwise. `is_live` says that it came by a push, so that a further write may follow at once.
     pub(super) fn hold(&mut self, conflict: Conflict, is_live: bool, now: Steady) -> Option<Conflict> {
         let at = self.streams.partition_point(|stream| stream.path < conflict.path);
         if self.streams.get(at).is_none_or(|stream| stream.path != conflict.path) {
@@ -59,12 +61,14 @@ impl Conflicts {
         }
 
         let stream = &mut self.streams[at];
+
+        // A writer that has written again has replaced its lost write, which then needs no report.
         let replaces = |new: Dot, old: Dot| new.replica() == old.replica() && new.counter() > old.counter();
         let before = stream.losses.len();
-        stream.losses.retain(|(old, held)| {
+        stream.losses.retain(|(old, delayed)| {
             // A move and a value may have one path.
             let is_move = |conflict: &Conflict| conflict.kind != crdt_core::ConflictKind::Overruled;
-            held.as_ref().is_some_and(|held| is_move(held) != is_move(&conflict))
+            delayed.as_ref().is_some_and(|delayed| is_move(delayed) != is_move(&conflict))
                 || !replaces(conflict.dot, *old) && !conflict.winner.is_some_and(|winner| replaces(winner, *old))
         });
 
@@ -72,15 +76,15 @@ impl Conflicts {
         stream.ends_at = now + if is_live && stream.rounds == 0 { START } else { QUIET };
         let dot = conflict.dot;
         let waits = is_live || stream.rounds >= PROMPT_REPORTS;
-        let (held, told) = if waits { (Some(conflict), None) } else { (None, Some(conflict)) };
-        stream.losses.push((dot, held));
+        let (delayed, report) = if waits { (Some(conflict), None) } else { (None, Some(conflict)) };
+        stream.losses.push((dot, delayed));
         if waits {
             self.due = Some(self.due.map_or(stream.ends_at, |due| due.min(stream.ends_at)));
         }
-        told
+        report
     }
 
-    /// Returns the reports of the streams that have ended.
+    /// Returns the delayed reports of the streams that have ended, and sets the timer for the others.
     pub(super) fn release(&mut self, now: Steady) -> Vec<Conflict> {
         let mut ended = Vec::new();
         let mut due = None::<Steady>;

@@ -1,4 +1,8 @@
-//! Delivery: records on their way in and out, the edits that are missing, and the repairs that bring them.
+//! Holds the state of delivery: records on their way in and out, the edits that are missing, and the repairs that bring
+//! them.
+//!
+//! A *record* holds consecutive edits of one writer, and names the edits that they were based on (its *causes*). A
+//! *repair* is an anti-entropy session in which two replicas find and exchange what differs.
 
 mod fetches;
 pub(super) mod gaps;
@@ -42,6 +46,7 @@ pub(super) struct Delivery<S: Model> {
 }
 
 impl<S: Model> Delivery<S> {
+    /// Creates empty queues, and restores the entries that interrupted repairs have left in the store.
     pub(super) fn open(data: DataType<S>, loaded: &Loaded, config: &Config, seed: u64, now: Now) -> Self {
         let mut repairs = Repairs::of(data, seed);
         repairs.restore(&loaded.staged, config, now);
@@ -57,6 +62,7 @@ impl<S: Model> Delivery<S> {
         }
     }
 
+    /// Returns the earliest timer of delivery. Periodic rounds need none while no link is open.
     pub(super) fn due(&self, view: &View<'_>, stats: &crate::wire::Stats) -> Option<Steady> {
         let rounds = view.peers.values().any(Peer::is_open).then(|| self.rounds.due(view, stats));
         [rounds, self.gaps.due(), self.withheld.due(), self.repairs.deadline()].into_iter().flatten().min()
@@ -65,24 +71,24 @@ impl<S: Model> Delivery<S> {
 
 #[cfg(any(feature = "relay", feature = "sim"))]
 impl<S: Model> Delivery<S> {
-    /// Whether nothing is on its way in or out, and nothing is missing.
+    /// Returns whether nothing is on its way in or out and nothing is missing, so that the replica may sleep.
     pub(super) fn is_at_rest(&self) -> bool {
         let timers = [self.gaps.due(), self.withheld.due(), self.repairs.deadline()];
         let waits = self.inbox.len() > 0 || self.repairs.is_awaited() || !self.withheld.links().is_empty();
         timers.iter().all(Option::is_none) && self.outbox.is_empty() && self.fetches.is_empty() && !waits
     }
 
-    /// Frees the queues, which are empty at rest.
+    /// Frees the memory of the queues before the replica sleeps. They are empty then.
     pub(super) fn shrink(&mut self) {
         self.inbox = Inbox::new();
         self.repairs.shrink();
     }
 }
 
-/// What peers are to be told of with the next batch.
+/// The records and dots that peers are sent with the next batch.
 pub(super) struct Outbox<S: Model> {
     records: Vec<Outgoing<S>>,
-    /// Dots that no record carries, such as those of a repair. They are only announced.
+    /// Dots that have no record, such as those of a repair. They are only announced.
     to_announce: DotSet,
 }
 

@@ -1,4 +1,4 @@
-//! A group: servers that keep the cost of an edit the same for each of them, however many they are.
+//! Organises servers into a *group*, so that an edit costs each of them the same, however many they are.
 //!
 //! ```text
 //!   members.rs      tells the neighbours of each replica that counts, ahead of any acknowledgement
@@ -8,6 +8,9 @@
 //! ```
 //! Only the first is needed for safety: a replica waits for each one that it has heard of, until it is told that this one has the
 //! edit. Each result of the tree names its members, so it stays true while the tree changes.
+//!
+//! A *near* link pushes or announces all edits. A member *counts* if an edit is stable only once that member has it on
+//! disk; the *roster* lists them. A *review* checks all links, and updates the tree and the neighbours.
 
 mod aggregate;
 pub(super) mod loading;
@@ -39,11 +42,12 @@ const REVIEWED_PER_MS: usize = 8;
 /// New members are passed on together. One frame for each would make a large group slow to form.
 const GATHER_MEMBERS_FOR: Duration = Duration::from_millis(5);
 
+/// An election whose term is further ahead than this is ignored.
 const TERM_JUMP_MAX: u64 = 1 << 32;
 
 #[derive(Default)]
 pub(super) struct Group {
-    /// This replica forms no group, as its driver has its own way among servers.
+    /// This replica forms no group, as its driver has its own topology of servers.
     is_excluded: bool,
     /// Links that are not near carry no edits at all, not even own ones.
     is_bounded: bool,
@@ -59,6 +63,7 @@ pub(super) struct Group {
     review_not_before: Steady,
 }
 
+/// The group's state of one link to another member.
 #[derive(Default)]
 struct Link {
     usage: Usage,
@@ -91,7 +96,7 @@ impl Context<'_> {
         self.view.peers.get(&link)
     }
 
-    /// Who is at this link, if it has caught up and counts.
+    /// Returns the member at this link, if a repair with it has succeeded and it counts.
     fn counted_member(&self, link: PeerId) -> Option<ReplicaId> {
         let peer = self.peer(link).filter(|peer| peer.is_repaired)?;
         peer.group_member().filter(|member| self.view.roster.counts(*member))
@@ -99,6 +104,7 @@ impl Context<'_> {
 }
 
 impl Group {
+    /// Keeps this replica out of groups on the links that come up from now on.
     #[cfg(feature = "relay")]
     pub(super) fn exclude(&mut self) {
         self.is_excluded = true;
@@ -108,6 +114,7 @@ impl Group {
         self.is_excluded
     }
 
+    /// Makes the links that are not near go without any edits, and plans a review at once to apply that.
     pub(super) fn bound(&mut self) {
         self.is_bounded = true;
         self.plan_review(Steady(0));
@@ -121,10 +128,12 @@ impl Group {
         self.links.len() > 0
     }
 
+    /// Returns whether this link leads to another member of the group.
     pub(super) fn has_link(&self, link: PeerId) -> bool {
         self.links.contains_key(&link)
     }
 
+    /// Returns the earliest timer. Without links to members, only repairs that wait for their turn have one.
     pub(super) fn due(&self) -> Option<Steady> {
         if !self.has_links() {
             return self.loading.due();
@@ -132,12 +141,13 @@ impl Group {
         [self.review_due, self.stability.due(), self.loading.due()].into_iter().flatten().min()
     }
 
-    /// Has the tree and the neighbours looked at anew, at this time or soon after it.
+    /// Plans a review for this time, or as soon after it as the rate limit allows. An earlier plan stays.
     pub(super) fn plan_review(&mut self, at: Steady) {
         plan(&mut self.review_due, at.max(self.review_not_before));
     }
 
-    /// A peer has introduced itself, for the first time or under another id.
+    /// Adds a link to the group if its peer is a member. Call this when a peer has introduced itself, for the first
+    /// time or under another id.
     pub(super) fn note_opened(&mut self, cx: &mut Context<'_>, link: PeerId) {
         if cx.peer(link).and_then(Peer::group_member).is_some() {
             self.links.get_or_insert_with(link, Link::default);
@@ -149,6 +159,7 @@ impl Group {
         self.plan_review(cx.now);
     }
 
+    /// Drops all state of a link that is down, and plans a review to replace it.
     pub(super) fn forget_link(&mut self, link: PeerId, now: Now) {
         self.links.remove(&link);
         self.stability.forget_child(link);
@@ -157,6 +168,8 @@ impl Group {
         self.plan_review(now.steady);
     }
 
+    /// Handles a member's message: its use of the link, an election, a report or result of the tree, or returned
+    /// members.
     pub(super) fn handle(&mut self, cx: &mut Context<'_>, from: PeerId, body: Body) {
         let Some(link) = self.links.get_mut(&from) else { return };
         match body {
@@ -179,7 +192,8 @@ impl Group {
         }
     }
 
-    /// Does what is due. At the end of each input, and with no look at all links unless a member or a link has changed.
+    /// Runs the review and the reports that are due. It is called at the end of each input, and so passes over all
+    /// links only if a member or a link has changed.
     pub(super) fn advance(&mut self, cx: &mut Context<'_>) {
         if self.roster_version != cx.view.roster.version() {
             self.roster_version = cx.view.roster.version();
@@ -199,7 +213,7 @@ impl Group {
     }
 }
 
-/// Moves a timer forward to this time.
+/// Sets a timer to this time, unless it is due earlier.
 fn plan(due: &mut Option<Steady>, at: Steady) {
     *due = Some(due.map_or(at, |due| due.min(at)));
 }

@@ -1,4 +1,11 @@
 //! The links, and what is known of the peer at each. Others may read a [`Peer`], but only this part changes one.
+//!
+//! A peer begins with its *introduction* (`Open`). A *repair* is an anti-entropy session. A client may open the first
+//! one *at once*, without waiting for the server's introduction.
+//!
+//! A *home* is a server through which a client syncs and reaches the voters. A *hint link* leads to a shared message
+//! system: it has many senders, and no repair runs on it. A *near* link pushes or announces all edits. Only a large
+//! group of servers has other links.
 
 mod frames;
 #[cfg(feature = "drive")]
@@ -103,14 +110,17 @@ impl<S: Model> Links<S> {
         self.linked
     }
 
+    /// Returns whether there ever was a link other than a hint link.
     pub(super) fn had_peer(&self) -> bool {
         self.had_peer
     }
 
+    /// Returns whether there ever was a link to a home, so that this replica is a client.
     pub(super) fn had_home(&self) -> bool {
         self.had_home
     }
 
+    /// Returns whether the last link that was repaired at once has ended before any repair succeeded.
     pub(super) fn has_lost_first_repair(&self) -> bool {
         self.has_lost_first_repair
     }
@@ -119,6 +129,7 @@ impl<S: Model> Links<S> {
         self.seed
     }
 
+    /// Returns when announcements are due, or an introduction has to be repeated on a datagram link.
     pub(super) fn due(&self) -> Option<Steady> {
         #[cfg(not(crdt_small))]
         if !self.had_datagrams {
@@ -132,8 +143,11 @@ impl<S: Model> Links<S> {
         self.peers.get_mut(&link).map(f).unwrap_or_default()
     }
 
+    /// Adds a link that has come up, and notes which kinds of links there have been.
     pub(super) fn add(&mut self, config: &Config, link: PeerId, kind: LinkKind, now: Now) {
         let mut peer = Peer::new(kind, config, self.seed, now.steady);
+
+        // A new hint link goes on with the decoding cache of the last one.
         if kind == LinkKind::Hint {
             peer.reader.memo = core::mem::take(&mut self.memo);
         }
@@ -158,6 +172,7 @@ impl<S: Model> Links<S> {
         }
     }
 
+    /// Removes a link that is down, and drops its messages that wait for the disk.
     pub(super) fn remove(&mut self, link: PeerId) {
         let Some(gone) = self.peers.remove(&link) else { return };
         #[cfg(feature = "drive")]
@@ -167,6 +182,8 @@ impl<S: Model> Links<S> {
 
         self.held_bytes -= gone.held_bytes;
         self.held.retain(|held| held.peer != link);
+
+        // The size of the first message may have been the reason, so the next link begins with a smaller one.
         if gone.is_repaired_at_once {
             self.has_lost_first_repair = !gone.is_repaired;
         }
@@ -223,11 +240,13 @@ impl<S: Model> Links<S> {
         self.change(link, |peer| peer.owners = Some(owners));
     }
 
+    /// Marks the peer on this link as a home.
     pub(super) fn set_home(&mut self, link: PeerId) {
         self.had_home = true;
         self.change(link, |peer| peer.is_home = true);
     }
 
+    /// Notes that this side has opened the first repair right behind its introduction.
     pub(super) fn note_repaired_at_once(&mut self, link: PeerId) {
         self.change(link, |peer| peer.is_repaired_at_once = true);
     }

@@ -1,4 +1,5 @@
-//! This replica's vote on who gets the next slot, and its lead, if it has that.
+//! Decides the order of commits by a consensus like Paxos: holds this replica's vote, and its lead if it has that. A
+//! *slot* is one position in that order, and is won by one record.
 //!
 //! ```text
 //!   waiting proposals ───────► lead ──► offer ──► voters ──► chosen ──► taken in like a pushed record, and pushed
@@ -81,6 +82,8 @@ pub(super) enum Action<S: Model> {
 }
 
 impl<S: Model> Order<S> {
+    /// Creates the part with the vote that the store holds in `row`, if any. Fails if that is damaged. Builds that
+    /// never vote ignore it.
     pub(super) fn load(data: DataType<S>, row: Option<&[u8]>) -> Result<Self, OpenError> {
         let vote = row.filter(|_| DECIDES).map(|row| Vote::decode(data, row)).transpose()?;
         Ok(Self {
@@ -115,11 +118,13 @@ impl<S: Model> Order<S> {
         self.proposals.forget(peer);
     }
 
+    /// Returns the earliest timer of the consensus, or of a change of the voters.
     pub(super) fn due(&self) -> Option<Steady> {
         self.due.into_iter().chain(self.change.due()).min()
     }
 
-    /// Notes when there is something to do next. Where no majority can be reached, that is when somebody comes.
+    /// Sets the timer to the next retry, deadline or attempt to lead. An attempt needs no timer while no majority is
+    /// linked, as a new link is an input.
     pub(super) fn plan_next(&mut self, view: &View<'_>, now: Now) {
         let overdue = self.overdue.map(|(_, at)| at);
         let has_to_lead = DECIDES && self.has_to_lead(view, now);

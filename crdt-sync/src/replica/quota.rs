@@ -1,6 +1,11 @@
-//! The quota: how large writers may make the data, and which of them wait for room. `flow/quota.rs` applies it.
+//! Accounts for the quota: how large writers may make the data, and which of them wait for room. `flow/quota.rs`
+//! applies it.
 //!
 //! A relay also gives it a document's share of the memory. The result of an edit then has to fit in both measures.
+//!
+//! A writer whose edits do not fit is *held*. It gets another *attempt*, a repair (anti-entropy) with all its edits,
+//! after a rest and once something has changed. The entries that it sends in a repair are its *upload*, and the *stage*
+//! keeps those of interrupted repairs. Sizes are estimated by a *gauge*, which is off until somebody asks for the size.
 
 mod gauge;
 mod limit;
@@ -58,7 +63,7 @@ pub(super) struct Excess {
 }
 
 impl Excess {
-    /// An upload is too large by itself, so no room in the data would help.
+    /// Describes an upload that is too large by itself, so that no room in the data would help.
     pub(super) fn of_upload(over: OverQuota) -> Self {
         Self { over, is_early: true, measure: Measure::Encoded, sent: over.bytes, fits_below: 0 }
     }
@@ -87,7 +92,8 @@ pub(super) enum Overflow {
     Turn,
 }
 
-/// An upload may exceed a limit by a quarter, as each frame repeats some keys.
+/// Returns the largest upload for data of at most `ceiling` bytes. It may be a quarter larger, as each frame repeats
+/// some keys.
 pub(super) fn upload_bytes_max(ceiling: u64) -> u64 {
     ceiling.saturating_add(ceiling / 4)
 }
@@ -103,18 +109,20 @@ struct Hold {
 }
 
 impl Quota {
+    /// Sets the limit on the encoded size. If that is a change, the held writers get another attempt.
     pub(super) fn set(&mut self, bytes_max: u64) {
         if self.encoded.set(bytes_max) {
             self.retry_all();
         }
     }
 
+    /// Adds a limit on the memory that the data takes. `seed` keys the hash tables with which edits are measured.
     #[cfg(feature = "relay")]
     pub(super) fn limit_memory(&mut self, bytes_max: u64, seed: u64) {
         self.memory.insert(Limit::new(Measure::Memory { seed })).set(bytes_max);
     }
 
-    /// Changes the limit on memory, if there is one.
+    /// Changes the limit on memory, if there is one. If that is a change, the held writers get another attempt.
     #[cfg(feature = "relay")]
     pub(super) fn set_memory(&mut self, bytes_max: u64) {
         if self.memory.as_mut().is_some_and(|limit| limit.set(bytes_max)) {
@@ -122,41 +130,49 @@ impl Quota {
         }
     }
 
+    /// Marks all held writers for another attempt, which begins once their rest is over.
     fn retry_all(&mut self) {
         self.holds.values_mut().for_each(|hold| hold.has_news = true);
     }
 
+    /// Returns the limit on the encoded size, and that on memory if there is one.
     fn limits(&mut self) -> impl Iterator<Item = &mut Limit> {
         core::iter::once(&mut self.encoded).chain(&mut self.memory)
     }
 
+    /// Returns the limit on the encoded size, or `None` if there is no quota.
     pub(super) fn bytes_max(&self) -> Option<u64> {
         self.encoded.bytes_max()
     }
 
+    /// Returns the exact encoded size of the data, and resets the gauge to it. This encodes the whole state.
     pub(super) fn measure<S: Model>(&mut self, state: &S::State) -> u64 {
         self.encoded.gauge.measure::<S>(state)
     }
 
-    /// The largest encoded size that edits can leave behind.
+    /// Returns the largest encoded size that edits can leave behind: the limit, or the present size if that is larger.
     pub(super) fn ceiling<S: Model>(&mut self, state: &S::State) -> u64 {
         self.encoded.ceiling::<S>(state)
     }
 
-    /// Call this before the merge.
+    /// Updates the gauges for a delta that is about to be merged. Call this before the merge.
     pub(super) fn note_merge<S: Model>(&mut self, state: &S::State, delta: &S::Delta, moves: &Moves) {
         self.limits().for_each(|limit| limit.note_merge::<S>(state, delta, moves));
     }
 
+    /// Returns whether any gauge tracks the size, so that it needs the entries of each edit.
     pub(super) fn is_on(&self) -> bool {
         self.encoded.gauge.is_on() || self.memory.as_ref().is_some_and(|limit| limit.gauge.is_on())
     }
 
+    /// Updates the gauges for a local edit, which the state has already.
     #[inline]
     pub(super) fn note_own<S: Model>(&mut self, delta: &S::Delta) {
         self.limits().filter(|limit| limit.gauge.is_on()).for_each(|limit| limit.gauge.note_own::<S>(delta));
     }
 
+    /// Checks that the data would fit all limits if this delta were merged. A delta without entries only removes, and
+    /// always fits.
     pub(super) fn check<S: Model>(&mut self, state: &S::State, delta: &S::Delta) -> Result<(), Excess> {
         if self.bytes_max().is_none() || delta.entry_count() == 0 {
             return Ok(());
@@ -164,7 +180,8 @@ impl Quota {
         self.limits().try_for_each(|limit| limit.check::<S>(state, delta))
     }
 
-    /// Bounds the memory of an upload, whose next `entries` are about to join those that have `arrived`.
+    /// Checks the memory of an upload whose next `entries` are about to join those that have `arrived`. The error says
+    /// whether it is too large by itself, only together with the stage, or has to wait for another writer's turn.
     #[cfg(feature = "relay")]
     pub(super) fn check_upload<S: Model>(
         &mut self,
@@ -179,12 +196,14 @@ impl Quota {
         let measure = limit.gauge.measure;
         let measure_arrived = || arrived.iter().map(|delta| measure.of_entries::<S>(delta)).sum::<u64>();
 
+        // The count of an earlier repair on this link is obsolete.
         self.uploads.retain(|other, upload| *other != link || upload.repair == repair);
         let added = measure.of_entries::<S>(entries);
-        let own = added + self.uploads.get(&link).map_or(0, |upload| upload.own);
+        let of_repair = added + self.uploads.get(&link).map_or(0, |upload| upload.own);
 
+        // Only one large upload runs at a time.
         let has_turn = self.turn.is_some_and(|(writer, _)| writer == link);
-        if has_turn || own > bytes_max / LARGE_UPLOAD_PART {
+        if has_turn || of_repair > bytes_max / LARGE_UPLOAD_PART {
             if !has_turn && self.turn.is_some() {
                 return Err(Overflow::Turn);
             }
@@ -193,9 +212,9 @@ impl Quota {
 
         let upload = self.uploads.get_or_insert_with(link, || {
             let earlier = measure_arrived();
-            Upload { repair, earlier, own, all: earlier }
+            Upload { repair, earlier, own: of_repair, all: earlier }
         });
-        upload.own = own;
+        upload.own = of_repair;
         upload.all += added;
         if upload.all <= bytes_max {
             return Ok(());
@@ -208,15 +227,17 @@ impl Quota {
         }
         if upload.all <= upload_bytes_max(ceiling) {
             Ok(())
-        } else if own.min(upload.all.saturating_sub(upload.earlier)) > ceiling {
+        } else if of_repair.min(upload.all.saturating_sub(upload.earlier)) > ceiling {
             Err(Overflow::Upload(OverQuota { bytes: upload.all, bytes_max }))
         } else {
             Err(Overflow::Stage)
         }
     }
 
-    /// Whether a record may wait for its causes. It is then merged without a check, so there must be plenty of room.
+    /// Returns whether a record may wait in the inbox for its causes. It is then merged without a check, so there must
+    /// be ample room for it and for the `parked_bytes` that wait already.
     pub(super) fn may_park<S: Model>(&mut self, state: &S::State, delta: &S::Delta, parked_bytes: usize) -> bool {
+        // Each parked byte is counted as one entry, as their number is not known.
         let parked = size_of(Amount { bytes: parked_bytes, entries: parked_bytes });
         self.limits().all(|limit| limit.has_ample_room::<S>(state, delta, parked))
     }
@@ -227,13 +248,13 @@ impl Quota {
         self.holds.get_or_insert_with(link, first).has_news |= may_delete;
     }
 
-    /// A repair was ended through no fault of the writer, who gets another attempt after a rest.
+    /// Holds a writer whose repair was ended through no fault of its own. It gets another attempt after a short rest.
     pub(super) fn postpone(&mut self, link: PeerId, now: Now) {
         let rests_until = Some(now.steady + REST);
         self.holds.insert(link, Hold { excess: None, rests_until, has_news: true, is_trying: false });
     }
 
-    /// A repair did not fit.
+    /// Holds a writer whose repair did not fit. The more it has sent in vain, the longer it rests.
     pub(super) fn refuse(&mut self, link: PeerId, excess: Excess, now: Now) {
         self.end_turn(link);
         let has_news = self.holds.get(&link).is_none_or(|hold| hold.has_news);
@@ -241,6 +262,7 @@ impl Quota {
         self.holds.insert(link, Hold { excess: Some(excess), rests_until, has_news, is_trying: false });
     }
 
+    /// Frees the turn for large uploads, if this writer has it.
     fn end_turn(&mut self, link: PeerId) {
         self.turn.take_if(|(writer, _)| *writer == link);
     }
@@ -254,11 +276,15 @@ impl Quota {
         self.holds.get(&link).filter(|hold| !hold.is_trying)?.excess.map(|excess| excess.over)
     }
 
+    /// Returns when the next rest or the present turn ends.
     pub(super) fn due(&self) -> Option<Steady> {
         self.holds.values().filter_map(|hold| hold.rests_until).chain(self.turn.map(|(_, until)| until)).min()
     }
 
-    /// The writers that get another attempt now. A repair that is open may be older than the news, so it has to end first.
+    /// Returns the held writers that get another attempt now, and marks them as trying.
+    ///
+    /// A writer must have rested, and either have news or fit into the room that there is by now. `is_open` says
+    /// whether a link has a repair under way. That may be older than the news, so it has to end first.
     pub(super) fn take_attempts<S: Model>(
         &mut self,
         state: &S::State,
@@ -275,11 +301,12 @@ impl Quota {
                 continue;
             }
 
-            let mark = hold.excess.map_or(0, |excess| excess.fits_below);
+            // Room is measured by the limit that has refused the writer.
+            let fits_below = hold.excess.map_or(0, |excess| excess.fits_below);
             let has_refused =
                 |limit: &&mut Limit| hold.excess.is_some_and(|excess| excess.measure == limit.gauge.measure);
             let limit = self.memory.as_mut().filter(has_refused).unwrap_or(&mut self.encoded);
-            if hold.has_news || limit.gauge.read::<S>(state, mark) < mark {
+            if hold.has_news || limit.gauge.read::<S>(state, fits_below) < fits_below {
                 hold.has_news = false;
                 hold.is_trying = true;
                 links.push(*link);
@@ -303,7 +330,7 @@ impl Quota {
         self.refusals.values().next().copied()
     }
 
-    /// The link is in sync, or gone.
+    /// Drops all state of a link that is in sync or gone.
     pub(super) fn forget(&mut self, link: PeerId) {
         self.end_turn(link);
         self.holds.remove(&link);

@@ -1,6 +1,12 @@
 //! Rescue: notices that own edits have taken dots which a peer already has, and saves these edits.
 //!
 //! That happens if a store was put back unnoticed, or somebody else has used the id. `docs/internals/restores.md` has the cases.
+//!
+//! An *opening* is one run of a replica on its store, named by a random nonce. To *reissue* edits is to make them again
+//! under a fresh id, because a peer has other edits under their dots.
+//!
+//! Own edits are *unshown* until any of them has left this replica. A *checkpoint* marks where they begin, so that they
+//! can be rolled back.
 
 mod checkpoints;
 pub(super) mod guard;
@@ -79,7 +85,8 @@ pub(super) enum Action<S: Model> {
 }
 
 impl<S: Model> Rescue<S> {
-    /// `draw` makes further ids of `fresh`.
+    /// Builds the part from what the store holds: its earlier openings, its unshown edits and their checkpoints.
+    /// `fresh` is an unused id for a reissue, and `draw` makes further ones of it.
     pub(super) fn open(
         view: &View<'_>,
         state: &S::State,
@@ -104,6 +111,7 @@ impl<S: Model> Rescue<S> {
             has_new_checkpoints: false,
         };
 
+        // A store that keeps the state in its own form is protected only once its driver asks for that (`guard.rs`).
         if view.has_rows {
             // The original of a copy may have shown what the copy takes for unshown.
             let meta = meta.filter(|_| !is_copied(loaded) && view.has_disk());
@@ -138,7 +146,7 @@ impl<S: Model> Rescue<S> {
         &mut self.guard
     }
 
-    /// Whether the peer on this link may have other edits under the dots of unconfirmed own ones.
+    /// Returns whether the peer on this link may have other edits under the dots of unconfirmed own ones.
     pub(super) fn has_doubts(&self, link: PeerId) -> bool {
         self.watch.has_doubts(link)
     }

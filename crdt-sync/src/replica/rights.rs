@@ -7,6 +7,9 @@
 //! ```
 //! The question says how many rights its asker has had of the other one until then. So it may be lost, repeated or late: who
 //! has granted some since then grants only the rest.
+//!
+//! A bounded counter never falls below zero, as each replica spends only its own share, its *rights*. Rights of which a
+//! caller was told are *kept* for it for a moment. An *heir* also owns the rights of the earlier ids of its lineage.
 
 use core::time::Duration;
 use std::cmp::Reverse;
@@ -43,6 +46,7 @@ pub(super) struct Rights<S: Model> {
     inherits: bool,
 }
 
+/// A counter for which callers wait, or for which rights are kept.
 struct Wanted<S: Model> {
     /// Where the counter lies, under some dot: they change with each edit.
     entry: S::Delta,
@@ -74,6 +78,7 @@ impl<S: Model> Default for Rights<S> {
 }
 
 impl<S: Model> Rights<S> {
+    /// Returns the state of the counter that this entry locates, if it has any here.
     fn find(&mut self, entry: &S::Delta) -> Option<&mut Wanted<S>> {
         self.counters.iter_mut().find(|wanted| wanted.entry.has_first_entry_of(entry))
     }
@@ -83,7 +88,7 @@ impl<S: Model> Rights<S> {
         self.counters.iter_mut().for_each(|wanted| wanted.callers.retain(|caller| caller.call != call));
     }
 
-    /// The store has failed: the answers to all calls.
+    /// Drops all waiting calls, as the store has failed. Returns the events that end them.
     pub(super) fn close(&mut self) -> Vec<Event> {
         let calls = core::mem::take(&mut self.counters).into_iter().through(|wanted| wanted.callers);
         calls.map(|Caller { call, .. }| Event::Answered { call, outcome: Outcome::Closed }).collect()
@@ -104,8 +109,8 @@ impl<S: Model> Wanted<S> {
         }
     }
 
-    /// How many of the rights that are here belong to callers who were told of them. What was spent since the last look was
-    /// spent by those who had waited longest.
+    /// Returns how many of the rights that are `here` are kept for callers. What was spent since the last call is
+    /// deducted from those who had waited longest.
     fn update_kept_rights(&mut self, here: u64, now: Steady) -> u64 {
         let mut spent = core::mem::replace(&mut self.here, here).saturating_sub(here);
         self.kept.retain_mut(|(until, amount)| {
@@ -117,6 +122,7 @@ impl<S: Model> Wanted<S> {
         self.kept.iter().fold(0, |sum, (_, amount)| sum.saturating_add(*amount))
     }
 
+    /// Returns whether some rights are still kept for a caller.
     fn is_kept(&self, now: Steady) -> bool {
         self.kept.last().is_some_and(|(until, _)| *until > now)
     }
@@ -145,7 +151,8 @@ impl<S: Model> Rights<S> {
         self.inherits = true;
     }
 
-    /// Has a call wait for rights of the counter at this entry.
+    /// Begins a call that waits for `amount` rights of the counter that `found` locates. It is answered at once if the
+    /// store has failed, too many calls wait, or the counter does not exist.
     pub(super) fn gather(
         &mut self,
         cx: &mut Context<'_, S>,
@@ -188,7 +195,7 @@ impl<S: Model> Rights<S> {
         if self.inherits { counter.available_to_lineage(view.id()) } else { counter.available(view.id()) }
     }
 
-    /// Answers callers whose rights are here or whose time is over, and asks for what others miss.
+    /// Serves the callers of each counter, forgets the counters that nobody needs any more, and sets the next timer.
     pub(super) fn serve_callers(&mut self, cx: &mut Context<'_, S>, now: Now) {
         if self.counters.is_empty() || cx.view.has_failed {
             return;
@@ -211,23 +218,27 @@ impl<S: Model> Rights<S> {
         self.counters = counters;
     }
 
+    /// Answers the callers of one counter whose rights are here, cannot be had, or whose time is over. It asks another
+    /// replica for what the remaining ones lack.
     fn serve_counter(&mut self, cx: &mut Context<'_, S>, wanted: &mut Wanted<S>, now: Now) {
         let me = cx.view.id();
         let counter = cx.state.rights_counter(&wanted.entry);
         let (here, elsewhere) = counter.map_or((0, 0), |counter| self.count_rights(cx.view, counter));
-        let all = here.saturating_add(elsewhere);
-        let came = here > wanted.here;
+        let total = here.saturating_add(elsewhere);
+        let have_arrived = here > wanted.here;
         let kept = wanted.update_kept_rights(here, now.steady);
         let mut left = here.saturating_sub(kept);
         let mut missing = 0_u64;
         let mut gave_up = false;
+
+        // Callers are served in order. One waits on only if enough rights exist somewhere and it still has time.
         wanted.callers.retain(|caller| {
-            let outcome = Outcome::Rights { here: left, elsewhere: all - left };
+            let outcome = Outcome::Rights { here: left, elsewhere: total - left };
             let is_here = caller.amount <= left;
             if is_here {
                 left -= caller.amount;
                 wanted.kept.push((now.steady + KEPT_FOR, caller.amount));
-            } else if caller.amount <= all && caller.by > now.steady {
+            } else if caller.amount <= total && caller.by > now.steady {
                 missing = missing.saturating_add(caller.amount);
                 return true;
             }
@@ -236,8 +247,9 @@ impl<S: Model> Rights<S> {
             false
         });
 
+        // Track who grants and who stays silent, as silent replicas are asked last.
         let is_due = wanted.again.is_none_or(|again| again <= now.steady);
-        if came {
+        if have_arrived {
             // So there is a new question, and whoever they came from answers.
             wanted.questions = 0;
             wanted.again = None;
@@ -262,7 +274,7 @@ impl<S: Model> Rights<S> {
         let amount = missing.saturating_sub(left).min(elsewhere);
         if amount == 0 {
             wanted.again = None;
-        } else if came || is_due {
+        } else if have_arrived || is_due {
             wanted.again = self.ask_for_rights(cx, wanted, amount, now);
         }
     }
@@ -280,8 +292,8 @@ impl<S: Model> Rights<S> {
         (here, elsewhere)
     }
 
-    /// Asks one of those that have rights: who did not answer comes last, and of the others who is linked comes first, and then
-    /// who has most. Returns when the next one is due; none if nobody could be asked.
+    /// Asks one holder for `amount` rights. Silent holders come last. Of the others, linked ones come first, and then
+    /// those that have most. Returns when the next request is due, or `None` if nobody could be asked.
     fn ask_for_rights(
         &mut self,
         cx: &mut Context<'_, S>,
@@ -290,9 +302,9 @@ impl<S: Model> Rights<S> {
         now: Now,
     ) -> Option<Steady> {
         let to = cx.view.id();
-        // What comes to the id of a moment, or to one that is given up, is lost with it.
-        let stays = cx.view.identity.former().is_none() && !cx.view.identity.is_frozen();
-        let counter = cx.state.rights_counter(&wanted.entry).filter(|_| stays)?;
+        // Rights that come to a temporary id, or to one that is given up, are lost with it.
+        let is_id_permanent = cx.view.identity.former().is_none() && !cx.view.identity.is_frozen();
+        let counter = cx.state.rights_counter(&wanted.entry).filter(|_| is_id_permanent)?;
         let mut linked = Few::new();
         cx.view.peers.values().filter_map(Peer::member).for_each(|id| linked.insert(id, ()));
 
@@ -304,15 +316,15 @@ impl<S: Model> Rights<S> {
             .holders()
             .filter(|(id, _)| !self.owns_rights_of(cx.view, *id) && !cx.view.roster.retired().contains_key(id));
         let holders: Vec<(ReplicaId, u64)> = holders.collect();
-        let (of, _) = holders.iter().copied().min_by_key(rank)?;
-        let granted = counter.granted_by(of, to);
-        let link = Self::link_towards(cx, of, None)?;
-        let ask = AskRights { of, to, hops: 0, granted, amount, entry: wanted.entry.clone() };
+        let (holder, _) = holders.iter().copied().min_by_key(rank)?;
+        let granted = counter.granted_by(holder, to);
+        let link = Self::link_towards(cx, holder, None)?;
+        let ask = AskRights { of: holder, to, hops: 0, granted, amount, entry: wanted.entry.clone() };
         cx.actions.push((link, ask));
-        wanted.asked.insert(of, granted);
-        wanted.last = Some(of);
+        wanted.asked.insert(holder, granted);
+        wanted.last = Some(holder);
 
-        // Longer only where all were asked.
+        // The wait doubles each time that all holders have been asked.
         let doubled = (wanted.questions / holders.len()).min(DOUBLED_MAX);
         wanted.questions += 1;
         Some(now.steady + cx.view.config.timing.ask_again * (1 << doubled))
@@ -342,7 +354,8 @@ impl<S: Model> Rights<S> {
         }
     }
 
-    /// How many rights the asker is to get.
+    /// Returns how many rights to grant: what the asker wants, less what is on its way there already, as far as they
+    /// can be spared. Returns `None` if the counter is unknown, or this store may be an older copy.
     pub(super) fn grantable(&mut self, view: &View<'_>, state: &S::State, ask: &AskRights<S>, now: Now) -> Option<u64> {
         let counter = state.rights_counter(&ask.entry)?;
         // Who had more of this replica than it knows of shows that its store is an older one. Others may have spent the rest.
@@ -353,6 +366,7 @@ impl<S: Model> Rights<S> {
         Some(ask.amount.saturating_sub(on_the_way).min(spare))
     }
 
+    /// Deducts granted rights from those that were here, so that they are not taken for spent by a caller.
     pub(super) fn note_granted(&mut self, entry: &S::Delta, amount: u64) {
         if let Some(wanted) = self.find(entry) {
             // No caller has spent these.

@@ -1,4 +1,9 @@
-//! Who keeps the scope's data, what each is known to have, and who will write no more.
+//! Tracks the *members*, which are the other replicas that keep the scope's data: what each is known to have, and which
+//! will write no more.
+//!
+//! An edit is *stable* once every member that *counts* has it on disk. A member begins to count after a repair
+//! (anti-entropy) with a replica that does, and becomes *active* once it has all that is stable. After a long silence
+//! it is *dormant*, and counts no more. A *retired* replica makes no more edits, and leaves the roster.
 
 #[cfg(feature = "drive")]
 mod group;
@@ -44,8 +49,8 @@ const MANY_RETIRED: usize = 64;
 
 struct Member {
     standing: Standing,
-    /// Joining or dormant, and repaired: it holds back what is stable from now on, and counts once it has what was
-    /// stable by then.
+    /// Stability waits for it. A joining or dormant member counts after a repair, and becomes active once it has what
+    /// was stable by then.
     is_counted: bool,
     heard: Steady,
     /// Only others have told of it. It may be one more name of a store that has changed its id.
@@ -119,7 +124,7 @@ const LOOKED_AT_PER_MS: usize = 500;
 const CROWD: usize = 32;
 
 impl Roster {
-    /// The roster that was stored: everybody in it is as it was, and heard now.
+    /// Rebuilds the roster from the store. Each stored member counts, and is taken to have been heard `now`.
     pub(crate) fn load(
         members: &[(ReplicaId, DotSet)],
         retired: &[(ReplicaId, u64)],
@@ -170,7 +175,8 @@ impl Roster {
         self.members.get(&replica).is_none_or(|member| member.is_hearsay)
     }
 
-    /// A sign of life, and that it has durably received these. True if it was not known before.
+    /// Notes a sign of life from a replica, and that it `has` these dots on disk. An unknown one is added as joining,
+    /// if there is room. Returns whether it was added.
     pub(crate) fn heard(&mut self, replica: ReplicaId, has: &DotSet, now: Steady, limits: &Limits) -> bool {
         self.now = self.now.max(now);
         if let Some(member) = self.members.get_mut(&replica) {
@@ -231,8 +237,8 @@ impl Roster {
         self.runs_added = 0;
     }
 
-    /// Whether to look now at what is stable, and who counts. That costs what is not stable, for each member. So where
-    /// this is much it is not done after each word of each peer.
+    /// Returns whether stability may be recomputed now, and if so starts the next pause. That work costs the unstable
+    /// runs for each member. So where this is much, or there are many `links`, it is not done after each message.
     pub(crate) fn is_due(&mut self, links: usize) -> bool {
         self.is_late = self.now < self.next;
         if !self.is_late {
@@ -262,8 +268,9 @@ impl Roster {
         }
     }
 
-    /// Somebody else said that a replica which counts has these. A sign of life only where that is news: what is told
-    /// again of one that is gone must not keep it for ever.
+    /// Notes that a peer says that a counting replica `has` these dots, and adds that replica if it is unknown.
+    ///
+    /// That is a sign of life only if it is news: what is repeated about one that is gone must not keep it for ever.
     pub(crate) fn hearsay(&mut self, replica: ReplicaId, has: &DotSet, now: Steady, limits: &Limits) {
         if self.members.contains_key(&replica) {
             let news = self.learn(replica, has, limits);
@@ -277,8 +284,8 @@ impl Roster {
         }
     }
 
-    /// It has ended a repair with somebody who counts, so it has what everybody had when that began. What became stable
-    /// in between it may lack: it holds back the rest from now on, and counts when [`admit`](Self::admit) finds it
+    /// Makes a member count. It has ended a repair with somebody who counts, so it has what everybody had when that
+    /// began. It may lack what became stable in between, so it is active only when [`admit`](Self::admit) finds it
     /// level.
     pub(crate) fn caught_up(&mut self, replica: ReplicaId, now: Steady) {
         let Some(member) = self.members.get_mut(&replica) else { return };
@@ -292,7 +299,7 @@ impl Roster {
         }
     }
 
-    /// Those that count from now on, as they have all that is stable.
+    /// Makes the counting members active that have all that is stable. Returns whether there were any.
     pub(crate) fn admit(&mut self) -> bool {
         #[cfg(feature = "drive")]
         if !core::mem::take(&mut self.has_joiners) {
@@ -313,10 +320,12 @@ impl Roster {
         admitted
     }
 
-    /// Replicas that fall silent now.
+    /// Makes the counting members dormant that were silent for longer than `after`, and returns them.
     pub(crate) fn fall_dormant(&mut self, now: Steady, after: Duration) -> Vec<ReplicaId> {
         self.now = self.now.max(now);
         let mut silent = Vec::new();
+
+        // Among many members, a cached bound saves the pass over all of them.
         #[cfg(not(crdt_small))]
         if self.members.len() >= CROWD && now - self.heard_min <= after {
             return silent;
@@ -344,7 +353,7 @@ impl Roster {
         silent
     }
 
-    /// The earliest moment at which somebody may fall silent, or a look is due that was put off.
+    /// Returns the earliest time at which a member may fall dormant, or a postponed computation of stability is due.
     pub(crate) fn deadline(&self, after: Duration) -> Option<Steady> {
         // It may be too early. `fall_dormant` then finds nobody, and raises the bound.
         #[cfg(not(crdt_small))]
@@ -357,30 +366,36 @@ impl Roster {
         silent.chain(self.is_late.then_some(self.next)).min()
     }
 
-    /// Moves what is stable as far as everybody is known to be; `mine` is durable here. True if it grew.
+    /// Adds the dots to the stable ones that are durable here (`mine`) and at all counting members. Returns whether
+    /// there were any.
     ///
-    /// Only ever an under-estimate, and it never shrinks: a replica counts once it has caught up with all this covers.
+    /// The result is only ever an under-estimate, and never shrinks: a replica is active only once it has all that this
+    /// covers.
     pub(crate) fn advance(&mut self, mine: &DotSet, limits: &Limits) -> bool {
-        let crowded = self.known_runs > limits.roster_runs_max / 2;
+        let is_crowded = self.known_runs > limits.roster_runs_max / 2;
         #[cfg(feature = "drive")]
-        if !crowded && self.is_held_back(mine) {
+        if !is_crowded && self.is_held_back(mine) {
             return false;
         }
 
-        let cut =
-            if crowded { self.bases.iter_mut().filter_map(|base| Base::cut(base, mine)).collect() } else { Vec::new() };
+        // When the known dots take too much memory, those that are not here are forgotten.
+        let cut = if is_crowded {
+            self.bases.iter_mut().filter_map(|base| Base::cut(base, mine)).collect()
+        } else {
+            Vec::new()
+        };
         for member in self.members.values_mut() {
             // Claims about what is not here are believed until there are too many of them to keep.
             let is_due = member.runs_added > KNOWN_RUNS_MAX;
             if is_due {
                 member.runs_added = 0;
             }
-            if crowded || is_due && member.known.rest().run_count() > KNOWN_RUNS_MAX {
+            if is_crowded || is_due && member.known.rest().run_count() > KNOWN_RUNS_MAX {
                 member.known.retain(mine, &cut);
             }
         }
 
-        if crowded {
+        if is_crowded {
             self.count_runs();
         }
 
@@ -399,7 +414,7 @@ impl Roster {
 
         let news = news.into_owned();
         // A crowded roster is gone through anyway, and `is_due` has to allow for that.
-        if mine.replica_count() > FEW_WRITERS && !crowded {
+        if mine.replica_count() > FEW_WRITERS && !is_crowded {
             unstable.subtract(&news);
             self.unstable = Some(if unstable.is_empty() { DotSet::new() } else { unstable });
         }
@@ -408,6 +423,7 @@ impl Roster {
             return false;
         }
 
+        // A retirement is complete once all dots of that replica are stable.
         if !self.unsettled.is_empty() {
             let writers = news.runs().map(|(writer, ..)| writer);
             self.may_settle.extend(writers.filter(|writer| self.unsettled.contains_key(writer)));
@@ -433,12 +449,15 @@ impl Roster {
         self.stable.share()
     }
 
-    /// The members that count with what they have, and what is stable, for the store. That is written every few seconds. So among
-    /// very many writers, or many retired ones, it tells only of the `own` dots, and the first repairs tell the rest again.
+    /// Returns the counting members with what they have, and the stable dots, for the store. A member that is not
+    /// active yet gets no dots.
+    ///
+    /// That is written every few seconds. So among very many writers, or many retired ones, only the `own` dots are
+    /// kept, and the first repairs tell the rest again.
     pub(crate) fn to_store(&self, received: &DotSet, own: &DotSet) -> (Vec<(ReplicaId, DotSet)>, DotSet) {
-        let is_much = received.replica_count() > MANY_WRITERS || self.retired.len() > MANY_RETIRED;
-        let part = |known: &Known| if is_much { known.among(own) } else { known.to_dot_set() };
-        let stable = if is_much { self.stable.intersection(own) } else { self.stable.clone() };
+        let is_too_large = received.replica_count() > MANY_WRITERS || self.retired.len() > MANY_RETIRED;
+        let part = |known: &Known| if is_too_large { known.among(own) } else { known.to_dot_set() };
+        let stable = if is_too_large { self.stable.intersection(own) } else { self.stable.clone() };
         let row = |member: &Member| match member.standing {
             Standing::Active => Some(part(&member.known)),
             _ => (cfg!(feature = "drive") && member.is_counted).then(DotSet::new),
@@ -472,12 +491,14 @@ impl Roster {
         self.members.get(&replica).map(|member| member.standing)
     }
 
+    /// Returns when a member last gave a sign of life.
     #[cfg(feature = "drive")]
     pub(crate) fn heard_at(&self, replica: ReplicaId) -> Option<Steady> {
         self.members.get(&replica).map(|member| member.heard)
     }
 
-    /// A replica has taken its former id back. It has what it had, and counts as it did.
+    /// Moves a member from its temporary id to the former one that it has taken back. It has what it had, and counts as
+    /// it did.
     pub(crate) fn rename(&mut self, temporary: ReplicaId, former: ReplicaId) {
         if let Some(member) = self.members.remove(&temporary) {
             self.members.insert(former, member);
@@ -486,13 +507,14 @@ impl Roster {
         }
     }
 
-    /// Forgets a replica of our own that is no more: its old id.
+    /// Removes an id that is no separate replica any more: a peer's previous id, or one that this replica has taken.
     pub(crate) fn forget(&mut self, replica: ReplicaId) {
         self.members.remove(&replica);
         self.bump_version();
         self.count_runs();
     }
 
+    /// Raises the version after a member has ceased to count, so that a group reviews its links.
     fn bump_version(&mut self) {
         #[cfg(feature = "drive")]
         {
@@ -500,7 +522,8 @@ impl Roster {
         }
     }
 
-    /// Somebody said that a replica makes no dots above `last`, so nothing waits for it any more. True if that is new.
+    /// Records that a replica makes no dots above `last`, and removes it from the members. Returns false if that was
+    /// known, or the table has `retired_max` rows.
     pub(crate) fn retire(&mut self, replica: ReplicaId, last: u64, retired_max: usize) -> bool {
         let known = self.retired.get(&replica).copied();
         let full = known.is_none() && self.retired.len() >= retired_max;
@@ -508,6 +531,7 @@ impl Roster {
             return false;
         }
 
+        // The hash of the table is a sum, so one row can be exchanged in it.
         let before = known.map_or(0, |known| row_hash(replica, known));
         self.retired_hash = self.retired_hash.wrapping_sub(before).wrapping_add(row_hash(replica, last));
         if last > 0 {
@@ -517,6 +541,8 @@ impl Roster {
         self.retired.insert(replica, last);
         self.members.remove(&replica);
         self.bump_version();
+
+        // The list of changes lets a peer be sent only the rows that it lacks.
         self.newest += 1;
         self.changes.insert(self.newest, (replica, self.retired_hash));
         if self.changes.len() > 2 * self.retired.len() {
@@ -547,7 +573,7 @@ impl Roster {
         self.changes.iter().rev().find(|(_, (_, then))| *then == hash).map(|(number, _)| *number)
     }
 
-    /// The rows that came after a change, or rose.
+    /// Returns the retired replicas that were added, or whose last counter rose, after the change with this number.
     pub(crate) fn retired_since(&self, change: u64) -> Vec<(ReplicaId, u64)> {
         let later = self.changes.range(change.saturating_add(1)..);
         let rows: BTreeMap<ReplicaId, u64> =

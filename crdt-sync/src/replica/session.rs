@@ -159,7 +159,8 @@ impl Session {
         with_editor::<S, S, _, _, _, _>(f, |editor| self.apply_edit(replica, editor, now))
     }
 
-    /// The body of [`try_edit`](Self::try_edit).
+    /// Checks that the replica has what the guarantees require, runs the editor, and adds the edit to the token.
+    /// Returns `None` if the editor's closure failed. This is the body of [`try_edit`](Self::try_edit) for any model.
     pub(crate) fn apply_edit<S: Model>(
         &mut self,
         replica: &mut Replica<S>,
@@ -175,13 +176,15 @@ impl Session {
         Ok(edited)
     }
 
-    /// The client is told that its edit is made. If that changed nothing, the edits of others have made it so, and they count as
-    /// the client's own: who removes what is gone already must not see it again elsewhere.
+    /// Adds a successful edit to the token. `before` is the replica's last counter before it.
+    ///
+    /// If the edit changed nothing, the edits of others have made it so, and they count as the client's own: who
+    /// removes what is gone already must not see it again elsewhere.
     pub(crate) fn note_write<S: Model>(&mut self, replica: &mut Replica<S>, before: u64) {
         if last_of(replica) > before { self.note_edit(replica, before) } else { self.note_all_written(replica) }
     }
 
-    /// All that is here counts as written by the client.
+    /// Adds all edits that the replica has to the token's writes, as if the client had made them.
     pub(crate) fn note_all_written<S: Model>(&mut self, replica: &mut Replica<S>) {
         let writes = with_missing(replica.newest(), self.token.writes(), replica.received());
         self.token = Token::of(self.token.scope(), self.token.reads(), &writes);
@@ -213,6 +216,8 @@ impl Session {
         &self.token
     }
 
+    /// Fails with the missing dots, unless the replica has all that it `needs`. Edits that were issued again are looked
+    /// for under their new dots.
     fn check<S: Model>(needs: DotSet, replica: &Replica<S>) -> Result<(), SessionError> {
         let missing = replica.with_reissued(needs).difference(replica.received());
         if missing.is_empty() { Ok(()) } else { Err(SessionError::NotYet(missing)) }
@@ -250,7 +255,7 @@ impl Session {
     }
 }
 
-/// The number of the last dot that a replica has made.
+/// Returns the counter of the last dot that a replica has made under its present id.
 pub(crate) fn last_of<S: Model>(replica: &Replica<S>) -> u64 {
     replica.received().last(replica.id())
 }

@@ -1,4 +1,8 @@
 //! What the later parts may read of the earlier ones. It does not name the data type, so code on it is compiled once.
+//!
+//! A *near* link pushes or announces all edits. Only a large group of servers has other links. A *hint link* leads to a
+//! shared message system: it has many senders, and no repair runs on it. An edit is *stable* once every active replica
+//! has it on disk.
 
 mod alone;
 mod homes;
@@ -53,7 +57,7 @@ impl View<'_> {
         self.config.durability != Durability::Memory
     }
 
-    /// Whether this replica is in a group so large that some of its links are not near.
+    /// Returns whether this replica is in a group so large that some of its links are not near.
     #[inline]
     pub(super) fn has_far_links(&self) -> bool {
         #[cfg(feature = "drive")]
@@ -77,13 +81,13 @@ impl View<'_> {
         self.peers.values().filter(|peer| peer.is_open()).filter_map(Peer::member)
     }
 
-    /// Open links to peers that keep data and satisfy a condition.
+    /// Returns the open links, other than hint links, for which `fits` is true.
     pub(super) fn partners(&self, mut fits: impl FnMut(PeerId, &Peer) -> bool) -> Vec<PeerId> {
         let open = self.peers.iter().filter(|(_, peer)| peer.is_open() && peer.kind != LinkKind::Hint);
         open.filter(|(id, peer)| fits(**id, peer)).map(|(id, _)| *id).collect()
     }
 
-    /// Calls `visit` with each open link that carries all edits. In a large group, that costs nothing for the others.
+    /// Calls `visit` with each open near link. In a large group, that costs nothing for the others.
     pub(super) fn visit_near_peers(&self, mut visit: impl FnMut(PeerId, &Peer)) {
         #[cfg(feature = "drive")]
         if let Some(near) = self.near {
@@ -133,10 +137,11 @@ impl View<'_> {
         id == self.id() || self.peers.iter().any(|(_, peer)| peer.open.as_ref().is_some_and(is_other))
     }
 
-    /// Whether others keep the data, and all of them have these on disk. Who is linked and has not caught up yet lacks some,
-    /// as far as anybody knows.
+    /// Returns whether other replicas keep the data, and all of them have these dots on disk. A linked replica that has
+    /// not caught up yet is taken to lack some. For a relay that knows itself to be the only store, its own disk is
+    /// enough.
     pub(super) fn all_have(&self, dots: &DotSet) -> bool {
-        let lacks = |replica| matches!(self.roster.standing(replica), Some(Standing::Joining | Standing::Dormant));
+        let is_behind = |replica| matches!(self.roster.standing(replica), Some(Standing::Joining | Standing::Dormant));
         #[cfg(feature = "drive")]
         if self.has_rows && !self.roster.joiners_have(dots) {
             return false;
@@ -145,7 +150,7 @@ impl View<'_> {
         let is_lone = || self.voting.alone().is_some_and(super::voting::Alone::is_lone) && !self.voting.is_sequenced();
         let has_others = self.roster.active().next().is_some();
         (has_others && dots.is_subset(self.roster.stable()) || !has_others && is_lone() && dots.is_subset(self.on_disk))
-            && !self.linked_replicas().any(lacks)
+            && !self.linked_replicas().any(is_behind)
     }
 
     /// Refuses counters absurdly far above all that is known of their replicas: one forged dot must not end an id's
@@ -162,6 +167,8 @@ impl View<'_> {
         if last > last_max { Err(FrameError::CounterJump) } else { Ok(()) }
     }
 
+    /// Validates that no dot which a record names, as its own, as a cause or as removed, has an implausibly high
+    /// counter.
     pub(super) fn check_record<S: Model>(&self, record: &Record<S>) -> Result<(), FrameError> {
         self.check_last(record.own.replica, record.own.last)?;
         self.check_jump(&record.after)?;

@@ -1,4 +1,8 @@
 //! Who decides the order of commits: the voters that the state names, or a sequencer. `strong/voters.rs` has the rules.
+//!
+//! The *electorate* is the list of voters with its revision. Each *step* of a change is a commit that writes it into
+//! the state. Commits are written under a shared id, the *group*. Without configured voters, a relay *announces* its
+//! own to its clients, the *followers*. A store that is the only voter marks the scope as its own by a *claim*.
 
 mod alone;
 
@@ -58,6 +62,8 @@ struct Relay {
 }
 
 impl Voting {
+    /// Creates the part from the configured voters. If the state (`fields`) holds a later step, its voters replace
+    /// those in `config`.
     pub(super) fn open(fields: Option<&Document>, config: &mut Config) -> Self {
         Self {
             group: group_of(config.scope),
@@ -82,7 +88,8 @@ impl Voting {
         self.electorate.as_ref().map(|(_, electorate)| electorate)
     }
 
-    /// Takes over a newer step from the state, if it has one. Returns whether the same voters have decided all along.
+    /// Adopts a newer step from the state, and puts its voters into `config`. Returns `None` if there is none, and
+    /// otherwise whether the same voters have decided all along.
     pub(super) fn follow(&mut self, fields: Option<&Document>, config: &mut Config) -> Option<bool> {
         let (since, before) = self.electorate.as_ref()?;
         let (since, after) = Electorate::read(fields?, self.group, *since).filter(|_| !self.is_of_store(config))?;
@@ -167,21 +174,23 @@ impl Voting {
         self.seeks() && self.group != group_of(config.scope)
     }
 
+    /// Switches to the announced voters and their group, or to none, and puts them into `config`. A later step in the
+    /// state overrides them, unless the group is that of a store which votes alone.
     pub(super) fn adopt(
         &mut self,
-        said: Option<Announcement>,
+        announced: Option<Announcement>,
         fields: Option<&Document>,
         received: &DotSet,
         config: &mut Config,
     ) {
-        self.group = said.as_ref().map_or_else(|| group_of(config.scope), |said| said.group);
-        config.voters = said.as_ref().map(|said| said.voters.clone());
+        self.group = announced.as_ref().map_or_else(|| group_of(config.scope), |announced| announced.group);
+        config.voters = announced.as_ref().map(|announced| announced.voters.clone());
         self.electorate = if self.is_of_store(config) {
             config.voters.clone().map(|voters| (0, Electorate::founding(voters)))
         } else {
             load(fields, config)
         };
-        self.announcement = said;
+        self.announcement = announced;
         self.note_decided(received.last(self.group));
     }
 
@@ -274,6 +283,7 @@ impl Voting {
         true
     }
 
+    /// Returns the links of the clients that have asked this relay for its voters, and are told of changes.
     pub(super) fn followers(&self) -> Vec<PeerId> {
         self.relay().map_or_else(Vec::new, |relay| relay.followers.iter().map(|(link, ())| *link).collect())
     }
@@ -288,7 +298,8 @@ impl Voting {
     }
 }
 
-/// The newest step in this state and its counter, or the founding voters and 0. Puts these voters into the configuration.
+/// Returns the newest step in this state with the counter of its commit, or else the founding voters and 0. Puts these
+/// voters into the configuration.
 fn load(fields: Option<&Document>, config: &mut Config) -> Option<(u64, Electorate)> {
     let voters = config.voters.as_mut()?;
     let stored = fields.and_then(|fields| Electorate::read(fields, group_of(config.scope), 0));

@@ -1,4 +1,11 @@
-//! What this replica can vouch for: the level of a read, and the answer to a call.
+//! Works out what this replica can vouch for: the guarantees of a read, and the outcome of a call.
+//!
+//! Data is *committed* once a majority of the voters has it on disk, and *stable* once every active replica has. A
+//! *token* holds the dots that a client has read and written. `faulty!` is false outside tests, where it switches on a
+//! deliberate bug.
+//!
+//! A *call* is a request that is answered later, by its deadline at the latest. The *frontier* is the set of the newest
+//! received dots: every other received edit is a cause of one of them.
 
 use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
@@ -8,7 +15,7 @@ use crate::replica::roster::Known;
 use crate::replica::view::View;
 use crate::types::{Achieved, Ack, Guarantees, Mode, Now, Outcome, Receipt, Token};
 
-/// What shows that a majority of the voters has all data that is here.
+/// The evidence that a majority of the voters has all data that is here.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Evidence {
     None,
@@ -19,6 +26,8 @@ pub(super) enum Evidence {
 }
 
 impl Calls {
+    /// Returns the guarantees that a read has at this moment, for the client with this token. If only gossip says that
+    /// the data is committed, it also requests a question to the voters.
     #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn achieved(&self, view: &View<'_>, token: Option<&Token>, now: Now) -> Achieved {
         let is_here = |dots: Option<&DotSet>| {
@@ -27,6 +36,8 @@ impl Calls {
         };
         let reads = is_here(token.map(Token::reads));
         let writes = is_here(token.map(Token::writes));
+
+        // The frontier stands for all data only in causal mode, and while no own edit is in the open record.
         let is_closed = view.is_closed && view.config.mode == Mode::Causal;
         let evidence =
             if is_closed && view.config.voters.is_some() { self.evidence_of_commit(view) } else { Evidence::None };
@@ -49,13 +60,15 @@ impl Calls {
         }
     }
 
+    /// Counts the voters that have the frontier, and returns how well that shows the data to be committed. A voter has
+    /// *announced* it if any message says so, and *vouched* for it if its own answer did.
     pub(super) fn evidence_of_commit(&self, view: &View<'_>) -> Evidence {
         let Some(voters) = &view.config.voters else { return Evidence::None };
         // A voter with later commits may have lost its vote by them.
         let counts = |known: &Known| known.has(view.frontier) && known.last(view.voting.group()) <= view.slot();
-        let me = usize::from(view.votes() && view.frontier.is_subset(view.on_disk));
-        let mut announced = me;
-        let mut vouched = me;
+        let own_vote = usize::from(view.votes() && view.frontier.is_subset(view.on_disk));
+        let mut announced = own_vote;
+        let mut vouched = own_vote;
         for (id, known) in view.roster.active() {
             if voters.contains(id) && !view.is_me(id) && counts(known) {
                 announced += 1;
@@ -83,14 +96,15 @@ impl Calls {
         need.is_subset(view.received)
     }
 
-    /// The answer to a call, if all that it asks for is the case.
+    /// Returns the outcome of a call whose aim is met, or `None` if it has to wait on.
     pub(super) fn outcome(&self, view: &View<'_>, waiting: &Waiting, now: Now) -> Option<Outcome> {
         match &waiting.aim {
             Aim::Read { level, token, heard } => {
-                let is_young = || level.age().is_none_or(|most| self.age(view, now).is_some_and(|age| age <= most));
-                let is_heard = !level.asks_quorum() || view.voting.is_quorum(heard.len());
-                let met = is_heard && Self::has(view, &waiting.need) && is_young();
-                met.then(|| {
+                let is_fresh_enough =
+                    || level.age().is_none_or(|most| self.age(view, now).is_some_and(|age| age <= most));
+                let has_quorum = !level.asks_quorum() || view.voting.is_quorum(heard.len());
+                let is_met = has_quorum && Self::has(view, &waiting.need) && is_fresh_enough();
+                is_met.then(|| {
                     let quorum = if level.asks_quorum() { heard.clone() } else { Vec::new() };
                     let linearizable = level.is_linearizable();
                     Outcome::Here(Achieved { quorum, linearizable, ..self.achieved(view, token.as_ref(), now) })
@@ -118,7 +132,8 @@ impl Calls {
         }
     }
 
-    /// The answer to a call whose time is over.
+    /// Returns the outcome of a call whose deadline has passed: what was reached, and for a read the first requirement
+    /// that is not met.
     pub(super) fn failure(&self, view: &View<'_>, waiting: &Waiting, now: Now) -> Outcome {
         match &waiting.aim {
             Aim::Acked { ack: Ack::Active, .. } => {

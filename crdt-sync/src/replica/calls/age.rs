@@ -1,5 +1,7 @@
-//! How old the data here may be. Rounds of questions to all voters tell: once all that they answer is here, the data is no
-//! older than the question.
+//! Measures how old the data here may be.
+//!
+//! The replica asks all voters for their newest dots, in a *round*. Once all that a voter has named is here, the data
+//! is no older than the question, compared with that voter. A *bounded* read is one that limits this age.
 
 use core::time::Duration;
 
@@ -62,7 +64,8 @@ impl Age {
 }
 
 impl Calls {
-    /// How old the data here may be: everything that any voter had so long ago is here. None if a voter was never heard.
+    /// Returns how old the data here may be: everything that any voter had so long ago is here. Returns `None` without
+    /// voters, or if one was never heard.
     #[inline]
     pub(crate) fn age(&self, view: &View<'_>, now: Now) -> Option<Duration> {
         view.config.voters.as_ref()?;
@@ -70,7 +73,8 @@ impl Calls {
         age
     }
 
-    /// The voter that was silent for the longest time, and since when; none without voters.
+    /// Returns the voter compared with which the data is oldest, and that age. The age is `None` if the voter was never
+    /// heard, or the machine has slept since. Returns `None` without voters.
     pub(super) fn oldest(&self, view: &View<'_>, now: Now) -> Option<(ReplicaId, Option<Duration>)> {
         let slept = self.has_slept(now);
         let ages = view.config.voters.as_ref()?.ids().iter().map(|voter| {

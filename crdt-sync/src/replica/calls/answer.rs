@@ -1,4 +1,4 @@
-//! Answers to the questions of peers. A question waits here until the disk has what it names.
+//! Buffers the questions of peers until the dots that they name are on disk here, or their deadline passes.
 
 use core::time::Duration;
 
@@ -40,7 +40,7 @@ impl Calls {
         self.asked.insert((from, ask.call), Asked { by, ask });
     }
 
-    /// The questions whose edits are on disk by now.
+    /// Removes and returns the questions whose dots are on disk by now, each with its link.
     pub(crate) fn take_answerable(&mut self, view: &View<'_>) -> Vec<(PeerId, Ask)> {
         let ready = self.asked.iter().filter(|(_, asked)| Self::has_on_disk(view, &asked.ask.need));
         let ready: Vec<_> = ready.map(|(key, _)| *key).collect();
@@ -64,7 +64,7 @@ impl Calls {
         voted.into_iter().for_each(|call| self.try_resolve(cx, call, now));
     }
 
-    /// Tells peers whose time is over that it is.
+    /// Drops the questions whose deadline has passed, and answers them with [`Verdict::Late`].
     pub(super) fn expire_questions(&mut self, cx: &mut Context<'_>, now: Now) {
         let late = self.asked.iter().filter(|(_, asked)| asked.by <= now.steady);
         let late: Vec<(PeerId, u64)> = late.map(|(key, _)| *key).collect();

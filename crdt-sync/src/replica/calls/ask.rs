@@ -1,4 +1,5 @@
-//! What others are asked: whether they have an edit on disk, and what the newest edit is that they have.
+//! Sends the questions of waiting calls to other replicas, and counts their answers. A question asks whether the peer
+//! has an edit on disk, or which its newest edits (its *frontier*) are.
 //!
 //! ```text
 //!   acknowledge   Ask { need }          ──► voters    ◄── Answer (yes), once it is on disk there
@@ -6,6 +7,9 @@
 //!   bounded       the same, of all voters: how long ago was it asked?
 //! ```
 //! Questions and answers name a few dots each. Edits themselves take the same way as always: by push and repair.
+//!
+//! A client without a link to a voter asks its *home* server, which passes the question on. While the voters change,
+//! their list is *sealed*, and questions wait. `faulty!` is false outside tests, where it switches on a deliberate bug.
 
 use crdt_core::{Dot, DotSet, ReplicaId};
 
@@ -18,14 +22,16 @@ use crate::types::{Ack, Call, LinkKind, Now, Open, PeerId};
 use crate::wire::{Answer, Ask, Verdict};
 
 impl Calls {
-    /// Puts a call's question to everybody whom it is for, and who was not asked yet.
+    /// Sends a call's question to each peer that it is meant for and that was not asked yet, and plans a retry.
     pub(crate) fn ask_others(&mut self, cx: &mut Context<'_>, call: Call, now: Now) {
         let Some(waiting) = self.waiting.get(&call) else { return };
         // Far peers acknowledge nothing unless they are asked, and the tree of the group takes up to a second.
         let asks_all = cx.view.has_far_links() && matches!(waiting.aim, Aim::Acked { ack: Ack::Active, .. });
         let Some(to_voters) = asks_voters(waiting).or(asks_all.then_some(false)) else { return };
-        let is_acked = matches!(waiting.aim, Aim::Acked { .. });
+        let wants_ack = matches!(waiting.aim, Aim::Acked { .. });
         let to_voters = to_voters && !faulty!(cx.view.config, NonVoterCounted);
+
+        // A question that is passed on for a client goes to the voters that the client has named.
         let passed = if let Aim::PassedOn(passed) = &waiting.aim { Some(passed) } else { None };
         let voters = cx.view.config.voters.as_ref().filter(|_| to_voters && passed.is_none());
         if to_voters && passed.is_none() && voters.is_none() {
@@ -38,22 +44,27 @@ impl Calls {
             return;
         }
 
-        let far = voters.map_or_else(Vec::new, |voters| cx.view.far_voters(voters));
-        let is_asked = |peer: &Peer| match (&peer.open, passed, voters) {
+        // Choose the links. Voters without one are reached through a home.
+        let unlinked_voters = voters.map_or_else(Vec::new, |voters| cx.view.far_voters(voters));
+        let is_addressee = |peer: &Peer| match (&peer.open, passed, voters) {
             (Some(open), ..) if open.features & Open::ASKS == 0 => false,
             (Some(open), Some(passed), _) => passed.to.contains(&open.replica) && peer.rank == Rank::Server,
-            (Some(open), _, Some(voters)) => voters.contains(open.replica) || peer.is_home && !far.is_empty(),
+            (Some(open), _, Some(voters)) => {
+                voters.contains(open.replica) || peer.is_home && !unlinked_voters.is_empty()
+            }
             _ => peer.member().is_some(),
         };
 
-        let links = cx.view.partners(|link, peer| is_asked(peer) && !waiting.asked_links.contains_key(&link));
+        let links = cx.view.partners(|link, peer| is_addressee(peer) && !waiting.asked_links.contains_key(&link));
+
+        // An acknowledgement names its dots. A read asks for the peer's frontier instead.
         let within = u32::try_from((waiting.by - now.steady).as_millis()).unwrap_or(u32::MAX);
         let ask = Ask {
             call: call.0,
             voters: voters.and(cx.view.voting.electorate()).map(crate::strong::Electorate::stamp),
             within_ms: within.min(WITHIN_MS_MAX),
-            need: if is_acked { waiting.need.clone() } else { DotSet::new() },
-            tell: !is_acked,
+            need: if wants_ack { waiting.need.clone() } else { DotSet::new() },
+            tell: !wants_ack,
             slot: matches!(waiting.aim, Aim::Read { level, .. } if level.is_linearizable()),
             pass_to: Vec::new(),
         };
@@ -80,9 +91,9 @@ impl Calls {
 
         for link in links {
             let is_home = cx.view.peers.get(&link).is_some_and(|peer| peer.is_home);
-            let pass_to = if is_home { far.clone() } else { Vec::new() };
+            let pass_to = if is_home { unlinked_voters.clone() } else { Vec::new() };
             cx.actions.push(Action::Ask(link, Ask { pass_to, ..ask.clone() }));
-            if faulty!(cx.view.config, AckIsSent) && is_acked {
+            if faulty!(cx.view.config, AckIsSent) && wants_ack {
                 self.count_answer(cx, link, &Answer::bare(call.0, Verdict::Yes), now);
             }
         }
@@ -114,7 +125,7 @@ impl Calls {
         }
     }
 
-    /// Somebody has introduced itself: what waits is asked of it, too.
+    /// Sends the questions of all waiting calls to a peer that has just introduced itself.
     pub(crate) fn ask_newcomer(&mut self, cx: &mut Context<'_>, link: PeerId, now: Now) {
         #[cfg(feature = "drive")]
         self.lag.note_change();
@@ -165,8 +176,8 @@ impl Calls {
         }
     }
 
-    /// A link is down: nobody waits there for an answer. What a voter said last may be lost with it, so it is not asked for
-    /// any longer; when the voter comes back, it says so again.
+    /// Forgets the questions from and to a link that is down. What a voter said last may be lost with it, so that is no
+    /// longer requested; when the voter comes back, it says so again.
     pub(crate) fn forget_asked(&mut self, view: &View<'_>, peer: PeerId, replica: Option<ReplicaId>) {
         if replica.is_some() {
             let linked: Vec<ReplicaId> = view.linked_replicas().collect();
@@ -180,10 +191,13 @@ impl Calls {
         self.waiting.values_mut().for_each(|waiting| _ = waiting.asked_links.remove(&peer));
     }
 
-    /// The answer of a peer. One to a call that has ended says nothing any more. Returns whether it names the newest edits.
+    /// Counts a peer's answer towards its call, and wakes that call. An answer to a call that has ended is ignored.
+    /// Returns whether the answer was counted and names the speaker's frontier.
     pub(crate) fn count_answer(&mut self, cx: &mut Context<'_>, from: PeerId, answer: &Answer, now: Now) -> bool {
         let Some(peer) = cx.view.peers.get(&from) else { return false };
         let sender = peer.open.as_ref().map(|open| open.replica);
+
+        // Only a home may answer on behalf of another replica.
         let speaker = if answer.of.is_some() { answer.of.filter(|_| peer.is_home) } else { sender };
         let Some(replica) = speaker else { return false };
         let is_voter = cx.view.config.voters.as_ref().is_some_and(|voters| voters.contains(replica));
@@ -244,6 +258,8 @@ impl Calls {
         if let Some((to, answer)) = passed_on {
             cx.actions.push(Action::Answer(to, answer));
         }
+
+        // Any answer of a voter also shows how old the data here is, and what that voter has on disk.
         if is_voter {
             let age = self.ages.get_or_insert_with(replica, Age::default);
             if let Some(asked) = asked.filter(|_| has_frontier) {
@@ -260,7 +276,7 @@ impl Calls {
     }
 }
 
-/// Whether a call asks voters, or anybody; none if it asks nobody.
+/// Returns whom a call asks: `Some(true)` for the voters, `Some(false)` for any peers, and `None` for nobody.
 fn asks_voters(waiting: &Waiting) -> Option<bool> {
     match &waiting.aim {
         Aim::Acked { ack: Ack::Majority | Ack::All, .. } | Aim::Fresh { .. } | Aim::PassedOn(_) => Some(true),

@@ -11,6 +11,7 @@ use super::achieved::Evidence;
 use super::{Aim, Calls, Context};
 use crate::types::{Ack, Call, Now, Outcome, Steady};
 
+/// The state of the questions by which a majority of the voters confirms the newest dots.
 #[derive(Default)]
 pub(super) struct Confirmation {
     /// Set by a poll, which has only a shared reference to the replica.
@@ -24,11 +25,13 @@ pub(super) struct Confirmation {
 }
 
 impl Confirmation {
+    /// Notes that a poll wants the voters to be asked.
     pub(super) fn request(&self) {
         self.is_requested.store(true, Relaxed);
     }
 
-    /// Takes the outcome of a call, and returns whether that was the question asked here.
+    /// Returns whether this call is the confirmation's own question. If so, it ends, and the acknowledged dots count as
+    /// confirmed.
     pub(super) fn take_outcome(&mut self, call: Call, outcome: &Outcome) -> bool {
         let is_own = self.asked.take_if(|asked| *asked == call).is_some();
         if is_own && let Outcome::Acked(receipt) = outcome {
@@ -46,7 +49,8 @@ impl Calls {
         (is_requested.load(Relaxed) && asked.is_none()).then_some(*not_before)
     }
 
-    /// Begins the requested call, at most once in [`ask_again`](crate::Timing::ask_again).
+    /// Begins the requested call for a majority's acknowledgement, at most once in
+    /// [`ask_again`](crate::Timing::ask_again). Returns `None` if it is not due, or is no longer needed.
     pub(crate) fn begin_confirmation(&mut self, cx: &mut Context<'_>, now: Now) -> Option<Call> {
         self.confirmation_due().filter(|due| *due <= now.steady)?;
         *self.confirmation.is_requested.get_mut() = false;

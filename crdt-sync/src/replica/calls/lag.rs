@@ -7,6 +7,9 @@
 //! In a group, gossip arrives all the time. So there, silence counts as delay, and so does the loss of most members.
 //!
 //! A link that stays silent after a probe is closed, as TCP may take a quarter of an hour to notice that its peer is gone.
+//!
+//! A *source* is a link to a replica that stores the data and may write. This replica has *caught up* once a repair (an
+//! anti-entropy session) has succeeded with each source. A *near* link brings all edits; only a large group has others.
 
 use core::time::Duration;
 
@@ -25,6 +28,7 @@ const PROBE_EVERY: Duration = Duration::from_secs(1);
 /// A probe that took longer is repeated, so that a link which has become idle does not keep a high reading.
 const SLOW: Duration = Duration::from_millis(500);
 
+/// The measurements of all links, and the state of catching up.
 #[derive(Default)]
 pub(super) struct Lag {
     /// `None` until somebody asks for measurements.
@@ -55,6 +59,7 @@ pub(super) struct Lag {
     lost: Few<ReplicaId, ()>,
 }
 
+/// The links that the next call of `advance_probes` has to check: none, the busy ones, or all.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 enum Unsettled {
     None,
@@ -63,11 +68,13 @@ enum Unsettled {
     All,
 }
 
+/// The measurement of one link.
 #[derive(Default)]
 struct LinkLag {
     probe: Option<Probe>,
     /// Edits have come since the last probe began.
     is_busy: bool,
+    /// The earliest time for the next probe of a busy link.
     not_before: Steady,
     /// When the last frame came.
     heard: Steady,
@@ -76,6 +83,7 @@ struct LinkLag {
     round: Option<u64>,
 }
 
+/// A probe that is not complete yet.
 struct Probe {
     call: u64,
     asked: Steady,
@@ -89,15 +97,17 @@ impl Lag {
         Self { had_data, ..Self::default() }
     }
 
+    /// Marks all links to be checked, as one has come, gone or been repaired.
     pub(super) fn note_change(&mut self) {
         self.unsettled = Unsettled::All;
     }
 
+    /// Marks at least the busy links to be checked.
     fn note_busy_change(&mut self) {
         self.unsettled = self.unsettled.max(Unsettled::Busy);
     }
 
-    /// No link brings edits. The next one must be noticed.
+    /// Notes that no source is left, and since when. All links stay marked, so that the next one is noticed.
     fn note_unlinked(&mut self, was_linked: bool, now: Now) {
         self.note_change();
         if was_linked {
@@ -105,13 +115,14 @@ impl Lag {
         }
     }
 
-    /// The time since the last frame, if gossip should have come meanwhile.
+    /// Returns the time since the last frame of a server, if that exceeds two intervals of gossip.
     fn silence(&self, now: Now) -> Option<Duration> {
         let silence = now.steady - self.heard;
         (silence > self.gossip_every?.saturating_mul(2)).then_some(silence)
     }
 
-    /// The time since any lost member was heard, if this side has no majority. A majority can't tell a partition from a crash.
+    /// Returns the time since any lost member was heard, if more members are lost than servers are linked. A majority
+    /// can't tell a partition from a crash, so it gets `None`.
     fn time_in_minority(&self, view: &View<'_>, now: Now) -> Option<Duration> {
         let is_away = |id: &ReplicaId| {
             view.roster.standing(*id) == Some(Standing::Active) && !sources(view).any(|(_, peer)| peer.is(*id))
@@ -127,7 +138,8 @@ impl Lag {
         self.due
     }
 
-    /// Whether each linked peer has completed a probe of this round or a later one.
+    /// Returns whether each source has completed a probe of this round or a later one. For a source that answers no
+    /// probes, a repair has to do. A replica that knows of others and has no source is not synced.
     pub(super) fn is_synced(&self, view: &View<'_>, round: u64) -> bool {
         let is_fresh = |link| self.links.as_ref().and_then(|links| links.get(&link)?.round) >= Some(round);
         let is_reachable = sources(view).next().is_some() || is_alone(view);
@@ -137,30 +149,35 @@ impl Lag {
     }
 }
 
-/// The links that bring edits.
+/// Returns the links that bring edits.
 fn sources<'a>(view: &View<'a>) -> impl Iterator<Item = (PeerId, &'a Peer)> + use<'a> {
     view.peers.iter().filter(|(_, peer)| is_source(peer)).map(|(link, peer)| (*link, peer))
 }
 
+/// Returns whether this link is open, and leads to a replica that stores the data and may write.
 fn is_source(peer: &Peer) -> bool {
     peer.is_open() && peer.member().is_some() && !peer.only_reads()
 }
 
+/// Returns whether a probe works on this link: it keeps frames in order, and the peer's release knows questions.
 fn answers_probes(peer: &Peer) -> bool {
     let knows_asks = peer.open.as_ref().is_some_and(|open| open.features & crate::types::Open::ASKS != 0);
     peer.kind == LinkKind::Stream && knows_asks
 }
 
+/// Returns whether the roster has no other active replica.
 fn is_alone(view: &View<'_>) -> bool {
     !view.roster.active().any(|(id, _)| view.identity.is_another(id, view.roster))
 }
 
 impl Calls {
+    /// Turns the measurements on, if they are not yet, and marks all links to be checked.
     pub(crate) fn measure_lag(&mut self) {
         self.lag.links.get_or_insert_default();
         self.lag.note_change();
     }
 
+    /// Sets whether the driver is looking for peers. Meanwhile, the replica cannot become caught up.
     #[cfg(feature = "foca")]
     pub(crate) fn set_searching(&mut self, is_searching: bool) {
         // A node listens before it joins, so another new node may have linked in between. That link does not make it ready.
@@ -183,6 +200,8 @@ impl Calls {
         self.lag.has_had_members |= every.is_some();
     }
 
+    /// Sets whether a member has stopped answering without a farewell. Lost members that are no longer active are
+    /// forgotten.
     #[cfg(feature = "foca")]
     pub(crate) fn set_lost(&mut self, view: &View<'_>, member: ReplicaId, is_lost: bool) {
         self.lag.lost.retain(|id, ()| *id != member && view.roster.standing(*id) == Some(Standing::Active));
@@ -191,7 +210,8 @@ impl Calls {
         }
     }
 
-    /// A new member is taken to replace the one that was lost first. Else the crashes of a day would add up to a majority.
+    /// Takes a member off the list of lost ones. A new member replaces the one that has been silent for longest.
+    /// Otherwise the crashes of a day would add up to a majority.
     #[cfg(feature = "foca")]
     pub(crate) fn note_joined(&mut self, view: &View<'_>, member: ReplicaId) {
         let lost = self.lag.lost.iter().map(|(id, ())| *id);
@@ -208,7 +228,9 @@ impl Calls {
         self.lag.has_caught_up
     }
 
-    /// The delay of the slowest near link. Without links, it is the time since the last one ended.
+    /// Returns how far this replica is behind: the delay of the slowest near link, or the time for which it has been
+    /// cut off from its group. Without links, it is the time since the last one ended. Returns `None` before it
+    /// measures and has caught up.
     pub(crate) fn lag(&self, view: &View<'_>, now: Now) -> Option<Duration> {
         let links = self.lag.links.as_ref().filter(|_| self.lag.has_caught_up)?;
         let delay = |lag: &LinkLag| lag.probe.as_ref().map_or(lag.took, |probe| lag.took.max(now.steady - probe.asked));
@@ -231,7 +253,7 @@ impl Calls {
         self.call(cx, DotSet::new(), Aim::Synced { round: self.lag.round }, by, now)
     }
 
-    /// Notes that a peer has edits which were not here.
+    /// Notes that a peer has edits which were not here, so that its link is probed.
     pub(crate) fn note_busy(&mut self, link: PeerId) {
         if let Some(lag) = self.lag.links.as_mut().and_then(|links| links.get_mut(&link))
             && !core::mem::replace(&mut lag.is_busy, true)
@@ -241,6 +263,7 @@ impl Calls {
         }
     }
 
+    /// Notes that a frame has arrived on this link.
     pub(crate) fn note_heard(&mut self, view: &View<'_>, link: PeerId, now: Now) {
         if let Some(lag) = self.lag.links.as_mut().and_then(|links| links.get_mut(&link)) {
             lag.heard = now.steady;
@@ -250,7 +273,8 @@ impl Calls {
         }
     }
 
-    /// Takes an answer, and returns whether it is that of a probe.
+    /// Returns whether an answer belongs to this link's probe. If so, that probe now waits for the edits that the peer
+    /// has announced and that are still missing.
     pub(crate) fn take_probe(&mut self, view: &View<'_>, link: PeerId, call: u64) -> bool {
         let probe = self.lag.links.as_mut().and_then(|links| links.get_mut(&link)?.probe.as_mut());
         let (Some(probe), Some(peer)) = (probe.filter(|probe| probe.call == call), view.peers.get(&link)) else {
@@ -261,7 +285,8 @@ impl Calls {
         true
     }
 
-    /// Notes that the replica has caught up, once each link has been repaired.
+    /// Marks the replica as caught up if each source has been repaired. It waits while the driver searches for peers,
+    /// and an empty replica also waits for a peer whose link was interrupted.
     pub(crate) fn review_catch_up(&mut self, view: &View<'_>, now: Now) {
         self.lag.note_change();
         if self.lag.has_caught_up {
@@ -277,12 +302,14 @@ impl Calls {
         }
     }
 
+    /// Wakes the calls that wait for fresh probes of all links.
     fn wake_synced(&mut self) {
         let waiting = self.waiting.iter().filter(|(_, waiting)| matches!(waiting.aim, Aim::Synced { .. }));
         self.woken.extend(waiting.map(|(call, _)| *call));
     }
 
-    /// Notes that a link is about to end. The remaining ones may lead only to other new replicas.
+    /// Remembers a peer whose link ends before its first repair, so that an empty replica waits a while for its return.
+    /// The remaining links may lead only to other new replicas.
     pub(crate) fn note_interrupted(&mut self, view: &View<'_>, link: PeerId, now: Now) {
         let peer = view.peers.get(&link).filter(|peer| !self.lag.has_caught_up && !peer.is_repaired);
         if let Some(replica) = peer.filter(|peer| !peer.only_reads()).and_then(Peer::member) {
@@ -290,7 +317,7 @@ impl Calls {
         }
     }
 
-    /// Stops waiting for a link that has ended.
+    /// Updates the measurements after a link has ended, and answers the calls that waited only for it.
     pub(crate) fn unlink_lag(&mut self, cx: &mut Context<'_>, now: Now) {
         self.review_catch_up(cx.view, now);
         if self.lag.links.is_some() && !cx.view.has_failed {
@@ -299,7 +326,8 @@ impl Calls {
         }
     }
 
-    /// Completes probes, and sends those that are due.
+    /// Completes probes and sends those that are due, on the links that are marked. Wakes the calls that wait for
+    /// probes.
     pub(crate) fn advance_probes(&mut self, cx: &mut Context<'_>, now: Now) {
         if self.lag.due.is_some_and(|due| due <= now.steady) {
             self.lag.note_busy_change();
@@ -309,22 +337,24 @@ impl Calls {
         }
         let Some(mut links) = self.lag.links.take() else { return };
         let view = cx.view;
-        let mut looked_at = core::mem::take(&mut self.lag.busy);
+        let mut to_check = core::mem::take(&mut self.lag.busy);
         let mut has_news = false;
 
         self.lag.due = None;
+
+        // After a change of the links, those that are gone are dropped and all others are checked.
         if core::mem::replace(&mut self.lag.unsettled, Unsettled::None) == Unsettled::All {
             let count_before = links.len();
             links.retain(|link, _| view.peers.get(link).is_some_and(Peer::is_open));
-            looked_at = sources(view).map(|(link, _)| link).collect();
-            has_news = links.len() < count_before || looked_at.is_empty();
+            to_check = sources(view).map(|(link, _)| link).collect();
+            has_news = links.len() < count_before || to_check.is_empty();
 
-            if looked_at.is_empty() {
+            if to_check.is_empty() {
                 self.lag.note_unlinked(count_before > 0, now);
             }
         }
 
-        for link in looked_at {
+        for link in to_check {
             if let Some(peer) = view.peers.get(&link).filter(|peer| is_source(peer)) {
                 has_news |= self.advance_probe(cx, (link, peer), links.get_or_insert_with(link, LinkLag::default), now);
             }
@@ -336,7 +366,8 @@ impl Calls {
         }
     }
 
-    /// Returns whether a call that waits for probes may have its answer now.
+    /// Completes the probe of one link, sends the next one if it is due, and closes the link if it has been silent for
+    /// too long. Returns whether a call that waits for probes may have its answer now.
     fn advance_probe(
         &mut self,
         cx: &mut Context<'_>,
@@ -344,6 +375,7 @@ impl Calls {
         lag: &mut LinkLag,
         now: Now,
     ) -> bool {
+        // Only a repair counts on such a link, so it is checked again after each input.
         if !answers_probes(peer) {
             self.lag.note_change();
             return true;
@@ -357,6 +389,8 @@ impl Calls {
             lag.round = Some(probe.round);
             lag.is_busy |= lag.took > SLOW && peer.is_near();
         }
+
+        // The probe was answered, and any input may bring the edits that it still waits for.
         if lag.probe.as_ref().is_some_and(|probe| probe.missing.is_some()) {
             self.lag.note_busy_change();
         }
@@ -373,6 +407,7 @@ impl Calls {
             cx.actions.push(Action::Ask(link, ask));
         }
 
+        // The link's timer is the deadline of an unanswered probe, or else the time of the next probe.
         let patience = view.config.timing.repair_idle_max.saturating_mul(2);
         let due = match &lag.probe {
             Some(probe) => probe.missing.is_none().then(|| probe.asked.max(lag.heard) + patience),

@@ -65,7 +65,8 @@ impl Calls {
         self.ask_others(cx, call, now);
     }
 
-    /// The questions that are passed on for a link, each with its name there.
+    /// Returns the calls that pass on questions from this link, each with the number that the peer has given its
+    /// question.
     fn calls_passed_on_for(&self, link: PeerId) -> Vec<(Call, u64)> {
         let all = self.waiting.iter().filter_map(|(call, waiting)| match &waiting.aim {
             Aim::PassedOn(passed) if passed.from == link => Some((*call, passed.ask.call)),

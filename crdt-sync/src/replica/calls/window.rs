@@ -1,4 +1,7 @@
-//! How far a replica's own edits may run ahead of the others.
+//! Limits how many own edits may be unconfirmed by other replicas: [`Config::window`](crate::Config::window).
+//!
+//! Most peers announce what they have by themselves. Voters that are reached through a *home* server do not, nor do the
+//! *far* peers of a large group. The replica asks those for acknowledgements.
 
 use core::time::Duration;
 
@@ -42,8 +45,8 @@ impl Calls {
         if unacked < window { Ok(()) } else { Err(EditError::WindowFull { unacked }) }
     }
 
-    /// Begins a call to confirm new edits, one at a time, if some replicas say nothing unless they are asked: voters behind a home,
-    /// or far peers once half of the window is used.
+    /// Begins a call that confirms new own edits, if some replicas say nothing unless they are asked: voters behind a
+    /// home, or far peers once half of the window is used. Only one such call runs at a time.
     pub(crate) fn move_window(&mut self, cx: &mut Context<'_>, now: Now) -> Option<Call> {
         if cx.view.config.window.is_none() || self.window.asked.is_some() {
             return None;
@@ -56,15 +59,16 @@ impl Calls {
             return None;
         }
 
-        let new = cx.view.written().intersection(cx.view.on_disk).difference(&self.window.confirmed);
-        let has_room = |window: u64| new.difference(cx.view.roster.stable()).len() < window.div_ceil(2).max(1);
-        if new.is_empty() || cx.view.has_far_links() && cx.view.config.window.is_some_and(has_room) {
+        let unconfirmed = cx.view.written().intersection(cx.view.on_disk).difference(&self.window.confirmed);
+        let has_room = |window: u64| unconfirmed.difference(cx.view.roster.stable()).len() < window.div_ceil(2).max(1);
+        if unconfirmed.is_empty() || cx.view.has_far_links() && cx.view.config.window.is_some_and(has_room) {
             return None;
         }
 
-        let need = new
+        // The last dot of a writer stands for its earlier ones.
+        let need = unconfirmed
             .runs()
-            .filter_map(|(writer, ..)| Dot::new(writer, new.last(writer)))
+            .filter_map(|(writer, ..)| Dot::new(writer, unconfirmed.last(writer)))
             .take(cx.view.config.limits.ask_dots_max)
             .collect();
 
@@ -74,8 +78,8 @@ impl Calls {
         Some(self.begin_ack(cx, need, ack, now.steady + ASKED_FOR, now))
     }
 
-    /// How many own edits a majority of the voters is not known to have on disk; without voters, how many the active
-    /// replica has not that lags most.
+    /// Returns how many own edits a majority of the voters is not known to have on disk. Without voters, it counts
+    /// those that the slowest active replica lacks.
     fn unacked(&self, view: &View<'_>) -> u64 {
         let own = view.written().difference(&self.window.confirmed);
         let Some(voters) = &view.config.voters else {

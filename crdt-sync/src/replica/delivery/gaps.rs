@@ -1,4 +1,8 @@
-//! Missing edits. Most are on their way along another path, so they are asked for only after a while.
+//! Tracks *gaps*: dots that exist elsewhere and are missing here.
+//!
+//! Most are on their way along another path. So the replica takes a *look* at intervals, and requests only those that
+//! were already missing at the previous one. A peer *claims* a dot by saying that it has it. After several vain looks,
+//! a repair (anti-entropy) is opened.
 
 use core::time::Duration;
 
@@ -48,17 +52,19 @@ impl Gaps {
         self.claimed.union_with(dots);
     }
 
-    /// The missing dots that linked peers have said to have. What a peer that does not count has said is kept for later.
+    /// Returns the missing dots that peers have claimed, on the links for which `counts` is true. The claims of other
+    /// peers are kept for later.
     pub(crate) fn claimed(&mut self, view: &View<'_>, counts: &dyn Fn(PeerId) -> bool) -> DotSet {
+        // Unless it has overflowed, `claimed` saves a pass over all that each peer has.
         let is_complete = core::mem::take(&mut self.claimed_runs) <= CLAIMED_RUNS_MAX;
         let missing = core::mem::take(&mut self.claimed).difference(view.received);
         let mut wanted = DotSet::new();
         view.visit_near_peers(|link, peer| {
-            let said =
+            let of_peer =
                 if is_complete { peer.acked.intersection(&missing) } else { peer.acked.difference(view.received) };
-            self.claimed.union_with(&said);
+            self.claimed.union_with(&of_peer);
             if counts(link) {
-                wanted.union_with(&said);
+                wanted.union_with(&of_peer);
             }
         });
         wanted
@@ -75,24 +81,28 @@ impl Gaps {
         self.overdue = missing;
     }
 
-    /// These dots are not to be asked for at the next look.
+    /// Exempts these dots from being requested at the next look.
     #[cfg(feature = "drive")]
     pub(crate) fn excuse(&mut self, dots: &DotSet) {
         self.overdue.subtract(dots);
     }
 
-    /// Returns what has been missing since the last look, and whether it is time for a repair.
+    /// Takes a look, and plans the next one. Returns the dots that have been missing since the last look, and whether
+    /// it is time for a repair.
     pub(crate) fn take_overdue(&mut self, view: &View<'_>, missing: &DotSet, now: Now) -> (DotSet, bool) {
         let wanted = self.overdue.intersection(missing);
-        let gives_up = !wanted.is_empty() && self.looks >= LOOKS_MAX;
-        self.looks = if wanted.is_empty() || gives_up { 0 } else { self.looks + 1 };
+        let needs_repair = !wanted.is_empty() && self.looks >= LOOKS_MAX;
+        self.looks = if wanted.is_empty() || needs_repair { 0 } else { self.looks + 1 };
+
+        // The wait doubles with each vain look.
         let wait = view.config.timing.want_next_after * (1 << self.looks);
         let wait = if view.has_far_links() { wait.max(want_after(view)) } else { wait };
         self.wait_for(missing.clone(), now.steady + wait);
-        (wanted, gives_up)
+        (wanted, needs_repair)
     }
 
-    /// Whom to ask for what: each dot one holder, another one each time. Calls wait for `needs`.
+    /// Divides the `wanted` dots among the peers: each dot goes to one that has it, and another peer comes first at
+    /// each look. `parked` are the dots of records that wait for their causes, and `needs` those that calls wait for.
     pub(crate) fn assign_requests(
         &self,
         view: &View<'_>,
@@ -126,7 +136,8 @@ impl Gaps {
     }
 }
 
-/// How long a dot has to be missing before it is asked for. In a large group, it takes several hops.
+/// Returns how long a dot has to be missing before it is requested. That is longer in a large group, where an edit
+/// takes several hops.
 pub(crate) fn want_after(view: &View<'_>) -> Duration {
     let wait = view.config.timing.want_after;
     if view.has_far_links() { wait.saturating_mul(5) / 2 } else { wait }

@@ -1,4 +1,7 @@
-//! Records that came before what they build on.
+//! Buffers records that have arrived before their causes.
+//!
+//! A *record* holds consecutive edits of one writer. Its *causes* are that writer's previous dot and, in causal mode,
+//! the dots in `after`. A record is *parked* until all of them are here.
 
 use std::sync::Arc;
 
@@ -51,7 +54,7 @@ impl<S: Model> Parked<S> {
     }
 }
 
-/// The first dot that a record still waits for; none if it may take effect.
+/// Returns the first cause of a record that was not received yet, or `None` if the record may be applied.
 pub(crate) fn missing_cause<S: Model>(record: &Record<S>, received: &DotSet, mode: Mode) -> Option<Dot> {
     if mode == Mode::Immediate {
         return None;
@@ -71,8 +74,8 @@ pub(crate) fn missing_cause<S: Model>(record: &Record<S>, received: &DotSet, mod
     }
 }
 
-/// Records, each after what it builds on beside what is received already; none if something is missing. As quick as
-/// receiving them in that order is.
+/// Sorts records so that each comes after those of its causes that are not `received` already. Returns `None` if a
+/// cause is missing altogether. It costs as much as receiving them in the given order.
 pub(crate) fn in_causal_order<S: Model>(
     records: Vec<Arc<Record<S>>>,
     mut received: DotSet,
@@ -161,7 +164,7 @@ impl<S: Model> Inbox<S> {
         ready
     }
 
-    /// Drops what a repair has brought in the meantime.
+    /// Drops the parked records whose edits have arrived by other means, such as a repair.
     pub(crate) fn drop_received(&mut self, received: &DotSet) {
         let here: Vec<Own> = self.parked.keys().filter(|own| own.is_within(received)).copied().collect();
         for own in here {

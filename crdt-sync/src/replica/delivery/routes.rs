@@ -1,10 +1,11 @@
-//! By which link each writer's records come.
+//! Remembers by which link each writer's records come.
 //!
-//! A record spreads along every link at first, and reaches most replicas several times. Each replica keeps the link that
-//! was first as this writer's *way*, and asks the others not to push records of that writer any more. So the ways of each
-//! writer become a tree (Leitão, Pereira, Rodrigues 2007). One tree for all writers would not do: where several of them
-//! write at once, what one asks for cuts the ways of another, and a record that is only announced takes a tenth of a
-//! second more. In a large group, a link that is first with a later record takes over; see `flow/group.rs`.
+//! At first a record is pushed along every link, and reaches most replicas several times. Each replica keeps the link
+//! that was first as this writer's *route*, and asks the others not to push records of that writer any more. So the
+//! routes of each writer become a tree (Leitão, Pereira, Rodrigues 2007). One tree for all writers would not do: where
+//! several of them write at once, what one asks for cuts the routes of another, and a record that is only announced
+//! takes a tenth of a second more. In a large group, a link that is first with a later record takes over; see
+//! `flow/group.rs`.
 
 use crdt_core::ReplicaId;
 
@@ -23,16 +24,17 @@ impl Routes {
         self.routes.get(&writer).copied()
     }
 
-    /// Whether the records of this writer come by another link than this one, which just brought one.
+    /// Returns whether this writer's route is another link than `from`, which has just brought one of its records and
+    /// can be asked to stop. `from` becomes the route if there is none yet, or if it leads to the writer itself.
     pub(crate) fn has_another_route(&mut self, view: &View<'_>, writer: ReplicaId, from: PeerId) -> bool {
         let Some(peer) = view.peers.get(&from) else { return false };
-        // Nobody is at the end of a hint who could stop.
-        // Commits have no writer to whom a way could lead: they come from whoever leads.
+        // A hint link is a shared message system, where nobody could stop pushing.
+        // Commits have no writer to whom a route could lead: they come from whoever leads.
         if peer.kind == LinkKind::Hint || writer == view.voting.group() {
             return false;
         }
 
-        // The next record will not come this way.
+        // The next record will not come by this link.
         #[cfg(feature = "drive")]
         if !peer.delivers_edits_of(writer) {
             return false;
@@ -41,7 +43,7 @@ impl Routes {
         let leads_there = |route: PeerId| view.peers.get(&route).is_some_and(|peer| peer.is(writer));
         let is_better = match self.routes.get(&writer) {
             None => true,
-            // No way is shorter than a link to the writer itself.
+            // No route is shorter than a link to the writer itself.
             Some(route) => peer.is(writer) && !leads_there(*route),
         };
         if is_better {
@@ -57,13 +59,14 @@ impl Routes {
         self.routes.insert(writer, by);
     }
 
-    /// Forgets the way of a writer if it is this link. Returns whether it was.
+    /// Forgets the route of a writer if it is this link. Returns whether it was.
     #[cfg(feature = "drive")]
     pub(crate) fn forget(&mut self, writer: ReplicaId, link: PeerId) -> bool {
         self.get(writer) == Some(link) && self.routes.remove(&writer).is_some()
     }
 
-    /// A link to `end` is down. Returns the writers that need another way. One that led to the writer itself has no substitute.
+    /// Forgets all routes over the link `by`, and returns the writers that need another one. The replica at that link,
+    /// `end`, is left out, as a link to the writer itself has no substitute.
     pub(crate) fn lose(&mut self, by: PeerId, end: Option<ReplicaId>) -> Vec<ReplicaId> {
         let lost = self.routes.iter().filter(|(writer, route)| **route == by && end != Some(**writer));
         let lost: Vec<_> = lost.map(|(writer, _)| *writer).collect();

@@ -1,4 +1,5 @@
-//! Writers whose messages were withheld, as they name dots that only a server may bring.
+//! Tracks the clients whose messages were withheld, as they name dots that only a server may bring: those of voters and
+//! commits. Once such a dot has arrived, a repair with the client makes up for its message.
 
 use core::time::Duration;
 use std::collections::VecDeque;
@@ -29,6 +30,7 @@ impl Withheld {
         self.waits.values().filter_map(|wait| wait.report_at).min()
     }
 
+    /// Returns the links of the clients that wait for such a dot.
     pub(crate) fn links(&self) -> Vec<PeerId> {
         self.waits.iter().map(|(link, _)| *link).collect()
     }

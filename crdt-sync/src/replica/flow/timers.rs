@@ -100,8 +100,8 @@ impl<S: Model> Replica<S> {
         self.process_pending(now);
     }
 
-    /// Sends the announcements that are due. Each names a writer's dots from the first one on where these are on disk,
-    /// which makes up for earlier ones that were lost.
+    /// Sends the announcements that are due. Each names a writer's dots from the first one on if all of these are on
+    /// disk, as that takes fewer bytes.
     pub(super) fn send_announcements(&mut self, now: Now) {
         for (to, dots) in self.links.take_announcements(now) {
             self.send(to, Message::Have(from_the_first(&dots, self.journal.durably_received())));

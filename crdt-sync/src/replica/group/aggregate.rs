@@ -1,4 +1,7 @@
-//! What each replica of a list has on disk, and the updates by which two ends of a link keep equal copies of that.
+//! Holds the dots that all replicas of a list have on disk, and makes the updates by which the two ends of a link keep
+//! equal copies of that.
+//!
+//! An update with a list of members replaces the copy, and has a new version. One without only adds dots.
 
 use std::sync::Arc;
 
@@ -7,23 +10,25 @@ use crdt_core::{DotSet, ReplicaId};
 use crate::wire::group::Update;
 use crate::wire::prefix::from_the_first;
 
+/// A list of replicas, with the dots that all of them have on disk.
 #[derive(Default)]
 pub(super) struct Aggregate {
     /// That of the last update; 0 before the first.
     pub(super) version: u64,
     /// Ascending. Copies share it, so that they need not compare it.
     pub(super) members: Arc<[ReplicaId]>,
+    /// The fewest other replicas with which any member exchanges all edits directly.
     pub(super) links_min: u64,
     pub(super) dots: DotSet,
 }
 
 impl Aggregate {
-    /// Whether some member does not hear the acknowledgements of all others by itself.
+    /// Returns whether some member lacks a direct link to another, and so does not hear all acknowledgements by itself.
     pub(super) fn is_sparse(&self) -> bool {
         self.links_min.saturating_add(1) < self.members.len() as u64
     }
 
-    /// Applies an update. Returns whether more than the dots has changed.
+    /// Applies an update. Returns whether it has replaced the members or changed `links_min`.
     pub(super) fn apply(&mut self, update: Update) -> bool {
         if !update.members.is_empty() {
             let Update { version, members, links_min, dots } = update;
@@ -31,7 +36,8 @@ impl Aggregate {
             return true;
         }
 
-        // Its list was too long for a frame. These dots may be wrong for the members of the earlier one.
+        // The list of that version has not arrived, as it was too long for a frame. These dots may be wrong for the
+        // members of the earlier one.
         if update.version != self.version || self.version == 0 {
             return false;
         }
@@ -39,7 +45,8 @@ impl Aggregate {
         core::mem::replace(&mut self.links_min, update.links_min) != update.links_min
     }
 
-    /// Makes this equal to a newer one. Returns the update that does so for a copy, if there is news or `is_forced`.
+    /// Brings this copy up to `newer`, and returns the update that does the same for the peer's copy. Returns `None` if
+    /// there is no news, unless `is_forced`, as for a heartbeat.
     pub(super) fn advance_to(&mut self, newer: &Self, is_forced: bool) -> Option<Update> {
         let Self { members, links_min, dots, .. } = newer;
         let update = if Arc::ptr_eq(members, &self.members) || *members == self.members {

@@ -1,7 +1,11 @@
-//! Spreads who counts.
+//! Tells peers which members *count*: an edit is stable only once each of these has it on disk.
 //!
 //! A replica names each member that it counts before it acknowledges anything more. So whoever learns that a neighbour has an edit
 //! also waits for the members behind that neighbour, and in the end for all.
+//!
+//! The roster's *version* grows whenever a member begins or ceases to count, so each link remembers the version that it
+//! was last sent. A member that was silent for long is *dormant*, and does not count. A *near* link pushes or announces
+//! all edits.
 
 use crdt_core::ReplicaId;
 
@@ -10,7 +14,7 @@ use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
 use crate::types::PeerId;
 
-/// What a peer has not been told yet.
+/// The members that a peer has not been sent yet.
 #[derive(Default)]
 pub(crate) struct Introduction {
     /// Replicas that count.
@@ -20,23 +24,24 @@ pub(crate) struct Introduction {
 }
 
 impl Group {
-    /// Tells the near links of the members that are new here.
+    /// Sends each near link the members that have begun to count since it was last sent any.
     pub(super) fn announce_new_members(&mut self, cx: &mut Context<'_>) {
         // A link that has just come up hears of all members once it is chosen, or is to show something.
-        let sent = self.links.iter().filter(|(_, link)| link.members_sent.is_some()).map(|(id, _)| *id);
-        let near: Vec<PeerId> = sent.filter(|link| cx.peer(*link).is_some_and(Peer::is_near)).collect();
+        let introduced = self.links.iter().filter(|(_, link)| link.members_sent.is_some()).map(|(id, _)| *id);
+        let near: Vec<PeerId> = introduced.filter(|link| cx.peer(*link).is_some_and(Peer::is_near)).collect();
         near.into_iter().for_each(|link| self.introduce_members(cx, link));
     }
 
-    /// Tells a peer of the members that count, as far as it has not been told.
+    /// Lists the action that sends a peer the counting members which it has not been sent yet.
     pub(super) fn introduce_members(&mut self, cx: &mut Context<'_>, to: PeerId) {
         if let Some(link) = self.links.get_mut(&to) {
             cx.actions.push(Action::Introduce(to, take_unsent(cx.view, to, &mut link.members_sent)));
         }
     }
 
-    /// The members of which a peer has to hear before it learns what is here. One that the tree reaches has heard of all that the
-    /// tree lists, which saves a newcomer one list on each link.
+    /// Returns the members of which a peer has to hear before it learns what is here, and marks them as sent. A peer
+    /// that the group's tree reaches has heard of all that the tree lists, which saves a newcomer one list on each
+    /// link.
     pub(crate) fn take_unsent_members(&mut self, view: &View<'_>, to: PeerId) -> Introduction {
         let Some(link) = self.links.get_mut(&to) else { return Introduction::default() };
         let is_reached = || view.peers.get(&to).and_then(Peer::member).is_some_and(|id| self.stability.lists(id));
@@ -53,7 +58,7 @@ impl Group {
     }
 }
 
-/// The members that have begun to count since the version that was `sent`. They count as told.
+/// Returns the members that have begun to count since the version `sent`, except the peer itself, and advances `sent`.
 fn take_unsent(view: &View<'_>, to: PeerId, sent: &mut Option<u64>) -> Introduction {
     let version = view.roster.version();
     let before = sent.replace(version);

@@ -1,9 +1,13 @@
-//! Chooses the links that carry all edits.
+//! Chooses the *near* links of a group: those that push or announce all edits.
 //!
 //! The members lie on two rings, in the order of two hashes of their ids. Each replica takes the linked member before and after it on
 //! each. In a full mesh both ends choose alike, and the result is a random graph with a diameter of about log n.
 //!
 //! In other topologies those links may not connect the group. So a link is released only while the tree reaches its peer without it.
+//!
+//! Links on a ring are *neighbours*, and those that stay near only to connect the group are *bridges*. The *tree* is
+//! the spanning tree of `tree.rs`. Each end sends the other its [`LinkUse`], and the greater need of the two sets the
+//! link's [`Lane`].
 
 use core::time::Duration;
 
@@ -21,7 +25,7 @@ pub(super) const NEIGHBOURS: usize = 2 * RINGS as usize;
 /// The time that a new tree has to form. Meanwhile, links stay as the old one has left them.
 const SETTLES_WITHIN: Duration = Duration::from_secs(2);
 
-/// What the two ends need a link for.
+/// The uses that the two ends have declared for a link.
 #[derive(Default)]
 pub(super) struct Usage {
     sent: LinkUse,
@@ -41,10 +45,12 @@ enum Reach {
 }
 
 impl Usage {
+    /// Stores the use that the peer has declared.
     pub(super) fn hear(&mut self, link_use: LinkUse) {
         self.heard = link_use;
     }
 
+    /// Returns whether either end has chosen the other as a neighbour. [`LinkUse`] sorts the greatest need first.
     pub(super) fn is_neighbour(&self) -> bool {
         self.sent.min(self.heard) == LinkUse::Neighbour
     }
@@ -53,6 +59,7 @@ impl Usage {
         self.lane() == Lane::Near
     }
 
+    /// Returns the lane that satisfies the end which needs more of the link.
     fn lane(&self) -> Lane {
         match self.sent.min(self.heard) {
             LinkUse::Neighbour | LinkUse::Bridge => Lane::Near,
@@ -61,7 +68,8 @@ impl Usage {
         }
     }
 
-    /// Takes what the tree shows now. Returns when to look again, if that may be due to an election under way.
+    /// Adopts how the tree reaches the peer now. A change that may be due to an election under way is delayed, and the
+    /// time to check again is returned.
     fn follow(&mut self, reach: Reach, now: Steady) -> Option<Steady> {
         let is_certain = reach == self.reach || self.reach == Reach::Not || reach == Reach::ByThisLink;
         let settles_at = *self.in_doubt_since.get_or_insert(now) + SETTLES_WITHIN;
@@ -75,6 +83,7 @@ impl Usage {
 }
 
 impl Group {
+    /// Decides anew what each link is needed for, informs the peers of changes, and switches the lanes.
     pub(super) fn review_neighbours(&mut self, cx: &mut Context<'_>) {
         self.follow_tree(cx);
         let neighbours = self.choose_neighbours(cx);
@@ -103,12 +112,13 @@ impl Group {
         near.into_iter().for_each(|link| self.introduce_members(cx, link));
         self.change_lanes(cx);
 
+        // The tree should follow the neighbours, so it may have to be elected anew.
         if was_parent_neighbour && !self.is_parent_neighbour() {
             self.plan_review(cx.now);
         }
     }
 
-    /// Notes how the tree reaches the peer of each link.
+    /// Notes for each link how the tree reaches its peer, and plans a review for the changes that have to settle first.
     fn follow_tree(&mut self, cx: &Context<'_>) {
         let mut next = None;
         for (id, link) in self.links.iter_mut() {
@@ -124,7 +134,8 @@ impl Group {
         next.into_iter().for_each(|at| self.plan_review(at));
     }
 
-    /// The links of the tree, and those to members that it does not reach.
+    /// Returns the links that must stay near to connect the group: those of the tree, and those to members that it does
+    /// not reach. A bounded group takes only one of the latter at a time.
     fn choose_bridges(&mut self, cx: &Context<'_>) -> Vec<PeerId> {
         let with_reach = |reach| {
             let links =
@@ -148,11 +159,13 @@ impl Group {
         bridges
     }
 
+    /// Returns whether the link to the parent in the tree is a neighbour.
     fn is_parent_neighbour(&self) -> bool {
         self.tree.parent().and_then(|parent| self.links.get(&parent)).is_some_and(|link| link.usage.is_neighbour())
     }
 
-    /// New near links come first, so that they are asked to push what the old ones did.
+    /// Lists an action for each link whose lane has to change. New near links come first, so that they are asked to
+    /// push what the old ones did.
     fn change_lanes(&self, cx: &mut Context<'_>) {
         let lanes = self.links.iter().map(|(id, link)| (*id, link.usage.lane()));
         let mut changes: Vec<_> =
@@ -161,6 +174,8 @@ impl Group {
         cx.actions.extend(changes.into_iter().map(|(id, lane)| Action::SetLane(id, lane)));
     }
 
+    /// Returns the links that this replica wants as neighbours: all if they are few, and otherwise its predecessor and
+    /// successor on each ring. A voter also takes all other voters.
     fn choose_neighbours(&self, cx: &Context<'_>) -> Vec<PeerId> {
         let links: Vec<PeerId> = self.links.iter().map(|(id, _)| *id).collect();
         if links.len() <= NEIGHBOURS {
@@ -174,15 +189,18 @@ impl Group {
             if is_voter(cx.view.id()) { links.iter().copied().filter(leads_to_voter).collect() } else { Vec::new() };
 
         let members: Vec<_> = links.into_iter().filter_map(|link| Some((cx.counted_member(link)?, link))).collect();
+
+        // Going round the ring from here, the nearest member is the successor and the farthest the predecessor.
         for ring in 0..RINGS {
             let own_place = place(ring, cx.view.id());
-            let ahead = members.iter().map(|(member, link)| (place(ring, *member).wrapping_sub(own_place), *link));
-            chosen.extend([ahead.clone().min(), ahead.max()].into_iter().flatten().map(|(_, link)| link));
+            let distances = members.iter().map(|(member, link)| (place(ring, *member).wrapping_sub(own_place), *link));
+            chosen.extend([distances.clone().min(), distances.max()].into_iter().flatten().map(|(_, link)| link));
         }
         chosen
     }
 }
 
+/// Returns a member's position on a ring: the hash of the ring's number and the member's id.
 fn place(ring: u8, member: ReplicaId) -> u64 {
     let mut bytes = [ring; 17];
     bytes[1..].copy_from_slice(&member.to_bytes());

@@ -2,6 +2,8 @@
 //!
 //! While the link that pushes a writer's records keeps bringing new ones, a missing record is most likely queued behind them. To
 //! ask another peer for it would double the load just when the group is slow.
+//!
+//! That link is the writer's *route*.
 
 use core::time::Duration;
 
@@ -15,6 +17,7 @@ use crate::types::{PeerId, Steady};
 /// After this, a record is asked for even if its link is busy.
 const PATIENCE: Duration = Duration::from_secs(1);
 
+/// The recent activity of the links, and the missing dots that are excused by it.
 #[derive(Default)]
 pub(crate) struct Patience {
     /// When each link to a member last pushed a new record.
@@ -25,6 +28,7 @@ pub(crate) struct Patience {
 }
 
 impl Patience {
+    /// Notes that this link has just pushed a new record.
     pub(crate) fn note_push(&mut self, link: PeerId, now: Steady) {
         self.pushed_at.insert(link, now);
     }
@@ -33,7 +37,8 @@ impl Patience {
         self.pushed_at.remove(&link);
     }
 
-    /// Those of the missing dots that are not to be asked for yet.
+    /// Returns the missing dots that are not to be requested yet, as their route is busy and will probably bring them.
+    /// The oldest ones are excused for at most [`PATIENCE`].
     pub(crate) fn late(&mut self, view: &View<'_>, routes: &Routes, missing: &DotSet, now: Steady) -> DotSet {
         let is_busy = |link| self.pushed_at.get(&link).is_some_and(|at| now - *at < view.config.timing.want_after);
         let mut late = DotSet::new();
@@ -45,6 +50,7 @@ impl Patience {
             }
         }
 
+        // One timer runs for the dots that are late now. When all of them have come, it restarts for the next ones.
         self.oldest = self.oldest.intersection(&late);
         if self.oldest.is_empty() {
             self.oldest.clone_from(&late);

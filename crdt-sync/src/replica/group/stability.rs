@@ -1,8 +1,12 @@
-//! Aggregates what all members have on disk.
+//! Finds the *stable* dots, which all members of a group have on disk, by aggregating along the spanning tree.
 //!
 //! Each replica reports to its parent what it has in common with its subtree. The root's result travels down. A replica also speaks
 //! for its peers outside the group, such as clients and earlier releases. Where all members are each other's neighbours, their
 //! acknowledgements say it all, and the tree only carries the list of members.
+//!
+//! Those peers outside the group are *outsiders*. A group in which not all members are neighbours is *sparse*; only
+//! then do reports have dots, and serve as heartbeats. A member *counts* if stability waits for it. The *roster* holds
+//! what each is known to have. If the tree stalls or loses a link, a new one is elected.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -28,6 +32,7 @@ const STALLS_MAX: u32 = 5;
 /// The roster takes a result member by member. It spends this share of a second on each, however many they are.
 const PAUSE_PER_MEMBER: Duration = Duration::from_millis(1);
 
+/// This replica's part in the aggregation: the reports of its children, its own report, and the result.
 #[derive(Default)]
 pub(super) struct Stability {
     children: Few<PeerId, Child>,
@@ -57,17 +62,18 @@ pub(super) struct Stability {
     stalls: u32,
 }
 
+/// A peer that reports to this replica.
 #[derive(Default)]
 struct Child {
     report: Aggregate,
     /// It has reported since this replica has.
     has_news: bool,
     heard: Steady,
-    /// The result, as far as it was told.
+    /// The child's copy of the result.
     sent: Aggregate,
 }
 
-/// Heartbeats keep distant members of an idle group from falling dormant.
+/// Returns the interval of heartbeats. They keep distant members of an idle group from being taken for silent.
 fn heartbeat_every(config: &Config) -> Duration {
     config.timing.known_every.min(config.timing.dormant_after / 8).max(REPORT_EVERY)
 }
@@ -77,7 +83,7 @@ impl Stability {
         [self.report_due, self.heartbeat_due, self.share_due, self.stall_due].into_iter().flatten().min()
     }
 
-    /// Whether the tree reaches this replica.
+    /// Returns whether the last result names this replica, so that the tree reaches it.
     pub(super) fn lists(&self, replica: ReplicaId) -> bool {
         self.result.members.binary_search(&replica).is_ok()
     }
@@ -86,12 +92,14 @@ impl Stability {
         self.children.contains_key(&link)
     }
 
+    /// Drops the report of this link, and the cached list of the subtree's members.
     pub(super) fn forget_child(&mut self, link: PeerId) {
         self.children.remove(&link);
         self.subtree_members = None;
     }
 
-    /// This replica has entered another tree.
+    /// Resets the reports after this replica has entered another tree. If edits were waiting for the result, the next
+    /// stall is given twice the time.
     pub(super) fn start_anew(&mut self, cx: &Context<'_>) {
         let now = cx.now;
         self.children.clear();
@@ -107,7 +115,7 @@ impl Stability {
         }
     }
 
-    /// Lets the time for a stall run while edits wait for the result.
+    /// Starts the timer for a stall if the result lacks edits that are on disk here, unless it runs already.
     fn watch_for_stall(&mut self, on_disk: &DotSet, now: Steady) {
         let is_waiting = || self.result.is_sparse() && !on_disk.is_subset(&self.result.dots);
         if self.stall_due.is_none() && self.stalls < STALLS_MAX && is_waiting() {
@@ -115,6 +123,7 @@ impl Stability {
         }
     }
 
+    /// Returns whether the timer for a stall has expired in a group that is still sparse.
     fn has_stalled(&mut self, cx: &Context<'_>) -> bool {
         if self.stall_due.is_none_or(|due| cx.now < due) {
             return false;
@@ -124,6 +133,8 @@ impl Stability {
         self.stall_due.is_some()
     }
 
+    /// Plans a report, as the subtree may have more dots: at once if all children have news, and otherwise after the
+    /// usual interval.
     fn note_progress(&mut self, now: Steady) {
         if self.result.is_sparse() {
             let has_all_news = self.children.len() > 0 && self.children.values().all(|child| child.has_news);
@@ -131,9 +142,11 @@ impl Stability {
         }
     }
 
-    /// What this replica, its outsiders and its children's subtrees have in common.
+    /// Computes this replica's report: the dots that it, its outsiders and its children's subtrees all have.
     fn subtree(&mut self, cx: &Context<'_>) -> Aggregate {
         let mut dots = if self.result.is_sparse() { cx.view.on_disk.clone() } else { DotSet::new() };
+
+        // An outsider that has ceased to count is dropped from the list on the way.
         let outsider_count = self.outsiders.len();
         self.outsiders.retain(|outsider| {
             let known = cx.view.roster.known_of(*outsider);
@@ -154,6 +167,8 @@ impl Stability {
         Aggregate { version: 0, members: self.subtree_members(cx.view.id()), links_min, dots }
     }
 
+    /// Returns the sorted ids of this replica, its outsiders and its children's subtrees. The list is cached until one
+    /// of them changes.
     fn subtree_members(&mut self, own_id: ReplicaId) -> Arc<[ReplicaId]> {
         let list =
             self.subtree_members.take().filter(|list| list.binary_search(&own_id).is_ok()).unwrap_or_else(|| {
@@ -166,7 +181,8 @@ impl Stability {
         self.subtree_members.insert(list).clone()
     }
 
-    /// Hands the result to the roster, if that is due.
+    /// Hands the result to the roster, if that is due. Linked outsiders are left out, as only their own frames show
+    /// that they are alive.
     fn share(&mut self, cx: &mut Context<'_>) {
         if self.share_due.take_if(|due| *due <= cx.now).is_none() {
             return;
@@ -178,6 +194,7 @@ impl Stability {
         cx.actions.push(Action::Learn(others.copied().collect(), dots.clone()));
     }
 
+    /// Returns whether the parent or a child has missed too many heartbeats.
     fn has_lost_contact(&self, has_parent: bool, cx: &Context<'_>) -> bool {
         let patience = heartbeat_every(cx.view.config).saturating_mul(HEARTBEATS_MISSED_MAX);
         let heard = self.children.values().map(|child| child.heard).chain(has_parent.then_some(self.parent_heard));
@@ -186,15 +203,17 @@ impl Stability {
 }
 
 impl Group {
-    /// Whether the results of the tree say what this replica has, so that nobody else need tell.
+    /// Returns whether the results of the tree say what this replica has, so that no other message needs to.
     pub(crate) fn aggregates(&self, replica: ReplicaId) -> bool {
         self.stability.result.is_sparse() && self.stability.lists(replica)
     }
 
+    /// Returns whether the last result shows that not all members are each other's neighbours.
     pub(crate) fn is_sparse(&self) -> bool {
         self.stability.result.is_sparse()
     }
 
+    /// Plans a report and watches for a stall, if a new batch has become durable since the last call.
     pub(crate) fn note_durable(&mut self, ticket: Ticket, on_disk: &DotSet, now: Steady) {
         if core::mem::replace(&mut self.stability.durable, ticket) != ticket {
             self.stability.note_progress(now);
@@ -202,13 +221,15 @@ impl Group {
         }
     }
 
-    /// A peer has said what it has.
+    /// Plans a report when an outsider has acknowledged edits, as this replica speaks for it.
     pub(crate) fn note_peer_has(&mut self, link: PeerId, now: Steady) {
         if !self.stability.outsiders.is_empty() && !self.has_link(link) {
             self.stability.note_progress(now);
         }
     }
 
+    /// Rebuilds the lists of outsiders and the count of near links, drops children that no longer count, and plans a
+    /// report.
     pub(super) fn review_subtree(&mut self, cx: &mut Context<'_>) {
         if !self.tree.exists() {
             return;
@@ -236,6 +257,7 @@ impl Group {
         plan(&mut stability.report_due, cx.now + GATHER_FOR);
     }
 
+    /// Applies a child's report, and plans this replica's own. A new child is sent the present result.
     pub(super) fn take_report(&mut self, cx: &mut Context<'_>, from: PeerId, update: Update) {
         let stability = &mut self.stability;
         let is_new = !stability.has_child(from);
@@ -262,11 +284,12 @@ impl Group {
         }
     }
 
+    /// Applies the result from the parent, or the root's own, and passes it on.
     pub(super) fn take_result(&mut self, cx: &mut Context<'_>, update: Update) {
         let stability = &mut self.stability;
         let was_sparse = stability.result.is_sparse();
         let has_grown = !update.dots.is_subset(&stability.result.dots);
-        let has_other_members = stability.result.apply(update);
+        let have_members_changed = stability.result.apply(update);
         stability.parent_heard = cx.now;
 
         if has_grown {
@@ -275,6 +298,7 @@ impl Group {
             stability.watch_for_stall(cx.view.on_disk, cx.now);
         }
 
+        // Heartbeats run only while the group is sparse.
         if !stability.result.is_sparse() {
             stability.heartbeat_due = None;
         } else if !was_sparse {
@@ -284,12 +308,12 @@ impl Group {
         }
 
         self.publish(cx);
-        if has_other_members {
+        if have_members_changed {
             self.plan_review(cx.now);
         }
     }
 
-    /// Hands the result to the roster and to the children.
+    /// Sends the result to the children, and plans to hand it to the roster.
     fn publish(&mut self, cx: &mut Context<'_>) {
         let Stability { result, children, share_due, share_not_before, .. } = &mut self.stability;
         // The members of an earlier tree may be gone.
@@ -311,6 +335,8 @@ impl Group {
         self.stability.share(cx);
     }
 
+    /// Sends the subtree's report to the parent, if one or a heartbeat is due. At the root, the report becomes the
+    /// result. If the tree has lost contact or stalled, it calls an election instead.
     fn report(&mut self, cx: &mut Context<'_>) {
         let is_heartbeat = self.stability.heartbeat_due.take_if(|due| *due <= cx.now).is_some();
         if is_heartbeat {

@@ -2,6 +2,9 @@
 //!
 //! A replica that has lost its parent calls an election with the next term, and is its root. The greatest election floods the group,
 //! and each replica takes as its parent a peer that had it earlier. So there is no cycle, and no timeout for a root that has died.
+//!
+//! A *near* link pushes or announces all edits. It is a *neighbour* if one end has chosen it on a ring of members, or a
+//! *bridge* if it only keeps the group connected. A *counted* member has caught up, so stability waits for it.
 
 use core::time::Duration;
 
@@ -14,6 +17,7 @@ const BRIDGE_DELAY: Duration = Duration::from_millis(500);
 /// A tree that works is replaced by a better one at most this often.
 const REBUILD_EVERY: Duration = Duration::from_secs(1);
 
+/// This replica's place in the tree. It is the root if it has an election and no parent.
 #[derive(Default)]
 pub(super) struct Tree {
     election: Election,
@@ -24,6 +28,7 @@ pub(super) struct Tree {
 #[derive(Clone, Copy)]
 struct Parent {
     link: PeerId,
+    /// The link was a neighbour when it became the parent.
     was_neighbour: bool,
 }
 
@@ -44,23 +49,28 @@ impl Tree {
         self.election.term
     }
 
+    /// Returns whether this replica has entered any election.
     pub(super) fn exists(&self) -> bool {
         self.election != Election::default()
     }
 }
 
 impl Candidacy {
+    /// Stores the election that the peer has announced, and when.
     pub(super) fn hear(&mut self, election: Election, now: Steady) {
         self.heard = election;
         self.heard_at = now;
     }
 
+    /// Returns whether the peer's last announced election is that of this tree.
     pub(super) fn is_in(&self, tree: &Tree) -> bool {
         self.heard == tree.election
     }
 }
 
 impl Group {
+    /// Joins the greatest election that a peer has announced. Otherwise it calls a new one if there is no tree yet, the
+    /// parent is gone, or the parent has ceased to be a neighbour.
     pub(super) fn review_tree(&mut self, cx: &mut Context<'_>) {
         if let Some((election, parent)) = self.best_candidate(cx) {
             return self.enter(cx, election, Some(parent));
@@ -85,7 +95,9 @@ impl Group {
         }
     }
 
-    /// The greatest election that this replica may enter now, with the peer that has told of it.
+    /// Returns the greatest election above the present one that this replica may enter now, with the peer that would be
+    /// its parent. Neighbours are preferred. For an election that came over a bridge and has to wait, it plans a
+    /// review.
     fn best_candidate(&mut self, cx: &Context<'_>) -> Option<(Election, Parent)> {
         let mut ready = Vec::new();
         let mut next = None;
@@ -106,17 +118,20 @@ impl Group {
         ready.into_iter().max_by_key(|(election, parent)| (*election, parent.was_neighbour))
     }
 
+    /// Starts an election with the next term, and makes this replica its root.
     pub(super) fn call_election(&mut self, cx: &mut Context<'_>) {
         let term = self.tree.election.term.saturating_add(1);
         self.enter(cx, Election { term, draw: cx.view.identity.instance() }, None);
     }
 
+    /// Joins the tree of an election under this parent, and restarts the aggregation.
     fn enter(&mut self, cx: &mut Context<'_>, election: Election, parent: Option<Parent>) {
         self.tree = Tree { election, elected_at: cx.now, parent };
         self.stability.start_anew(cx);
     }
 
-    /// Tells the near links of the present election. The parent hears of it before any report.
+    /// Sends the present election to the near links that have not been sent it. The parent hears of it before any
+    /// report.
     pub(super) fn announce_election(&mut self, cx: &mut Context<'_>) {
         let Tree { election, .. } = self.tree;
         for (id, link) in self.links.iter_mut() {

@@ -5,6 +5,8 @@
 //!
 //! [`Meta`] can gain no field, so both lists are stored among its openings, with the nonce [`NO_OPENING`]. Earlier releases
 //! draw no conclusion from such rows.
+//!
+//! An *opening* is one run of a replica on its store, named by a random nonce.
 
 use crdt_core::{DotSet, ReplicaId};
 
@@ -29,11 +31,12 @@ pub(in crate::replica) struct Past {
 }
 
 impl Past {
+    /// Loads both lists from `meta`. The stored id becomes an earlier one, unless it is still the `present` one.
     pub(super) fn open(meta: &Meta, received: &DotSet, present: ReplicaId) -> Self {
-        let is_ours = |row: &&Opening| row.nonce == NO_OPENING;
+        let is_list_row = |row: &&Opening| row.nonce == NO_OPENING;
         let mut past = Self {
-            ids: meta.openings.iter().filter(is_ours).map(|row| (row.replica, row.last)).collect(),
-            peers: meta.heard.iter().filter(is_ours).map(|row| row.replica).collect(),
+            ids: meta.openings.iter().filter(is_list_row).map(|row| (row.replica, row.last)).collect(),
+            peers: meta.heard.iter().filter(is_list_row).map(|row| row.replica).collect(),
         };
         if past.ids.is_empty() {
             // A store of an earlier release names its ids only here.
@@ -47,7 +50,7 @@ impl Past {
         past
     }
 
-    /// Adds both lists to what is about to be stored.
+    /// Adds both lists to the `meta` that is about to be stored, as rows among its openings.
     pub(in crate::replica) fn store_in(&self, mut meta: Meta) -> Meta {
         let row = |replica, last| Opening { replica, nonce: NO_OPENING, last };
         meta.openings = self.ids().map(|(id, last)| row(id, last)).chain(meta.openings).collect();

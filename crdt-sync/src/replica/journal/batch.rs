@@ -1,4 +1,8 @@
-//! What has changed since the last batch, as one batch; and what becomes of it on the disk.
+//! Collects all changes into *batches*, each one atomic write, and tracks which are durable. A *ticket* is the sequence
+//! number of a batch.
+//!
+//! [`Meta`] holds the identity and the roster. It also holds `time_hi`, a bound on all issued timestamps, from which
+//! the clock restarts. So timestamps never go back after a crash.
 
 use std::sync::Arc;
 
@@ -162,7 +166,8 @@ impl<S: Model> Journal<S> {
         self.pending.batch.log_drop.extend(self.log.withdraw(&self.received));
     }
 
-    /// Raises the bound on timestamps if it is reached. Returns whether the batch needs a [`Meta`].
+    /// Raises the stored bound on timestamps if the clock has reached it, or lowers it on a clean close. Returns
+    /// whether the batch needs a [`Meta`].
     pub(crate) fn prepare_meta(&mut self, now: Now) -> bool {
         let issued = self.clock.last();
         if issued > Timestamp::new(self.disk.time_hi, 0) {
@@ -186,7 +191,8 @@ impl<S: Model> Journal<S> {
         }
     }
 
-    /// Hands the batch to the driver. Without a disk it is durable at once.
+    /// Completes the batch with the changed rows, `meta` and `checkpoints`, and queues it for the driver. Without a
+    /// disk it is durable at once.
     pub(crate) fn end_batch(&mut self, state: &S::State, meta: Option<Meta>, checkpoints: Option<Vec<u8>>, now: Now) {
         let Pending { put, remove, mut batch, .. } = core::mem::take(&mut self.pending);
         self.disk.last = self.next_ticket();

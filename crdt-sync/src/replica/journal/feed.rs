@@ -1,4 +1,5 @@
-//! How changes get into the feed.
+//! Writes changes to the *change feed*: a stored queue of what readers see differently, for a consumer such as a search
+//! index.
 
 use crdt_core::{Change, DotSet, Moves};
 
@@ -27,8 +28,8 @@ impl<S: Model> Journal<S> {
         self.write_feed(|feed, rows| feed.acknowledge(cursor, rows)).ok_or(FeedError::Off)?
     }
 
-    /// Whether the feed takes the changes of this merge. If they are too large for it, the feed notes a gap instead: each
-    /// change copies its keys, so a small delta from a peer could cost gigabytes.
+    /// Returns whether the feed wants the changes of this merge. If they are too large for it, the feed notes a gap
+    /// instead: each change copies its keys, so a small delta from a peer could cost gigabytes.
     pub(crate) fn offer_to_feed(
         &mut self,
         config: &Config,

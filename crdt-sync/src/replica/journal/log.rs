@@ -1,4 +1,8 @@
-//! The records that can still be sent again.
+//! Keeps the log: recent records that can still be sent to a peer again.
+//!
+//! A *record* holds consecutive edits of one writer, whose dots are its [`Own`]. All records are indexed here, and the
+//! newest are also cached in decoded form. A record is *stable* once every active replica has it. Methods that drop
+//! records return their dots, so that the store deletes them, too.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -92,7 +96,8 @@ impl<S: Model> Log<S> {
         self.items.insert(own, Item { record, logged_ms, len, hash });
     }
 
-    /// Adds a record, whose bytes are as `entry` says. False if it is there already.
+    /// Adds a record to the index and the cache, and evicts the oldest ones from the cache while it is too large.
+    /// `entry` has its length and hash. Returns false if it is there already.
     pub(crate) fn insert(&mut self, record: Arc<Record<S>>, entry: LogEntry, limits: &Limits) -> bool {
         let own = record.own;
         if self.items.contains_key(&own) {
@@ -112,12 +117,14 @@ impl<S: Model> Log<S> {
         true
     }
 
+    /// Returns whether the cached records take more memory than allowed, by an estimate of their decoded size.
     fn has_too_many_decoded(&self, limits: &Limits) -> bool {
         let decoded_bytes = DECODED_FACTOR * self.memory_bytes + DECODED_BYTES * self.in_memory.len();
         ESTIMATES_MEMORY && decoded_bytes > limits.log_memory_bytes_max.max(ESTIMATED_LIMIT_MIN)
     }
 
-    /// The size that counts against [`Limits::log_bytes_max`]: the bytes of the records, or their index if that is larger.
+    /// Returns the size that counts against [`Limits::log_bytes_max`]: the bytes of the records, or the estimate for
+    /// their index if that is larger.
     fn charged_bytes(&self, limits: &Limits) -> usize {
         let is_estimated = ESTIMATES_MEMORY && limits.log_bytes_max >= ESTIMATED_LIMIT_MIN;
         if is_estimated { self.bytes.max(INDEXED_BYTES * self.items.len()) } else { self.bytes }
@@ -150,7 +157,7 @@ impl<S: Model> Log<S> {
         ((own.replica, own.first) == (from.replica, from.first)).then_some(item.hash)
     }
 
-    /// Bytes of the record with these dots, or 0 if it is not here.
+    /// Returns the encoded length of the record with these dots, or 0 if it is not here.
     pub(crate) fn len_of(&self, own: Own) -> usize {
         self.items.get(&own).map_or(0, |item| item.len)
     }
@@ -211,8 +218,10 @@ impl<S: Model> Log<S> {
         dropped
     }
 
-    /// Forgets what the budget no longer allows: records that every active replica has go first, then the oldest of other
-    /// writers, which those may have as well, and those that were written here last. Says which.
+    /// Drops the records that are too old or exceed the budget, and returns them.
+    ///
+    /// For the budget, stable records go first. Then come the oldest of other writers, which those may have as well,
+    /// and last those of `me`.
     pub(crate) fn truncate(&mut self, now: Wall, me: ReplicaId, stable: &DotSet, limits: &Limits) -> Vec<Own> {
         let mut dropped = Vec::new();
         let age_max = u64::try_from(limits.log_age_max.as_millis()).unwrap_or(u64::MAX);
@@ -230,11 +239,11 @@ impl<S: Model> Log<S> {
         }
 
         // A little more than has to go: a log that is full is gone through once for many records.
-        let full = self.charged_bytes(limits) > limits.log_bytes_max;
+        let is_full = self.charged_bytes(limits) > limits.log_bytes_max;
         let kept_max = limits.log_bytes_max - limits.log_bytes_max / 64;
         for first in [&|own: &Own| own.is_within(stable), &|own: &Own| own.replica != me] as [&dyn Fn(&Own) -> bool; 2]
         {
-            if !full || self.charged_bytes(limits) <= kept_max {
+            if !is_full || self.charged_bytes(limits) <= kept_max {
                 break;
             }
             let mut kept = VecDeque::new();
@@ -247,7 +256,9 @@ impl<S: Model> Log<S> {
             }
             self.order = kept;
         }
-        while full && self.charged_bytes(limits) > kept_max {
+
+        // If that was not enough, own records go as well.
+        while is_full && self.charged_bytes(limits) > kept_max {
             let Some(oldest) = self.order.pop_front() else { break };
             self.drop_item(oldest, &mut dropped);
         }
@@ -272,6 +283,8 @@ impl<S: Model> Log<S> {
         dropped
     }
 
+    /// Removes a record from the index and the cache, and appends it to `dropped`. The caller updates `order` and
+    /// `dots`.
     fn drop_item(&mut self, own: Own, dropped: &mut Vec<Own>) {
         let Some(item) = self.items.remove(&own) else { return };
         self.bytes -= item.len;

@@ -1,4 +1,4 @@
-//! What the journal leaves to the store while its replica sleeps.
+//! Unloads and reloads the journal of a *sleeping* replica, which keeps its links and leaves its data to the store.
 
 use super::Journal;
 use super::log::Log;
@@ -8,7 +8,8 @@ use crate::storage::LogEntry;
 use crate::storage::rows::Stored;
 
 impl<S: Model> Journal<S> {
-    /// Whether loading the store gives the present state.
+    /// Returns whether loading the store would give the present state: all batches are durable, and nothing is pending.
+    /// A replica with a change feed never qualifies.
     pub(crate) fn is_stored(&self) -> bool {
         #[cfg(feature = "feed")]
         if self.feed.is_some() {
@@ -18,6 +19,7 @@ impl<S: Model> Journal<S> {
         self.has_disk() && self.has_rows() && !self.has_failed() && !is_busy
     }
 
+    /// Frees all that can be rebuilt from the store: the log, the index of rows and the sketch of the entries.
     pub(crate) fn unload(&mut self) {
         self.log = Log::new(&[]);
         self.stored = Stored::default();
@@ -26,7 +28,8 @@ impl<S: Model> Journal<S> {
         self.disk.on_the_way.shrink_to_fit();
     }
 
-    /// The store may have cut its rows anew, and shortened its log.
+    /// Takes the index of rows and the log from the store, which may have regrouped its rows and shortened its log
+    /// meanwhile.
     pub(crate) fn reload(&mut self, stored: Stored, log: &[LogEntry]) {
         self.log = Log::new(log);
         self.stored = stored;

@@ -19,6 +19,8 @@ impl<S: Model> Links<S> {
         self.peers.get_mut(&link).ok_or(FrameError::Closed)?.pieces.join(piece, &config.limits)
     }
 
+    /// Decodes a frame, and counts it in the statistics. Returns `None` if it completes no message, as with a part of a
+    /// long one.
     pub(crate) fn read(
         &mut self,
         data: DataType<S>,
@@ -30,6 +32,8 @@ impl<S: Model> Links<S> {
         let Some(message) = peer.reader.read_as(data, frame)? else { return Ok(None) };
         let bytes = frame.len() + peer.reader.earlier_bytes;
         stats.received(&message, bytes);
+
+        // Any message after the peer's introduction shows that it has heard this side's.
         peer.confirmed |= peer.is_open() && !message.is_greeting();
         Ok(Some((message, peer.reader.postmark, bytes)))
     }
@@ -47,7 +51,7 @@ impl<S: Model> Links<S> {
         if peer.reader.unfinished_bytes() > allowed { Err(peer.reader.give_up_parts(allowed)) } else { Ok(()) }
     }
 
-    /// The parts of all links that wait for their last one.
+    /// Returns the bytes that all links buffer for long messages whose last part has not arrived.
     #[cfg(feature = "relay")]
     pub(crate) fn unfinished_bytes(&self) -> usize {
         self.peers.values().map(|peer| peer.reader.unfinished_bytes()).sum()

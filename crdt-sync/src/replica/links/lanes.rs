@@ -1,4 +1,6 @@
-//! The few links of a large group that carry all edits.
+//! Tracks the *lane* of each link in a large group of servers. A *near* link pushes or announces all edits, a *direct*
+//! one only those of its two ends, and a *far* one none. The near links are cached, so that an edit costs nothing for
+//! the others.
 
 use crdt_core::DotSet;
 
@@ -8,35 +10,39 @@ use crate::model::Model;
 use crate::types::PeerId;
 
 impl<S: Model> Links<S> {
-    /// The near links, if there are others.
+    /// Returns the near links, or `None` if all links are near.
     pub(crate) fn near(&self) -> Option<&[PeerId]> {
         self.near.as_deref()
     }
 
+    /// Returns whether any link is direct.
     pub(crate) fn has_direct(&self) -> bool {
         self.has_direct
     }
 
+    /// Notes that this side offers to form a group on this link. Its introduction says so.
     pub(crate) fn offer_group(&mut self, link: PeerId) {
         self.change(link, |peer| peer.offers_group = true);
     }
 
+    /// Sets the lane of a link, and forgets which writers its peer has asked not to be pushed.
     pub(crate) fn set_lane(&mut self, link: PeerId, lane: Lane) {
         self.change(link, |peer| {
             peer.lane = lane;
-            // Only near links hear a Graft, so the others would keep sparing writers that have lost their way.
+            // Only near links hear a Graft, so the others would keep sparing writers that have lost their route.
             peer.spared.clear();
         });
         self.list_near();
     }
 
+    /// Rebuilds the cached list of near links, and `has_direct`.
     pub(super) fn list_near(&mut self) {
         let near: Vec<PeerId> = self.peers.iter().filter(|(_, peer)| peer.is_near()).map(|(link, _)| *link).collect();
         self.near = (near.len() < self.peers.len()).then_some(near);
         self.has_direct = self.peers.values().any(|peer| peer.lane == Lane::Direct);
     }
 
-    /// The announcement that has gathered for one link, before it is due.
+    /// Takes the dots that wait to be announced on one link, before they are due.
     pub(crate) fn take_announcement(&mut self, link: PeerId) -> DotSet {
         self.change(link, |peer| core::mem::take(&mut peer.announce))
     }

@@ -1,4 +1,8 @@
-//! What is known of one link, for as long as it is up.
+//! Holds what is known of one link and its peer, for as long as the link is up.
+//!
+//! A *repair* is an anti-entropy session in which two replicas find and exchange what differs. A *hint link* leads to a
+//! shared message system: it has many senders, and no repair runs on it. A *home* is a server through which a client
+//! syncs and reaches the voters.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -14,7 +18,7 @@ use crate::wire::frame::{FrameReader, FrameWriter};
 /// An introduction may be lost on a datagram link; it is repeated after this.
 pub(crate) const GREET_EVERY: Duration = Duration::from_secs(1);
 
-/// Writers whose ways are known. Those of more are found anew.
+/// The most writers whose routes are remembered. Those of more are found anew.
 pub(crate) const ROUTES_MAX: usize = 4_096;
 
 /// How far the other end of a link is trusted. `view/rank.rs` has the rules.
@@ -142,6 +146,7 @@ impl Peer {
         frame[0] > Open::VERSION && self.kind != LinkKind::Hint && self.open.as_ref().is_some_and(is_early)
     }
 
+    /// Creates the state of a link that has just come up. The peer is trusted as a server until the driver limits it.
     pub(crate) fn new(kind: LinkKind, config: &Config, seed: u64, now: Steady) -> Self {
         Self {
             kind,
@@ -197,7 +202,8 @@ impl Peer {
         (self.open.is_some() || self.kind == LinkKind::Hint) && !self.closed
     }
 
-    /// Whether all new edits are pushed or announced on this link.
+    /// Returns whether all new edits are pushed or announced on this link. Without the feature `drive`, each link is
+    /// near.
     #[inline]
     pub(crate) fn is_near(&self) -> bool {
         #[cfg(feature = "drive")]
@@ -206,19 +212,21 @@ impl Peer {
         true
     }
 
+    /// Returns whether new edits of this writer come by this link: it is near, or a direct link to that writer.
     #[cfg(feature = "drive")]
     pub(crate) fn delivers_edits_of(&self, writer: ReplicaId) -> bool {
         self.lane == Lane::Near || self.lane == Lane::Direct && self.is(writer)
     }
 
-    /// Whether this side may form a group with whoever is there: a trusted server, on a link that loses nothing.
+    /// Returns whether this side may form a group with the peer: that is a trusted server, this side is not its client,
+    /// and the link loses nothing.
     #[cfg(feature = "drive")]
     pub(crate) fn may_form_group(&self) -> bool {
         let is_client = self.is_home || self.is_repaired_at_once;
         self.offers_group && self.kind == LinkKind::Stream && self.rank == Rank::Server && !is_client
     }
 
-    /// Who is there, if both ends have offered to form a group.
+    /// Returns the peer's id, if the link is open and both ends have offered to form a group.
     #[cfg(feature = "drive")]
     pub(crate) fn group_member(&self) -> Option<ReplicaId> {
         let has_offered = self.open.as_ref().is_some_and(|open| open.features & Open::GROUPS != 0);
@@ -251,7 +259,7 @@ impl Peer {
         self.kind == LinkKind::Stream && self.is_repaired && !self.has_failed_repair && !self.behind
     }
 
-    /// Whether it has promised to open the first repair, and no repair has ended yet.
+    /// Returns whether the peer has promised to open the first repair, and no repair has ended yet.
     pub(crate) fn owes_first_repair(&self) -> bool {
         let has_promised = self.open.as_ref().is_some_and(|open| open.features & Open::REPAIRS_FIRST != 0);
         has_promised && !self.is_repaired && !self.has_failed_repair

@@ -1,4 +1,10 @@
-//! What each peer has, what it was sent, and what it still has to hear of.
+//! Tracks what each peer has, what it was sent, and what it still has to hear of.
+//!
+//! Dots whose records are not pushed to a peer are *announced*, several at a time. A *row* says which dots one other
+//! replica is known to have. It may consist of a *base* that many rows share, and a *rest*. A *leaf* is a client whose
+//! only link leads to its home server.
+//!
+//! A *retired* replica will make no more edits.
 
 use std::collections::VecDeque;
 
@@ -10,6 +16,10 @@ use crate::model::Model;
 use crate::replica::journal::LEAF_DELAY;
 use crate::replica::roster::{Known, Roster};
 use crate::types::{Config, Event, LinkKind, Now, PeerId, Role};
+
+/// About what the id of a row takes in a frame, and each run of its dots.
+const ID_BYTES: usize = 24;
+const RUN_BYTES: usize = 24;
 
 impl<S: Model> Links<S> {
     pub(crate) fn note_has(&mut self, config: &Config, received: &DotSet, link: PeerId, dots: &DotSet) {
@@ -51,17 +61,18 @@ impl<S: Model> Links<S> {
         }
     }
 
-    /// A peer is to hear of these dots, which it was not sent.
-    pub(crate) fn plan_announcement(&mut self, config: &Config, to: PeerId, mut told: DotSet, is_leaf: bool, now: Now) {
+    /// Adds dots to a peer's next announcement, and sets the timer for it. A leaf waits longer if the announcement only
+    /// acknowledges what the peer has.
+    pub(crate) fn plan_announcement(&mut self, config: &Config, to: PeerId, mut dots: DotSet, is_leaf: bool, now: Now) {
         let Some(peer) = self.peers.get_mut(&to).filter(|peer| peer.kind != LinkKind::Hint) else { return };
         if config.role == Role::Tab {
             // Nobody counts on what a tab has, so only those hear of it who may lack it.
-            told = told.difference(&peer.acked);
+            dots = dots.difference(&peer.acked);
         }
 
-        peer.announce.union_with(&told);
+        peer.announce.union_with(&dots);
         if !peer.announce.is_empty() {
-            let can_wait = is_leaf && told.is_subset(&peer.acked);
+            let can_wait = is_leaf && dots.is_subset(&peer.acked);
             let announce_after = config.timing.announce_after;
             // Stability does not wait for the announcements in a large group, so one can cover more.
             #[cfg(feature = "drive")]
@@ -72,7 +83,7 @@ impl<S: Model> Links<S> {
         }
     }
 
-    /// The announcements that have gathered, once they are due.
+    /// Takes the announcements of all open links, once their shared timer is due.
     pub(crate) fn take_announcements(&mut self, now: Now) -> Vec<(PeerId, DotSet)> {
         if self.announce_due.take_if(|due| *due <= now.steady).is_none() {
             return Vec::new();
@@ -85,36 +96,39 @@ impl<S: Model> Links<S> {
         self.peers.values_mut().for_each(|peer| peer.announce.subtract(dots));
     }
 
-    /// What the peer was not told yet of these rows, as far as it fits so many bytes. That counts as told.
+    /// Returns the rows that have changed since the peer was last sent them, and marks them as sent. They take at most
+    /// `bytes_max` together, except that the first one always goes. What the peer has from an earlier row is left out.
     pub(crate) fn take_unsent(
         &mut self,
         link: PeerId,
         rows: &[(ReplicaId, &Known)],
         roster: &Roster,
-        full: usize,
+        bytes_max: usize,
     ) -> Vec<(ReplicaId, DotSet)> {
         let mut unsent = Vec::new();
-        let mut room = full;
+        let mut room = bytes_max;
         let Some(peer) = self.peers.get_mut(&link) else { return unsent };
+
+        // Rows of replicas that have left the roster are forgotten now and then.
         if peer.sent_rows.len() > 2 * rows.len() {
             peer.sent_rows.retain(|replica, _| roster.standing(*replica).is_some());
         }
 
-        let table = roster.retired_digest().1;
+        let retired_hash = roster.retired_digest().1;
         for &(replica, known) in rows {
-            let told = peer.sent_rows.get(&replica).copied();
+            let sent = peer.sent_rows.get(&replica).copied();
             let digests = known.digests();
-            if Some(replica) == peer.member() || told.is_some_and(|told| told.digests == digests) {
+            if Some(replica) == peer.member() || sent.is_some_and(|sent| sent.digests == digests) {
                 continue;
             }
 
             // The peer unites what it hears, and a stream loses nothing.
-            let told = told.filter(|_| peer.kind == LinkKind::Stream);
-            let has_base = told.is_some_and(|told| told.digests.0 == digests.0);
-            let has_retired = told.is_some_and(|told| told.retired == Some(table));
-            let bytes = 24 + 24 * if has_base { known.rest().run_count() } else { known.run_count() };
-            if room == full || bytes <= room {
-                let retired = known.has(roster.retired_dots()).then_some(table);
+            let sent = sent.filter(|_| peer.kind == LinkKind::Stream);
+            let has_base = sent.is_some_and(|sent| sent.digests.0 == digests.0);
+            let has_retired = sent.is_some_and(|sent| sent.retired == Some(retired_hash));
+            let bytes = ID_BYTES + RUN_BYTES * if has_base { known.rest().run_count() } else { known.run_count() };
+            if room == bytes_max || bytes <= room {
+                let retired = known.has(roster.retired_dots()).then_some(retired_hash);
                 peer.sent_rows.insert(replica, SentRow { digests, retired });
                 let mut row = if has_base { known.rest().clone() } else { known.to_dot_set() };
                 if has_retired {

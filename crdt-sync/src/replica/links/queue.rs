@@ -1,4 +1,7 @@
 //! Messages wait here until all that they may show is durable. There is no other way to a peer.
+//!
+//! A message is *held* until its batch, the store's atomic write, is durable. Then it is *ready*, and is encoded when
+//! the driver polls. The *introduction* (`Open`) is the first message of a link.
 
 use std::collections::VecDeque;
 
@@ -31,7 +34,8 @@ impl<S: Model> Links<S> {
         self.held.iter().all(|held| matches!(held.message, Message::Have(_)))
     }
 
-    /// Sends a message once all it may show is durable.
+    /// Queues a message: as ready if all that it may show is durable, and otherwise as held. If too much is held for
+    /// this peer already, questions and votes are dropped, and answers that name edits become `Busy`.
     pub(crate) fn enqueue(
         &mut self,
         config: &Config,
@@ -112,6 +116,8 @@ impl<S: Model> Links<S> {
         self.ready.front().filter(|_| self.pieces.is_empty())
     }
 
+    /// Returns the next encoded frame. Once no message is ready, it also frees the cache of pushes that were encoded
+    /// for several links.
     pub(crate) fn poll_transmit(&mut self) -> Option<Transmit> {
         #[cfg(not(crdt_small))]
         if self.ready.is_empty() {
@@ -120,6 +126,8 @@ impl<S: Model> Links<S> {
         self.pieces.pop()
     }
 
+    /// Encodes the next ready message into frames for [`poll_transmit`](Self::poll_transmit). `postmark` names the run
+    /// that made its own edits. If it is too long for the link, it is dropped, and the peer is left to a repair.
     pub(crate) fn encode_next(
         &mut self,
         config: &Config,
@@ -204,7 +212,7 @@ impl<S: Model> Links<S> {
     }
 }
 
-/// About how many bytes a message will be.
+/// Estimates the encoded length of a message without encoding it, for the limits on held bytes.
 fn len_of<S: Model>(message: &Message<S>, log: &Log<S>) -> usize {
     match message {
         Message::Push(records) => records.iter().map(|record| log.len_of(record.own).max(32)).sum(),

@@ -1,4 +1,4 @@
-//! The links of a sleeping replica.
+//! Handles the links of a *sleeping* replica, which has dropped its data to save memory.
 
 use super::Links;
 use crate::model::Model;
@@ -17,7 +17,8 @@ impl<S: Model> Links<S> {
         }
     }
 
-    /// A link is down, and is removed later. Its user's place in the document is free at once. Returns whether the link was known.
+    /// Closes a link that is down, and leaves its removal until the replica wakes. Its user's place in the document is
+    /// free at once. Returns whether the link was known.
     pub(crate) fn abandon(&mut self, link: PeerId) -> bool {
         self.change(link, |peer| {
             peer.closed = true;

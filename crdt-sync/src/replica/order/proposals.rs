@@ -1,4 +1,5 @@
-//! Commits of this replica, and those that others have asked it to see to.
+//! Holds the proposals that wait for a *slot*, a position in the order of commits: those of this replica, and those
+//! that peers have asked it to get decided.
 //!
 //! ```text
 //!   propose ──► a record for the slot that is open ──► the voter that leads, by way of others if need be
@@ -167,7 +168,11 @@ impl<S: Model> Order<S> {
         self.proposals.waiting.iter().filter(|one| matches!(one.origin, Origin::Peer(from, _) if from == link)).count()
     }
 
-    /// Proposes an own record. A call that is not awaited gets no answer. `may_hold` says that no peer has said yet what it has.
+    /// Marks an own record as unique, validates it, and queues it as a proposal. Returns its call, which gets no answer
+    /// unless it `is_awaited`.
+    ///
+    /// `may_hold` says that no peer has said yet what it has. The proposal then waits if it builds on own edits that
+    /// may still need new dots.
     pub(crate) fn propose_own(
         &mut self,
         cx: &mut Context<'_, S>,
@@ -178,7 +183,7 @@ impl<S: Model> Order<S> {
         now: Now,
     ) -> Result<Call, EditError> {
         let call = (cx.next_call)();
-        // Two that do the same at the same moment are two: one of them is passed.
+        // The mark tells apart two callers that make the same edit at the same moment. Only one of them wins the slot.
         let mark = cx.view.identity.instance().wrapping_add(call.0).to_le_bytes().to_vec();
         record.extensions.push(Extension { tag: MARK, bytes: mark });
 
@@ -320,7 +325,7 @@ impl<S: Model> Order<S> {
         }
     }
 
-    /// The store has failed: the answers to all calls.
+    /// Drops all proposals, as the store has failed. Returns the events that end the calls which waited for them.
     pub(crate) fn close_proposals(&mut self) -> Vec<Event> {
         let calls = self.proposals.waiting.drain(..).filter_map(|proposal| match proposal.origin {
             Origin::Here { waiting, .. } => waiting,
@@ -329,7 +334,7 @@ impl<S: Model> Order<S> {
         calls.map(|call| Event::Answered { call, outcome: Outcome::Closed }).collect()
     }
 
-    /// The record that is proposed under this name, for those who check what becomes of it.
+    /// Returns the dots, the hash and the delta of the waiting proposal of this call, for the simulator's checks.
     #[cfg(feature = "sim")]
     pub(crate) fn proposal(&self, commit: Call) -> Option<(Own, u64, S::Delta)> {
         let is_it = |one: &&Proposal<S>| matches!(one.origin, Origin::Here { name, .. } if name == commit);

@@ -1,4 +1,8 @@
-//! The size of the data. To measure it costs a pass over all, so edits only move an estimate.
+//! Estimates the size of the data for the quota. To measure it costs a pass over all, so edits only move an estimate.
+//! It is measured anew when its error could change a decision.
+//!
+//! The *weight* of a delta is a cheap approximation of its bytes. [`Moves`] lists the dots whose entries a merge adds,
+//! removes or replaces.
 
 use std::borrow::Cow;
 
@@ -36,6 +40,7 @@ pub(super) enum Measure {
 }
 
 impl Measure {
+    /// Returns the exact size of a whole state, at the cost of a pass over it.
     fn of_state<S: Model>(self, state: &S::State) -> u64 {
         match self {
             Self::Encoded => size_of(Amount { bytes: state.encode().len(), entries: state.live_len() }),
@@ -44,6 +49,7 @@ impl Measure {
         }
     }
 
+    /// Returns the size of a delta's entries by themselves. For their memory, it builds a state of them.
     pub(super) fn of_entries<S: Model>(self, delta: &S::Delta) -> u64 {
         match (self, delta.entry_count()) {
             (_, 0) => 0,
@@ -57,7 +63,8 @@ impl Measure {
         }
     }
 
-    /// An upper bound for [`of_entries`](Self::of_entries) that copies nothing. `None` if the exact size is worth its cost.
+    /// Returns an upper bound for [`of_entries`](Self::of_entries) that copies nothing, or `None` if the exact size is
+    /// worth its cost.
     pub(super) fn bound_of_entries<S: Model>(self, delta: &S::Delta) -> Option<u64> {
         match self {
             // Encoded entries take at most twice their weight.
@@ -81,14 +88,18 @@ pub(crate) struct Growth {
 }
 
 impl Growth {
+    /// Measures the entries that merging `delta` would add to `state` and remove from it. A replaced entry counts on
+    /// both sides.
     pub(super) fn of<S: Model>(measure: Measure, state: &S::State, delta: &S::Delta, moves: &Moves) -> Self {
         let with_replaced = |dots: &DotSet| {
             let mut dots = dots.clone();
             dots.union_with(&moves.replaced);
             dots
         };
-        let is_all = moves.added == *delta.own() && delta.retired().is_empty();
-        let added = if is_all {
+
+        // A delta that only adds is measured as it is, which saves a copy.
+        let is_all_new = moves.added == *delta.own() && delta.retired().is_empty();
+        let added = if is_all_new {
             measure.of_entries::<S>(delta)
         } else {
             measure.of_entries::<S>(&delta.restrict(&with_replaced(&moves.added)))
@@ -102,26 +113,30 @@ impl Growth {
     }
 }
 
-/// Whether a reader sees nothing of the new entries, as after a removal from an `LwwMap`.
+/// Returns whether a reader sees nothing of the new entries, as after a removal from an `LwwMap`. Such a removal adds
+/// bytes, and must still pass when the data is at its quota.
 pub(super) fn adds_only_tombstones<S: Model>(delta: &S::Delta, moves: &Moves) -> bool {
     // An item of a list shows because of the tombstone in it.
     let shows_nothing =
         |change: &Change| matches!(change.after, Observed::Absent | Observed::Flag(false) | Observed::Index(_));
     let added = delta.restrict(&moves.added);
-    let mut all_may_be_one = true;
+    let mut all_may_be_tombstones = true;
     added.visit_kinds(&mut |kinds| {
-        all_may_be_one &= matches!(kinds.last(), Some(Kind::LwwMap | Kind::RwSet | Kind::DwFlag))
+        all_may_be_tombstones &= matches!(kinds.last(), Some(Kind::LwwMap | Kind::RwSet | Kind::DwFlag))
     });
+
+    // Merging the entries into an empty state shows what a reader would see of them.
     let changes = || added.data_type().state_with_seed(0).merge_reporting(Cow::Borrowed(&added), Outline::Nothing).0;
-    moves.replaced.is_empty() && all_may_be_one && changes().iter().all(shows_nothing)
+    moves.replaced.is_empty() && all_may_be_tombstones && changes().iter().all(shows_nothing)
 }
 
+/// An estimate of the size of the data, with a bound on its error.
 #[derive(Default)]
 pub(super) struct Gauge {
     pub(super) measure: Measure,
-    /// `None` until somebody asks.
+    /// The estimate. `None` until somebody asks for the size.
     bytes: Option<u64>,
-    /// How wrong that may be.
+    /// An upper bound for the error of the estimate.
     error: u64,
     /// Edits have removed entries of unknown size.
     has_shrunk: bool,
@@ -137,13 +152,15 @@ impl Gauge {
         cfg!(not(crdt_small)) && self.bytes.is_some()
     }
 
+    /// Measures the state exactly, resets the estimate to that, and returns it.
     pub(super) fn measure<S: Model>(&mut self, state: &S::State) -> u64 {
         let bytes = self.measure.of_state::<S>(state);
         *self = Self { measure: self.measure, bytes: Some(bytes), error: 0, has_shrunk: false };
         bytes
     }
 
-    /// The size, exact enough to compare it with `mark`.
+    /// Returns the size, exact enough to compare it with `mark`. The state is measured only if a large error could put
+    /// the estimate on the wrong side of it.
     pub(super) fn read<S: Model>(&mut self, state: &S::State, mark: u64) -> u64 {
         let is_unsure = |bytes: u64| {
             self.error > bytes / ERROR_PART && self.error >= bytes.abs_diff(mark) || self.has_shrunk && bytes > mark
@@ -154,8 +171,8 @@ impl Gauge {
         }
     }
 
-    /// Whether the size is known to be below `mark`. Bounds add up to far more than the data, so it is measured again if
-    /// they make up most of the estimate.
+    /// Returns whether the size is known to be below `mark`. Upper bounds add up to far more than the data, so it is
+    /// measured again if they make up most of the estimate.
     pub(super) fn is_below<S: Model>(&mut self, state: &S::State, mark: u64) -> bool {
         match self.bytes {
             Some(bytes) if bytes < mark => true,
@@ -164,7 +181,8 @@ impl Gauge {
         }
     }
 
-    /// Notes a merge that adds at most this size.
+    /// Adds an upper bound for what a merge adds. What it removes is not measured, and only marks the estimate as too
+    /// high.
     pub(super) fn note_bound(&mut self, added: u64, moves: &Moves) {
         self.note(Growth { added, removed: 0 });
         self.has_shrunk |= !moves.removed.is_empty() || !moves.replaced.is_empty();
@@ -175,7 +193,7 @@ impl Gauge {
         self.error += added + removed;
     }
 
-    /// An own edit, which the state already has.
+    /// Adds a local edit, which the state has already. So the entries that it has removed cannot be measured any more.
     pub(super) fn note_own<S: Model>(&mut self, delta: &S::Delta) {
         self.note(Growth { added: self.measure.of_entries::<S>(delta), removed: 0 });
         self.has_shrunk |= !delta.retired().is_empty();

@@ -1,4 +1,7 @@
 //! A bound on the size of the data in one measure, and whether the result of an edit is within it.
+//!
+//! The *gauge* estimates that size. Far below the limit there is *ample* room, and edits count with a cheap upper
+//! bound. Some types remove by adding a *tombstone*, so there is *spare* room above the limit for those.
 
 use crdt_core::Moves;
 
@@ -31,24 +34,26 @@ impl Limit {
         Self { gauge: Gauge::new(measure), ..Self::default() }
     }
 
-    /// Returns whether that is a change.
+    /// Sets the limit, and returns whether that is a change.
     pub(super) fn set(&mut self, bytes_max: u64) -> bool {
         let is_new = self.bytes_max.replace(bytes_max) != Some(bytes_max);
         self.full_at.take_if(|_| is_new);
         is_new
     }
 
-    /// A page is nobody's server, so its build leaves the checks out.
+    /// Returns the limit, if there is one. A page is nobody's server, so in its build this is `None`, which leaves the
+    /// checks out.
     pub(super) fn bytes_max(&self) -> Option<u64> {
         self.bytes_max.filter(|_| cfg!(not(crdt_small)))
     }
 
-    /// The largest size that edits can leave behind: the limit, unless the data is larger already.
+    /// Returns the largest size that edits can leave behind: the limit, unless the data is larger already.
     pub(super) fn ceiling<S: Model>(&mut self, state: &S::State) -> u64 {
         self.bytes_max().map_or(u64::MAX, |bytes_max| self.gauge.read::<S>(state, bytes_max).max(bytes_max))
     }
 
-    /// Call this before the merge.
+    /// Updates the gauge for a delta that is about to be merged: by an upper bound if there is ample room, and
+    /// otherwise by measuring it. Call this before the merge.
     pub(super) fn note_merge<S: Model>(&mut self, state: &S::State, delta: &S::Delta, moves: &Moves) {
         if !self.gauge.is_on() {
             return;
@@ -59,13 +64,15 @@ impl Limit {
         }
     }
 
-    /// An upper bound for the size of an edit, if there is ample room for that.
+    /// Returns an upper bound for the size of an edit, if the data stays below half the limit even with that bound.
     fn bound_if_ample<S: Model>(&mut self, state: &S::State, delta: &S::Delta) -> Option<u64> {
         let mark = self.bytes_max()? / AMPLE_PART;
         let bound = self.gauge.measure.bound_of_entries::<S>(delta).filter(|bound| *bound < mark)?;
         self.gauge.is_below::<S>(state, mark - bound).then_some(bound)
     }
 
+    /// Checks that merging a delta would keep the data within the limit. A delta that does not grow the data always
+    /// passes, and tombstones may use the spare room.
     pub(super) fn check<S: Model>(&mut self, state: &S::State, delta: &S::Delta) -> Result<(), Excess> {
         let Some(bytes_max) = self.bytes_max() else { return Ok(()) };
         if self.bound_if_ample::<S>(state, delta).is_some() {
@@ -75,10 +82,10 @@ impl Limit {
         let measure = self.gauge.measure;
         let moves = state.moves_of(delta);
         let growth = Growth::of::<S>(measure, state, delta, &moves);
-        let Some(more @ 1..) = growth.added.checked_sub(growth.removed) else { return Ok(()) };
-        let fits_below = bytes_max.saturating_sub(more);
+        let Some(net_growth @ 1..) = growth.added.checked_sub(growth.removed) else { return Ok(()) };
+        let fits_below = bytes_max.saturating_sub(net_growth);
         let before = self.gauge.read::<S>(state, fits_below);
-        let bytes = before + more;
+        let bytes = before + net_growth;
         if bytes <= bytes_max {
             return Ok(());
         }
@@ -96,15 +103,15 @@ impl Limit {
         }
 
         // Whoever deletes a refused entry may leave a tombstone, which replaces nothing here.
-        let full = *self.full_at.get_or_insert(before);
-        let is_spared = is_within_spare || bytes <= full + SPARE_BYTES_ABOVE;
+        let size_when_full = *self.full_at.get_or_insert(before);
+        let is_spared = is_within_spare || bytes <= size_when_full + SPARE_BYTES_ABOVE;
         if (is_spared || growth.is_exchange(&moves)) && adds_only_tombstones::<S>(delta, &moves) {
             return Ok(());
         }
         Err(Excess { over: OverQuota { bytes, bytes_max }, is_early: false, measure, sent: growth.added, fits_below })
     }
 
-    /// Whether the data would stay below half the limit with this edit, and with so many bytes more.
+    /// Returns whether the data would stay below half the limit with this edit, and with `more` bytes besides.
     pub(super) fn has_ample_room<S: Model>(&mut self, state: &S::State, delta: &S::Delta, more: u64) -> bool {
         let Some(bytes_max) = self.bytes_max() else { return true };
         let mark = (bytes_max / AMPLE_PART).saturating_sub(more + self.gauge.measure.of_entries::<S>(delta));

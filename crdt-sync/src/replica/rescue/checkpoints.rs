@@ -1,4 +1,6 @@
-//! Where the unshown edits of each opening begin.
+//! Keeps a *checkpoint* for each opening (run) of a store whose edits are *unshown*: no other replica has been sent
+//! them. A checkpoint has the first dot of those edits, and the writer's running totals in counters before them. With
+//! it, the edits can be rolled back and made again under a fresh id.
 //!
 //! A store is put back while it is closed. So if its edits clash with lost ones, the clash begins with the first edit of some
 //! opening. The edits before that were in the copy, and the lost run may have sent them. The replica does not know which
@@ -29,11 +31,14 @@ impl<S: Model> Checkpoints<S> {
         Self { all: Vec::new(), of_this_run: 1 }
     }
 
-    /// Reads those whose edits are still unshown. Bytes that can't be read count as none: a clash is then only reported.
+    /// Decodes the stored checkpoints whose edits are still unshown. `unshown` has the first such dot of each id. Bytes
+    /// that can't be read count as none: a clash is then only reported.
     pub(super) fn load(data: DataType<S>, mut bytes: &[u8], unshown: &DotSet) -> Self {
         let mut all = Vec::new();
         while !bytes.is_empty() {
             let is_unshown = |first: Dot| (1..=first.counter()).contains(&unshown.last(first.replica()));
+
+            // If the edits of one checkpoint were shown, so were those of all earlier ones.
             match read(data, &mut bytes) {
                 Some(checkpoint) if is_unshown(checkpoint.first()) => all.push(checkpoint),
                 Some(_) => all.clear(),
@@ -43,7 +48,7 @@ impl<S: Model> Checkpoints<S> {
         Self { all, ..Self::none() }
     }
 
-    /// The bytes of the newest ones that have edits.
+    /// Encodes the newest checkpoints that have edits, oldest first, within the limits on their count and bytes.
     pub(super) fn encode(&self, state: &S::State) -> Vec<u8> {
         let mut rows = Vec::new();
         let mut room = BYTES_MAX;
@@ -66,12 +71,12 @@ impl<S: Model> Checkpoints<S> {
         self.all.is_empty()
     }
 
-    /// The store was opened, and goes on with this writer.
+    /// Adds a checkpoint before the next edit of this writer.
     pub(super) fn begin(&mut self, state: &S::State, writer: &Writer) {
         self.all.push(state.checkpoint(writer));
     }
 
-    /// This opening goes on with another writer.
+    /// Adds a checkpoint for another writer within the same opening. It replaces the last one if that has no edits.
     pub(super) fn follow(&mut self, state: &S::State, writer: &Writer) {
         let unused = self.all.pop_if(|last| last.dots(state).is_none());
         self.of_this_run += usize::from(unused.is_none());
@@ -94,12 +99,12 @@ impl<S: Model> Checkpoints<S> {
         self.all.iter().map(|checkpoint| &**checkpoint)
     }
 
-    /// The first dot after each checkpoint.
+    /// Returns the first dot after each checkpoint, oldest first.
     pub(super) fn firsts(&self) -> impl DoubleEndedIterator<Item = Dot> {
         self.all.iter().map(|checkpoint| checkpoint.first())
     }
 
-    /// The dots of all edits since the oldest checkpoint.
+    /// Returns the dots of all edits since the oldest checkpoint.
     pub(super) fn dots(&self, state: &S::State) -> DotSet {
         self.all.iter().filter_map(|checkpoint| checkpoint.dots(state)).collect()
     }
@@ -110,7 +115,8 @@ impl<S: Model> Checkpoints<S> {
         self.all.drain(..count);
     }
 
-    /// Drops them all, and returns the one with this first dot. It knows the writers that came after it.
+    /// Drops all checkpoints, and returns the one with this first dot. That one is told the ids of the later ones,
+    /// whose edits may refer to its own.
     pub(super) fn take(&mut self, first: Dot) -> Option<Box<S::Checkpoint>> {
         let mut from_there = self.all.drain(..).skip_while(|checkpoint| checkpoint.first() != first);
         let mut checkpoint = from_there.next()?;
@@ -119,6 +125,7 @@ impl<S: Model> Checkpoints<S> {
     }
 }
 
+/// Decodes one checkpoint from the front of `bytes`, and advances past it. Returns `None` if it is damaged.
 fn read<S: Model>(data: DataType<S>, bytes: &mut &[u8]) -> Option<Box<S::Checkpoint>> {
     let (replica, rest) = bytes.split_first_chunk()?;
     let (counter, rest) = rest.split_first_chunk()?;
@@ -129,6 +136,8 @@ fn read<S: Model>(data: DataType<S>, bytes: &mut &[u8]) -> Option<Box<S::Checkpo
     Some(restore::<S>(first, data.decode(totals).ok()?))
 }
 
+/// Rebuilds a checkpoint from its first dot and its running totals, by taking it of a state that holds only those
+/// totals.
 pub(super) fn restore<S: Model>(first: Dot, totals: S::Delta) -> Box<S::Checkpoint> {
     let mut state = totals.data_type().state_with_seed(0);
     state.merge_owned(totals);

@@ -2,6 +2,10 @@
 //!
 //! Such a store has no log, so it keeps the hash of the first record with each checkpoint. Other replicas may read it, and send
 //! the edits that they find. So the replica asks its driver about that before it moves any.
+//!
+//! To *move* edits is to make them again under a fresh id, because a peer has other edits under their dots. A
+//! *checkpoint* marks where the unsent edits of one run begin. Edits that have left can only be *watched* for such a
+//! clash (`watch.rs`).
 
 use crdt_core::{Delta, Dot, DotStore, ReplicaId};
 
@@ -33,6 +37,7 @@ impl<S: DotStore> Unsent<S> {
     }
 }
 
+/// The state of this protection. It is off until the driver turns it on.
 #[derive(Default)]
 pub(crate) struct Guard {
     is_on: bool,
@@ -88,6 +93,8 @@ impl Guard {
 }
 
 impl<S: Model> Rescue<S> {
+    /// Turns the protection on, restores the checkpoints of the stored `unsent` edits, and sets a new one. `is_shared`
+    /// says whether other replicas read the same store.
     pub(crate) fn guard_edits(&mut self, cx: &mut Context<'_, S>, unsent: Vec<Unsent<S>>, is_shared: bool) {
         self.unshown.is_on = true;
         self.guard = Guard { is_on: true, is_shared, kept_id: Some(cx.view.id()), ..Guard::default() };
@@ -97,12 +104,12 @@ impl<S: Model> Rescue<S> {
         }
 
         // A move rewrites all edits of a later id, so that id must be a new one.
-        let goes_on = cx.view.identity.writer().last() == 0
+        let may_move = cx.view.identity.writer().last() == 0
             || unsent.last().is_some_and(|last| last.first.replica() == cx.view.id());
         let mut checkpoints = Checkpoints::none();
         for Unsent { first, hash, totals } in unsent {
             self.watch_edits(cx.view, first, Some(hash));
-            if goes_on && cx.view.received.contains(first) {
+            if may_move && cx.view.received.contains(first) {
                 self.guard.hashes.push((first, hash));
                 checkpoints.push(restore::<S>(first, totals));
             }
@@ -121,6 +128,8 @@ impl<S: Model> Rescue<S> {
         }
     }
 
+    /// Returns what the driver has to store of each checkpoint. One whose first record is not closed yet has no hash,
+    /// and is left out.
     pub(crate) fn unsent(&self) -> Vec<Unsent<S>> {
         let Reissue::Possible(checkpoints, _) = &self.reissue else { return Vec::new() };
         let all = checkpoints.iter();
@@ -130,14 +139,15 @@ impl<S: Model> Rescue<S> {
         .collect()
     }
 
-    /// Keeps the hashes from the log, as the store of a page would have.
+    /// Copies the hash of each checkpoint's first record from the log, as the store of a page would have kept it.
     #[cfg(feature = "sim")]
     pub(crate) fn keep_hashes(&mut self, state: &S::State, log: &crate::replica::journal::log::Log<S>) {
         let firsts = self.checkpoint_firsts(state).into_iter();
         self.guard.hashes = firsts.filter_map(|first| Some((first, log.hash_of(first)?))).collect();
     }
 
-    /// An own record was closed.
+    /// Watches an own record that was just closed. If it is the first after a checkpoint of this run, its hash is kept,
+    /// for comparison with a peer's record.
     pub(crate) fn guard_record(&mut self, state: &S::State, record: &Record<S>) {
         if !self.guard.is_on {
             return;

@@ -1,4 +1,5 @@
-//! Looks for lost edits in what peers say, while the replica's own edits can still be issued again.
+//! Looks for a conflict of ids in what peers say, while the replica's own edits can still be issued again under a fresh
+//! id.
 //!
 //! A peer that names the dot of an unshown edit did not get it from this run. It has another edit under that dot, or it got this
 //! very edit from a copy of the store. In the second case the edit must not be issued again, or it would count twice.
@@ -11,6 +12,9 @@
 //! of the id than were made here. Only a copy that goes on under the same id can give these signs falsely.
 //!
 //! Without any of that the message goes on, and [`Event::Contested`](crate::Event::Contested) hands the edits to the application.
+//!
+//! An edit is *unshown* while no other replica has been sent it. An *opening* or *run* is one lifetime of a replica on
+//! its store, and a *checkpoint* marks its first unshown edit. Two different edits under one dot are a *clash*.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -77,7 +81,8 @@ impl<S: Model> Rescue<S> {
             && !faulty!(view.config, UnshownUnchecked)
     }
 
-    /// Whether the peer's entries could tell more than is known. They could only show that the clash begins in an earlier opening.
+    /// Returns whether a peek at the peer's entries could tell more than is known. Once another run is known to clash
+    /// with this run's `first` dot, it could not: entries could only show that the clash begins in an earlier opening.
     pub(crate) fn is_unclear(&self, state: &S::State, first: Dot) -> bool {
         self.suspicion.other_run.is_none() || self.first_of_this_run(state, first.replica()) != Some(first)
     }
@@ -123,11 +128,12 @@ impl<S: Model> Rescue<S> {
         self.suspicion.named = None;
     }
 
+    /// Notes what a peek at a peer's entries has shown: from which dot on another run must have made the peer's edits.
     pub(crate) fn note_sight(&mut self, view: &View<'_>, state: &S::State, sight: Sight) {
         // The driver reports every way out, so only a copy of a store that is open could have sent the edits of this run.
         let is_vouched =
             |first: Dot| self.guard.is_on() && self.first_of_this_run(state, first.replica()) == Some(first);
-        let made = match sight {
+        let made_elsewhere = match sight {
             Sight::Nothing => return,
             Sight::Differs(dot) => Some(dot),
             // A tab of an earlier release may have sent them and left no mark. To move them would bring back what was deleted since.
@@ -139,10 +145,10 @@ impl<S: Model> Rescue<S> {
             Sight::Unlike(first) => Some(first).filter(|first| is_vouched(*first) && !view.has_disk()),
             Sight::Unclear => None,
         };
-        if let Some(made) = made {
-            let earlier = self.suspicion.made_elsewhere.filter(|earlier| earlier.replica() == made.replica());
-            self.suspicion.made_elsewhere = Some(earlier.map_or(made, |earlier| earlier.min(made)));
-            self.suspicion.other_run.get_or_insert(made);
+        if let Some(made_elsewhere) = made_elsewhere {
+            let earlier = self.suspicion.made_elsewhere.filter(|earlier| earlier.replica() == made_elsewhere.replica());
+            self.suspicion.made_elsewhere = Some(earlier.map_or(made_elsewhere, |earlier| earlier.min(made_elsewhere)));
+            self.suspicion.other_run.get_or_insert(made_elsewhere);
         }
     }
 
@@ -151,9 +157,12 @@ impl<S: Model> Rescue<S> {
         self.guard.hash_of(first).or_else(|| log.hash_of(first))
     }
 
-    /// Notes the signs of another run. Returns the greatest dot in question that peers have named.
+    /// Notes the signs of another run in what a peer has `shown`: lost openings, other entries under own dots, or more
+    /// dots than were made here.
+    ///
+    /// Returns the greatest dot of that id that peers have named so far, or `None` if this peer names no unshown dot.
     pub(crate) fn note_signs(&mut self, state: &S::State, shown: &Shown<'_, S>) -> Option<Dot> {
-        let dots = self.reissuable(state);
+        let reissuable = self.reissuable(state);
         let lost: Vec<Opening> =
             shown.openings.iter().copied().filter(|heard| self.openings.is_behind(*heard)).collect();
         let lost_of = |id| lost.iter().filter(move |heard| heard.replica == id);
@@ -163,13 +172,15 @@ impl<S: Model> Rescue<S> {
         let names = |first: Dot| Dot::new(first.replica(), last_of(first.replica())).filter(|last| *last >= first);
         let named = self.checkpoint_firsts(state).into_iter().rev().find_map(names)?;
         let id = named.replica();
+
+        // An opening that went on after the copy, or a differing entry, proves that another run has made a dot.
         let differing = shown.entries.map(|entries| state.equivocations(entries)).unwrap_or_default();
         let made = lost_of(id).filter_map(|heard| self.openings.went_on_at(*heard));
-        let made = made.chain(differing.into_iter().filter(|dot| dots.contains(*dot)));
+        let made = made.chain(differing.into_iter().filter(|dot| reissuable.contains(*dot)));
         let is_of_id = |dot: &Dot| dot.replica() == id;
         let suspicion = &mut self.suspicion;
         suspicion.made_elsewhere = made.chain(suspicion.made_elsewhere).filter(is_of_id).min();
-        if named.counter() > dots.last(id) || lost_of(id).next().is_some() || suspicion.made_elsewhere.is_some() {
+        if named.counter() > reissuable.last(id) || lost_of(id).next().is_some() || suspicion.made_elsewhere.is_some() {
             suspicion.other_run = suspicion.other_run.filter(is_of_id).max(Some(named));
         }
 
@@ -194,10 +205,11 @@ impl<S: Model> Rescue<S> {
         Finding::Same
     }
 
-    /// Where the clash begins, by the signs alone.
+    /// Returns the first dot of the checkpoint at which the clash begins, judged by the signs alone, or `None` if they
+    /// show none.
     ///
-    /// Only edits that can't have been in the copy may move. Those are the edits from the opening on in which the two runs are
-    /// known to differ, or else the edits of this run.
+    /// Only edits that can't have been in the copy may move. Those are the edits from the opening on in which the two
+    /// runs are known to differ, or else the edits of this run.
     pub(crate) fn clash_by_signs(&self, view: &View<'_>, state: &S::State) -> Option<Dot> {
         let other_run = self.suspicion.other_run?;
         match self.suspicion.made_elsewhere {

@@ -56,7 +56,10 @@ pub(super) struct Openings {
 struct Heard(Vec<Opening>);
 
 impl Heard {
-    /// Returns whether this is news. Hearsay never pushes out the opening of another id that a writer has named itself.
+    /// Remembers how far an opening has got, and returns whether that is news.
+    ///
+    /// `is_from_writer` says that its writer has named it, which makes it the last to be forgotten. Hearsay never
+    /// pushes out the opening of another id that a writer has named itself.
     fn add(&mut self, new: Opening, is_from_writer: bool) -> bool {
         let Self(rows) = self;
         let known = rows.iter().rposition(|old| (old.replica, old.nonce) == (new.replica, new.nonce));
@@ -64,6 +67,7 @@ impl Heard {
             return false;
         }
 
+        // Make room: replace the same opening, or the least advanced one of this id, or else the oldest of all.
         let mut place = known.unwrap_or(0);
         if let Some(at) = known {
             rows.remove(at);
@@ -102,7 +106,8 @@ fn is_writer(peer: &Peer) -> bool {
 }
 
 impl Openings {
-    /// Adds a new opening under these ids, each with its last counter.
+    /// Loads the stored openings, and adds the present one with its `nonce` under each of `ids`, which come with their
+    /// last counters.
     pub(super) fn open(
         meta: Option<&Meta>,
         received: &DotSet,
@@ -110,16 +115,19 @@ impl Openings {
         ids: impl Iterator<Item = (ReplicaId, u64)>,
         now: Steady,
     ) -> Self {
-        let real = |rows: &[Opening]| rows.iter().copied().filter(|row| row.nonce != NO_OPENING).collect::<Vec<_>>();
-        let (own, heard) = meta.map(|meta| (real(&meta.openings), real(&meta.heard))).unwrap_or_default();
+        let without_markers =
+            |rows: &[Opening]| rows.iter().copied().filter(|row| row.nonce != NO_OPENING).collect::<Vec<_>>();
+        let (own, heard) =
+            meta.map(|meta| (without_markers(&meta.openings), without_markers(&meta.heard))).unwrap_or_default();
         let heard = Heard(heard);
         let saves = Allowance::new(Steady(0));
         let mut openings = Self { own, heard, is_unsaved: false, saves, passed_on: now };
         let ids: Vec<_> = ids.collect();
 
         // A copy that takes a fresh id has the edits of its original, and may be the only one that has them.
-        if let Some(was) = meta.map(|meta| meta.replica).filter(|was| ids.last().is_some_and(|(id, _)| id != was))
-            && let Some(maker) = openings.maker_of(was, received.last(was))
+        if let Some(stored_id) =
+            meta.map(|meta| meta.replica).filter(|stored_id| ids.last().is_some_and(|(id, _)| id != stored_id))
+            && let Some(maker) = openings.maker_of(stored_id, received.last(stored_id))
         {
             openings.heard.add(maker, true);
         }
@@ -154,7 +162,8 @@ impl Openings {
         Dot::new(heard.replica, next.last + 1)
     }
 
-    /// The own opening at whose start this one has ended, and whether this one is known. If not, it has to be older than all.
+    /// Returns the own opening at whose start `heard` has ended, and whether the store knows `heard`. An unknown one
+    /// has to be older than all, so the oldest of its id is taken. Returns `None` if no later opening exists.
     fn successor_of(&self, heard: Opening) -> Option<(Opening, bool)> {
         let own: Vec<&Opening> = self.own.iter().filter(|own| own.replica == heard.replica).collect();
         let known = own.iter().rposition(|own| own.nonce == heard.nonce);
@@ -168,7 +177,7 @@ impl<S: Model> Rescue<S> {
         &self.openings.own
     }
 
-    /// What the store keeps of the openings of others, including those that are linked now.
+    /// Returns the openings of others for the store to keep, including those of the peers that are linked now.
     pub(crate) fn heard_openings(&self, view: &View<'_>) -> Vec<Opening> {
         if !view.has_rows {
             return Vec::new();
@@ -187,7 +196,7 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// Notes how far the replicas at all links have got, and has the next batch store all news.
+    /// Notes how far the opening of each linked peer has got, and has the next batch store all news.
     pub(crate) fn remember_openings(&mut self, cx: &mut Context<'_, S>) {
         for peer in cx.view.peers.values().filter(|_| cx.view.has_rows) {
             if self.openings.heard.add_linked(peer, cx.view.received) {
@@ -199,7 +208,7 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// The replica at this link leaves.
+    /// Notes how far the opening of the peer at this link has got, before the link ends or the peer changes its id.
     pub(crate) fn remember_opening(&mut self, cx: &mut Context<'_, S>, link: PeerId) {
         if let Some(peer) = cx.view.peers.get(&link)
             && self.openings.heard.add_linked(peer, cx.view.received)
@@ -234,7 +243,8 @@ impl<S: Model> Rescue<S> {
         )
     }
 
-    /// Remembers the postmark of a frame. Call this before its edits are stored.
+    /// Remembers the opening that a frame's postmark names, if its sender is believed. Call this before its edits are
+    /// stored.
     pub(crate) fn remember_postmark(&mut self, view: &View<'_>, from: PeerId, postmark: Option<Opening>) {
         if let Some(postmark) =
             postmark.filter(|postmark| view.may_witness(from, postmark.replica) && postmark.replica != view.id())
@@ -243,7 +253,8 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// A peer that may write says how far an opening of somebody else has got.
+    /// Remembers how far an opening of another replica has got, as a peer that may write says. It counts only as far as
+    /// its edits are here.
     pub(crate) fn hear_opening(&mut self, view: &View<'_>, heard: Opening, is_from_writer: bool) {
         let is_wanted = view.has_rows || is_from_writer;
         if is_wanted && heard.replica != view.id() && !view.roster.retired().contains_key(&heard.replica) {
@@ -276,7 +287,8 @@ impl<S: Model> Rescue<S> {
             .filter(|heard| heard.last > 0)
     }
 
-    /// Another opening, or another id, has introduced itself at a link.
+    /// Handles a new opening or id at a link: remembers the earlier openings of that id on other links, and plans how
+    /// often the peer is reminded of them. Datagrams may be lost, so they get more reminders.
     pub(crate) fn meet_opening(&mut self, cx: &mut Context<'_, S>, from: PeerId, id: ReplicaId) {
         // The link of the earlier opening may not be known to be down yet.
         let is_earlier = |(link, peer): &(&PeerId, &Peer)| **link != from && peer.is(id);
@@ -287,7 +299,8 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// Tells the replica at a link what was heard of its id, and of its former one, before its present opening.
+    /// Sends a peer what was heard of the earlier openings of its id, and of its former id. If its store does not know
+    /// them, it is an older copy.
     pub(crate) fn send_earlier_openings(&mut self, cx: &mut Context<'_, S>, to: PeerId) {
         let Some(open) = cx.view.peers.get(&to).filter(|peer| is_writer(peer)).and_then(|peer| peer.open.as_ref())
         else {
@@ -308,7 +321,8 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// Now and then, tells a few peers of their own openings, and of those whose writers are not linked here.
+    /// Sends a few random peers their own earlier openings, and some of those whose writers are not linked here. It
+    /// does so at most once in `content_hash_every`.
     pub(crate) fn pass_on_openings(&mut self, cx: &mut Context<'_, S>, now: Now) {
         if now.steady - self.openings.passed_on < cx.view.config.timing.content_hash_every {
             return;
@@ -328,7 +342,7 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// At most `count` neighbours, from a random place on.
+    /// Returns at most `count` consecutive items from a random position on, wrapping around at the end.
     fn random_window<T: Copy>(cx: &mut Context<'_, S>, all: &[T], count: usize) -> Vec<T> {
         let start = if all.len() > count { cx.draw.below(all.len()) } else { 0 };
         (start..start + count.min(all.len())).map(|at| all[at % all.len()]).collect()

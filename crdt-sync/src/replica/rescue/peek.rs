@@ -2,6 +2,10 @@
 //!
 //! A peer that got edits in a repair has no record of them. So the replica opens a repair as if it lacked its own edits, looks at
 //! the entries that come, and cancels. Peers of every release answer that.
+//!
+//! Such a question is a *peek*. It shows whether the peer has other edits under those dots, as after a restore of this
+//! store. If so, the own edits *move* to a fresh id if they still can. A *running total* is a writer's entry in a
+//! counter, which includes its earlier increments.
 
 use crdt_core::{Dot, DotSet, Writer};
 
@@ -63,34 +67,41 @@ impl<S: Model> Rescue<S> {
         Some(peek.first)
     }
 
-    /// Takes a message if it answers such a question.
+    /// Consumes a message if it answers the open peek, and returns what the answers show so far. Returns `None` for any
+    /// other message.
     pub(crate) fn take_peek(&mut self, cx: &mut Context<'_, S>, from: PeerId, message: &Message<S>) -> Option<Sight> {
         let peek = self.suspicion.peek.as_mut().filter(|peek| peek.link == from)?;
         let repair = peek.repair;
         let first = peek.first;
         let is_asked = |dot: &Dot| dot.replica() == first.replica() && *dot >= first;
-        let is_whole = match message {
+
+        // Summary and entries are collected. A `Finish` or a `Cancel` ends the peek.
+        let is_complete = match message {
             Message::Summary(summary) if summary.repair == repair => {
                 peek.received = Some(summary.received.clone());
                 return Some(Sight::Nothing);
             }
-            Message::Entries { repair: of, entries, .. } if *of == repair => {
+            Message::Entries { repair: answered, entries, .. } if *answered == repair => {
                 peek.live.extend(entries.entry_dots().intersection(cx.view.received).iter().filter(is_asked));
                 peek.live.extend(totals_in::<S>(entries, first).iter().filter(is_asked));
                 peek.differs = cx.state.equivocations(entries).into_iter().filter(is_asked).chain(peek.differs).min();
                 return Some(Sight::Nothing);
             }
             Message::Finish(finish) if finish.repair == repair => true,
-            Message::Cancel { repair: of, .. } if *of == repair => false,
+            Message::Cancel { repair: answered, .. } if *answered == repair => false,
             _ => return None,
         };
 
         let peek = self.suspicion.peek.take()?;
-        if is_whole {
+
+        // The peer waits for the rest of the repair, which never comes.
+        if is_complete {
             cx.actions.push(Action::Send(from, Message::Cancel { repair, reason: CancelReason::Busy }));
         }
 
-        let theirs = peek.received.filter(|_| is_whole).unwrap_or_default();
+        let theirs = peek.received.filter(|_| is_complete).unwrap_or_default();
+
+        // These edits have left already, so a difference can only be reported.
         if !peek.may_move {
             // After a sync, both have the same entries under the same dots.
             let only_here = cx.state.live_within(&theirs).difference(&peek.live).iter().find(is_asked);
@@ -108,7 +119,8 @@ impl<S: Model> Rescue<S> {
     }
 }
 
-/// The dots of the running totals that the writer of this dot has among these entries.
+/// Returns the dots of the running totals that the writer of the dot `of` has among these entries. A checkpoint on a
+/// state of only these entries finds them.
 fn totals_in<S: Model>(entries: &S::Delta, of: Dot) -> DotSet {
     let mut state = entries.data_type().state_with_seed(0);
     state.merge_borrowed(entries);

@@ -4,6 +4,9 @@
 //! A replica sets a checkpoint when it opens under its old id, and when its last link goes (`checkpoints.rs`). It holds its
 //! checkpoints until one of its edits leaves (`unshown.rs`). Until then, it looks for a clash in all that comes in
 //! (`id_conflict.rs`).
+//!
+//! A *checkpoint* marks where *unshown* edits begin, which no other replica has been sent. Reissuing them is a *move*.
+//! An *opening* or *run* is one lifetime of a replica on its store.
 
 use crdt_core::{Dot, DotRun, DotSet, ReplicaId};
 
@@ -56,6 +59,7 @@ impl<S: Model> Moves<S> {
         ReplicaId::from_u128(u128::from_be_bytes(self.fresh.to_bytes()) ^ u128::from(self.draw.next() | 1))
     }
 
+    /// Remembers a move, and forgets the oldest ones beyond the limit. The cached checkpoint is void after a move.
     fn note(&mut self, done: Move) {
         self.done.push(done);
         self.done.drain(..self.done.len().saturating_sub(Self::DONE_MAX));
@@ -74,7 +78,8 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// Sets a checkpoint before the next edit. Nobody was shown the edits of these earlier ones.
+    /// Adds a checkpoint before the next edit to these earlier `checkpoints`, whose edits are unshown, and makes all of
+    /// them reissuable. It advances the last dropped checkpoint if there is one, which is cheaper than a new one.
     pub(super) fn set_checkpoint_behind(&mut self, view: &View<'_>, state: &S::State, mut checkpoints: Checkpoints<S>) {
         match self.moves.dropped.take() {
             Some(dropped) => checkpoints.push(dropped.advance(state, view.identity.writer())),
@@ -95,7 +100,8 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// The replica was opened with these checkpoints in its store.
+    /// Adds a checkpoint for this opening to the stored `checkpoints`, and makes their edits reissuable. A replica that
+    /// has begun under the `fresh` id and has no stored ones needs none, as nobody else can have its dots.
     pub(super) fn set_checkpoint(
         &mut self,
         view: &View<'_>,
@@ -131,18 +137,18 @@ impl<S: Model> Rescue<S> {
         ReplicaId::from_u128(u128::from_be_bytes(used.to_bytes()) ^ u128::from(view.identity.instance() | 1))
     }
 
-    /// The dots of the edits that can still be issued again.
+    /// Returns the dots of the own edits that can still be reissued.
     pub(crate) fn reissuable(&self, state: &S::State) -> DotSet {
         if let Reissue::Possible(checkpoints, _) = &self.reissue { checkpoints.dots(state) } else { DotSet::new() }
     }
 
-    /// The first of these edits in each opening, oldest first.
+    /// Returns the first reissuable dot of each opening that has made edits, oldest first.
     pub(crate) fn checkpoint_firsts(&self, state: &S::State) -> Vec<Dot> {
         let Reissue::Possible(checkpoints, _) = &self.reissue else { return Vec::new() };
         checkpoints.firsts().filter(|first| state.seen().contains(*first)).collect()
     }
 
-    /// The first of these edits under an id since the last opening.
+    /// Returns the first reissuable dot that the present opening has made under this id.
     pub(super) fn first_of_this_run(&self, state: &S::State, id: ReplicaId) -> Option<Dot> {
         let Reissue::Possible(checkpoints, _) = &self.reissue else { return None };
         checkpoints.firsts_of_this_run().find(|first| first.replica() == id && state.seen().contains(*first))
@@ -153,12 +159,12 @@ impl<S: Model> Rescue<S> {
         matches!(self.reissue, Reissue::Possible(..))
     }
 
-    /// A record of unshown edits was closed. The first one of an opening takes its checkpoint to the store.
+    /// Has the next batch store the checkpoints, if this closed record is the first one of the present opening.
     pub(super) fn store_checkpoint_of(&mut self, state: &S::State, own: Own) {
         self.has_new_checkpoints |= self.first_of_this_run(state, own.replica) == Dot::new(own.replica, own.first);
     }
 
-    /// What a batch has to store of the checkpoints, if they have changed.
+    /// Returns the encoded checkpoints for the next batch, if they have changed. Empty bytes delete the stored ones.
     pub(crate) fn take_checkpoints(&mut self, view: &View<'_>, state: &S::State) -> Option<Vec<u8>> {
         if !core::mem::take(&mut self.has_new_checkpoints) {
             return None;
@@ -208,12 +214,14 @@ impl<S: Model> Rescue<S> {
         }
     }
 
+    /// Returns whether any edits were reissued since the replica was opened, so that callers may name old dots.
     #[inline]
     pub(crate) fn has_moved_edits(&self) -> bool {
         !self.moves.done.is_empty()
     }
 
-    /// Dots that somebody may have got before the edits were issued again, with the new ones in their place.
+    /// Translates dots that a caller may have got before a move: the last new dot replaces the old ones. Old dots that
+    /// have been `received` again, for the other run's edits, stay.
     pub(crate) fn with_reissued(&self, received: &DotSet, mut dots: DotSet) -> DotSet {
         for Move { from, to, .. } in &self.moves.done {
             if !dots.is_disjoint(from) {
@@ -224,7 +232,9 @@ impl<S: Model> Rescue<S> {
         dots
     }
 
-    /// The same for a reader, who may also have seen the other run's edits under the old dots. So those that exist stay.
+    /// Translates a reader's dots after a move, like [`with_reissued`](Self::with_reissued). A reader may also have
+    /// seen the other run's edits under the old dots. So those that are known to exist stay, even if they have not
+    /// arrived yet.
     pub(crate) fn with_reissued_and_taken(&self, received: &DotSet, mut dots: DotSet) -> DotSet {
         for Move { from, taken, to } in &self.moves.done {
             if !dots.is_disjoint(from) {
@@ -241,7 +251,7 @@ impl<S: Model> Rescue<S> {
         dots
     }
 
-    /// A peer has these dots.
+    /// Raises each move's bound on the old dots that the other run has used, as a peer has these dots.
     pub(crate) fn note_taken(&mut self, dots: &DotSet) {
         for Move { taken, .. } in &mut self.moves.done {
             *taken = Dot::new(taken.replica(), dots.last(taken.replica())).map_or(*taken, |last| last.max(*taken));
@@ -260,6 +270,7 @@ impl<S: Model> Rescue<S> {
         self.watch.forget(dots);
     }
 
+    /// Records that the edits with the dots `from` now have the dots `to`. The remaining edits keep their dots.
     pub(crate) fn note_moved(&mut self, cx: &mut Context<'_, S>, from: DotRun, to: DotRun) {
         let named = core::mem::take(&mut self.suspicion).named.filter(|dot| dot.replica() == from.first().replica());
         let taken = named.map_or(from.first(), |named| named.max(from.first()));

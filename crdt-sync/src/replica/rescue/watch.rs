@@ -53,7 +53,8 @@ impl<S: Model> Watch<S> {
         }
     }
 
-    /// A permanent replica says for the first time on a link what it has. Returns the dots whose records to ask it for.
+    /// Puts the unconfirmed edits in doubt whose first dot a permanent replica has, when it first says on a link what
+    /// it has (`theirs`). It keeps a copy of their entries. Returns the dots whose records to request for comparison.
     pub(super) fn doubt(&mut self, link: PeerId, theirs: &DotSet, state: &S::State, log: &Log<S>) -> DotSet {
         for (replica, first, last) in self.unconfirmed.runs() {
             let dots = Own { replica, first, last }.to_dot_set();
@@ -78,6 +79,7 @@ impl<S: Model> Watch<S> {
         self.doubts.iter().filter(|doubt| doubt.hash.is_some()).map(|doubt| doubt.first).collect()
     }
 
+    /// Returns whether edits are in doubt that the peer on this link has to clear up.
     pub(super) fn has_doubts(&self, link: PeerId) -> bool {
         self.doubts.iter().any(|doubt| doubt.link == link)
     }

@@ -1,4 +1,8 @@
-//! What a group needs of the roster: who has begun to count, and one set of dots for many members.
+//! Serves a group of servers from the roster: says who has begun to count, and takes one set of dots for many members.
+//!
+//! A member *counts* if an edit is stable only once that member has it. A *joiner* counts, but is not active yet, as it
+//! may lack what was stable before. A *dormant* member was silent for long. A *base* is a set of dots that several
+//! members share in memory.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -10,27 +14,28 @@ use super::{Roster, Standing};
 use crate::types::Steady;
 
 impl Roster {
-    /// A number that grows whenever a member begins or ceases to count.
+    /// Returns a number that grows whenever a member begins or ceases to count.
     pub(crate) fn version(&self) -> u64 {
         self.version
     }
 
-    /// Whether stability waits for this replica.
+    /// Returns whether stability waits for this replica.
     pub(crate) fn counts(&self, replica: ReplicaId) -> bool {
         self.known_of(replica).is_some()
     }
 
-    /// What a member that counts is known to have.
+    /// Returns what a member is known to have, or `None` if it does not count.
     pub(crate) fn known_of(&self, replica: ReplicaId) -> Option<&super::Known> {
         self.members.get(&replica).filter(|member| member.is_counted).map(|member| &member.known)
     }
 
-    /// The members that have begun to count after a version, or all that count.
+    /// Returns the members that have begun to count after this version, or all that count for `None`.
     pub(crate) fn counted_since(&self, version: Option<u64>) -> impl Iterator<Item = ReplicaId> {
         let new = self.members.iter().filter(move |(_, member)| member.is_counted && Some(member.counted_at) > version);
         new.map(|(replica, _)| *replica)
     }
 
+    /// Notes that a member has just begun to count, under a new version. So it is stored, and named to the group.
     pub(super) fn note_counted(&mut self, replica: ReplicaId) {
         self.version += 1;
         self.has_joiners = true;
@@ -41,7 +46,8 @@ impl Roster {
         }
     }
 
-    /// A member has taken its former id back. Distant members may have that as dormant.
+    /// Notes that a member has taken its former id back. Distant members may hold that id for dormant, so it is
+    /// announced as one that has returned.
     pub(super) fn note_renamed(&mut self, former: ReplicaId) {
         self.note_counted(former);
         if let Some(member) = self.members.get_mut(&former) {
@@ -49,24 +55,26 @@ impl Roster {
         }
     }
 
-    /// Whether a member was dormant before it last began to count.
+    /// Returns whether a member was dormant before it last began to count.
     pub(crate) fn was_dormant(&self, replica: ReplicaId) -> bool {
         self.members.get(&replica).is_some_and(|member| member.was_dormant)
     }
 
-    /// Whether a member that is not active has begun to count since the last call.
+    /// Returns whether a member has begun to count since the last call, while there may be joiners. The roster then has
+    /// to be stored.
     pub(crate) fn take_has_new_members(&mut self) -> bool {
         core::mem::take(&mut self.has_new_members) && self.has_joiners
     }
 
-    /// Whether the members that count, and are not active yet, have these dots. They may lack what was stable before they came.
+    /// Returns whether all joiners have these dots. Being stable does not show that, as they may have come later.
     pub(crate) fn joiners_have(&self, dots: &DotSet) -> bool {
         let mut joiners =
             self.members.values().filter(|member| member.is_counted && member.standing != Standing::Active);
         !self.has_joiners || joiners.all(|member| member.known.has(dots))
     }
 
-    /// Notes that each of these replicas is alive, counts, and has these dots. They share one copy of them.
+    /// Notes that each of these replicas is alive, counts, and has these dots. They share one copy of them as their
+    /// base.
     ///
     /// It adds no member. A list can be older than the news that a store has changed its id.
     pub(crate) fn share(&mut self, replicas: &[ReplicaId], dots: &DotSet, now: Steady) {
@@ -96,11 +104,13 @@ impl Roster {
             member.known.set_base(unions[at].1.clone());
         }
 
+        // `count_runs` frees the bases that no member refers to, so these references must go first.
         drop((unions, shared));
         self.count_runs();
     }
 
-    /// Whether one member has none of what is unstable. In a large group nearly each is such a one, so this ends at once.
+    /// Returns whether some counting member has none of the unstable dots of `mine`, so that nothing can become stable.
+    /// In a large group nearly each is such a one, so this shortcut ends at once. It is taken only in such a group.
     pub(super) fn is_held_back(&self, mine: &DotSet) -> bool {
         if !self.is_shared {
             return false;

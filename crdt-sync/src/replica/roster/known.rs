@@ -1,4 +1,5 @@
-//! What one member is known to have. Among many writers that is nearly the same for all members, so they share it.
+//! Holds the dots that one member is known to have. Among many writers these are nearly the same for all members. So
+//! they share a *base* in memory, and each keeps only its *rest*.
 
 use std::sync::{Arc, OnceLock};
 
@@ -23,6 +24,7 @@ pub(super) struct Base {
 }
 
 impl Known {
+    /// Creates a set of these dots without a base.
     pub(crate) fn of(dots: DotSet) -> Self {
         Self { rest: dots, ..Self::default() }
     }
@@ -138,6 +140,7 @@ impl Known {
 }
 
 impl Base {
+    /// Creates a shared base, and caches its digest and its number of runs.
     pub(super) fn of(dots: DotSet) -> Arc<Self> {
         Arc::new(Self { digest: dots.digest(), runs: dots.run_count(), dots })
     }
@@ -155,7 +158,7 @@ impl Known {
         self.base.as_ref()
     }
 
-    /// Takes a base that contains the present one.
+    /// Replaces the base by one that contains it, and drops from the rest what the new one covers.
     pub(super) fn set_base(&mut self, base: Arc<Base>) {
         if !self.rest.is_empty() {
             self.rest = self.rest.difference(&base.dots);
@@ -167,7 +170,7 @@ impl Known {
 
 #[cfg(feature = "drive")]
 impl Base {
-    /// The dots of both. It is the first one itself, if that contains the other.
+    /// Returns a base with the dots of both. That is `one` itself if it contains the other, so that it stays shared.
     pub(super) fn union(one: &Arc<Self>, other: &Self) -> Arc<Self> {
         if other.dots.is_subset(&one.dots) {
             return one.clone();

@@ -1,4 +1,6 @@
 //! What the peer on a link is believed. `flow/admit.rs` applies this to each message.
+//!
+//! Only servers speak for the *reserved* ids: those of the voters and of the commits.
 
 use std::borrow::Cow;
 
@@ -69,7 +71,8 @@ impl View<'_> {
         dots
     }
 
-    /// The reserved dots that a record builds on, or removes, and that no server has brought.
+    /// Returns the reserved dots that a record builds on or removes, and that no server has brought. A client's record
+    /// has to wait for those.
     pub(crate) fn unvouched_causes<S: Model>(&self, record: &Record<S>) -> DotSet {
         let removed = match &record.payload {
             Payload::Edit(delta) => delta.retired().difference(delta.own()),

@@ -72,7 +72,7 @@ impl View<'_> {
         self.partners(|_, peer| self.is_voter(peer))
     }
 
-    /// The other voters that are linked, each once: two relays have two links to each other.
+    /// Returns the other voters that are linked, each once, although two relays have two links to each other.
     pub(crate) fn linked_voters(&self) -> Vec<ReplicaId> {
         let Some(voters) = &self.config.voters else { return Vec::new() };
         let mut linked: Vec<ReplicaId> = self.linked_replicas().filter(|id| voters.contains(*id)).collect();
@@ -81,10 +81,11 @@ impl View<'_> {
         linked
     }
 
-    /// The voters that can only be reached through a home.
+    /// Returns the voters that are not linked here, and so can only be reached through a home server. This replica is
+    /// left out if it votes.
     pub(crate) fn far_voters(&self, voters: &Voters) -> Vec<ReplicaId> {
-        let is_near = |voter| self.is_me(voter) || self.linked_replicas().any(|linked| linked == voter);
-        voters.ids().iter().copied().filter(|voter| !is_near(*voter)).collect()
+        let is_reached = |voter| self.is_me(voter) || self.linked_replicas().any(|linked| linked == voter);
+        voters.ids().iter().copied().filter(|voter| !is_reached(*voter)).collect()
     }
 
     /// Whether this replica may only read at all replicas that could take its commits to the voters.

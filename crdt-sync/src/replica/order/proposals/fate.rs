@@ -1,4 +1,6 @@
-//! What becomes of a proposal, and who is told.
+//! Determines the *fate* of a proposal, and reports it. It is *chosen* if it wins its slot in the order of commits,
+//! *passed* if another record does, *dropped* if its time ends before any voter has it, and *forgotten* if nobody
+//! remembers who won.
 
 use crdt_core::Dot;
 
@@ -176,6 +178,7 @@ impl<S: Model> Order<S> {
     }
 }
 
+/// Returns the action that reports a fate to the application's call. `own` are the dots of the proposed record.
 pub(super) fn answer<S: Model>(call: Call, fate: Fate, own: Own) -> Action<S> {
     match fate {
         Fate::Chosen => Action::Answer(call, Outcome::Committed(own)),

@@ -36,7 +36,8 @@ impl<S: Model> Order<S> {
         }
     }
 
-    /// The edits were issued again. Whoever has built on them has to propose anew.
+    /// Ends the own proposals that no voter can have with [`Fate::Passed`]. Call this when own edits were reissued
+    /// under new dots: the proposals name the old ones as causes, so their callers have to propose anew.
     pub(crate) fn pass_own_proposals(&mut self, cx: &mut Context<'_, S>, now: Now) {
         let is_here = |one: &mut Proposal<S>| matches!(one.origin, Origin::Here { .. }) && !one.may_be_out();
         let passed: Vec<_> = self.proposals.waiting.extract_if(.., is_here).collect();

@@ -1,4 +1,8 @@
 //! Where a proposal goes: to the voters if this replica leads, and otherwise towards the leader.
+//!
+//! A proposal is a record for one *slot* in the order of commits. Commits are written under a shared id, the *group*. A
+//! new group may have to begin with a commit that names its voters. `hops` counts the replicas that have passed a
+//! proposal on.
 
 use std::sync::Arc;
 
@@ -28,6 +32,8 @@ impl<S: Model> Order<S> {
         open.filter(move |one| Self::is_led_here(one, leader) && one.record.after.is_subset(view.received))
     }
 
+    /// Returns whether a record may be offered for the open slot: it is written under the present group, and writes to
+    /// the list of voters if that group still awaits its first commit.
     fn fits_slot(view: &View<'_>, record: &Record<S>) -> bool {
         let begins_group = || matches!(&record.payload, Payload::Edit(delta) if Electorate::is_written_by::<S>(delta));
         record.own.replica == view.voting.group() && (!view.awaits_first_commit() || begins_group())
@@ -125,8 +131,9 @@ impl<S: Model> Order<S> {
         }
     }
 
-    /// The voter that leads; for those who don't know it another voter, each time the next one, and where none is linked
-    /// somebody who may know one.
+    /// Chooses the link to which a proposal is passed on, or on which its fate is asked for if it `is_decided`.
+    ///
+    /// A voter asks the leader. Others ask a voter, each time the next one, or any server if no voter is linked.
     fn whom_to_ask(&self, view: &View<'_>, proposal: &Proposal<S>, is_decided: bool, now: Now) -> Option<PeerId> {
         let from = match proposal.origin {
             Origin::Peer(link, _) => Some(link),
@@ -156,6 +163,8 @@ impl<S: Model> Order<S> {
         }
 
         links.retain(|link| Some(*link) != from && !proposal.forgotten_by.contains(link));
+
+        // The first attempt prefers a link that answers, and then the one that brought the newest commit first.
         let next = match last {
             Some(last) => links.iter().find(|link| **link > last),
             None => {
