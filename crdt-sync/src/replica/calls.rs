@@ -141,13 +141,13 @@ impl Calls {
         self.lag = lag::Lag::new(has_data);
     }
 
-    /// A name that no other call and no proposal has.
+    /// Returns a new number that no other call and no proposal has.
     pub(super) fn next_call(&mut self) -> Call {
         self.next += 1;
         Call(self.next - 1)
     }
 
-    /// The name that the next call gets.
+    /// Returns the number that the next call gets.
     fn upcoming(&self) -> Call {
         Call(self.next)
     }
@@ -199,7 +199,7 @@ impl Calls {
         self.woken.extend(waiting.map(|(call, _)| *call));
     }
 
-    /// The dots of own edits are final now, so peers can be asked for them at once.
+    /// Makes all calls for acknowledgements ask at once. Call this when the dots of own edits have become final.
     pub(super) fn ask_for_acknowledgements(&mut self) {
         for waiting in self.waiting.values_mut().filter(|waiting| matches!(waiting.aim, Aim::Acked { .. })) {
             waiting.again = Some(Steady(0));
@@ -207,7 +207,7 @@ impl Calls {
         }
     }
 
-    /// Something is due then.
+    /// Sets the timer to this time, unless it is due earlier.
     fn wake_at(&mut self, at: Steady) {
         self.due = Some(self.due.map_or(at, |due| due.min(at)));
     }
@@ -256,7 +256,8 @@ impl Calls {
         self.call(cx, need, Aim::Acked { ack, by: Vec::new() }, by, now)
     }
 
-    /// `counts` says whether this replica belongs to a quorum for that level.
+    /// Begins a call for a read at a level, and asks the voters if that needs them. `counts` says whether this replica
+    /// belongs to a quorum for that level.
     pub(super) fn begin_read(
         &mut self,
         cx: &mut Context<'_>,
@@ -303,7 +304,7 @@ impl Calls {
         call
     }
 
-    /// Whether others would refuse the question, and in the end the link.
+    /// Returns whether a question would name so many dots that peers refuse it, and in the end the link.
     fn is_too_long(view: &View<'_>, need: &DotSet, aim: &Aim) -> bool {
         matches!(aim, Aim::Acked { .. }) && need.run_count() > view.config.limits.ask_dots_max
     }
@@ -410,7 +411,7 @@ impl Calls {
     }
 }
 
-/// One of the dots that are not there.
+/// Returns the first dot of `need` that was not received.
 fn first_missing(need: &DotSet, received: &DotSet) -> Option<Dot> {
     let missing = need.difference(received);
     missing.runs().next().and_then(|(replica, first, _)| Dot::new(replica, first))

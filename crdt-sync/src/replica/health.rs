@@ -147,14 +147,14 @@ impl<S: Model> Replica<S> {
 
 #[cfg(feature = "drive")]
 impl<S: Model> Replica<S> {
-    /// How many of the edits made here the active replica lacks that lags most.
+    /// Returns how many of the edits made here the slowest active replica lacks.
     pub(crate) fn behind(&self) -> u64 {
         let own = self.written();
         let others = self.roster.active().filter(|(id, _)| self.identity.is_another(*id, &self.roster));
         others.map(|(_, known)| known.lacking(&own).len()).max().unwrap_or(0)
     }
 
-    /// How many peers have these own edits on disk. They may have been issued again since.
+    /// Returns how many peers have these own edits on disk. They may have been issued again since.
     pub(crate) fn holders(&self, own: &DotSet) -> usize {
         let own = self.rescue.with_reissued(self.journal.received(), own.clone());
         self.roster.holders(&own).filter(|id| self.identity.is_another(*id, &self.roster)).count()

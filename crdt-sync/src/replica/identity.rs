@@ -71,7 +71,7 @@ impl Identity {
         &self.writer
     }
 
-    /// For an edit, which takes the next dots.
+    /// Returns the writer for an edit, which takes the next dots.
     pub(super) fn writer_mut(&mut self) -> &mut Writer {
         &mut self.writer
     }
@@ -96,13 +96,13 @@ impl Identity {
         id == self.id() || self.former.as_ref().is_some_and(|former| former.replica == id)
     }
 
-    /// The ids that it has and had, each with its last dot, where it wrote.
+    /// Returns the ids that it has and had, each with its last dot, where it wrote.
     pub(super) fn names(&self, received: &DotSet) -> impl Iterator<Item = (ReplicaId, u64)> {
         self.past.ids().chain([(self.id(), received.last(self.id()))]).filter(|(_, last)| *last > 0)
     }
 
-    /// Whether a member of the roster is another store. Peers may still tell of an earlier id of this one. But whoever is linked under
-    /// such an id is another store: the original, of which this one is a copy.
+    /// Returns whether a member of the roster is another store. Peers may still tell of an earlier id of this one. But
+    /// whoever is linked under such an id is another store: the original, of which this one is a copy.
     pub(super) fn is_another(&self, id: ReplicaId, roster: &Roster) -> bool {
         let was_own = self.is_own(id) || self.past.ids().any(|(earlier, _)| earlier == id);
         id != self.id() && !(was_own && roster.is_hearsay(id))
@@ -121,7 +121,7 @@ impl Identity {
         }
     }
 
-    /// Whether it is one of the voters, perhaps one that has no vote yet.
+    /// Returns whether it is one of the voters, perhaps one that has no vote yet.
     pub(super) fn stands(&self, config: &Config) -> bool {
         config.voters.as_ref().is_some_and(|voters| voters.ids().iter().any(|voter| self.is_own(*voter)))
     }
@@ -147,13 +147,13 @@ impl Identity {
     }
 }
 
-/// Whether the store was copied or restored: its marker does not match the one beside it.
+/// Returns whether the store was copied or restored: its marker does not match the one beside it.
 pub(super) fn is_copied(loaded: &Loaded) -> bool {
     loaded.meta.as_ref().is_some_and(|meta| loaded.marker != Some(meta.marker))
 }
 
-/// Who writes from now on: the one who wrote before, if it is certain that nobody else does. Where a peer may make it
-/// certain later, also who that was.
+/// Chooses the writer for a store that is opened: the one who wrote before, if it is certain that nobody else does, and
+/// otherwise a fresh one. Where a peer may make it certain later, it also returns the former id.
 fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Option<FormerId>) {
     let Some(meta) = &loaded.meta else { return (Writer::new(fresh), None) };
     if faulty!(config, UsedIsForgotten) {

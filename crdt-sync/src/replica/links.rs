@@ -197,8 +197,8 @@ impl<S: Model> Links<S> {
         }
     }
 
-    /// Nothing more is taken from a peer or told to it. What it was told still waits for the disk, perhaps, and the last
-    /// of it is mostly why: the link is up until that is out.
+    /// Stops taking from a peer and queueing for it. Messages that wait for the disk mostly end with the reason, so the
+    /// link stays up until they are out.
     pub(super) fn end_link(&mut self, events: &mut VecDeque<Event>, peer: PeerId) {
         if let Some(link) = self.peers.get_mut(&peer) {
             link.closed = true;
@@ -226,7 +226,7 @@ impl<S: Model> Links<S> {
         self.change(link, |peer| peer.path_bytes_max = bytes_max);
     }
 
-    /// A rank only ever falls.
+    /// Lowers the rank of a peer. It never rises.
     pub(super) fn limit_rank(&mut self, link: PeerId, rank: Rank) {
         self.change(link, |peer| peer.rank = peer.rank.min(rank));
     }
@@ -251,7 +251,7 @@ impl<S: Model> Links<S> {
         self.change(link, |peer| peer.is_repaired_at_once = true);
     }
 
-    /// A peer says who it is. Returns what it said before.
+    /// Stores a peer's introduction, and returns its previous one.
     pub(super) fn note_open(&mut self, link: PeerId, open: Open) -> Option<Open> {
         let peer = self.peers.get_mut(&link)?;
         if !peer.is(open.replica) {
@@ -262,7 +262,7 @@ impl<S: Model> Links<S> {
         peer.open.replace(open)
     }
 
-    /// The other end introduces itself again, so it may not have heard this side's introduction. Returns whether to repeat that.
+    /// Handles a repeated introduction: the peer may not have heard this side's. Returns whether to repeat that.
     pub(super) fn note_repeated_open(&mut self, link: PeerId, now: Now) -> bool {
         let Some(peer) = self.peers.get_mut(&link) else { return false };
         // After other frames, one greeting may be a copy. More in a row come from a new run, which has heard nothing.
@@ -274,7 +274,7 @@ impl<S: Model> Links<S> {
         is_due
     }
 
-    /// The links on which this side has to introduce itself again, as nothing was heard yet.
+    /// Returns the links on which this side has to introduce itself again, as nothing was heard yet.
     pub(super) fn take_unheard(&mut self, now: Now) -> Vec<PeerId> {
         let mut unheard = Vec::new();
         for (link, peer) in self.peers.iter_mut() {

@@ -103,7 +103,7 @@ impl<S: Model> Order<S> {
         })
     }
 
-    /// Whether this replica has stopped its commits, because two were seen in one slot.
+    /// Returns whether this replica has stopped its commits, because two were seen in one slot.
     pub(super) fn is_contradicted(&self) -> bool {
         self.is_contradicted
     }
@@ -112,7 +112,7 @@ impl<S: Model> Order<S> {
         self.is_contradicted = true;
     }
 
-    /// A link is down.
+    /// Forgets the questions and proposals of a link that is down.
     pub(super) fn forget_in_order(&mut self, peer: PeerId) {
         self.asked.remove(&peer);
         self.proposals.forget(peer);

@@ -242,7 +242,7 @@ impl Quota {
         self.limits().all(|limit| limit.has_ample_room::<S>(state, delta, parked))
     }
 
-    /// A record was dropped. It may fit in a repair, together with the writer's later edits.
+    /// Holds a writer whose record was dropped. That may fit in a repair, together with the writer's later edits.
     pub(super) fn hold(&mut self, link: PeerId, may_delete: bool) {
         let first = || Hold { excess: None, rests_until: None, has_news: true, is_trying: false };
         self.holds.get_or_insert_with(link, first).has_news |= may_delete;
@@ -271,7 +271,7 @@ impl Quota {
         self.holds.contains_key(&link)
     }
 
-    /// The last refusal of this writer, unless it is time for another attempt.
+    /// Returns the last refusal of this writer, unless it is time for another attempt.
     pub(super) fn bars(&self, link: PeerId) -> Option<OverQuota> {
         self.holds.get(&link).filter(|hold| !hold.is_trying)?.excess.map(|excess| excess.over)
     }

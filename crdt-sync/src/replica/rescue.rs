@@ -163,7 +163,7 @@ impl<S: Model> Rescue<S> {
         self.links.remove(&link);
     }
 
-    /// How many more repairs on this link may fail before it gets unshown edits all the same.
+    /// Returns how many more repairs on this link may fail before it gets unshown edits all the same.
     pub(super) fn tries_left(&self, link: PeerId) -> u8 {
         self.links.get(&link).map_or(0, |link| link.tries_left)
     }

@@ -83,7 +83,7 @@ impl<S: Model> Rights<S> {
         self.counters.iter_mut().find(|wanted| wanted.entry.has_first_entry_of(entry))
     }
 
-    /// Nobody waits for this call any more.
+    /// Drops a call for which nobody waits any more.
     pub(super) fn cancel(&mut self, call: Call) {
         self.counters.iter_mut().for_each(|wanted| wanted.callers.retain(|caller| caller.call != call));
     }
@@ -185,12 +185,12 @@ impl<S: Model> Rights<S> {
         }
     }
 
-    /// Whether the rights of an id belong to this replica.
+    /// Returns whether the rights of an id belong to this replica.
     pub(super) fn owns_rights_of(&self, view: &View<'_>, id: ReplicaId) -> bool {
         id == view.id() || self.inherits && id.shares_lineage(view.id())
     }
 
-    /// How many rights this replica may use. An heir also counts the rights and debts of its former ids.
+    /// Returns how many rights this replica may use. An heir also counts the rights and debts of its former ids.
     fn own_rights(&self, view: &View<'_>, counter: &BoundedCounter) -> u64 {
         if self.inherits { counter.available_to_lineage(view.id()) } else { counter.available(view.id()) }
     }
@@ -279,7 +279,7 @@ impl<S: Model> Rights<S> {
         }
     }
 
-    /// How many rights are here, and how many others have. What retired replicas had is lost.
+    /// Returns how many rights are here, and how many others have. What retired replicas had is lost.
     fn count_rights(&self, view: &View<'_>, counter: &BoundedCounter) -> (u64, u64) {
         let here = self.own_rights(view, counter);
         let retired = view.roster.retired();
@@ -330,7 +330,8 @@ impl<S: Model> Rights<S> {
         Some(now.steady + cx.view.config.timing.ask_again * (1 << doubled))
     }
 
-    /// The link by which a replica can be reached: its own, its heir's, the one by which its edits come, or any.
+    /// Returns the link by which a replica can be reached: its own, its heir's, the one by which its edits come, or
+    /// any.
     fn link_towards(cx: &mut Context<'_, S>, replica: ReplicaId, but: Option<PeerId>) -> Option<PeerId> {
         let links = cx.view.partners(|link, peer| Some(link) != but && peer.takes_part() && peer.member().is_some());
         let is_there = |link: &&PeerId| cx.view.peers.get(link).is_some_and(|peer| peer.is(replica));
@@ -374,7 +375,7 @@ impl<S: Model> Rights<S> {
         }
     }
 
-    /// How many rights nobody here needs more than the one who asks.
+    /// Returns how many rights nobody here needs more than the one who asks.
     fn spare_rights(&mut self, view: &View<'_>, ask: &AskRights<S>, available: u64, now: Now) -> u64 {
         let me = view.id();
         let Some(wanted) = self.find(&ask.entry) else { return available };

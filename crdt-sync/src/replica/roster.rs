@@ -164,7 +164,7 @@ impl Roster {
         roster
     }
 
-    /// These members of a stored roster were linked with this store.
+    /// Notes that these members of a stored roster were linked with this store.
     pub(crate) fn note_met(&mut self, peers: &[ReplicaId]) {
         for peer in peers {
             self.members.get_mut(peer).into_iter().for_each(|member| member.is_hearsay = false);
@@ -431,20 +431,20 @@ impl Roster {
         self.stable.union_with(&news)
     }
 
-    /// These dots name other edits from now on.
+    /// Forgets that these dots are stable, as they name other edits from now on.
     pub(crate) fn withdraw(&mut self, dots: &DotSet) {
         self.stable.subtract(dots);
         self.unstable = None;
     }
 
-    /// These dots have become durable here. Each has to be told before [`advance`](Self::advance) can find it.
+    /// Notes that these dots have become durable here. [`advance`](Self::advance) finds only those that were noted.
     pub(crate) fn note_durable(&mut self, dots: &DotSet) {
         if let Some(unstable) = &mut self.unstable {
             unstable.union_with(&dots.difference(&self.stable));
         }
     }
 
-    /// A copy of what is stable. It costs nothing if it is dropped before more becomes stable.
+    /// Returns a copy of what is stable. It costs nothing if it is dropped before more becomes stable.
     pub(crate) fn share_stable(&mut self) -> DotSet {
         self.stable.share()
     }
@@ -469,18 +469,18 @@ impl Roster {
         &self.stable
     }
 
-    /// The replicas that count, with what they have.
+    /// Returns the replicas that count, with what they have.
     pub(crate) fn active(&self) -> impl Iterator<Item = (ReplicaId, &Known)> {
         let active = self.members.iter().filter(|(_, member)| member.standing == Standing::Active);
         active.map(|(replica, member)| (*replica, &member.known))
     }
 
-    /// The replicas that may have said what they have, also those that do not count yet.
+    /// Returns the replicas that may have said what they have, also those that do not count yet.
     pub(crate) fn known(&self) -> impl Iterator<Item = (ReplicaId, &Known)> {
         self.members.iter().map(|(replica, member)| (*replica, &member.known))
     }
 
-    /// The peers that have these dots on disk.
+    /// Returns the peers that have these dots on disk.
     #[cfg(feature = "drive")]
     pub(crate) fn holders(&self, dots: &DotSet) -> impl Iterator<Item = ReplicaId> {
         let holds = |member: &Member| !member.is_hearsay && member.known.has(dots);
@@ -554,7 +554,7 @@ impl Roster {
         true
     }
 
-    /// Of each replica its last change alone.
+    /// Drops all but the last change of each retired replica.
     fn forget_changes(&mut self) {
         let mut last = BTreeMap::new();
         for (number, (replica, _)) in self.changes.iter() {
@@ -563,12 +563,12 @@ impl Roster {
         self.changes.retain(|number, (replica, _)| last.get(replica) == Some(number));
     }
 
-    /// The number of the last change of the table.
+    /// Returns the number of the last change of the table.
     pub(crate) fn newest_change(&self) -> u64 {
         self.newest
     }
 
-    /// The change after which the table had this hash, if it ever had.
+    /// Returns the change after which the table had this hash, if it ever had.
     pub(crate) fn change_with(&self, hash: u64) -> Option<u64> {
         self.changes.iter().rev().find(|(_, (_, then))| *then == hash).map(|(number, _)| *number)
     }
@@ -599,7 +599,7 @@ impl Roster {
         &self.retired
     }
 
-    /// How many are retired, and a hash of that table.
+    /// Returns how many are retired, and a hash of that table.
     pub(crate) fn retired_digest(&self) -> (u64, u64) {
         (self.retired.len() as u64, self.retired_hash)
     }

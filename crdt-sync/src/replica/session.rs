@@ -119,7 +119,7 @@ impl Session {
         (answer, replica.shown_with())
     }
 
-    /// The client has read all that a replica has received.
+    /// Notes that the client has read all that a replica has received.
     #[inline]
     pub(crate) fn note_read(&mut self, newest: &DotSet, received: &DotSet) {
         // Mostly nothing has come since the last read, and to make a token costs more than the rest of a read.
@@ -210,7 +210,7 @@ impl Session {
         self.token = Token::of(self.token.scope(), self.token.reads(), &writes);
     }
 
-    /// What the client has read and written so far. Not all of it may be on disk.
+    /// Returns what the client has read and written so far. Not all of it may be on disk.
     #[cfg(feature = "drive")]
     pub(crate) fn seen(&self) -> &Token {
         &self.token
@@ -223,7 +223,7 @@ impl Session {
         if missing.is_empty() { Ok(()) } else { Err(SessionError::NotYet(missing)) }
     }
 
-    /// This level, and what the client may rely on when it reads.
+    /// Adds to this level what the client may rely on when it reads.
     #[inline]
     pub(crate) fn level_to_read(&self, level: &Level) -> Level {
         let Guarantees { read_your_writes, monotonic_reads, .. } = self.guarantees;
@@ -260,7 +260,7 @@ pub(crate) fn last_of<S: Model>(replica: &Replica<S>) -> u64 {
     replica.received().last(replica.id())
 }
 
-/// The new dots, and those of the old ones that they do not cover: what was not here when they were taken.
+/// Returns the new dots, and those of the old ones that they do not cover: what was not here when they were taken.
 fn with_missing(mut new: DotSet, old: &DotSet, received: &DotSet) -> DotSet {
     new.union_with(&old.difference(received));
     new

@@ -66,7 +66,7 @@ impl View<'_> {
         false
     }
 
-    /// The dots of the edits that were made with this store.
+    /// Returns the dots of the edits that were made with this store.
     pub(super) fn written(&self) -> DotSet {
         let mut dots = DotSet::new();
         for (id, last) in self.identity.names(self.received) {
@@ -76,7 +76,7 @@ impl View<'_> {
         dots.intersection(self.received)
     }
 
-    /// The replicas at the other ends of open links.
+    /// Returns the replicas at the other ends of open links.
     pub(super) fn linked_replicas(&self) -> impl Iterator<Item = ReplicaId> {
         self.peers.values().filter(|peer| peer.is_open()).filter_map(Peer::member)
     }
@@ -97,18 +97,18 @@ impl View<'_> {
         self.peers.iter().filter(|(_, peer)| peer.is_open()).for_each(|(link, peer)| visit(*link, peer));
     }
 
-    /// Whether this is a client whose only link leads to its home. It passes nothing on, and after a crash its home sends
-    /// again what it had not stored.
+    /// Returns whether this is a client whose only link leads to its home. It passes nothing on, and after a crash its
+    /// home sends again what it had not stored.
     pub(super) fn is_leaf(&self) -> bool {
         !self.has_rows && self.peers.len() == 1 && self.peers.values().all(|peer| peer.is_home)
     }
 
-    /// Whether the link is up and has room for a message that could be left out.
+    /// Returns whether the link is up and has room for a message that could be left out.
     pub(super) fn has_room(&self, link: PeerId) -> bool {
         self.peers.get(&link).is_some_and(|peer| peer.held_bytes + peer.backlog <= self.config.limits.link_bytes_max)
     }
 
-    /// The largest frame that reaches a peer in one piece.
+    /// Returns the largest frame that reaches a peer in one piece.
     pub(super) fn frame_bytes_max(&self, to: PeerId) -> usize {
         let limits = &self.config.limits;
         let Some(peer) = self.peers.get(&to) else { return limits.frame_bytes_max };
@@ -119,19 +119,19 @@ impl View<'_> {
         limits.frame_bytes_max.min(theirs).min(peer.path_bytes_max)
     }
 
-    /// How many ids fit a frame, each with its place in the dictionary and a counter.
+    /// Returns how many ids fit a frame, each with its place in the dictionary and a counter.
     pub(super) fn ids_per_frame(&self, peer: PeerId) -> usize {
         (self.frame_bytes_max(peer) / 2 / 32).min(self.config.limits.dictionary_ids_max).max(1)
     }
 
-    /// Whether a repair that this side opens without need could change anything.
+    /// Returns whether a repair that this side opens without need could change anything.
     pub(super) fn is_worth_a_repair(&self, peer: &Peer) -> bool {
         let lacks_nothing = || peer.acked.is_subset(self.received);
         let has_unsent = || !self.received.is_subset(&peer.acked);
         !(peer.only_reads() || peer.takes_nothing && has_unsent() && lacks_nothing())
     }
 
-    /// Whether another run than this one writes under that id: this replica itself, or who is linked with it.
+    /// Returns whether another run than this one writes under that id: this replica itself, or who is linked with it.
     pub(super) fn is_linked_with_another(&self, id: ReplicaId, instance: u64) -> bool {
         let is_other = |open: &Open| open.replica == id && open.instance != instance;
         id == self.id() || self.peers.iter().any(|(_, peer)| peer.open.as_ref().is_some_and(is_other))

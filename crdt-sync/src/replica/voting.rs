@@ -25,8 +25,10 @@ pub(super) struct Voting {
     source: Source,
     /// The founding voters and the group, as they are told to clients or were heard from a home.
     announcement: Option<Announcement>,
-    /// The claim that holds, and how many elements its field had when it was read.
-    claim: (Option<Claim>, usize),
+    /// The claim that holds.
+    claim: Option<Claim>,
+    /// The number of elements that its field had when it was read.
+    claim_field_len: usize,
     /// How many homes the driver connects to, and what those that are linked have answered.
     homes: usize,
     answers: Few<PeerId, Option<Announcement>>,
@@ -69,7 +71,8 @@ impl Voting {
             group: group_of(config.scope),
             source: if config.voters.is_some() { Source::Configured } else { Source::Unneeded },
             announcement: config.voters.clone().map(|voters| Announcement::new(voters, group_of(config.scope), true)),
-            claim: (None, 0),
+            claim: None,
+            claim_field_len: 0,
             homes: 0,
             answers: Few::new(),
             relay: None,
@@ -107,12 +110,13 @@ impl Voting {
         self.electorate().is_some_and(|electorate| electorate.is_quorum(answers))
     }
 
-    /// Whether servers decide commits that a client must not bring. A store that votes alone needs no such guard.
+    /// Returns whether servers decide commits that a client must not bring. A store that votes alone needs no such
+    /// guard.
     pub(super) fn has_order(&self) -> bool {
         self.source == Source::Configured || self.is_sequenced()
     }
 
-    /// The dots of the group up to this one.
+    /// Returns the dots of the group up to this one.
     pub(super) fn slots_to(&self, at: u64) -> DotSet {
         let mut dots = DotSet::new();
         if at > 0 {
@@ -125,12 +129,12 @@ impl Voting {
         self.reserved.insert(id, ());
     }
 
-    /// Whether this is the id of the commits, or one that the application has reserved.
+    /// Returns whether this is the id of the commits, or one that the application has reserved.
     pub(super) fn is_named(&self, id: ReplicaId) -> bool {
         id == self.group || self.reserved.contains_key(&id)
     }
 
-    /// Whether a sequencer decides the slots, and not the voters.
+    /// Returns whether a sequencer decides the slots, and not the voters.
     #[inline(always)]
     pub(super) fn is_sequenced(&self) -> bool {
         #[cfg(feature = "drive")]
@@ -169,7 +173,7 @@ impl Voting {
         begins
     }
 
-    /// Whether the group is that of a store which votes alone.
+    /// Returns whether the group is that of a store which votes alone.
     pub(super) fn is_of_store(&self, config: &Config) -> bool {
         self.seeks() && self.group != group_of(config.scope)
     }
@@ -194,26 +198,28 @@ impl Voting {
         self.note_decided(received.last(self.group));
     }
 
-    /// The claim that [`read_claim`](Self::read_claim) has found.
+    /// Returns the claim that [`read_claim`](Self::read_claim) has found.
     pub(super) fn claim(&self) -> Option<Claim> {
-        self.claim.0
+        self.claim
     }
 
+    /// Reads the claim that holds from the state, unless its field is unchanged since the last call.
     pub(super) fn read_claim(&mut self, fields: Option<&Document>, config: &Config, claimed_as: ReplicaId) {
         let count = fields.and_then(|fields| fields.g_set(Document::VOTERS)).map_or(0, |elements| elements.len());
-        if count != self.claim.1 {
+        if count != self.claim_field_len {
             let read = |fields| match self.alone().map(|alone| alone.mandate) {
                 Some(Mandate::Free) => Claim::holding(fields, config.scope, &|store| self.is_own(store, claimed_as)),
                 // It has yet to depose any other store.
                 Some(Mandate::All) => Claim::holding(fields, config.scope, &|store| !self.is_own(store, claimed_as)),
                 Some(Mandate::Claimed) | None => Claim::read(fields, config.scope),
             };
-            self.claim = (fields.and_then(read), count);
+            self.claim = fields.and_then(read);
+            self.claim_field_len = count;
         }
     }
 
-    /// Whether this store goes on with the claims of that one. `claimed_as` is the store under whose id this copy of the scope
-    /// last made a claim.
+    /// Returns whether this store goes on with the claims of that one. `claimed_as` is the store under whose id this
+    /// copy of the scope last made a claim.
     pub(super) fn is_own(&self, store: ReplicaId, claimed_as: ReplicaId) -> bool {
         let is_former = || store == claimed_as || self.relay().is_some_and(|relay| relay.former.contains_key(&store));
         self.alone().is_some_and(|alone| store == alone.store || alone.mandate == Mandate::Free && is_former())
@@ -254,7 +260,7 @@ impl Voting {
         relay.alone = alone.filter(|_| self.source != Source::Configured);
         relay.former = former.iter().map(|store| (*store, ())).collect();
         // Another claim may hold now, so it is read again.
-        self.claim.1 = usize::MAX;
+        self.claim_field_len = usize::MAX;
     }
 
     pub(super) fn serves(&self) -> bool {
@@ -308,7 +314,7 @@ fn load(fields: Option<&Document>, config: &mut Config) -> Option<(u64, Electora
     Some((since, electorate))
 }
 
-/// Whether what this replica acknowledges stays.
+/// Returns whether what this replica acknowledges stays.
 pub(super) fn may_vote(config: &Config) -> bool {
     config.durability == Durability::Strict && config.role == Role::Replica && config.mode == Mode::Causal
 }

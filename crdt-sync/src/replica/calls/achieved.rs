@@ -88,7 +88,7 @@ impl Calls {
         }
     }
 
-    /// Whether all of these are here.
+    /// Returns whether all these dots have been received.
     fn has(view: &View<'_>, need: &DotSet) -> bool {
         if faulty!(view.config, StrictTest) {
             return need.runs().all(|(replica, _, last)| last < view.received.last(replica));

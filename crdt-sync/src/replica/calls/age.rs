@@ -35,7 +35,7 @@ impl Age {
         self.awaited.iter().flatten().for_each(|(_, frontier)| each(frontier));
     }
 
-    /// The voter has said what it had at that time, or later.
+    /// Notes that the voter had this frontier at the time `at`, or later.
     pub(super) fn learn(&mut self, at: Steady, frontier: DotSet) {
         let place = usize::from(self.awaited[0].is_some());
         if self.awaited[place].as_ref().is_none_or(|(before, _)| *before < at) {
@@ -48,7 +48,7 @@ impl Age {
         self.awaited = Default::default();
     }
 
-    /// Looks whether what it waits for has arrived.
+    /// Takes the awaited frontiers that have arrived. Returns whether that makes the data newer.
     fn advance(&mut self, received: &DotSet) -> bool {
         let before = self.covered;
         for awaited in &mut self.awaited {
@@ -93,7 +93,7 @@ impl Calls {
         heard.max_by_key(|(_, age)| (age.is_none(), *age))
     }
 
-    /// Whether the machine has slept and nobody has noticed yet. Many steady clocks stand still then.
+    /// Returns whether the machine has slept and nobody has noticed yet. Many steady clocks stand still then.
     fn has_slept(&self, now: Now) -> bool {
         self.wall_ahead.is_some_and(|before| wall_ahead(now).saturating_sub(before) > SLEPT_MS)
     }
@@ -148,6 +148,7 @@ impl Calls {
         }
     }
 
+    /// Asks all voters for their newest dots, unless a round has begun at this very moment.
     fn begin_round(&mut self, cx: &mut Context<'_>, now: Now) {
         if self.round.is_some_and(|(asked, _)| asked == now.steady) {
             return;
@@ -159,8 +160,8 @@ impl Calls {
         self.ask_others(cx, call, now);
     }
 
-    /// Until when a new round waits for its answers. One at a time waits as long as anybody has a use for them, so a slow line
-    /// brings them, too. Further ones end soon: with a silent voter they would pile up, here and at a home.
+    /// Returns the deadline of a new round. One at a time waits as long as anybody has a use for its answers, so a slow
+    /// line brings them, too. Further ones end soon: with a silent voter they would pile up, here and at a home.
     fn end_of_round(&self, view: &View<'_>, now: Now) -> Steady {
         let soon = now.steady + 8 * view.config.timing.ask_again;
         let mut by = soon.max(now.steady + view.config.keep_fresh.unwrap_or_default());
@@ -199,7 +200,7 @@ impl Calls {
     }
 }
 
-/// Whether a call waits for newer data.
+/// Returns whether a call waits for newer data.
 pub(super) fn is_bounded(waiting: &Waiting) -> bool {
     matches!(waiting.aim, Aim::Read { level, .. } if level.age().is_some())
 }

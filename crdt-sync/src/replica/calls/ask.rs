@@ -116,7 +116,7 @@ impl Calls {
         self.ask_others(cx, call, now);
     }
 
-    /// Has a call asked again after a while.
+    /// Plans to send a call's question again after a while.
     pub(super) fn repeat(&mut self, view: &View<'_>, call: Call, now: Now) {
         let again = now.steady + view.config.timing.ask_again;
         if let Some(waiting) = self.waiting.get_mut(&call) {
@@ -137,10 +137,11 @@ impl Calls {
         calls.into_iter().for_each(|call| self.ask_others(cx, call, now));
     }
 
-    /// Has the calls that wait ask the present voters. An earlier answer still counts if its voter stays: the voter gave it
-    /// during the call, and before the next seal.
+    /// Makes the waiting calls ask the present voters. An earlier answer still counts if its voter stays: the voter
+    /// gave it during the call, and before the next seal.
     ///
-    /// This replica `counts` for a quorum if it has the `open` slot. What it has said before does not if it `is_doubted`.
+    /// This replica `counts` for a quorum if it has the `open` slot. What it has said before does not if it
+    /// `is_doubted`.
     pub(crate) fn ask_anew(&mut self, view: &View<'_>, counts: bool, open: Option<Dot>, is_doubted: bool, now: Now) {
         let me = counts.then(|| view.id());
         let doubted = is_doubted.then(|| view.id());
@@ -166,7 +167,7 @@ impl Calls {
         self.wake_at(now.steady);
     }
 
-    /// The homes have no voters, so the calls that wait for some end now.
+    /// Ends the calls that wait for voters, as the homes have none.
     pub(crate) fn give_up_on_voters(&mut self, now: Now) {
         for (call, waiting) in self.waiting.iter_mut() {
             if is_bounded(waiting) || asks_voters(waiting) == Some(true) && !matches!(waiting.aim, Aim::PassedOn(_)) {

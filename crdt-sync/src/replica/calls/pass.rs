@@ -31,7 +31,7 @@ pub(super) struct PassedOn {
 }
 
 impl PassedOn {
-    /// A voter has answered; this is what its answer is for whoever asks.
+    /// Notes that a voter has answered. Returns the asker's link, and the answer to forward there.
     pub(super) fn answered(&mut self, voter: ReplicaId, answer: &Answer) -> (PeerId, Answer) {
         self.to.retain(|other| *other != voter);
         (self.from, Answer { call: self.ask.call, of: Some(voter), ..answer.clone() })
@@ -39,7 +39,7 @@ impl PassedOn {
 }
 
 impl Calls {
-    /// The voters that are not linked, and have not answered lately through a linked home.
+    /// Returns the voters that are not linked, and have not answered lately through a linked home.
     pub(crate) fn unreached_voters(&self, view: &View<'_>, voters: &Voters, now: Now) -> Vec<ReplicaId> {
         let mut far = view.far_voters(voters);
         if view.peers.values().any(|peer| peer.is_home) {
@@ -75,12 +75,12 @@ impl Calls {
         all.collect()
     }
 
-    /// Nobody waits there any more.
+    /// Cancels the questions that are passed on for a link which is down.
     pub(super) fn stop_passing(&mut self, from: PeerId) {
         self.calls_passed_on_for(from).into_iter().for_each(|(call, _)| self.cancel(call));
     }
 
-    /// Not all have answered: whoever asks may ask again, if it still has time.
+    /// Tells the asker `Busy` if not all voters have answered. It may ask again, if it still has time.
     pub(super) fn end_passing(cx: &mut Context<'_>, passed: &PassedOn, outcome: &Outcome) {
         if *outcome == Outcome::Busy {
             let busy = Answer::bare(passed.ask.call, Verdict::Busy);

@@ -28,7 +28,7 @@ impl<S: Model> Fetches<S> {
         Self { next: 0, asked: VecDeque::new(), wanted: Few::new() }
     }
 
-    /// Has records read from the disk, to push them to a peer; `then` follows them.
+    /// Asks the driver to read records from the disk, to push them to a peer. The message `then` follows them.
     pub(crate) fn fetch_for(&mut self, config: &Config, peer: PeerId, dots: DotSet, then: Option<Message<S>>) {
         // Each that waits costs memory: one question per link, which is asked again, and its newest repair.
         let is_question = then.is_none();

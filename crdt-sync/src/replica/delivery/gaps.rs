@@ -38,7 +38,7 @@ impl Gaps {
         self.due
     }
 
-    /// These dots exist, and may be missing.
+    /// Notes that these dots exist, and may be missing.
     pub(crate) fn hear(&mut self, dots: &DotSet) {
         self.heard.union_with(dots);
         self.claimed_runs = self.claimed_runs.saturating_add(dots.run_count());
@@ -47,7 +47,7 @@ impl Gaps {
         }
     }
 
-    /// These dots are no longer here, and peers may have said to have them.
+    /// Notes that these dots are no longer here. Peers may have claimed them while they were.
     pub(crate) fn withdraw(&mut self, dots: &DotSet) {
         self.claimed.union_with(dots);
     }
@@ -70,7 +70,8 @@ impl Gaps {
         wanted
     }
 
-    /// Whether a wait may have to begin. To look at all links takes a reason.
+    /// Returns whether the timer may have to be started: it does not run, and a record is parked or a missing dot was
+    /// heard of since the last call. This saves most passes over all links.
     pub(crate) fn take_wait_needed(&mut self, received: &DotSet, has_parked: bool) -> bool {
         let heard = core::mem::take(&mut self.heard);
         self.due.is_none() && (has_parked || !heard.is_subset(received))

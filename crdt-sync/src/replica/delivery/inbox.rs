@@ -38,6 +38,7 @@ struct Parked<S: Model> {
 }
 
 impl<S: Model> Parked<S> {
+    /// Returns the next cause that the record has to wait for, or `None` if it has them all.
     fn next_missing(&mut self, received: &DotSet, mode: Mode) -> Option<Dot> {
         while let Some(dot) = self.later.pop() {
             if !received.contains(dot) {
@@ -172,12 +173,12 @@ impl<S: Model> Inbox<S> {
         }
     }
 
-    /// Whether this record waits here.
+    /// Returns whether this record waits here.
     pub(crate) fn holds(&self, own: Own) -> bool {
         self.parked.contains_key(&own)
     }
 
-    /// The dots of all that waits. Costs as many.
+    /// Returns the dots of all that waits. Costs as many.
     pub(crate) fn dots(&self) -> DotSet {
         let mut dots = DotSet::new();
         for own in self.parked.keys() {

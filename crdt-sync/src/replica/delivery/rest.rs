@@ -21,13 +21,15 @@ pub(crate) struct Rest {
 }
 
 impl Rest {
-    /// When a round that is planned for this time has to run.
+    /// Returns when a round that is `planned` for this time has to run. While all links rest, that is the end of the
+    /// rest.
     pub(super) fn due(&self, planned: Steady, view: &View<'_>, stats: &Stats) -> Steady {
         let until = self.until.filter(|_| self.is_asleep && self.activity == activity(view, stats));
         until.map_or(planned, |until| until.max(planned))
     }
 
-    /// A round begins. Returns false if it only ends a sleep: a repair would race the edit that has ended it.
+    /// Begins a round, and decides whether links rest. Returns false if it only ends a sleep: a repair would race the
+    /// edit that has ended it.
     pub(crate) fn begin(&mut self, view: &View<'_>, stats: &Stats, now: Now) -> bool {
         let is_quiet = self.activity == activity(view, stats);
         if !is_quiet && core::mem::take(&mut self.is_asleep) {
@@ -40,14 +42,15 @@ impl Rest {
         true
     }
 
-    /// Whether this round leaves a peer out.
+    /// Returns whether this round leaves a peer out.
     pub(crate) fn spares(&self, view: &View<'_>, peer: &Peer) -> bool {
         let is_in_step = || peer.only_reads() || peer.is_repaired && !peer.behind && peer.acked == *view.received;
         self.until.is_some() && peer.may_rest && peer.kind == LinkKind::Stream && is_in_step()
     }
 }
 
-/// It changes with everything that could call for a repair.
+/// Returns a fingerprint that changes with everything that could call for a repair: a count of events, and that of the
+/// links.
 fn activity(view: &View<'_>, stats: &Stats) -> (u64, usize) {
     let pushes = stats.sent_by(Tier::Push).messages + stats.received_by(Tier::Push).messages;
     let repairs = stats.repairs.iter().sum::<u64>() - stats.repairs_by(RepairTier::Same) + stats.repairs_failed;

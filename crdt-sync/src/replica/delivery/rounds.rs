@@ -50,8 +50,8 @@ impl Rounds {
         self.repair = now.steady + draw.between(config.timing.repair_every_min, config.timing.repair_every_max);
     }
 
-    /// Whether this round may choose a peer that seems to lack nothing. Each repair looks at all writers. So the more there
-    /// are, the rarer such rounds get, and their cost over time stays the same.
+    /// Returns whether this round may choose a peer that seems to lack nothing. Each repair looks at all writers. So
+    /// the more there are, the rarer such rounds get, and their cost over time stays the same.
     pub(crate) fn checks_all(&mut self, writers: usize) -> bool {
         self.partial_rounds = if self.partial_rounds < writers / MANY_WRITERS { self.partial_rounds + 1 } else { 0 };
         self.partial_rounds == 0
@@ -77,7 +77,7 @@ impl Rounds {
         self.repairing.push_back((ticket, peer, repair));
     }
 
-    /// The next repair whose commit is in this batch or an earlier one.
+    /// Takes the next repair whose commit is in this batch or an earlier one.
     pub(crate) fn take_durable(&mut self, ticket: Ticket) -> Option<(PeerId, RepairId)> {
         self.repairing.front().filter(|(committed, ..)| *committed <= ticket)?;
         self.repairing.pop_front().map(|(_, peer, repair)| (peer, repair))

@@ -1,9 +1,9 @@
 //! Validates each message against the rank of its link: reader, writer or server. `docs/operation/security.md` has the
 //! table.
 //!
-//! Honest clients forward the edits of others, commits too. So a client may name whatever is here. But it is no source for the
-//! *reserved* ids: those of the voters and of the commits. A message that names a dot of these which is not here is withheld.
-//! If the dot exists, a server brings it, and a repair with the client makes up for the message.
+//! Honest clients forward the edits of others, commits too. So a client may name whatever is here. But it is no source
+//! for the *reserved* ids: those of the voters and of the commits. A message that names a dot of these which is not
+//! here is withheld. If the dot exists, a server brings it, and a repair with the client makes up for the message.
 //!
 //! The server takes nothing that a reader says about the data, and tells it so at once. A reader with edits of its own differs
 //! from the server for as long as it has them. Both know that, so neither opens repairs for the sake of those edits.

@@ -56,7 +56,7 @@ impl<S: Model> Replica<S> {
         self.voting.alone().filter(|_| has_none).map(|alone| alone.mandate)
     }
 
-    /// From now on, this voter's word on what is newest counts only once a batch is durable that began after the question. That
+    /// Makes this voter's word on what is newest count only once a batch is durable that began after the question. That
     /// is for a store which another replica can take over, and which refuses the batches of this one then.
     #[cfg(feature = "relay")]
     pub(crate) fn fence_answers(&mut self) {
@@ -68,7 +68,8 @@ impl<S: Model> Replica<S> {
         self.voting.is_fenced()
     }
 
-    /// If answers are fenced, nothing more is sent or [shown](Self::shown_with) before a new batch is durable.
+    /// Demands a new batch if answers are fenced. Nothing more is sent or [shown](Self::shown_with) before that is
+    /// durable.
     pub(crate) fn fence(&mut self, now: Now) {
         if self.voting.is_fenced() {
             self.journal.demand_batch();
@@ -87,7 +88,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// A client wants to know the voters, now and whenever they change.
+    /// Sends a client the voters, and makes it a follower, which hears whenever they change.
     pub(super) fn take_ask_for_voters(&mut self, from: PeerId, now: Now) {
         if !self.voting.serves() {
             return;

@@ -67,7 +67,7 @@ impl<S: Model> Replica<S> {
         self.rights.cancel(call);
     }
 
-    /// A call that is answered at that time, for those who have no clock.
+    /// Begins a call that is answered at the time `by`, for callers that have no clock.
     #[cfg(feature = "drive")]
     pub(crate) fn wake_at(&mut self, by: Steady, now: Now) -> Call {
         self.with_calls(|calls, cx| calls.begin_alarm(cx, by, now))
@@ -340,7 +340,7 @@ impl<S: Model> Replica<S> {
         self.journal.newest()
     }
 
-    /// The same as [`newest`](Self::newest), if everything here may be shown without a wait for the disk.
+    /// Returns the same as [`newest`](Self::newest), if everything here may be shown without a wait for the disk.
     #[cfg(feature = "drive")]
     #[inline]
     pub(crate) fn newest_if_durable(&self) -> Option<&DotSet> {

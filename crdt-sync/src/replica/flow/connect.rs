@@ -105,7 +105,7 @@ impl<S: Model> Replica<S> {
         self.links.set_certificate(peer, certificate);
     }
 
-    /// Has the ids of the peer on this link checked. Call this before you pass in the first frame.
+    /// Makes `owners` check the ids of the peer on this link. Call this before you pass in the first frame.
     #[cfg(feature = "relay")]
     pub(crate) fn set_owners(&mut self, peer: PeerId, owners: std::sync::Arc<dyn crate::replica::Owners>) {
         self.links.set_owners(peer, owners);
@@ -118,6 +118,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Builds this replica's introduction.
     pub(super) fn greeting(&self) -> Open {
         let mut open = Open::new(self.id(), self.identity.instance(), &self.config);
         open.schema = self.schema();

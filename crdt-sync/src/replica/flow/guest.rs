@@ -87,7 +87,7 @@ impl Replica<Erased> {
         Ok(Ok(own.last_dot()))
     }
 
-    /// Has a batch written although nothing was edited, so that the store can add rows of its own to it.
+    /// Writes a batch although nothing was edited, so that the store can add rows of its own to it. Returns its ticket.
     pub(crate) fn store_without_edit(&mut self, now: Now) -> Ticket {
         self.journal.save_meta();
         self.commit(now);

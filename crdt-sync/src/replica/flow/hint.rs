@@ -44,7 +44,7 @@ impl<S: Model> Replica<S> {
         Ok(records)
     }
 
-    /// Call this after one or more of [`take_hint`](Self::take_hint).
+    /// Makes the batch and answers the calls, after one or more of [`take_hint`](Self::take_hint).
     pub(crate) fn end_hints(&mut self, now: Now) {
         self.commit_received(now);
         self.process_pending(now);
@@ -62,7 +62,7 @@ impl<S: Model> Replica<S> {
         self.rescue.set_tries_left(link, waits.into());
     }
 
-    /// The log at this link was read to its end.
+    /// Notes that the log at this link was read to its end, so that own edits may go there.
     #[cfg(feature = "engine")]
     pub(crate) fn log_read(&mut self, link: PeerId) {
         self.rescue.set_tries_left(link, 0);

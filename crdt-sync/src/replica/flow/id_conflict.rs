@@ -153,7 +153,7 @@ impl<S: Model> Replica<S> {
         self.with_rescue(|rescue, cx| rescue.compare(cx, shown.records, named))
     }
 
-    /// No record can be compared. Returns whether edits were issued again all the same.
+    /// Reissues the own edits if the signs show a clash, as no record can be compared. Returns whether it did.
     fn reissue_by_signs(&mut self, now: Now) -> bool {
         self.rescue.clash_by_signs(&self.view(), &self.state).is_some_and(|first| self.reissue(first, now))
     }
@@ -277,14 +277,14 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// The peer had opened a repair of its own, so it may have ignored the question.
+    /// Repeats an unanswered peek. The peer had opened a repair of its own, so it may have ignored the question.
     fn peek_again(&mut self, link: PeerId, now: Now) {
         if let Some(first) = self.with_rescue(|rescue, cx| rescue.cancel_peek(cx, link)) {
             self.peek(link, first, now);
         }
     }
 
-    /// The last link has gone. Somebody else may use the id before the next one is up.
+    /// Sets a checkpoint when the last link has gone. Somebody else may use the id before the next one is up.
     pub(super) fn set_checkpoint_now(&mut self, now: Now) {
         let has_all = self.state.seen().last(self.id()) == self.identity.writer().last();
         if !self.rescue.is_on() || self.identity.is_frozen() || self.journal.has_failed() || !has_all {

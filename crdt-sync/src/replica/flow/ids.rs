@@ -71,7 +71,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// A peer that may write says how far an opening has got. Only the writer of that opening can judge it.
+    /// Handles the word of a peer that may write on how far an opening has got. An own one is judged, and one of
+    /// another replica is remembered.
     pub(super) fn take_opening(&mut self, heard: Opening, is_from_writer: bool, now: Now) {
         self.judge_opening(heard, now);
         self.rescue.hear_opening(&view!(self), heard, is_from_writer);
@@ -142,7 +143,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Somebody names this dot. If it is one of the former id that this store does not know, the store is an older one.
+    /// Gives up the former id if a peer names a dot of it that this store does not know. The store is an older copy
+    /// then.
     pub(super) fn doubt_former(&mut self, replica: ReplicaId, last: u64, now: Now) {
         if self.identity.drop_former_if_behind(&mut self.events, replica, last, now) {
             self.journal.save_meta();
@@ -227,7 +229,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// The same, in the place of a store that is lost and may have written under the id.
+    /// Stands for an id like [`stand_as`](Self::stand_as), in the place of a store that is lost and may have written
+    /// under it.
     #[cfg(feature = "relay")]
     pub(crate) fn inherit(&mut self, id: ReplicaId) {
         self.identity.note_heir();
@@ -236,13 +239,13 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Whether it is one of the voters, perhaps one that has no vote yet.
+    /// Returns whether it is one of the voters, perhaps one that has no vote yet.
     #[cfg(feature = "relay")]
     pub(crate) fn stands(&self) -> bool {
         self.identity.stands(&self.config)
     }
 
-    /// Whether it has accepted a commit, and does not know yet what came of it.
+    /// Returns whether it has accepted a commit, and does not know yet what came of it.
     #[cfg(feature = "relay")]
     pub(crate) fn awaits_decision(&self) -> bool {
         self.order.open_slot(&self.view()).is_some()
@@ -269,7 +272,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// The home has none to lend, or does not lend: whatever comes later was not asked for.
+    /// Reports that the home lends no id. Whatever comes later was not asked for.
     pub(super) fn handle_not_lent(&mut self, from: PeerId, reason: RefuseReason) {
         if self.links.set_borrowing(from, false) {
             self.events.push_back(Event::NotLent { peer: from, reason });

@@ -27,6 +27,18 @@ use crate::types::schedule::Draw;
 use crate::types::{Config, Event, Now, OpenError, Role};
 use crate::wire::Stats;
 
+/// The random values with which a replica is opened.
+struct Randomness {
+    /// An unused id, for the case that the stored one is not safe.
+    fresh: ReplicaId,
+    /// The caller's seed.
+    seed: [u8; 32],
+    /// The generator that was made from it.
+    draw: Draw,
+    /// The key of the hash tables.
+    store_seed: u64,
+}
+
 impl<S: DotStore> Replica<S> {
     /// Opens a replica from the content of its store. Normally it continues under its former id.
     ///
@@ -75,7 +87,7 @@ impl<S: DotStore> Replica<S> {
         // With the seed of the state, a first sync is merged without a copy.
         let drawn = draw.next();
         let store_seed = if state.hash_seed() == 0 { drawn } else { state.hash_seed() };
-        Self::open_on((Box::new(state), None), &loaded, config, fresh, (seed, draw, store_seed), now)
+        Self::open_on(Box::new(state), None, &loaded, config, Randomness { fresh, seed, draw, store_seed }, now)
     }
 }
 
@@ -96,19 +108,17 @@ impl<S: Model> Replica<S> {
         // Peers remember no openings of tabs, so a tab could not find out later that its store was put back.
         let loaded = Loaded { is_newest: loaded.is_newest && config.role == Role::Replica, ..loaded };
         let stored = Stored::load::<S>(&loaded.rows, &state);
-        Self::open_on((state, Some(stored)), &loaded, config, fresh, (seed, draw, store_seed), now)
+        Self::open_on(state, Some(stored), &loaded, config, Randomness { fresh, seed, draw, store_seed }, now)
     }
 
-    /// Builds all parts of a replica around a decoded state, and queues its first batch.
-    ///
-    /// `stored` is the index of the rows, or `None` for a store that keeps the state in its own form. `seed` is the
-    /// caller's, `draw` the generator made from it, and `store_seed` keys the hash tables.
+    /// Builds all parts of a replica around a decoded state, and queues its first batch. `stored` is the index of the
+    /// rows, or `None` for a store that keeps the state in its own form.
     fn open_on(
-        (state, stored): (Box<S::State>, Option<Stored>),
+        state: Box<S::State>,
+        stored: Option<Stored>,
         loaded: &Loaded,
         mut config: Config,
-        fresh: ReplicaId,
-        (seed, mut draw, store_seed): ([u8; 32], Draw, u64),
+        Randomness { fresh, seed, mut draw, store_seed }: Randomness,
         now: Now,
     ) -> Result<Self, OpenError> {
         let meta = loaded.meta.as_ref();
@@ -205,14 +215,14 @@ impl<S: Model> Replica<S> {
         let writers = self.links.peers().values().filter(|peer| peer.member().is_some() && !peer.only_reads());
         self.identity.review_past(&self.roster, writers.flat_map(|peer| peer.names()));
         let (acked, stable) = self.roster.to_store(self.journal.received(), &self.written());
-        let (last, time_hi, clean, marker) = self.journal.to_store(self.identity.writer());
+        let journal = self.journal.to_store(self.identity.writer());
         self.identity.past().store_in(Meta {
             scope: self.config.scope,
             replica: self.id(),
-            last,
-            time_hi,
-            clean,
-            marker,
+            last: journal.last,
+            time_hi: journal.time_hi,
+            clean: journal.clean,
+            marker: journal.marker,
             acked,
             stable,
             former: self.identity.former().cloned(),

@@ -22,12 +22,12 @@ pub(crate) struct Load {
 }
 
 impl<S: Model> Replica<S> {
-    /// Whether its store failed: it takes nothing in any more.
+    /// Returns whether its store failed: it takes nothing in any more.
     pub(crate) fn has_failed(&self) -> bool {
         self.journal.has_failed()
     }
 
-    /// What is held at this moment on behalf of others, for those who check that it is bounded.
+    /// Returns what is buffered on behalf of peers, for the checks that it is bounded.
     pub(crate) fn load(&self) -> Load {
         let (repairs, heaviest_repair, staged) = self.delivery.repairs.load();
         Load {

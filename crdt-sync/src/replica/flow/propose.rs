@@ -30,8 +30,9 @@ impl<S: Model> Replica<S> {
         editor(&mut self.state, &mut writer, effect)?.map(|delta| self.propose_delta(delta, by, now)).transpose()
     }
 
-    /// How many dots the commits of all other groups have taken. A group begins after all earlier commits. So this, plus the counter
-    /// of a commit that was drafted on this state, is that commit's position in the whole order. It looks at every writer.
+    /// Returns how many dots the commits of all other groups have taken. A group begins after all earlier commits. So
+    /// this, plus the counter of a commit that was drafted on this state, is that commit's position in the whole order.
+    /// It looks at every writer.
     #[cfg(feature = "drive")]
     pub(crate) fn dots_of_earlier_groups(&self) -> u64 {
         let is_earlier = |id| id != self.voting.group() && crate::types::is_group(self.config.scope, id);
@@ -40,7 +41,7 @@ impl<S: Model> Replica<S> {
         ends.fold(0, |sum, (.., last)| sum.saturating_add(last))
     }
 
-    /// The writer of a commit for the slot that is open.
+    /// Returns a writer whose first dot names the open slot. Fails if this replica cannot propose a commit now.
     fn writer_for_open_slot(&mut self, now: Now) -> Result<Writer, EditError> {
         self.check_editable()?;
         self.seek_voters(now);

@@ -174,7 +174,7 @@ impl<S: Model> Replica<S> {
         self.step_repair(Some(peer), now, |repairs, view, actions| repairs.drop_open(peer, view, actions));
     }
 
-    /// Records that a repair needs cannot be sent: the other end is told, and the next repair does without the log.
+    /// Ends a repair whose records cannot be sent. The peer is told, and the next repair does without the log.
     pub(super) fn give_up_repair(&mut self, peer: PeerId, now: Now) {
         self.step_repair(Some(peer), now, |repairs, view, actions| repairs.log_failed(peer, view, actions));
     }
@@ -444,8 +444,8 @@ impl<S: Model> Replica<S> {
         self.advance_stable();
     }
 
-    /// After a repair both sides should know of the same retirements, whatever the logs still hold. What the other side
-    /// is known to know is not told again: the table may have a million rows, and grows by one.
+    /// Sends a peer the retired replicas that it may not know, whatever the logs still hold. What it is known to know
+    /// is not sent again: the table may have a million rows, and grows by one.
     fn exchange_retirements(&mut self, peer: PeerId, now: Now) {
         let Some(since) = self.links.take_unsent_retirements(peer, &self.roster, now) else { return };
         let per_frame = self.view().ids_per_frame(peer);

@@ -17,12 +17,13 @@ use crate::wire::{Entry, ParcelError, Payload, Record};
 const CAUSES_BYTES_MAX: usize = 512 << 10;
 
 impl<S: Model> Replica<S> {
-    /// How the last exchange with the sequencer went; none if there is no sequencer.
+    /// Returns how the last exchange with the sequencer went, or `None` if there is no sequencer.
     pub(crate) fn sequencer(&self) -> Option<&Result<(), SequencerError>> {
         self.voting.sequencer()
     }
 
-    /// From the first call on, this replica takes no part in votes on slots.
+    /// Stores how an exchange with the sequencer went. From the first call on, this replica takes no part in votes on
+    /// slots.
     pub(crate) fn note_sequencer(&mut self, went: Result<(), SequencerError>) {
         self.voting.note_sequencer(went);
     }
@@ -31,7 +32,7 @@ impl<S: Model> Replica<S> {
         self.is_sequenced() && self.order.has_proposals()
     }
 
-    /// The last dot of the commits that are here without a gap.
+    /// Returns the last dot of the commits that are here without a gap.
     pub(crate) fn head(&self) -> u64 {
         crate::wire::prefix::without_gap(self.journal.received(), self.voting.group(), self.view().slot())
     }
@@ -40,18 +41,19 @@ impl<S: Model> Replica<S> {
         self.voting.slots_to(head)
     }
 
-    /// The last dot of the commits that all active replicas have on disk. 0 if this replica knows no other one.
+    /// Returns the last dot of the commits that all active replicas have on disk. 0 if this replica knows no other one.
     pub(crate) fn stable_head(&self) -> u64 {
         let head = self.stable().last(self.voting.group());
         if self.view().all_have(&self.voting.slots_to(head)) { head } else { 0 }
     }
 
-    /// The entry for the open slot, still without its causes. A commit that somebody waits for goes first.
+    /// Returns the entry for the open slot, still without its causes. A commit that somebody waits for goes first.
     pub(crate) fn next_entry(&self) -> Option<Entry<S>> {
         self.order.next_entry(&self.view())
     }
 
-    /// A parcel that brings the causes of this record to whoever has `base`. If they are too large, another replica must have them.
+    /// Returns a parcel that brings the causes of this record to whoever has `base`. If they are too large, it is
+    /// empty, and another replica must have them.
     pub(crate) fn pack_causes(
         &mut self,
         record: &Record<S>,
@@ -64,17 +66,18 @@ impl<S: Model> Replica<S> {
         parcel.or_else(|| is_shared().then(Vec::new)).ok_or(SequencerError::CausesUnshared)
     }
 
-    /// From now on the record may get its slot. False if it was given up: then it must not be sent.
+    /// Notes that the record is about to be sent, and so may get its slot. Returns false if it was given up: then it
+    /// must not be sent.
     pub(crate) fn let_out(&mut self, record: &Arc<Record<S>>, now: Now) -> bool {
         self.with_order(now, |order, cx| order.let_out(cx, record))
     }
 
-    /// The first dot of a proposal whose slot came by a repair, which does not say whose record had it.
+    /// Returns the first dot of a proposal whose slot came by a repair, which does not say whose record had it.
     pub(crate) fn unsettled(&self) -> Option<u64> {
         self.order.unsettled(&self.view())
     }
 
-    /// The sequencer was asked for this slot. If proposals still wait for it, its entry was trimmed.
+    /// Ends the proposals that still wait for this slot after the sequencer was asked for it. Its entry was trimmed.
     pub(crate) fn give_up_slot(&mut self, first: u64, now: Now) {
         self.order.forget_slot(first);
         self.process_pending(now);

@@ -40,9 +40,10 @@ pub(super) struct Return {
 }
 
 impl Identity {
-    /// All that this peer had is here. Returns whether that makes it a new witness.
+    /// Notes that all that this peer had is here. Returns whether that makes it a new witness.
     ///
-    /// A home counts under any id, as a relay takes a new one whenever its database restarts; but see [`Self::meet_empty_home`].
+    /// A home counts under any id, as a relay takes a new one whenever its database restarts; but see
+    /// [`Self::meet_empty_home`].
     pub(crate) fn meet_witness(&mut self, config: &Config, open: &Open, is_home: bool) -> bool {
         let Some(former) = self.former.as_mut() else { return false };
         let voters = config.voters.as_ref().filter(|voters| voters.contains(former.replica));
@@ -59,8 +60,9 @@ impl Identity {
         former.met.len() > before
     }
 
-    /// A home has none of the edits that are here. Under an unknown name it is a new server, and can confirm nothing. Once it has
-    /// synced, it looks like any other. So from now on only the stored witnesses count. Returns whether that is a change.
+    /// Notes that a home has none of the edits that are here. Under an unknown name it is a new server, and can confirm
+    /// nothing. Once it has synced, it looks like any other. So from now on only the stored witnesses count. Returns
+    /// whether that is a change.
     pub(crate) fn meet_empty_home(&mut self, open: &Open) -> bool {
         let is_new = self.former.is_some() && !open.names().any(|name| self.past.peers().contains(&name));
         if is_new {
@@ -69,8 +71,8 @@ impl Identity {
         is_new
     }
 
-    /// Whether enough peers have confirmed the former id, and the others have answered or have had their time. That time begins
-    /// with the first call that finds enough.
+    /// Returns whether enough peers have confirmed the former id, and the others have answered or have had their time.
+    /// That time begins with the first call that finds enough.
     pub(crate) fn confirm_former(&mut self, config: &Config, roster: &Roster, has_waited: bool, now: Now) -> bool {
         let Some(former) = &self.former else { return false };
         let voters = config.voters.as_ref().filter(|voters| voters.contains(former.replica));
@@ -119,7 +121,8 @@ impl Identity {
         self.back.is_heir = true;
     }
 
-    /// If the former id is inherited: the dots after `seen` that this replica skips. The old store may have shown them to a client.
+    /// Returns the dots after `seen` that this replica skips, if the former id is inherited. The old store may have
+    /// shown them to a client.
     #[cfg(feature = "relay")]
     pub(crate) fn skip_inherited(&mut self, seen: &DotSet) -> Option<crate::types::Own> {
         const SKIPPED: u64 = 1 << 16;
@@ -146,8 +149,9 @@ impl Identity {
         self.frozen = false;
     }
 
-    /// What a voter still waits for after it has lost its temporary id. Other servers may not know that id, and take dots of it from
-    /// a client. That must not cost the vote, so it counts as one more start of the machine.
+    /// Takes the former id that a voter still waits for after it has lost its temporary one. Other servers may not know
+    /// that id, and take dots of it from a client. That must not cost the vote, so it counts as one more start of the
+    /// machine.
     fn stand_anew(&mut self, config: &Config) -> Option<FormerId> {
         let votes = |id| config.voters.as_ref().is_some_and(|voters| voters.contains(id));
         self.former

@@ -50,7 +50,7 @@ impl Identity {
         loan
     }
 
-    /// The ids that were given back, with their last counters, for an edit that is made here in one step.
+    /// Returns the ids that were given back, with their last counters, for an edit that is made here in one step.
     #[cfg(feature = "relay")]
     pub(crate) fn spare_ids(&self, seen: &DotSet, received: &DotSet) -> impl Iterator<Item = (ReplicaId, u64)> {
         let back = self.lent.iter().filter_map(move |(id, last)| Some((*id, (*last)?.max(seen.last(*id)))));
@@ -71,7 +71,7 @@ impl Identity {
         self.lent = [(replica, None)].into_iter().collect();
     }
 
-    /// An id goes back to its home, with this last counter. Returns false if it was not out.
+    /// Notes that an id goes back to its home, with this last counter. Returns false if it was not out.
     pub(crate) fn note_returned(&mut self, replica: ReplicaId, last: u64) -> bool {
         let Some(lent @ None) = self.lent.get_mut(&replica) else { return false };
         *lent = Some(last);
@@ -79,21 +79,21 @@ impl Identity {
         true
     }
 
-    /// Whether all that others wrote under a borrowed id before is here: an edit comes after it.
+    /// Returns whether all that others wrote under a borrowed id before is here: an edit comes after it.
     pub(crate) fn has_own_past(&self, config: &Config, received: &DotSet) -> bool {
         let me = self.writer.id();
         let last = self.writer.last();
         config.role == Role::Replica || !self.lent.contains_key(&me) || is_within(me, last, received)
     }
 
-    /// A record of a replica came, or it introduced itself.
+    /// Notes a sign of life from the holder of a lent id.
     pub(crate) fn hear_lent(&mut self, replica: ReplicaId, now: Now) {
         if let Some(heard) = self.lent_heard.get_mut(&replica) {
             *heard = now.steady;
         }
     }
 
-    /// When somebody who has an id may be given up for lost.
+    /// Returns when the holder of a lent id may be given up for lost.
     pub(super) fn lent_deadline(&self, config: &Config) -> Option<Steady> {
         if config.role != Role::Replica || self.frozen {
             return None;
@@ -102,8 +102,8 @@ impl Identity {
         Some(*oldest + config.timing.dormant_after)
     }
 
-    /// The next id whose tab has vanished. It has to be retired, or a home would have none left to lend. It is not lent again: a
-    /// tab that comes back all the same loses nothing, and is told to take a fresh one.
+    /// Takes the next id whose tab has vanished. It has to be retired, or a home would have none left to lend. It is
+    /// not lent again: a tab that comes back all the same loses nothing, and is told to take a fresh one.
     pub(crate) fn take_vanished(&mut self, config: &Config, now: Now) -> Option<ReplicaId> {
         if config.role != Role::Replica || self.frozen {
             return None;
@@ -123,7 +123,7 @@ impl Identity {
         }
     }
 
-    /// This memory may be an older one: what is free in it may have been lent since.
+    /// Treats no id as free any more, as this store may be an older copy and they may have been lent since.
     pub(crate) fn doubt_lent(&mut self, config: &Config) {
         match config.role {
             Role::Replica => self.lent.values_mut().for_each(|last| *last = None),
@@ -132,7 +132,7 @@ impl Identity {
     }
 }
 
-/// Whether every dot up to `last` of a replica is in a set.
+/// Returns whether every dot up to `last` of a replica is in a set.
 fn is_within(replica: ReplicaId, last: u64, set: &DotSet) -> bool {
     let mut all = DotSet::new();
     if last > 0 {

@@ -66,7 +66,7 @@ impl Past {
         &self.peers
     }
 
-    /// The replica stops writing under one id, and goes on under another.
+    /// Notes that the replica stops writing under one id, and goes on under another.
     pub(super) fn switch(&mut self, from: ReplicaId, to: ReplicaId, received: &DotSet) {
         self.ids.retain(|(id, _)| *id != from);
         self.ids.push((from, u64::MAX));

@@ -17,13 +17,21 @@ use crate::wire::{Message, Record};
 /// How far ahead of the wall clock the stored bound on timestamps is set, so that it is seldom written.
 const TIME_AHEAD_MS: u64 = 10_000;
 
+/// The fields of [`Meta`] that come from the journal.
+pub(crate) struct StoredJournal {
+    pub(crate) last: u64,
+    pub(crate) time_hi: u64,
+    pub(crate) clean: bool,
+    pub(crate) marker: u64,
+}
+
 impl<S: Model> Journal<S> {
-    /// Whether anything is to be said to a disk.
+    /// Returns whether anything is to be said to a disk.
     pub(crate) fn has_disk(&self) -> bool {
         self.durability != Durability::Memory
     }
 
-    /// False for a store that keeps the state in its own form.
+    /// Returns false for a store that keeps the state in its own form.
     pub(crate) fn has_rows(&self) -> bool {
         self.disk.has_rows
     }
@@ -41,7 +49,7 @@ impl<S: Model> Journal<S> {
         &self.disk.received
     }
 
-    /// The dots that the next batch adds.
+    /// Returns the dots that the next batch adds.
     pub(crate) fn newly_received(&self) -> &DotSet {
         &self.pending.batch.received
     }
@@ -72,13 +80,13 @@ impl<S: Model> Journal<S> {
             || !pending.batch.is_empty()
     }
 
-    /// The batch that has to be durable before a message may be sent.
+    /// Returns the batch that has to be durable before a message may be sent.
     pub(crate) fn shown_by(&self, me: ReplicaId, message: &Message<S>) -> Ticket {
         let leased = |record: &Arc<Record<S>>| record.own.replica == me;
         match message {
             // In lease mode one's own records may go as soon as their counters can't be used twice.
             Message::Push(records) if self.durability == Durability::Lease && records.iter().all(leased) => {
-                self.disk.lease.1
+                self.disk.lease.ticket
             }
             // It shows no dot, and a slow disk is no sign of death.
             Message::Gossip(_) => self.disk.durable,
@@ -91,19 +99,19 @@ impl<S: Model> Journal<S> {
         }
     }
 
-    /// Has the next batch store the identity and the roster.
+    /// Makes the next batch store the identity and the roster.
     pub(crate) fn save_meta(&mut self) {
         self.pending.meta = true;
     }
 
-    /// The same, and no edit leaves before that batch is durable.
+    /// Makes the next batch store the identity and the roster, and lets no edit leave before it is durable.
     pub(crate) fn save_meta_first(&mut self) {
         self.pending.meta = true;
         self.disk.is_awaited = true;
-        self.disk.lease.1 = self.next_ticket();
+        self.disk.lease.ticket = self.next_ticket();
     }
 
-    /// Has the next batch made even if it is empty.
+    /// Forces the next batch to be made even if it is empty.
     pub(crate) fn demand_batch(&mut self) {
         self.disk.demanded = self.next_ticket();
     }
@@ -130,12 +138,12 @@ impl<S: Model> Journal<S> {
         self.pending.batch.retired.push((replica, last));
     }
 
-    /// What [`Meta`] keeps of the journal, for this writer: `last`, `time_hi`, `clean` and `marker`.
-    pub(crate) fn to_store(&self, writer: &Writer) -> (u64, u64, bool, u64) {
-        let Disk { lease: (leased, _), time_hi, clean, marker, .. } = self.disk;
+    /// Returns what [`Meta`] keeps of the journal, for this writer.
+    pub(crate) fn to_store(&self, writer: &Writer) -> StoredJournal {
+        let Disk { lease, time_hi, clean, marker, .. } = self.disk;
         // After a clean stop no counter is skipped: everybody would wait for the records of the gap.
         let is_leased = self.durability == Durability::Lease && !clean;
-        (if is_leased { leased } else { writer.last() }, time_hi, clean, marker)
+        StoredJournal { last: if is_leased { lease.last } else { writer.last() }, time_hi, clean, marker }
     }
 
     /// Returns whether there is anything to write.

@@ -140,8 +140,8 @@ impl<S: Model> Log<S> {
         }
     }
 
-    /// Whether a record that is here says something else of the same dots. As records are never cut, one that has only
-    /// some of them in common does.
+    /// Returns whether a record that is here says something else of the same dots. As records are never cut, one that
+    /// has only some of them in common does.
     pub(crate) fn contradicts(&self, record: &Record<S>) -> bool {
         match self.items.get(&record.own) {
             // By the bytes, which name a long key once. To compare entries would copy it for each.
@@ -150,7 +150,7 @@ impl<S: Model> Log<S> {
         }
     }
 
-    /// The hash of the record that begins with this dot.
+    /// Returns the hash of the record that begins with this dot.
     pub(crate) fn hash_of(&self, first: Dot) -> Option<u64> {
         let from = Own { replica: first.replica(), first: first.counter(), last: 0 };
         let (own, item) = self.items.range(from..).next()?;
@@ -162,11 +162,12 @@ impl<S: Model> Log<S> {
         self.items.get(&own).map_or(0, |item| item.len)
     }
 
-    /// Bytes of all records.
+    /// Returns the bytes of all records.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
     }
 
+    /// Returns the records that have any of these dots. One that spans several runs comes once for each.
     fn touching<'l>(&'l self, dots: &'l DotSet) -> impl Iterator<Item = (&'l Own, &'l Item<S>)> {
         dots.runs().through(move |(replica, first, last)| {
             // The record that starts before the run may reach into it.
@@ -178,12 +179,12 @@ impl<S: Model> Log<S> {
         })
     }
 
-    /// The records that these dots lie in, the sooner written ones of each replica first.
+    /// Returns the records that these dots lie in, the sooner written ones of each replica first.
     pub(crate) fn find(&self, dots: &DotSet) -> Found<S> {
         self.find_within(dots, usize::MAX)
     }
 
-    /// The same, and no more of them once they have more than that many bytes. Costs what is found.
+    /// Finds records like [`find`](Self::find), but stops once they have more than `bytes_max`. It costs what is found.
     pub(crate) fn find_within(&self, dots: &DotSet, bytes_max: usize) -> Found<S> {
         let mut bytes = 0;
         let mut found = Found { records: Vec::new(), on_disk: DotSet::new(), missing: dots.difference(&self.dots) };

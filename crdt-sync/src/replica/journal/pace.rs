@@ -19,7 +19,7 @@ impl<S: Model> Journal<S> {
         self.pending.bytes += bytes;
     }
 
-    /// Whether more is pending than the open record.
+    /// Returns whether more is pending than the open record.
     pub(crate) fn has_news(&self) -> bool {
         let Pending { meta, batch, .. } = &self.pending;
         *meta || batch.stage.is_some() || !batch.retired.is_empty() || self.open.is_none() && self.has_pending()

@@ -43,7 +43,7 @@ pub(crate) enum Lane {
 
 /// Knows which user is at one link, and to whom each replica id belongs.
 pub(crate) trait Owners: Send + Sync {
-    /// The user comes under this id. Returns false if it is another user's.
+    /// Claims this id for the user. Returns false if it is another user's.
     fn claim(&self, id: ReplicaId) -> bool;
 
     /// This id is lent to the user, whoever had it before.
@@ -140,7 +140,8 @@ pub(crate) struct SentRow {
 }
 
 impl Peer {
-    /// Whether it would miss that a frame is of a newer version. Each release that knows long frames notices that by itself.
+    /// Returns whether it would miss that a frame is of a newer version. Each release that knows long frames notices
+    /// that by itself.
     pub(super) fn takes_for_damage(&self, frame: &[u8]) -> bool {
         let is_early = |open: &Open| open.features & Open::LONG_FRAMES == 0;
         frame[0] > Open::VERSION && self.kind != LinkKind::Hint && self.open.as_ref().is_some_and(is_early)
@@ -196,8 +197,8 @@ impl Peer {
         }
     }
 
-    /// Whether the other end has introduced itself and nothing speaks against it. Somebody else's message system has
-    /// nobody at its end who could.
+    /// Returns whether the other end has introduced itself and nothing speaks against it. Somebody else's message
+    /// system has nobody at its end who could.
     pub(crate) fn is_open(&self) -> bool {
         (self.open.is_some() || self.kind == LinkKind::Hint) && !self.closed
     }
@@ -233,7 +234,7 @@ impl Peer {
         self.member().filter(|_| has_offered && self.may_form_group() && !self.closed)
     }
 
-    /// Another replica is at the other end, of which nothing is known.
+    /// Forgets what the peer has and was sent, as another replica is at the other end now.
     pub(crate) fn forget(&mut self) {
         self.acked = DotSet::new();
         self.acked_runs = 0;
@@ -254,7 +255,8 @@ impl Peer {
         }
     }
 
-    /// Whether only a fault can have kept an edit from it: it was repaired, and its link has lost nothing since.
+    /// Returns whether only a fault can have kept an edit from it: it was repaired, and its link has lost nothing
+    /// since.
     pub(crate) fn is_in_step(&self) -> bool {
         self.kind == LinkKind::Stream && self.is_repaired && !self.has_failed_repair && !self.behind
     }
@@ -265,34 +267,34 @@ impl Peer {
         has_promised && !self.is_repaired && !self.has_failed_repair
     }
 
-    /// It may read here and not write.
+    /// Returns whether the peer may read here and not write.
     pub(crate) fn only_reads(&self) -> bool {
         self.rank == Rank::Reader
     }
 
-    /// Whether it can have something to say about slots and rights.
+    /// Returns whether it can have something to say about slots and rights.
     pub(crate) fn takes_part(&self) -> bool {
         let knows = |open: &Open| open.features & Open::ASKS != 0;
         self.open.as_ref().is_some_and(knows) && !self.only_reads() && !self.takes_nothing
     }
 
-    /// The ids under which it has introduced itself.
+    /// Returns the ids under which it has introduced itself.
     pub(crate) fn names(&self) -> impl Iterator<Item = ReplicaId> {
         self.open.iter().flat_map(Open::names)
     }
 
-    /// Whether that replica is at the other end.
+    /// Returns whether that replica is at the other end.
     pub(crate) fn is(&self, replica: ReplicaId) -> bool {
         self.open.as_ref().is_some_and(|open| open.replica == replica)
     }
 
-    /// When to introduce this side again; never on a link that loses nothing.
+    /// Returns when to introduce this side again. That is never on a link that loses nothing.
     pub(crate) fn greet_again(&self) -> Option<Steady> {
         let unheard = self.open.is_none() && !self.closed && self.kind == LinkKind::Datagram;
         unheard.then(|| self.greeted + GREET_EVERY)
     }
 
-    /// Who is there, if it counts as a place where data is kept.
+    /// Returns the peer's id, if it counts as a place where data is kept.
     pub(crate) fn member(&self) -> Option<ReplicaId> {
         let open = self.open.as_ref()?;
         (open.role == Role::Replica && self.kind != LinkKind::Hint).then_some(open.replica)

@@ -30,7 +30,7 @@ impl<S: Model> Links<S> {
         self.change(link, |peer| peer.sent.union_with(dots));
     }
 
-    /// These dots came by a hint link, and need not go back there.
+    /// Notes that these dots came by a hint link, and need not go back there.
     #[cfg(feature = "engine")]
     pub(crate) fn set_sent(&mut self, link: PeerId, dots: &DotSet) {
         self.change(link, |peer| peer.sent.clone_from(dots));
@@ -49,7 +49,7 @@ impl<S: Model> Links<S> {
         self.peers.values_mut().for_each(|peer| peer.behind = true);
     }
 
-    /// Has a peer push records of these writers again, or asks it not to.
+    /// Sets whether the records of these writers are pushed to a peer, as it has asked.
     pub(crate) fn set_pushed(&mut self, to: PeerId, writers: &[ReplicaId], pushed: bool) {
         let Some(peer) = self.peers.get_mut(&to) else { return };
         for writer in writers {
@@ -145,7 +145,7 @@ impl<S: Model> Links<S> {
         self.change(link, |peer| peer.retirements_heard = Some(digest));
     }
 
-    /// The change of the table of retirements after which the peer has to be told the rows. They count as told.
+    /// Returns the change of the table of retirements after which the peer has to be told the rows. They count as told.
     pub(crate) fn take_unsent_retirements(&mut self, link: PeerId, roster: &Roster, now: Now) -> Option<u64> {
         let peer = self.peers.get_mut(&link)?;
         let heard = peer.retirements_heard;

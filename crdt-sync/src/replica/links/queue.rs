@@ -103,7 +103,7 @@ impl<S: Model> Links<S> {
         }
     }
 
-    /// The store has failed.
+    /// Drops all queued messages, as the store has failed.
     pub(crate) fn drop_messages(&mut self) {
         self.held.clear();
         self.held_bytes = 0;
@@ -111,7 +111,7 @@ impl<S: Model> Links<S> {
         self.ready.clear();
     }
 
-    /// The message that [`encode_next`](Self::encode_next) takes.
+    /// Returns the message that [`encode_next`](Self::encode_next) takes.
     pub(crate) fn next_message(&self) -> Option<&(PeerId, Message<S>)> {
         self.ready.front().filter(|_| self.pieces.is_empty())
     }

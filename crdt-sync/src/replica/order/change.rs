@@ -49,7 +49,7 @@ impl Change {
 }
 
 impl<S: Model> Order<S> {
-    /// The step that begins a change. This replica is to propose it.
+    /// Returns the step that begins a change. This replica is to propose it.
     pub(crate) fn seal(
         &mut self,
         view: &View<'_>,
@@ -70,7 +70,8 @@ impl<S: Model> Order<S> {
         Ok(seal)
     }
 
-    /// Whether this replica is about to be the only voter, with a store in doubt. No other voter could end that doubt.
+    /// Returns whether this replica is about to be the only voter, with a store in doubt. No other voter could end that
+    /// doubt.
     pub(crate) fn would_stay_in_doubt(&self, view: &View<'_>) -> bool {
         let is_alone = |all: &Electorate| all.next.as_ref().is_some_and(|next| next.ids() == [view.id()]);
         DECIDES && self.is_doubted_after_change() && view.voting.electorate().is_some_and(is_alone)
@@ -125,7 +126,7 @@ impl<S: Model> Order<S> {
         }
     }
 
-    /// The question of the handover and the links to put it on, if it is due.
+    /// Returns the question of the handover and the links to put it on, if it is due.
     pub(crate) fn take_question(
         &mut self,
         view: &View<'_>,
@@ -145,7 +146,7 @@ impl<S: Model> Order<S> {
         Some((ask, view.partners(|_, peer| speaker(peer).is_some_and(is_awaited))))
     }
 
-    /// The step that ends the change and its deadline, if it is to be proposed for the open slot.
+    /// Returns the step that ends the change and its deadline, if it is to be proposed for the open slot.
     pub(crate) fn end_of_change(&self, view: &View<'_>, sealed: &Electorate, now: Now) -> Option<(Electorate, Steady)> {
         let attempt = self.change.attempt.as_ref().filter(|attempt| attempt.proposed_at != Some(view.slot()))?;
         let has_edits = attempt.handover.has_edits(sealed, view.config, |had| had.is_subset(view.received));
@@ -173,8 +174,8 @@ impl<S: Model> Order<S> {
     }
 }
 
-/// Whether repairs have brought all that another voter of each majority had, and no change is under way. Later voters take over
-/// only from a sealed majority, so there were none when this replica was opened.
+/// Returns whether repairs have brought all that another voter of each majority had, and no change is under way. Later
+/// voters take over only from a sealed majority, so there were none when this replica was opened.
 fn has_synced_with_present_voters(view: &View<'_>) -> bool {
     let Some(present) = view.voting.electorate().filter(|present| !present.is_sealed()) else { return false };
     let synced = present.voters.ids().iter().filter(|id| **id != view.id() && is_synced(view, **id));
@@ -190,7 +191,7 @@ fn abstains(view: &View<'_>, id: ReplicaId) -> bool {
     view.peers.values().any(|peer| speaker(peer) == Some(id) && says_so(peer))
 }
 
-/// The replica on this link, if it can take part in a change.
+/// Returns the replica on this link, if it can take part in a change.
 fn speaker(peer: &Peer) -> Option<ReplicaId> {
     peer.member().filter(|_| peer.is_open() && peer.rank == Rank::Server && peer.takes_part())
 }

@@ -44,12 +44,12 @@ impl<S: Model> Order<S> {
         self.seat.take_chosen(&view.here()).inspect(|_| self.outbid = 0)
     }
 
-    /// Whether something has to be decided, and this voter is the one to see to it.
+    /// Returns whether something has to be decided, and this voter is the one to see to it.
     pub(super) fn has_to_lead(&self, view: &View<'_>, now: Now) -> bool {
         self.seat.vote.is_doubted || self.is_overdue(now) || self.has_proposal(view, now)
     }
 
-    /// Whether this voter has accepted a record for the open slot, and has waited long enough for the decision.
+    /// Returns whether this voter has accepted a record for the open slot, and has waited long enough for the decision.
     fn is_overdue(&self, now: Now) -> bool {
         self.overdue.is_some_and(|(_, at)| at <= now.steady)
     }
@@ -100,8 +100,8 @@ impl<S: Model> Order<S> {
         self.write_vote(cx);
     }
 
-    /// Whether a voter has a later slot open. The one that is open here is decided then: to lead would only depose whoever
-    /// does, and the missing record is asked for like any other.
+    /// Returns whether a voter has a later slot open. The one that is open here is decided then: to lead would only
+    /// depose whoever does, and the missing record is asked for like any other.
     fn is_behind(view: &View<'_>) -> bool {
         let group = view.voting.group();
         let slot = view.slot();
@@ -109,14 +109,14 @@ impl<S: Model> Order<S> {
         view.peers.values().any(is_ahead) && !faulty!(view.config, AheadCounted)
     }
 
-    /// Whether so many voters are linked that something can come of an attempt.
+    /// Returns whether so many voters are linked that something can come of an attempt.
     pub(super) fn reaches_majority(&self, view: &View<'_>) -> bool {
         let Some(voters) = &view.config.voters else { return false };
         let others = view.linked_voters().len();
         others >= if self.seat.vote.is_doubted { view.here().others_to_recover() } else { voters.majority() - 1 }
     }
 
-    /// The link to the voter that leads, as far as known here.
+    /// Returns the link to the voter that leads, as far as known here.
     pub(super) fn leader_link(&self, view: &View<'_>) -> Option<PeerId> {
         let by = DECIDES.then(|| self.seat.newest().by)?;
         view.partners(|_, peer| view.is_voter(peer) && peer.is(by)).first().copied()

@@ -77,20 +77,20 @@ struct Proposal<S: Model> {
 }
 
 impl<S: Model> Proposal<S> {
-    /// Who has made it: the upper half of its mark, which all commits of a running replica share. The link would not do, as a
-    /// relay passes on the commits of many.
+    /// Returns who has made it: the upper half of its mark, which all commits of a running replica share. The link
+    /// would not do, as a relay passes on the commits of many.
     fn caller(&self) -> u32 {
         let mark = self.record.extensions.iter().find(|extension| extension.tag == MARK);
         mark.and_then(|mark| mark.bytes.last_chunk()).map_or(0, |half| u32::from_le_bytes(*half))
     }
 
-    /// When another one is asked, or the same again.
+    /// Returns when another one is asked, or the same again.
     fn asked_again_at(&self) -> Option<Steady> {
         let wait = PATIENCE * (1 << self.asked.saturating_sub(1).min(4));
         self.last_told.map(|(_, since)| since + wait)
     }
 
-    /// Whether a voter may have accepted it, as far as anybody here knows.
+    /// Returns whether a voter may have accepted it, as far as anybody here knows.
     fn may_be_out(&self) -> bool {
         self.is_out || self.told.len() > 0
     }
@@ -141,7 +141,7 @@ impl<S: Model> Proposals<S> {
         self.unanswered.get(&link).is_some_and(|since| *since + PATIENCE <= now.steady)
     }
 
-    /// A link is down. Who was at its end waits no more, and may have passed on what it was asked.
+    /// Forgets a link that is down. Its peer waits no more, and may have passed on what it was asked.
     pub(super) fn forget(&mut self, peer: PeerId) {
         self.unanswered.remove(&peer);
         self.waiting.retain(|proposal| !matches!(proposal.origin, Origin::Peer(link, _) if link == peer));
@@ -153,12 +153,12 @@ impl<S: Model> Proposals<S> {
 }
 
 impl<S: Model> Order<S> {
-    /// Whether somebody waits for a proposal.
+    /// Returns whether somebody waits for a proposal.
     pub(crate) fn is_awaited(&self) -> bool {
         self.proposals.waiting.iter().any(|one| !matches!(one.origin, Origin::Here { waiting: None, .. }))
     }
 
-    /// Commits are written under another group from now on.
+    /// Forgets the decided slots and the turns, as commits are written under another group from now on.
     pub(crate) fn forget_slots(&mut self) {
         self.proposals.decided.clear();
         self.proposals.turns = Turns::default();
@@ -208,7 +208,7 @@ impl<S: Model> Order<S> {
         Ok(call)
     }
 
-    /// Has `call` wait for an earlier commit. Returns false if it is answered already.
+    /// Makes `call` wait for an earlier commit. Returns false if it is answered already.
     pub(crate) fn wait_again(
         &mut self,
         cx: &mut Context<'_, S>,
@@ -299,7 +299,7 @@ impl<S: Model> Order<S> {
         });
     }
 
-    /// Nobody waits for this call any more. What no voter can have is forgotten.
+    /// Stops waiting for this call. Its proposal is dropped unless a voter may have it.
     pub(crate) fn cancel_proposal(&mut self, call: Call) {
         self.proposals.waiting.retain_mut(|proposal| {
             let Origin::Here { waiting, .. } = &mut proposal.origin else { return true };
@@ -310,8 +310,8 @@ impl<S: Model> Order<S> {
         });
     }
 
-    /// This replica may only read on a link, so no proposal got through there. If it has no other way, the callers are
-    /// passed, and hear the reason when they propose again.
+    /// Takes the proposals back from a link on which this replica may only read, so that none got through. If it has no
+    /// other link, the callers are passed, and hear the reason when they propose again.
     pub(crate) fn take_back_proposals(&mut self, cx: &mut Context<'_, S>, link: PeerId, now: Now) {
         let is_forbidden = cx.view.may_not_commit();
         for mut proposal in core::mem::take(&mut self.proposals.waiting) {
@@ -343,13 +343,13 @@ impl<S: Model> Order<S> {
         Some((proposal.record.own, proposal.hash, delta.clone()))
     }
 
-    /// The records that got a slot here since this was last asked.
+    /// Returns the records that got a slot here since this was last asked.
     #[cfg(feature = "sim")]
     pub(crate) fn slots_taken(&mut self) -> Vec<(Own, u64)> {
         core::mem::take(&mut self.proposals.taken)
     }
 
-    /// When something is to be done about proposals.
+    /// Returns the times at which something is to be done about proposals.
     pub(super) fn proposals_due(&self, now: Steady) -> impl Iterator<Item = Steady> {
         let proposals = &self.proposals;
         let each = proposals.waiting.iter().through(|proposal| {

@@ -33,7 +33,7 @@ struct Wait {
 }
 
 impl Wait {
-    /// When the wait in this slot ends. The first one to ask decides.
+    /// Returns when the wait in this slot ends. The first one to ask decides.
     fn end_in(&mut self, slot: u64, until: Steady) -> Steady {
         if self.slot != slot {
             *self = Self { slot, until };
@@ -54,8 +54,8 @@ struct Passed {
 }
 
 impl Turns {
-    /// A caller has lost one slot, and another one is open. If its record came in time, the caller is still awaited, however
-    /// long the decision took. Returns false if this loss was known.
+    /// Notes that a caller has lost one slot, and another one is open. If its record came in time, the caller is still
+    /// awaited, however long the decision took. Returns false if this loss was known.
     pub(super) fn pass(&mut self, caller: u32, lost: u64, came: Steady, open: u64, now: Steady) -> bool {
         let mut one = self.take(caller).unwrap_or(Passed { caller, since: lost, ..Passed::default() });
         let is_new = one.lost < lost;
@@ -79,7 +79,7 @@ impl Turns {
         is_new
     }
 
-    /// A caller has had its turn, or has given up.
+    /// Forgets a caller that has had its turn, or has given up.
     pub(super) fn end(&mut self, caller: u32) {
         self.take(caller);
     }
@@ -97,7 +97,7 @@ impl Turns {
         self.passed.iter().all(|one| one.since >= first || one.awaited_until <= now).then_some(record)
     }
 
-    /// When the next wait ends.
+    /// Returns when the next wait ends.
     pub(super) fn due(&self, now: Steady) -> Option<Steady> {
         self.passed.iter().map(|one| one.awaited_until).filter(|until| *until > now).min()
     }

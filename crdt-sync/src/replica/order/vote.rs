@@ -23,8 +23,8 @@ impl<S: Model> Order<S> {
         self.written = ticket;
     }
 
-    /// A slot is decided. What was accepted for it is in the log now, and must not outlast it in the vote: somebody may remove
-    /// the data.
+    /// Drops what was accepted for a slot that is decided. It is in the log now, and must not outlast it in the vote:
+    /// somebody may remove the data.
     pub(super) fn forget_accepted(&mut self, cx: &mut Context<'_, S>) {
         let slot = cx.view.slot();
         let is_decided = |at: u64| at < slot && !faulty!(cx.view.config, OlderSlotsRecord);
@@ -50,7 +50,8 @@ impl<S: Model> Order<S> {
         self.write_vote(cx);
     }
 
-    /// The store under whose id this copy of the scope last made a claim. It lies in the vote, so backups have it and peers do not.
+    /// Returns the store under whose id this copy of the scope last made a claim. It lies in the vote, so backups have
+    /// it and peers do not.
     pub(crate) fn claimed_as(&self) -> ReplicaId {
         self.seat.vote.promised.by
     }
@@ -68,7 +69,7 @@ impl<S: Model> Order<S> {
         self.is_doubted() || self.seat.vote.is_doubted_next
     }
 
-    /// Other voters decide from now on. The promises of the old ones make no majority of them.
+    /// Gives up the lead, as other voters decide from now on. The promises of the old ones make no majority of them.
     pub(crate) fn reseat(&mut self, cx: &mut Context<'_, S>) {
         let seat = &mut self.seat;
         seat.give_up();
@@ -79,7 +80,7 @@ impl<S: Model> Order<S> {
         }
     }
 
-    /// Whether this replica can say what the newest commit is: it votes, and has forgotten nothing.
+    /// Returns whether this replica can say what the newest commit is: it votes, and has forgotten nothing.
     pub(crate) fn knows_order(&self, view: &View<'_>) -> bool {
         if view.voting.alone().is_some() {
             return view.votes();
@@ -87,24 +88,25 @@ impl<S: Model> Order<S> {
         view.votes() && !self.seat.vote.is_doubted && !view.voting.is_sequenced()
     }
 
-    /// Whether this replica votes, and has all edits that it has acknowledged.
+    /// Returns whether this replica votes, and has all edits that it has acknowledged.
     pub(crate) fn knows_edits(&self, view: &View<'_>) -> bool {
         view.votes() && !self.may_lack_edits(view)
     }
 
-    /// An older copy of a store names older voters. So the repairs that gave this replica its id back may have been with the
-    /// wrong ones. It makes up for that while it recovers its vote on slots, or [by repairs](Self::end_doubt_by_repairs).
+    /// Returns whether this voter may lack edits that it has acknowledged. An older copy of a store names older voters.
+    /// So the repairs that gave this replica its id back may have been with the wrong ones. It makes up for that while
+    /// it recovers its vote on slots, or [by repairs](Self::end_doubt_by_repairs).
     pub(crate) fn may_lack_edits(&self, view: &View<'_>) -> bool {
         DECIDES && self.is_doubted() && view.voting.electorate().is_some_and(|electorate| electorate.revision > 0)
     }
 
-    /// What has to be here before somebody is told what the newest commit is, beside what is here.
+    /// Returns the dot of the slot that has to be decided here before somebody is told what the newest commit is.
     pub(crate) fn open_slot(&self, view: &View<'_>) -> Option<Dot> {
         let settled = self.seat.vote.settled_at(&view.here());
         Dot::new(view.voting.group(), settled).filter(|_| settled > view.slot() && view.voting.alone().is_none())
     }
 
-    /// Whether the message has a ballot that is made up.
+    /// Returns whether the message has a ballot that is made up.
     pub(crate) fn is_absurd(&self, message: &SlotMessage<Arc<Record<S>>>) -> bool {
         message.newest_ballot().round > self.seat.newest().round.saturating_add(JUMP_MAX)
     }
@@ -118,8 +120,8 @@ impl<S: Model> Order<S> {
         cx.actions.push(Action::Send(from, Message::Slot(answer)));
     }
 
-    /// A voter offers a record for a slot. It waits here until what it was made on has arrived: whoever has accepted a
-    /// record can hand on everything that it takes to have it.
+    /// Handles a voter's offer of a record for a slot. It waits here until its causes have arrived: whoever has
+    /// accepted a record can hand on everything that it takes to have it.
     pub(crate) fn take_offer(&mut self, cx: &mut Context<'_, S>, from: PeerId, ballot: Ballot, record: Arc<Record<S>>) {
         let at = record.own.first - 1;
         let slot = cx.view.slot();

@@ -107,7 +107,7 @@ impl Growth {
         Self { added, removed: measure.of_entries::<S>(&state.restrict(&with_replaced(&moves.removed))) }
     }
 
-    /// Whether each new entry takes the place of one that is about as long, or longer.
+    /// Returns whether each new entry takes the place of one that is about as long, or longer.
     pub(super) fn is_exchange(self, moves: &Moves) -> bool {
         moves.added.len() <= moves.removed.len() && self.added <= self.removed + TOMBSTONE_BYTES * moves.added.len()
     }

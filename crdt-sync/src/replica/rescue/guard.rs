@@ -82,7 +82,7 @@ impl Guard {
         self.question.is_some()
     }
 
-    /// Something is merged that can't wait.
+    /// Drops the question to the driver, as something is merged that can't wait.
     pub(crate) fn stop_asking(&mut self) {
         self.question = None;
     }

@@ -87,7 +87,7 @@ impl<S: Model> Rescue<S> {
         self.suspicion.other_run.is_none() || self.first_of_this_run(state, first.replica()) != Some(first)
     }
 
-    /// The dot whose record a peer was asked for, and until when the replica waits for that.
+    /// Returns the dot whose record a peer was asked for, and until when the replica waits for that.
     pub(crate) fn proof_of(&self, link: PeerId) -> Option<(Dot, Steady)> {
         self.links.get(&link)?.proof
     }
@@ -101,7 +101,7 @@ impl<S: Model> Rescue<S> {
         Some((due, asked.is_none()))
     }
 
-    /// This peer has no proof. Returns whether another one may still bring one.
+    /// Stops waiting for this peer's proof. Returns whether another one may still bring one.
     pub(crate) fn give_up_proof(&mut self, from: PeerId, now: Now) -> bool {
         if let Some((_, due)) = self.links.get_mut(&from).and_then(|link| link.proof.as_mut()) {
             *due = now.steady;
@@ -117,13 +117,13 @@ impl<S: Model> Rescue<S> {
         self.suspicion.all_wait_until = Some(now.steady);
     }
 
-    /// Whether a peer may simply have got the edits from the program: no store was put back, and the program may hand out its
-    /// state without saying so.
+    /// Returns whether a peer may simply have got the edits from the program: no store was put back, and the program
+    /// may hand out its state without saying so.
     pub(crate) fn may_be_handed_out(&self, view: &View<'_>) -> bool {
         !view.has_disk() && !self.guard.is_on() && self.suspicion.other_run.is_none()
     }
 
-    /// The peer that has named own dots has these very edits.
+    /// Drops the suspicion, as the peer that has named own dots has these very edits.
     pub(crate) fn acquit(&mut self) {
         self.suspicion.named = None;
     }
@@ -152,7 +152,7 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// The hash of the own record that begins with the first dot of a checkpoint.
+    /// Returns the hash of the own record that begins with the first dot of a checkpoint.
     pub(crate) fn own_hash(&self, log: &Log<S>, first: Dot) -> Option<u64> {
         self.guard.hash_of(first).or_else(|| log.hash_of(first))
     }

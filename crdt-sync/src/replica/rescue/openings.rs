@@ -136,7 +136,7 @@ impl Openings {
         openings
     }
 
-    /// This opening may write under an id from now on.
+    /// Notes that this opening may write under an id from now on.
     pub(super) fn begin(&mut self, opening: Opening) {
         if !self.own.contains(&opening) {
             self.own.push(opening);
@@ -144,19 +144,19 @@ impl Openings {
         }
     }
 
-    /// The own opening that has made the dot `last` of an id, if the store still knows it.
+    /// Returns the own opening that has made the dot `last` of an id, if the store still knows it.
     fn maker_of(&self, replica: ReplicaId, last: u64) -> Option<Opening> {
         let maker = self.own.iter().rfind(|own| own.replica == replica && own.last < last)?;
         Some(Opening { last, ..*maker })
     }
 
-    /// Whether this store has never been as far as a peer has heard.
+    /// Returns whether this store has never been as far as a peer has heard.
     pub(super) fn is_behind(&self, heard: Opening) -> bool {
         self.successor_of(heard).is_some_and(|(next, _)| heard.last > next.last)
     }
 
-    /// For an opening that got further than this store knows: the first dot that it made after the store was copied. None if
-    /// the store does not know the opening at all.
+    /// Returns the first dot that an opening made after the store was copied, for one that got further than this store
+    /// knows. Returns `None` if the store does not know the opening at all.
     pub(super) fn went_on_at(&self, heard: Opening) -> Option<Dot> {
         let (next, _) = self.successor_of(heard).filter(|(_, is_known)| *is_known)?;
         Dot::new(heard.replica, next.last + 1)
@@ -189,7 +189,8 @@ impl<S: Model> Rescue<S> {
         heard.0
     }
 
-    /// A batch has edits of others. It should also say which openings made them, as a crash ends links unseen.
+    /// Makes a batch with edits of others also say which openings made them, as a crash ends links unseen. This is
+    /// rate-limited.
     pub(crate) fn remember_openings_in_batch(&mut self, cx: &mut Context<'_, S>, now: Now) {
         if self.openings.saves.admits(now.steady) {
             self.remember_openings(cx);
@@ -227,7 +228,7 @@ impl<S: Model> Rescue<S> {
         (has_store && last > 0).then(|| self.openings.maker_of(replica, last).unwrap_or(present))
     }
 
-    /// The postmark for a frame that arrives alone, if it brings own edits.
+    /// Returns the postmark for a frame that arrives alone, if it brings own edits.
     pub(crate) fn postmark_for(&self, view: &View<'_>, link: PeerId, message: &Message<S>) -> Option<Opening> {
         view.peers.get(&link).filter(|peer| peer.kind != LinkKind::Stream)?;
         let me = view.id();
@@ -262,13 +263,14 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// Whether this is an opening of this store that was lost. A tab has none to lose: it takes a fresh id each time.
+    /// Returns whether this is an opening of this store that was lost. A tab has none to lose: it takes a fresh id each
+    /// time.
     pub(crate) fn is_lost_opening(&self, view: &View<'_>, heard: Opening) -> bool {
         let is_own = view.has_rows && view.config.role == Role::Replica && heard.replica == view.id();
         is_own && self.openings.is_behind(heard)
     }
 
-    /// An edit that never arrived here can't be lost here.
+    /// Cuts an opening down to the edits that are here. One that never arrived here can't be lost here.
     fn as_far_as_received(view: &View<'_>, heard: Opening) -> Opening {
         Opening { last: heard.last.min(view.received.last(heard.replica)), ..heard }
     }
@@ -276,7 +278,7 @@ impl<S: Model> Rescue<S> {
 
 /// Telling the writer.
 impl<S: Model> Rescue<S> {
-    /// The openings that may be told, newest first.
+    /// Returns the openings that may be told, newest first.
     fn openings_to_send(&self, view: &View<'_>) -> impl Iterator<Item = Opening> {
         self.openings
             .heard
@@ -313,7 +315,8 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// A repair ends. A datagram may have been lost, and the last edits of the earlier opening may have only just arrived.
+    /// Reminds a peer of its earlier openings when a repair ends. A datagram may have been lost, and the last edits of
+    /// the earlier opening may have only just arrived.
     pub(crate) fn resend_earlier_openings(&mut self, cx: &mut Context<'_, S>, to: PeerId) {
         if let Some(link) = self.links.get_mut(&to).filter(|link| link.reminders_left > 0) {
             link.reminders_left -= 1;
@@ -348,7 +351,7 @@ impl<S: Model> Rescue<S> {
         (start..start + count.min(all.len())).map(|at| all[at % all.len()]).collect()
     }
 
-    /// The openings that a parcel passes on. Those of its receiver's ids come first.
+    /// Returns the openings that a parcel passes on. Those of its receiver's ids come first.
     pub(crate) fn openings_for_parcel(&self, view: &View<'_>, receiver: &[ReplicaId]) -> Vec<Opening> {
         let mut openings: Vec<Opening> = self.openings_to_send(view).collect();
         openings.sort_by_key(|heard| !receiver.contains(&heard.replica));

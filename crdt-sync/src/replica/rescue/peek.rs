@@ -47,7 +47,7 @@ pub(crate) enum Sight {
 }
 
 impl<S: Model> Rescue<S> {
-    /// The link on which an answer is to come.
+    /// Returns the link on which an answer is to come.
     pub(crate) fn peeks_at(&self) -> Option<PeerId> {
         self.suspicion.peek.as_ref().map(|peek| peek.link)
     }

@@ -68,7 +68,8 @@ impl<S: Model> Moves<S> {
 }
 
 impl<S: Model> Rescue<S> {
-    /// The last link has gone, and no record is open. Somebody else may use the id before the next link is up.
+    /// Sets a checkpoint when the last link has gone and no record is open. Somebody else may use the id before the
+    /// next link is up.
     pub(crate) fn renew_checkpoint(&mut self, cx: &mut Context<'_, S>) {
         if self.reissuable(cx.state).is_empty() {
             self.keep_dots(cx);
@@ -90,8 +91,8 @@ impl<S: Model> Rescue<S> {
         self.reissue = Reissue::Possible(checkpoints, self.moves.unused_id());
     }
 
-    /// The replica goes on under an id that was never used. The edits so far can still move: a server may refuse an id before it
-    /// says what it has under it.
+    /// Follows the replica to an id that was never used. The edits so far can still move: a server may refuse an id
+    /// before it says what it has under it.
     pub(crate) fn follow_fresh_writer(&mut self, cx: &mut Context<'_, S>) {
         if self.reissuable(cx.state).is_empty() {
             self.keep_dots(cx);
@@ -117,7 +118,8 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// The replica has taken its former id back. A peer that was absent may still have lost edits of it.
+    /// Follows the replica back to its former id, with a new checkpoint. A peer that was absent may still have lost
+    /// edits of it.
     pub(crate) fn follow_former_writer(&mut self, cx: &mut Context<'_, S>, temporary: ReplicaId) {
         self.keep_dots(cx);
         if matches!(self.reissue, Reissue::Never) && self.unshown.is_on && cx.view.has_disk() {
@@ -132,7 +134,7 @@ impl<S: Model> Rescue<S> {
         });
     }
 
-    /// Another unused id, for a replica that has used the fresh one which it was given.
+    /// Derives another unused id, for a replica that has used the fresh one which it was given.
     fn id_beside(view: &View<'_>, used: ReplicaId) -> ReplicaId {
         ReplicaId::from_u128(u128::from_be_bytes(used.to_bytes()) ^ u128::from(view.identity.instance() | 1))
     }
@@ -154,7 +156,7 @@ impl<S: Model> Rescue<S> {
         checkpoints.firsts_of_this_run().find(|first| first.replica() == id && state.seen().contains(*first))
     }
 
-    /// Whether it still holds a checkpoint.
+    /// Returns whether it still holds a checkpoint.
     pub(crate) fn may_reissue(&self) -> bool {
         matches!(self.reissue, Reissue::Possible(..))
     }
@@ -179,12 +181,12 @@ impl<S: Model> Rescue<S> {
         (were_stored || !bytes.is_empty()).then_some(bytes)
     }
 
-    /// The old and the new dots of the edits that were issued again.
+    /// Returns the old and the new dots of the edits that were issued again.
     pub(crate) fn reissued(&self) -> Option<(DotRun, DotRun)> {
         if let Reissue::Done { from, to } = self.reissue { Some((from, to)) } else { None }
     }
 
-    /// Others may rely on the dots of all edits from now on.
+    /// Gives up the checkpoints. Others may rely on the dots of all edits from now on.
     pub(crate) fn keep_dots(&mut self, cx: &mut Context<'_, S>) {
         self.report_named(cx);
         if let Reissue::Possible(checkpoints, _) = &mut self.reissue {
@@ -196,7 +198,8 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// A peer has the very edits of the opening that began with this dot. So it has those of all earlier ones.
+    /// Gives up the checkpoints through the one that begins with this dot. A peer has the very edits of that opening,
+    /// and so those of all earlier ones.
     pub(super) fn keep_dots_of_opening(&mut self, cx: &mut Context<'_, S>, first: Dot) {
         let Reissue::Possible(checkpoints, _) = &mut self.reissue else { return };
         checkpoints.drop_through(first);
@@ -264,7 +267,7 @@ impl<S: Model> Rescue<S> {
         Some((checkpoints.take(first)?, *fresh))
     }
 
-    /// These dots name no own edits any more.
+    /// Forgets these dots, which name no own edits any more.
     pub(crate) fn withdraw(&mut self, dots: &DotSet) {
         self.unshown.withdraw(dots);
         self.watch.forget(dots);
@@ -279,7 +282,7 @@ impl<S: Model> Rescue<S> {
         self.moves.note(Move { from: DotSet::from_iter([from]), taken, to: to.last() });
     }
 
-    /// A dot of another run, if edits had to keep their dots although that run was noticed. It names it once.
+    /// Returns a dot of another run, once, if edits had to keep their dots although that run was noticed.
     pub(crate) fn take_missed(&mut self) -> Option<Dot> {
         let Reissue::Missed { other_run } = self.reissue else { return None };
         self.reissue = Reissue::Never;

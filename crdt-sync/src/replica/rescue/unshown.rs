@@ -37,7 +37,8 @@ pub(super) struct Unshown {
 }
 
 impl Unshown {
-    /// For a replica that goes on with this writer. `meta` is that of its store, if that tells what was shown.
+    /// Loads the state for a replica that goes on with this writer. `meta` is that of its store, if that tells what was
+    /// shown.
     pub(super) fn open(meta: Option<&Meta>, writer: &Writer) -> Self {
         let mut firsts = meta.map(|meta| meta.unshown.clone()).unwrap_or_default();
         let is_resumed = meta.is_some_and(|meta| meta.replica == writer.id());
@@ -47,23 +48,23 @@ impl Unshown {
         Self { is_on: true, firsts, probes, has_stored_checkpoints: false }
     }
 
-    /// The replica goes on with a writer that it had before.
+    /// Notes that the replica goes on with a writer that it had before.
     pub(super) fn resume(&mut self, writer: &Writer) {
         self.probes.extend(Dot::new(writer.id(), writer.last() + 1));
     }
 
-    /// Nobody was shown this dot, which may not be made yet.
+    /// Notes that nobody was shown this dot, which may not be made yet.
     pub(super) fn add(&mut self, first: Dot) {
         self.firsts.extend(Some(first).filter(|_| self.firsts.last(first.replica()) == 0));
     }
 
-    /// A peer has all edits before these, which are the first ones of their openings.
+    /// Notes that a peer has all edits before these, which are the first ones of their openings.
     pub(super) fn begin_at(&mut self, openings: Vec<Dot>) {
         self.firsts = DotSet::new();
         openings.into_iter().for_each(|first| self.add(first));
     }
 
-    /// These dots name no own edits any more.
+    /// Forgets these dots, which name no own edits any more.
     pub(super) fn withdraw(&mut self, dots: &DotSet) {
         self.firsts.subtract(dots);
         self.probes.subtract(dots);
@@ -79,12 +80,12 @@ impl Unshown {
 }
 
 impl<S: Model> Rescue<S> {
-    /// The first edit of each id that was made and not shown. The store keeps them.
+    /// Returns the first edit of each id that was made and not shown. The store keeps them.
     pub(crate) fn first_unshown(&self, view: &View<'_>) -> DotSet {
         self.unshown.firsts.intersection(view.received)
     }
 
-    /// Whether a record depends on, or removes, a dot that nobody was shown.
+    /// Returns whether a record depends on, or removes, a dot that nobody was shown.
     pub(crate) fn names_unshown(&self, view: &View<'_>, record: &Record<S>) -> bool {
         let removed = if let Payload::Edit(delta) = &record.payload { Some(delta.retired()) } else { None };
         let firsts = self.first_unshown(view);
@@ -92,7 +93,7 @@ impl<S: Model> Rescue<S> {
         is_in(&record.after) || removed.is_some_and(is_in)
     }
 
-    /// A record of own edits was closed.
+    /// Decides whether a record of own edits that was just closed counts as unshown.
     pub(crate) fn note_unshown(&mut self, cx: &mut Context<'_, S>, own: Own) {
         // A record names the edits that it was made on. So it waits with them, also if they have another id.
         let waits = !self.first_unshown(cx.view).is_empty() || !cx.view.peers.values().any(Peer::is_open);
@@ -112,7 +113,7 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// From now on others may have all edits. The store says so before any frame shows one.
+    /// Marks all edits as shown, so others may have them from now on. The store says so before any frame shows one.
     pub(crate) fn show(&mut self, cx: &mut Context<'_, S>) {
         self.report_named(cx);
         if cx.view.has_disk() && !self.first_unshown(cx.view).is_empty() {
@@ -151,13 +152,13 @@ impl<S: Model> Rescue<S> {
         records
     }
 
-    /// The records that were held back on this link, and that its peer still lacks.
+    /// Takes the records that were held back on this link, and that its peer still lacks.
     pub(crate) fn take_held_back(&mut self, view: &View<'_>, to: PeerId) -> Option<DotSet> {
         let peer = view.peers.get(&to).filter(|peer| !peer.takes_nothing)?;
         Some(core::mem::take(&mut self.links.get_mut(&to)?.held_back).difference(&peer.acked).difference(&peer.sent))
     }
 
-    /// Somebody has these dots. Call this before any of its data is merged.
+    /// Reports the unshown edits whose dots somebody else has as contested. Call this before any of its data is merged.
     pub(crate) fn check_unshown(&mut self, cx: &mut Context<'_, S>, theirs: &DotSet) {
         if faulty!(cx.view.config, UnshownUnchecked) {
             return;

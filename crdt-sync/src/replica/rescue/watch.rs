@@ -45,7 +45,7 @@ impl<S: Model> Watch<S> {
         self.hashes.extend(Dot::new(own.replica, own.first).zip(hash));
     }
 
-    /// These edits were confirmed, moved, or handed back.
+    /// Stops watching edits that were confirmed, moved, or handed back.
     pub(crate) fn forget(&mut self, dots: &DotSet) {
         if !self.unconfirmed.is_empty() {
             self.unconfirmed.subtract(dots);
@@ -103,7 +103,7 @@ impl<S: Model> Watch<S> {
         });
     }
 
-    /// A merge removes entries, or brings other ones under known dots.
+    /// Checks the edits in doubt against a merge that removes entries, or brings other ones under known dots.
     pub(crate) fn merged(&mut self, removed: &DotSet, differing: &[Dot], events: &mut VecDeque<Event>) {
         self.doubts.retain_mut(|doubt| {
             doubt.has_lost_entries |= doubt.is_syncing && !removed.is_disjoint(&doubt.dots);
@@ -112,7 +112,7 @@ impl<S: Model> Watch<S> {
         });
     }
 
-    /// The first dot of edits that are still in doubt after the sync, as there is no record. It names each once.
+    /// Takes the first dot of edits that are still in doubt after the sync, as there is no record. It names each once.
     pub(crate) fn take_unproven(&mut self, link: PeerId) -> Option<Dot> {
         let mut open = self.doubts.iter_mut().filter(|doubt| !doubt.is_syncing && !doubt.is_compared);
         let doubt = open.find(|doubt| doubt.link == link && doubt.hash.is_none())?;
@@ -120,7 +120,7 @@ impl<S: Model> Watch<S> {
         Some(doubt.first)
     }
 
-    /// What is removed from now on was removed by somebody who had seen it.
+    /// Ends the sync on this link. What is removed from now on was removed by somebody who had seen it.
     pub(crate) fn repaired(&mut self, link: PeerId) {
         self.doubts.iter_mut().filter(|doubt| doubt.link == link).for_each(|doubt| doubt.is_syncing = false);
     }

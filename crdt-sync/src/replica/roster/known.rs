@@ -29,7 +29,7 @@ impl Known {
         Self { rest: dots, ..Self::default() }
     }
 
-    /// Those of these dots that it lacks, at their cost.
+    /// Returns those of these dots that the member lacks. The cost depends on them, and not on what it has.
     pub(crate) fn lacking(&self, dots: &DotSet) -> DotSet {
         match &self.base {
             Some(base) => dots.difference(&base.dots).difference(&self.rest),
@@ -37,7 +37,7 @@ impl Known {
         }
     }
 
-    /// Those of these dots that it has, at their cost.
+    /// Returns those of these dots that the member has. The cost depends on them, and not on what it has.
     pub(crate) fn among(&self, dots: &DotSet) -> DotSet {
         let mut both = dots.intersection(&self.rest);
         if let Some(base) = &self.base {
@@ -62,12 +62,12 @@ impl Known {
         &self.rest
     }
 
-    /// The digests of the base, or 0, and of the rest.
+    /// Returns the digests of the base, or 0, and of the rest.
     pub(crate) fn digests(&self) -> (u64, u64) {
         (self.base.as_ref().map_or(0, |base| base.digest), self.rest.digest())
     }
 
-    /// At least as many as it has.
+    /// Returns an upper bound for the number of runs.
     pub(crate) fn run_count(&self) -> usize {
         self.run_count_of_base() + self.rest.run_count()
     }
@@ -79,7 +79,7 @@ impl Known {
         all
     }
 
-    /// This takes the memory that sharing saves.
+    /// Returns base and rest as one set. This takes the memory that sharing saves.
     pub(crate) fn whole(&self) -> &DotSet {
         if self.base.is_none() { &self.rest } else { self.whole.get_or_init(|| self.to_dot_set()) }
     }

@@ -10,7 +10,8 @@ use crate::types::{Own, Voters, group_of, store_group};
 use crate::wire::Announcement;
 
 impl Alone {
-    /// What this store announces now. `claimed_as` is the store under whose id this copy of the scope last made a claim.
+    /// Returns what this store announces now. `claimed_as` is the store under whose id this copy of the scope last made
+    /// a claim.
     pub(in crate::replica) fn offer(
         self,
         view: &View<'_>,
@@ -29,8 +30,9 @@ impl Alone {
         Some(Announcement::new(Voters::new([view.id()]).ok()?, group, is_settled))
     }
 
-    /// The claim for the present group. A scope from a backup stays under the id of its first store, as clients may still bring
-    /// later claims of that one. A takeover skips a revision above the `greatest` claim, by which others know it.
+    /// Returns the claim for the present group. A scope from a backup stays under the id of its first store, as clients
+    /// may still bring later claims of that one. A takeover skips a revision above the `greatest` claim, by which
+    /// others know it.
     pub(in crate::replica) fn next_claim(self, view: &View<'_>, greatest: Option<Claim>) -> Claim {
         let before = view.voting.claim();
         let takes_over = self.mandate == Mandate::All && before.is_some_and(|claim| claim.store != self.store);
@@ -44,7 +46,8 @@ impl Alone {
     }
 }
 
-/// The group of this replica's id, unless it has dots that were not decided here. They are forged, or the store was put back.
+/// Returns the group of this replica's id, unless it has dots that were not decided here. They are forged, or the store
+/// was put back.
 fn usable_group(view: &View<'_>) -> Option<ReplicaId> {
     if let Some(said) = view.voting.announcement() {
         let is_intact = view.seen.last(said.group) == view.voting.decided();

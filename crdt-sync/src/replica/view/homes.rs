@@ -21,6 +21,7 @@ impl View<'_> {
         peer.is_home && peer.kind == LinkKind::Stream && peer.open.as_ref().is_some_and(knows)
     }
 
+    /// Combines the answers of all homes into what holds.
     pub(crate) fn told(&self) -> Told<'_> {
         let mut homes = 0;
         let mut heard = 0;
@@ -48,7 +49,7 @@ impl View<'_> {
         all.first().copied().filter(agree).map_or(Told::NoVoters, Told::Voters)
     }
 
-    /// Whether this replica has voters, or may still learn of some.
+    /// Returns whether this replica has voters, or may still learn of some.
     pub(crate) fn may_have_voters(&self) -> bool {
         if self.config.voters.is_some() || self.voting.is_sequenced() {
             return self.config.voters.is_some();

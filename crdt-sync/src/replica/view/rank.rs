@@ -18,7 +18,8 @@ impl View<'_> {
         self.peers.get(&link).map_or(Rank::Server, |peer| peer.rank)
     }
 
-    /// Whether only servers speak for this id. Any server may get a vote, and has another id for a while after a restart.
+    /// Returns whether only servers speak for this id. Any server may get a vote, and has another id for a while after
+    /// a restart.
     ///
     /// Without voters, its own id is not reserved: only its clients can tell a lone server that its store was put back.
     pub(crate) fn is_reserved(&self, id: ReplicaId) -> bool {
@@ -30,13 +31,13 @@ impl View<'_> {
             && (is_named || self.voting.electorate().is_some_and(|all| is_voter(all) || is_server()))
     }
 
-    /// Whether the peer on this link may introduce itself under an id.
+    /// Returns whether the peer on this link may introduce itself under an id.
     pub(crate) fn may_go_by(&self, link: PeerId, id: ReplicaId) -> bool {
         self.rank(link) == Rank::Server
             || !(self.identity.is_own(id) || id == self.voting.group() || self.is_reserved(id))
     }
 
-    /// Whether the peer on this link is believed if it says how far an id was used.
+    /// Returns whether the peer on this link is believed if it says how far an id was used.
     pub(crate) fn may_witness(&self, link: PeerId, id: ReplicaId) -> bool {
         match self.rank(link) {
             Rank::Reader => false,
@@ -45,7 +46,7 @@ impl View<'_> {
         }
     }
 
-    /// Those of these dots whose existence is believed, if the peer on this link names them.
+    /// Returns those of these dots whose existence is believed, if the peer on this link names them.
     pub(crate) fn credible<'d>(&self, link: PeerId, dots: &'d DotSet) -> Cow<'d, DotSet> {
         match self.rank(link) {
             Rank::Reader => Cow::Owned(dots.intersection(self.received)),
@@ -54,7 +55,7 @@ impl View<'_> {
         }
     }
 
-    /// The dots of reserved ids in these sets that no server has brought.
+    /// Returns the dots of reserved ids in these sets that no server has brought.
     pub(crate) fn unvouched<'d>(&self, sets: impl IntoIterator<Item = &'d DotSet>) -> DotSet {
         let mut dots = DotSet::new();
         let mut checked = None;
@@ -81,7 +82,8 @@ impl View<'_> {
         self.unvouched([&record.after, &removed])
     }
 
-    /// How many questions may wait if one more of this link is to. Clients can't take the places of higher ranks.
+    /// Returns how many questions may wait if one more of this link is to. Clients can't take the places of higher
+    /// ranks.
     pub(crate) fn calls_max_for(&self, link: PeerId) -> usize {
         let all = self.config.limits.calls_max;
         match self.rank(link) {

@@ -15,7 +15,7 @@ impl View<'_> {
         is_voter && may_vote(self.config) && !self.identity.is_frozen() && !self.has_failed
     }
 
-    /// Whether this is the replica that speaks, and has its vote.
+    /// Returns whether this is the replica that speaks, and has its vote.
     pub(crate) fn is_me(&self, voter: ReplicaId) -> bool {
         voter == self.id() && self.votes()
     }
@@ -24,30 +24,32 @@ impl View<'_> {
         self.config.voters.as_ref().map_or(usize::MAX, Voters::majority)
     }
 
-    /// The last dot of the group that is here. The slot after it is open.
+    /// Returns the last dot of the group that is here. The slot after it is open.
     pub(crate) fn slot(&self) -> u64 {
         self.received.last(self.voting.group())
     }
 
-    /// Whether a commit is here without an earlier one. A rescued store, here or at a peer, can cause that. Others
-    /// would take its vote as proof that it has all commits, so it neither proposes nor votes until the gap is filled.
+    /// Returns whether a commit is here without an earlier one. A rescued store, here or at a peer, can cause that.
+    /// Others would take its vote as proof that it has all commits, so it neither proposes nor votes until the gap is
+    /// filled.
     pub(crate) fn lacks_a_slot(&self) -> bool {
         let last = self.slot();
         last > 0 && !Own { replica: self.voting.group(), first: 1, last }.is_within(self.received)
     }
 
-    /// Whether the open slot is kept for a commit that comes after those of all earlier groups; see `voting/alone.rs`.
+    /// Returns whether the open slot is kept for a commit that comes after those of all earlier groups; see
+    /// `voting/alone.rs`.
     pub(crate) fn awaits_first_commit(&self) -> bool {
         self.slot() == 0 && (self.voting.alone().is_some() || self.voting.claim().is_some())
     }
 
-    /// Whether this replica has a vote on slots.
+    /// Returns whether this replica has a vote on slots.
     #[inline(always)]
     pub(crate) fn decides(&self) -> bool {
         DECIDES && self.votes() && !self.voting.is_sequenced() && !self.lacks_a_slot()
     }
 
-    /// Whether this replica is about to get a vote, and can keep its id and its word.
+    /// Returns whether this replica is about to get a vote, and can keep its id and its word.
     pub(crate) fn is_successor(&self) -> bool {
         let me = self.id();
         let joins = |all: &Electorate| !all.voters.contains(me) && all.everybody().any(|id| id == me);
@@ -57,7 +59,7 @@ impl View<'_> {
         DECIDES && self.voting.electorate().is_some_and(joins) && may_vote(self.config) && keeps_id()
     }
 
-    /// Whether a question is meant for other voters, or for another revision.
+    /// Returns whether a question is meant for other voters, or for another revision.
     pub(crate) fn is_for_others(&self, stamp: Option<u32>) -> bool {
         self.voting.electorate().zip(stamp).is_some_and(|(electorate, stamp)| !electorate.answers(stamp, self.config))
     }
@@ -67,7 +69,7 @@ impl View<'_> {
         peer.takes_part() && peer.member().is_some_and(|id| voters.is_some_and(|voters| voters.contains(id)))
     }
 
-    /// The links to voters.
+    /// Returns the links to voters.
     pub(crate) fn voter_links(&self) -> Vec<PeerId> {
         self.partners(|_, peer| self.is_voter(peer))
     }
@@ -88,7 +90,7 @@ impl View<'_> {
         voters.ids().iter().copied().filter(|voter| !is_reached(*voter)).collect()
     }
 
-    /// Whether this replica may only read at all replicas that could take its commits to the voters.
+    /// Returns whether this replica may only read at all replicas that could take its commits to the voters.
     pub(crate) fn may_not_commit(&self) -> bool {
         let mut members = self.peers.values().filter(|peer| peer.is_open() && peer.member().is_some()).peekable();
         !self.votes()
@@ -97,7 +99,7 @@ impl View<'_> {
             && members.all(|peer| peer.takes_nothing)
     }
 
-    /// What this voter knows when it votes.
+    /// Returns what this voter knows when it votes.
     pub(crate) fn here(&self) -> Here<'_> {
         Here { config: self.config, me: self.id(), at: self.slot() }
     }

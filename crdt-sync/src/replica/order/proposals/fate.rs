@@ -17,8 +17,8 @@ impl<S: Model> Proposal<S> {
         self.record.own.first <= view.received.last(self.record.own.replica)
     }
 
-    /// Whether its slot stays open for good, as another group has followed. The first commit of that one comes after all
-    /// earlier commits, and the first slot of a store's group is the store's own.
+    /// Returns whether its slot stays open for good, as another group has followed. The first commit of that one comes
+    /// after all earlier commits, and the first slot of a store's group is the store's own.
     fn is_void(&self, view: &View<'_>) -> bool {
         let own = self.record.own;
         let is_unsent = matches!(self.origin, Origin::Here { .. }) && !self.may_be_out();
@@ -29,7 +29,7 @@ impl<S: Model> Proposal<S> {
 }
 
 impl<S: Model> Order<S> {
-    /// A record of the group has taken effect here: it has its slot.
+    /// Notes that a record of the group has taken effect here, and so has won its slot.
     pub(crate) fn note_slot(&mut self, cx: &mut Context<'_, S>, record: &Record<S>, from: Option<PeerId>) {
         self.proposals.fastest = from;
         self.forget_accepted(cx);
@@ -45,7 +45,7 @@ impl<S: Model> Order<S> {
         self.proposals.taken.push((record.own, hash));
     }
 
-    /// A repair may have brought a slot before its record came: only that says whose it is.
+    /// Notes who has won a slot that a repair has brought before its record came. Only the record says that.
     pub(crate) fn note_repeated_slot(&mut self, view: &View<'_>, record: &Record<S>) {
         let is_asked = |one: &Proposal<S>| one.record.own.first == record.own.first;
         let proposals = &mut self.proposals;
@@ -54,7 +54,7 @@ impl<S: Model> Order<S> {
         }
     }
 
-    /// Whoever was asked says what became of a proposal.
+    /// Handles a peer's word on what became of a proposal.
     pub(crate) fn take_fate(&mut self, view: &View<'_>, from: PeerId, call: u64, fate: Fate, now: Now) {
         self.proposals.unanswered.remove(&from);
         let voters = view.voter_links();
@@ -90,7 +90,7 @@ impl<S: Model> Order<S> {
         Some(call)
     }
 
-    /// What became of a proposal whose slot is decided, if that is known here.
+    /// Returns the fate of a proposal whose slot is decided, if that is known here.
     fn fate_of(&self, view: &View<'_>, log: &Log<S>, proposal: &Proposal<S>) -> Option<Fate> {
         let own = proposal.record.own;
         let logged = || Dot::new(own.replica, own.first).and_then(|first| log.hash_of(first));
@@ -148,6 +148,7 @@ impl<S: Model> Order<S> {
         }
     }
 
+    /// Reports the fate of a proposal to its caller or peer, or keeps it for a later `follow`. Updates the turns.
     pub(super) fn conclude(&mut self, cx: &mut Context<'_, S>, proposal: &Proposal<S>, fate: Fate, now: Now) {
         match fate {
             _ if !DECIDES => {}

@@ -11,7 +11,8 @@ use crate::wire::{Fate, Record};
 const HELD: Steady = Steady(u64::MAX);
 
 impl<S: Model> Order<S> {
-    /// The only voter has nobody to wait for. A sequencer is read before it is written to.
+    /// Holds the newest proposal back if own edits can still be issued again. The only voter has nobody to wait for,
+    /// and a sequencer is read before it is written to.
     pub(super) fn hold_new_proposal(&mut self, cx: &mut Context<'_, S>) {
         let is_alone = cx.view.votes() && cx.view.majority() == 1;
         if !is_alone && !cx.view.voting.is_sequenced() && !(cx.reissuable)().is_empty() {
@@ -19,14 +20,15 @@ impl<S: Model> Order<S> {
         }
     }
 
-    /// Nothing is left to wait for.
+    /// Lets the held proposals go on, as nothing is left to wait for.
     pub(crate) fn release_proposals(&mut self) {
         for proposal in self.proposals.waiting.iter_mut().filter(|one| one.rests_until == HELD) {
             proposal.rests_until = Steady(0);
         }
     }
 
-    /// A proposal leaves. It could never take effect if one of its causes were withdrawn.
+    /// Fixes the dots of the own edits on which a leaving proposal builds. It could never take effect if one of its
+    /// causes were withdrawn.
     pub(super) fn keep_causes_of(&mut self, cx: &mut Context<'_, S>, record: &Record<S>) {
         let are_kept = || cx.actions.iter().any(|action| matches!(action, Action::KeepDots));
         if (cx.reissuable)().runs().any(|(id, first, _)| record.after.last(id) >= first) && !are_kept() {

@@ -16,13 +16,13 @@ use crate::types::{DECIDES, LinkKind, Now, PeerId};
 use crate::wire::{Message, Payload, Record, SlotMessage};
 
 impl<S: Model> Order<S> {
-    /// Whether this voter is to put a proposal to the others, or whoever leads.
+    /// Returns whether this voter is to put a proposal to the others, or whoever leads.
     fn is_led_here(proposal: &Proposal<S>, leader: Option<PeerId>) -> bool {
         let came_from_there = matches!(proposal.origin, Origin::Peer(link, _) if leader == Some(link));
         leader.is_none() || came_from_there || proposal.hops > HOPS_MAX || proposal.is_own_affair
     }
 
-    /// Those that this voter may put to the others at this moment, in the order in which they came.
+    /// Returns the proposals that this voter may put to the others at this moment, in the order in which they came.
     fn eligible(&self, view: &View<'_>, now: Now) -> impl Iterator<Item = &Proposal<S>> {
         let next = view.slot() + 1;
         let is_open = move |one: &&Proposal<S>| one.record.own.first == next && one.rests_until <= now.steady;
@@ -39,7 +39,7 @@ impl<S: Model> Order<S> {
         record.own.replica == view.voting.group() && (!view.awaits_first_commit() || begins_group())
     }
 
-    /// Whether proposals wait for the first commit of the group, and that is not among them.
+    /// Returns whether proposals wait for the first commit of the group, and that is not among them.
     pub(crate) fn needs_first_commit(&self, view: &View<'_>) -> bool {
         let waiting = || self.proposals.waiting.iter().map(|one| &*one.record);
         view.awaits_first_commit()
@@ -51,7 +51,7 @@ impl<S: Model> Order<S> {
         self.eligible(view, now).next().is_some()
     }
 
-    /// The proposal that is put to the voters next.
+    /// Returns the proposal that is put to the voters next.
     pub(crate) fn next_in_turn(&self, view: &View<'_>, now: Now) -> Option<Arc<Record<S>>> {
         self.proposals
             .turns
@@ -59,7 +59,7 @@ impl<S: Model> Order<S> {
             .cloned()
     }
 
-    /// A record is put to the voters.
+    /// Notes that a record is put to the voters, so that its proposal cannot be taken back.
     pub(crate) fn offered(&mut self, cx: &mut Context<'_, S>, record: &Record<S>) {
         self.keep_causes_of(cx, record);
         let same = |one: &&mut Proposal<S>| *one.record == *record;

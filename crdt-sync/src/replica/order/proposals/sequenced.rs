@@ -34,7 +34,7 @@ impl<S: Model> Order<S> {
         self.proposals.waiting.iter().map(|one| one.record.own.first).find(|first| *first <= view.slot())
     }
 
-    /// Nobody can say any more who got this slot.
+    /// Settles the proposals for a slot of which nobody can say any more who got it.
     pub(crate) fn forget_slot(&mut self, first: u64) {
         for proposal in self.proposals.waiting.iter_mut().filter(|one| one.record.own.first == first) {
             proposal.told_fate = Some(if proposal.is_out { Fate::Forgotten } else { Fate::Passed });
