@@ -4,6 +4,7 @@
 //! fit.rs         whether a shape has a place for an entry
 //! erase.rs       takes hidden entries out
 //! conflicts.rs   tells of hidden edits
+//! report.rs      builds the reports of hidden entries
 //! removals.rs    remembers the entries that were removed lately
 //! cleared.rs     tells of removals that have lost
 //! rewrite.rs     writes edits again
@@ -19,6 +20,7 @@ mod fit;
 pub(crate) mod mismatch;
 mod removals;
 mod replacement;
+mod report;
 mod rewrite;
 
 pub use cleared::Sender;

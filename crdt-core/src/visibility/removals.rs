@@ -8,8 +8,8 @@ use alloc::vec::Vec;
 
 use spin::Once;
 
-use super::conflicts::{Lost, dots_of};
 use super::replacement::is_replacement;
+use super::report::{Lost, dots_of};
 use super::rewrite::{decode, encode};
 use super::{Conflict, ConflictWatch, Located, add_part};
 use crate::types::view;
