@@ -1,16 +1,30 @@
-//! Which entries no reader sees. Erasing, copying, restoring and the report of conflicts all ask here.
+//! Decides which entries no reader sees. Erasing, copying, restoring and conflict reports all rely on it.
+//!
+//! A merge keeps every entry that nobody has removed, but a reader need not see it. Such an entry is *hidden*: it has
+//! lost to a concurrent write, or it lies in an item that was removed concurrently.
 //!
 //! ```text
-//! fit.rs         whether a shape has a place for an entry
-//! erase.rs       takes hidden entries out
-//! conflicts.rs   tells of hidden edits
+//! Ann types ", green" in the card "Tea"  ∥  Bob removes the card
+//!
+//! merged:  ", green" is stored, as Bob had not seen it, but it is hidden.
+//!          Its *root*, the outermost hidden thing on its path, is the card.
+//! ```
+//!
+//! Each type knows what it hides, and says so when [`DotStore::undo`] passes it a [`Visibility`] query. The modules
+//! here act on the answers:
+//!
+//! ```text
+//! fit.rs         finds the path of an entry, and checks it against a shape
+//! erase.rs       removes hidden entries
+//! conflicts.rs   the public types, and the watching of a merge
 //! report.rs      builds the reports of hidden entries
 //! removals.rs    remembers the entries that were removed lately
-//! cleared.rs     tells of removals that have lost
-//! rewrite.rs     writes edits again
+//! cleared.rs     reports removals that have lost
 //! replacement.rs reports a whole field of a migration, and writes it again
+//! stored.rs      the bytes in which a report carries its edit
+//! rewrite.rs     writes a reported edit again, or dismisses it
+//! mismatch.rs    lists the values that do not fit their Rust types
 //! ```
-//! Each type knows what it hides, and says so in [`DotStore::undo`].
 
 mod cleared;
 mod conflicts;
@@ -22,58 +36,85 @@ mod removals;
 mod replacement;
 mod report;
 mod rewrite;
+mod stored;
 
 pub use cleared::Sender;
 pub use conflicts::{Conflict, ConflictKind, ConflictWatch};
+pub(crate) use erase::PackedArrays;
 pub(crate) use fit::Located;
 pub(crate) use replacement::encode_replacement;
 
-use crate::state::indexed::Indexed;
-use crate::state::indexed::{first_entry, runs_among};
+use crate::state::indexed::{Indexed, first_entry, runs_among};
 use crate::state::query::{Detail, Hidden, Near, Visibility};
 use crate::{Causal, DotSet, DotStore};
 
+/// A store's answer to a [`Visibility`] query about one entry.
+pub(crate) struct Verdict<S: DotStore> {
+    pub(crate) visibility: Visibility,
+    /// The entry that would bring the root into view, such as the insertion of a removed item. It equals the original
+    /// entry if the store has nothing to offer.
+    pub(crate) rewritten: S::Entry,
+}
+
 impl<S: DotStore> Located<S> {
-    /// Whether a reader sees the entry in a store, and the entry that the question has made of it.
-    pub(crate) fn ask(&self, store: &S, detail: Detail) -> (Visibility, S::Entry) {
+    /// Asks a store whether a reader sees this entry.
+    pub(crate) fn ask(&self, store: &S, detail: Detail) -> Verdict<S> {
         self.ask_with(store, self.query(detail))
     }
 
-    /// The same for a [`ConflictWatch`], which has seen the tags of JSON go.
-    fn watch(&self, store: &S, detail: Detail) -> (Visibility, S::Entry) {
+    /// Asks a store whether a reader sees this entry, by the rules of conflict reports. These ignore the parts of a
+    /// mark that its own replica has replaced, and recognise JSON by a tag that this replica has lately seen go.
+    fn ask_for_report(&self, store: &S, detail: Detail) -> Verdict<S> {
         self.ask_with(store, Visibility { is_for_report: true, recalls_tags: true, ..self.query(detail) })
     }
 
+    /// Makes the default query about this entry.
     fn query(&self, detail: Detail) -> Visibility {
         Visibility::of(self.dots.first(), detail, self.fit.json_depth)
     }
 
-    fn ask_with(&self, store: &S, query: Visibility) -> (Visibility, S::Entry) {
-        let mut entry = self.entry.clone();
-        (query.ask(&mut entry, Some(store), None), entry)
+    /// Runs a query on a copy of this entry, because the stores on its path rewrite the entry as they answer.
+    fn ask_with(&self, store: &S, query: Visibility) -> Verdict<S> {
+        let mut rewritten = self.entry.clone();
+        let visibility = query.ask(&mut rewritten, Some(store), None);
+        Verdict { visibility, rewritten }
     }
 
+    /// Returns why no reader of a store sees this entry, or `None` if it shows.
     pub(crate) fn hidden(&self, store: &S, detail: Detail) -> Option<Hidden> {
-        self.ask(store, detail).0.hidden
+        self.ask(store, detail).visibility.hidden
     }
 }
 
-/// Adds the entries of a store that may have gone out of view as some entries came or went.
-fn add_near<S: DotStore>(store: &S, (from, dots): (&Indexed<S>, &DotSet), is_gone: bool, near: &mut DotSet) {
-    for dots in runs_among(from, dots) {
-        let query = Near { dots, is_gone, found: DotSet::new() };
-        near.union_with(&query.ask(&mut first_entry(from, dots), Some(store), None).found);
+/// The thing that an edit or a merge has done to some entries.
+#[derive(Clone, Copy, PartialEq)]
+enum Action {
+    Added,
+    Removed,
+}
+
+/// Adds to `affected` the entries of `store` that may have gone out of view when `dots` were added or removed: the
+/// other writes of a register, for example, or the content of a removed item. So a merge need not examine the whole
+/// state.
+///
+/// `source` holds the entries of `dots`, which `store` lacks if they were removed.
+fn add_affected<S: DotStore>(store: &S, source: &Indexed<S>, dots: &DotSet, action: Action, affected: &mut DotSet) {
+    for dots in runs_among(source, dots) {
+        let query = Near { dots, is_gone: action == Action::Removed, found: DotSet::new() };
+        affected.union_with(&query.ask(&mut first_entry(source, dots), Some(store), None).found);
     }
 }
 
-/// A state that has seen nothing but these entries.
+/// Copies the entries of `dots` into a new state that has seen nothing else. Such a *part* can be read and encoded by
+/// itself.
 pub(crate) fn part_of<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Causal<S> {
     let mut part = Causal::with_seed(held.live.seed());
     add_part(&mut part, held, dots);
     part
 }
 
-/// Copies entries under their own dots, even if the state has seen them go.
+/// Copies the entries of `dots` into a state, under their own dots. Unlike a merge, it also adds those that the state
+/// has removed.
 pub(crate) fn add_part<S: DotStore>(to: &mut Causal<S>, from: &Indexed<S>, dots: &DotSet) {
     from.live.among(&dots.difference(&to.live_within(dots)), |dots, place| {
         to.held.copy_in(dots, &from.store, place);

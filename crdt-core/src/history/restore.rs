@@ -1,4 +1,17 @@
-//! Makes a state look like one of its versions.
+//! Makes a state look like one of its saved versions.
+//!
+//! A restore is an ordinary edit. It compares the entries of the two *sides*, the version and the present state. It
+//! writes copies of the entries that only the version has, and removes those that only the present has.
+//!
+//! ```text
+//! version:  title "Tea",    cards [a, b]
+//! present:  title "Coffee", cards [a, c]
+//!
+//! restore:  write copies of "Tea" and of b; remove "Coffee" and c
+//! ```
+//!
+//! It writes as little as it can, so that concurrent edits stay. It leaves alone a place that reads the same on both
+//! sides, and an entry of which the other side has a copy under another dot.
 
 use alloc::vec::Vec;
 
@@ -8,14 +21,11 @@ use super::record::{Recorder, Way, way_of};
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
 use crate::migration::LackedFields;
-use crate::state::indexed::Indexed;
-use crate::state::indexed::{first_entry, runs_among};
+use crate::state::indexed::{Indexed, first_entry, runs_among};
 use crate::state::query::{Detail, Hidden};
-use crate::types::view;
-use crate::types::view::TOO_LARGE;
-use crate::types::view::View;
+use crate::types::view::{self, TOO_LARGE, View};
 use crate::visibility::Located;
-use crate::{Causal, DotSet, DotStore, Edit, EditError, Kind, Migration, Path, Step, Timestamp};
+use crate::{Causal, DotRun, DotSet, DotStore, Edit, EditError, Kind, Migration, Path, Step, Timestamp};
 
 impl<S: DotStore> Causal<S> {
     /// Edits another version of this state so that it looks like this one. It removes the newer entries, and writes copies of
@@ -48,91 +58,196 @@ impl<S: DotStore> Causal<S> {
     /// # Panics
     /// As [`restore_into`](Self::restore_into).
     pub fn restore_as(&self, root: &mut Edit<'_, S>, shape: &Shape, stays: &dyn Fn(&[Step]) -> bool) -> Vec<Path> {
-        let sides = [&self.held, root.held()];
-        let mut common = [Vec::new(), Vec::new()];
-        let mut skipped = Vec::new();
-        view::with(shape, Some(&sides[0].store), |old| {
-            view::with(shape, root.view(), |now| add_common(old, now, &mut Path::new(), &mut common))
+        let mut places = SharedPlaces::default();
+        view::with(shape, Some(&self.held.store), |version| {
+            view::with(shape, root.view(), |present| places.add(version, present, &mut Path::new()))
         });
-        common.iter_mut().for_each(|paths| paths.order());
+        places.changed.order();
+        places.equal.order();
 
-        let has = |paths: &[Path], path: &[Step]| paths.binary_search_by(|it| it[..].cmp(path)).is_ok();
-        let [changed, equal] = common;
-        let is_equal = |path: &[Step]| (0..=path.len()).any(|len| has(&equal, &path[..len]));
-        let lacked = LackedFields::new(self, sides[1], &[]);
+        let mut version = Side::new(&self.held);
+        let mut present = Side::new(root.held());
+        let lacked = LackedFields::new(self, present.held, &[]);
+        let mut comparison = Comparison { shape, stays, places, lacked, skipped: Vec::new() };
+        comparison.compare(&mut version, &mut present);
+        comparison.compare(&mut present, &mut version);
 
-        // For each side: the entries that only it has, and those of which the other side has a copy.
-        let [mut only, mut copied]: [[DotSet; 2]; 2] = Default::default();
-        for side in [0, 1] {
-            let own = sides[side];
-            let other = sides[1 - side];
-            Located::each(own, &own.live.to_dot_set(), shape, &mut |at| {
-                if matches!(at.path.first(), Some(Step::Field(name)) if name == Migration::FIELD) {
-                    return;
-                }
-                if let Some(field) = lacked.around(&at) {
-                    return skipped.push(field);
-                }
-
-                let [(here, own_root), (there, root)] = [own, other].map(|held| at.ask(&held.store, Detail::Around));
-                // Another writer may sweep hidden entries away. So an item comes and goes with all of its entries.
-                let [is_gone_here, is_gone_there] = [&here, &there].map(|it| it.hidden == Some(Hidden::Removed));
-                let mut dots = DotSet::from_iter([at.dots]);
-                if is_gone_here == is_gone_there {
-                    dots.subtract(
-                        &at.dots
-                            .iter()
-                            .filter(|dot| other.entry(*dot).is_some_and(|it| Some(it) == own.entry(*dot)))
-                            .collect(),
-                    );
-                }
-
-                if dots.is_empty() || is_gone_here && is_gone_there && own_root == root && !here.keeps_item {
-                    return;
-                }
-                if way_of::<S>(&at.entry) != Way::ByDot || at.fit.is_red || stays(&at.path) {
-                    let mut path = at.path;
-                    path.pop_if(|step| matches!(step, Step::Element(_)));
-                    return skipped.push(path);
-                }
-
-                let is_shared = here.hidden.is_none() && there.hidden.is_none();
-                let root = Located::<S>::new(at.dots, if there.hidden.is_some() { root } else { own_root }, shape);
-                // Where an item stands belongs to its list.
-                let place = &root.path[..root.path.len() - usize::from(matches!(root.kind, Kind::List | Kind::Tree))];
-
-                // What the shape does not show comes and goes only with an item that it shows.
-                let has_home =
-                    |steps: usize| is_shared && !there.lacks_item || has(&changed, &at.path[..steps.saturating_sub(1)]);
-                if is_equal(place) || at.fit.leaves_at.is_some_and(has_home) {
-                    return;
-                }
-
-                only[side].union_with(&dots);
-                if is_gone_here == is_gone_there && at.kind != Kind::Counter {
-                    let equals = equals_of(other, at.dots, &at.entry);
-                    copied[1 - side].union_with(&equals);
-                    if at.dots.len() == 1 && !equals.is_empty() {
-                        copied[side].insert_dots(at.dots);
-                    }
-                }
-            });
-        }
-
-        let [missing, newer] = [0, 1].map(|side| only[side].difference(&copied[side]));
-        match root.put_copies(&self.held, &missing, None) {
-            Ok(_) => _ = root.retire_runs(&runs_among(root.held(), &newer)),
+        let to_copy = version.differing.difference(&version.copied);
+        let to_retire = present.differing.difference(&present.copied);
+        match root.put_copies(&self.held, &to_copy, None) {
+            Ok(_) => _ = root.retire_runs(&runs_among(root.held(), &to_retire)),
             Err(error) => root.refuse(error),
         }
 
+        let mut skipped = comparison.skipped;
         skipped.order();
         skipped.dedup();
         skipped
     }
 }
 
+/// The version or the present state, with what the comparison has found out about its entries.
+struct Side<'s, S: DotStore> {
+    held: &'s Indexed<S>,
+    /// The entries that make this side differ from the other one.
+    differing: DotSet,
+    /// The entries of which the other side has a copy under another dot. They need not be written or removed.
+    copied: DotSet,
+}
+
+impl<'s, S: DotStore> Side<'s, S> {
+    fn new(held: &'s Indexed<S>) -> Self {
+        Self { held, differing: DotSet::new(), copied: DotSet::new() }
+    }
+
+    /// Returns the dots of a run under which both sides hold the same entry.
+    fn shared_with(&self, other: &Self, dots: DotRun) -> DotSet {
+        let is_shared = |dot: &_| other.held.entry(*dot).is_some_and(|entry| Some(entry) == self.held.entry(*dot));
+        dots.iter().filter(is_shared).collect()
+    }
+}
+
+/// Decides which entries a restore has to write or remove.
+struct Comparison<'c> {
+    shape: &'c Shape,
+    /// Accepts the paths that the caller wants to keep as they are.
+    stays: &'c dyn Fn(&[Step]) -> bool,
+    places: SharedPlaces,
+    /// The fields that the version lacks only because a migration has filled them since.
+    lacked: LackedFields,
+    /// The paths that differ and are not restored.
+    skipped: Vec<Path>,
+}
+
+impl Comparison<'_> {
+    /// Compares each entry of `side` with the `other` side.
+    fn compare<'s, S: DotStore>(&mut self, side: &mut Side<'s, S>, other: &mut Side<'s, S>) {
+        let held = side.held;
+        Located::each(held, &held.live.to_dot_set(), self.shape, &mut |at| self.compare_entry(at, side, other));
+    }
+
+    /// Notes an entry of `side` as differing, unless the restore should leave it alone, and notes its copies on the
+    /// `other` side.
+    fn compare_entry<'s, S: DotStore>(&mut self, at: Located<S>, side: &mut Side<'s, S>, other: &mut Side<'s, S>) {
+        // A restore takes back no migration: neither its records, nor the fields that it has filled.
+        if matches!(at.path.first(), Some(Step::Field(name)) if name == Migration::FIELD) {
+            return;
+        }
+        if let Some(field) = self.lacked.around(&at) {
+            return self.skipped.push(field);
+        }
+
+        // Ask both sides whether the items around the entry show.
+        let here = at.ask(&side.held.store, Detail::Around);
+        let there = at.ask(&other.held.store, Detail::Around);
+        let is_gone_here = here.visibility.hidden == Some(Hidden::Removed);
+        let is_gone_there = there.visibility.hidden == Some(Hidden::Removed);
+
+        // An item that only one side shows comes and goes with all of its entries, even those that both sides hold.
+        // Where it is gone, those are hidden, and another writer may sweep them away.
+        let goes_with_item = is_gone_here != is_gone_there;
+        let mut dots = DotSet::from_iter([at.dots]);
+        if !goes_with_item {
+            dots.subtract(&side.shared_with(other, at.dots));
+        }
+        if dots.is_empty() {
+            return;
+        }
+
+        // If the same item is gone on both sides, the entry matters only if it keeps a plain item around that one in
+        // its list.
+        if is_gone_here && is_gone_there && here.rewritten == there.rewritten && !here.visibility.keeps_item {
+            return;
+        }
+
+        // Return the paths of the data that cannot or must not be restored. For an element, that is the path of its
+        // set.
+        if way_of::<S>(&at.entry) != Way::ByDot || at.fit.is_red || (self.stays)(&at.path) {
+            let mut path = at.path;
+            path.pop_if(|step| matches!(step, Step::Element(_)));
+            return self.skipped.push(path);
+        }
+
+        // Leave a place alone that reads the same. The place is that of the outermost hidden thing around the entry, if
+        // there is one. The existence and the position of an item belong to its list.
+        let outermost = if there.visibility.hidden.is_some() { there.rewritten } else { here.rewritten };
+        let outermost = Located::<S>::new(at.dots, outermost, self.shape);
+        let place_len = outermost.path.len() - usize::from(matches!(outermost.kind, Kind::List | Kind::Tree));
+        if self.places.is_within_equal(&outermost.path[..place_len]) {
+            return;
+        }
+
+        // Data that the shape does not show comes and goes only with an item that it shows. So it stays if both sides
+        // have the place around it.
+        if let Some(steps) = at.fit.leaves_at {
+            let do_both_show_its_items =
+                here.visibility.hidden.is_none() && there.visibility.hidden.is_none() && !there.visibility.lacks_item;
+            if do_both_show_its_items || has_path(&self.places.changed, &at.path[..steps.saturating_sub(1)]) {
+                return;
+            }
+        }
+
+        side.differing.union_with(&dots);
+
+        // An earlier undo or restore may have left a copy on the other side. Equal amounts of a counter can be separate
+        // increments, so they are not matched.
+        if !goes_with_item && at.kind != Kind::Counter {
+            let copies = equals_of(other.held, at.dots, &at.entry);
+            other.copied.union_with(&copies);
+            // A longer run may be copied only in part. The pass over the other side finds which of its dots are.
+            if at.dots.len() == 1 && !copies.is_empty() {
+                side.copied.insert_dots(at.dots);
+            }
+        }
+    }
+}
+
+/// The paths at which a reader finds something on both sides. Both lists are sorted before they are searched.
+#[derive(Default)]
+struct SharedPlaces {
+    /// The places that read differently.
+    changed: Vec<Path>,
+    /// The outermost places that read the same.
+    equal: Vec<Path>,
+}
+
+impl SharedPlaces {
+    /// Compares what both sides show at `path` and adds that place. If it has changed, it goes on with the places
+    /// directly below it that both sides have.
+    fn add(&mut self, version: View<'_>, present: View<'_>, path: &mut Path) {
+        // Data that is too large to read may differ. And equal items need equal ids, as other restored data may name
+        // them by those.
+        let [before, now] = [version, present].map(View::read);
+        let is_equal = before == now
+            && !before.has_key(TOO_LARGE)
+            && (path.is_empty() || version.shape.is_json() || before.has_ids_of(&now));
+        if is_equal {
+            return self.equal.push(path.clone());
+        }
+
+        self.changed.push(path.clone());
+        for step in version.steps() {
+            if let Some((version, present)) = version.below(&step).zip(present.below(&step)) {
+                path.push(step);
+                self.add(version, present, path);
+                path.pop();
+            }
+        }
+    }
+
+    /// Returns whether a path lies at or below a place that reads the same on both sides.
+    fn is_within_equal(&self, path: &[Step]) -> bool {
+        (0..=path.len()).any(|len| has_path(&self.equal, &path[..len]))
+    }
+}
+
+fn has_path(sorted: &[Path], path: &[Step]) -> bool {
+    sorted.binary_search_by(|other| other[..].cmp(path)).is_ok()
+}
+
 impl<S: DotStore> Edit<'_, S> {
-    /// Writes copies of some entries of another state, as an undo does. Returns their dots.
+    /// Writes copies of the entries of `dots` in another state, as an undo does, and returns the new dots. With a
+    /// `stamp`, the copies get that time in place of their own.
     pub(crate) fn put_copies(
         &mut self,
         from: &Indexed<S>,
@@ -140,41 +255,23 @@ impl<S: DotStore> Edit<'_, S> {
         stamp: Option<Timestamp>,
     ) -> Result<DotSet, EditError> {
         let mut recorder = Recorder::new(self.scope_mut());
-        let mut copies = Copies::default();
         recorder.stamp = stamp;
-        recorder.put_back(dots, from, &mut copies)?;
+        recorder.put_back(dots, from, &mut Copies::default())?;
         Ok(recorder.added().clone())
     }
 
-    /// Writes copies of a whole value that this edit has removed from this place. If several replicas do so concurrently,
-    /// each increment, character and item still counts once.
+    /// Writes copies of all entries of `removed`, a whole value that this edit has removed from this place. If several
+    /// replicas do so concurrently, each increment, character and item still counts once. On an error, the edit is
+    /// refused.
     pub(crate) fn put_value_back(&mut self, removed: &Indexed<S>) {
+        // Only entries that are undone by dot can be copied here. A faulty peer can hide a running total among the
+        // unknown fields of a struct.
         let mut runs = runs_among(removed, &removed.live.to_dot_set());
-        // A faulty peer can hide a running total among the unknown fields of a struct.
         runs.retain(|dots| way_of::<S>(&first_entry(removed, *dots)) == Way::ByDot);
+
         let mut recorder = Recorder::with_seed(removed.live.seed(), self.scope_mut());
         if let Err(error) = recorder.put_back(&DotSet::from_iter(runs), removed, &mut Copies::default()) {
             self.refuse(error);
-        }
-    }
-}
-
-/// Adds the places that both have: those that differ, and the outermost ones that read the same.
-fn add_common(old: View<'_>, now: View<'_>, path: &mut Path, common: &mut [Vec<Path>; 2]) {
-    let [was, is] = [old, now].map(View::read);
-    // Other restored data may name items by their ids.
-    let is_equal =
-        was == is && !was.has_key(TOO_LARGE) && (path.is_empty() || old.shape.is_json() || was.has_ids_of(&is));
-    common[usize::from(is_equal)].push(path.clone());
-    if is_equal {
-        return;
-    }
-
-    for step in old.steps() {
-        if let Some((old, now)) = old.below(&step).zip(now.below(&step)) {
-            path.push(step);
-            add_common(old, now, path, common);
-            path.pop();
         }
     }
 }

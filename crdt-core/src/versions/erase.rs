@@ -1,4 +1,7 @@
-//! Takes out of all versions what was deleted in the state.
+//! Erases from all saved versions what was deleted in the state.
+//!
+//! An entry of a version is erased if the state has seen it, and shows neither it nor a copy of it. An undo or a
+//! restore writes such copies under new dots, so they have to be recognised by their content.
 
 use alloc::vec::Vec;
 
@@ -6,7 +9,7 @@ use super::archive::{Archive, Pool};
 use crate::collections::small::BTreeMap;
 use crate::state::query::Detail;
 use crate::state::query::Sharers;
-use crate::visibility::Located;
+use crate::visibility::{Located, PackedArrays};
 use crate::{Causal, Dot, DotSet, DotStore, Kind, Observed, Path, Step};
 
 impl<S: DotStore> Archive<S> {
@@ -27,7 +30,7 @@ impl<S: DotStore> Archive<S> {
     /// Like [`erase`](Self::erase), for the entries for whose whole paths `is_meant` returns true.
     pub fn erase_where(&mut self, state: &Causal<S>, is_meant: &dyn Fn(&[Step]) -> bool) -> u64 {
         let shape = S::plain_shape();
-        let shown = state.shown(&shape, false);
+        let shown = state.visible_copy(&shape, PackedArrays::Keep);
         let mut count = 0;
         let present = Present::of(&shown);
         for pool in &mut self.pools {
@@ -42,6 +45,8 @@ impl<S: DotStore> Archive<S> {
                     return;
                 }
 
+                // An entry goes if its item is gone, if its dot names another entry by now, or if nothing shows its
+                // content.
                 let is_gone = first.hidden(&state.held.store, Detail::Around).is_some();
                 // What has not arrived was not deleted.
                 for dot in dots.iter().filter(|dot| state.seen.contains(*dot)) {
@@ -72,6 +77,7 @@ impl<S: DotStore> Archive<S> {
 }
 
 impl<S: DotStore> Pool<S> {
+    /// Removes the entries of some dots from all versions of this pool, and returns their number.
     fn erase(&mut self, dots: &DotSet) -> u64 {
         self.versions.iter_mut().for_each(|version| version.summary.live.subtract(dots));
         self.drop_unused();
@@ -79,7 +85,7 @@ impl<S: DotStore> Pool<S> {
     }
 }
 
-/// What a state holds, under whatever dots.
+/// The entries of a state by path, to find the copies of an entry whatever their dots are.
 struct Present<'s, S: DotStore> {
     store: &'s S,
     entries: BTreeMap<Path, Vec<S::Entry>>,
@@ -96,6 +102,8 @@ impl<'s, S: DotStore> Present<'s, S> {
         Self { store, entries }
     }
 
+    /// Returns whether the state still shows the content of an archived entry under another dot, so that the entry must
+    /// not be erased.
     fn has_copy(&self, dot: Dot, entry: &S::Entry) -> bool {
         let (path, kind) = place_of::<S>(entry);
         // A restored character stands at the place of its original.
@@ -105,6 +113,7 @@ impl<'s, S: DotStore> Present<'s, S> {
                 return !sharers.is_empty();
             }
         }
+
         // Where an item, a key or a node once stood is no content, as long as it is there.
         let observed = self.store.observe(entry, &mut Path::new());
         matches!(observed, Observed::Present | Observed::Index(_) | Observed::Node { .. })
@@ -112,6 +121,7 @@ impl<'s, S: DotStore> Present<'s, S> {
     }
 }
 
+/// Returns the stored path of an entry, and the kind of its innermost store.
 fn place_of<S: DotStore>(entry: &S::Entry) -> (Path, Kind) {
     let mut path = Path::new();
     let mut kinds = Vec::new();

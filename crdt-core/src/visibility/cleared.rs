@@ -1,18 +1,31 @@
-//! Tells of removals that have lost: a flag that is on again, or a value that is there although somebody cleared it.
+//! Reports removals that have lost: a flag that is on again, or a value that is there although somebody cleared it.
 //!
-//! A removal leaves no entry. So only a replica that knows the removed entry can tell: it still had it, or its watch remembers it.
+//! A removal leaves no entry, so the merged state shows no conflict. Only a replica that knows the removed entry can
+//! find it: it still had that entry, or its watch remembers it (see `removals.rs`). A removal has lost if a concurrent
+//! write shows at its place.
+//!
+//! ```text
+//! A flag is on, by the entry x.
+//! Ann turns it off, which retires x  ∥  Bob turns it on again, which retires x and writes y
+//!
+//! at Ann:  Bob's delta retires x a second time, so he had not seen her removal. It brings y, so she has lost.
+//! at Bob:  Ann's delta retires x a second time, and leaves y there. So her removal has lost.
+//! ```
+//!
+//! To *retire* a dot is to remove its entry. A *local* removal is one that this replica had applied before the merge.
 
 use alloc::vec::Vec;
 
-use super::rewrite::encode;
-use super::{Conflict, ConflictKind, ConflictWatch, Located, add_near, part_of};
+use super::removals::Removals;
+use super::stored::StoredEdit;
+use super::{Action, Conflict, ConflictKind, ConflictWatch, Located, add_affected, part_of};
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
 use crate::data::snapshot::Snapshot;
 use crate::state::indexed::{Indexed, set_of};
 use crate::state::query::Detail;
 use crate::types::json::shown::is_of_seed;
-use crate::{Causal, Dot, DotSet, DotStore, Kind, Path, Step, Value};
+use crate::{Causal, Dot, DotSet, DotStore, Kind, Path, ReplicaId, Step, Value};
 
 /// What a replica knows of the sender of a delta.
 #[doc(hidden)]
@@ -29,187 +42,277 @@ pub struct Sender {
 }
 
 impl Sender {
-    /// Whether the edits in the delta are known to be concurrent with this one.
+    /// Returns whether the edits in the delta are known to have been made without seeing `dot`. That holds if the
+    /// sender lacks the dot, or has no edit that follows it.
     pub(super) fn has_missed(&self, dot: Dot) -> bool {
         self.seen.as_ref().is_some_and(|seen| !seen.contains(dot)) || self.frontier.contains(dot)
     }
 }
 
-/// The entries that are now at the place of this one, or below it.
-pub(super) fn at_place_of<S: DotStore>(
+/// The effects of one merge, and its sender.
+pub(super) struct Merged<'a, S: DotStore> {
+    /// The entries that it has removed.
+    pub(super) removed: &'a Causal<S>,
+    /// The dots that it has brought.
+    pub(super) fresh: &'a DotSet,
+    /// The last of the fresh dots, if they are one run of one writer. It names the author of the merge's removals.
+    pub(super) remover: Option<Dot>,
+    pub(super) sender: &'a Sender,
+}
+
+/// Entries that one edit or merge has removed, and at whose places a concurrent write may show.
+struct Candidates<'a, S: DotStore> {
+    /// All that was removed together. It tells a cleared value from one that only went with its item.
+    entries: &'a Causal<S>,
+    /// The dots of the entries to examine.
+    dots: &'a DotSet,
+    /// A dot of the local removal, or `None` if the present merge has removed them.
+    local_remover: Option<Dot>,
+}
+
+/// The dots of examined removed entries, by the state of their places after the merge.
+struct Places {
+    /// No write that could have beaten a removal shows at the place.
+    empty: DotSet,
+    /// The merge has written at the place.
+    rewritten: DotSet,
+}
+
+/// Visits the entries of `held` that lie at the place of the entry `at`, or below it. `source` holds that entry, which
+/// `held` may have removed.
+pub(super) fn visit_place_of<S: DotStore>(
     held: &Indexed<S>,
-    (from, at): (&Indexed<S>, &Located<S>),
+    source: &Indexed<S>,
+    at: &Located<S>,
     shape: &Shape,
     visit: &mut dyn FnMut(Located<S>),
 ) {
-    let mut near = DotSet::new();
-    add_near(&held.store, (from, &set_of(at.dots)), true, &mut near);
-    Located::each(held, &near, shape, &mut |other| {
+    let mut nearby = DotSet::new();
+    add_affected(&held.store, source, &set_of(at.dots), Action::Removed, &mut nearby);
+    Located::each(held, &nearby, shape, &mut |other| {
         if other.path.starts_with(&at.path) {
             visit(other);
         }
     });
 }
 
-/// The entries that a merge has removed, the dots that it has brought, and one of those if they are all of one writer.
-type Merged<'a, S> = (&'a Causal<S>, &'a DotSet, Option<Dot>);
+impl Removals {
+    /// Forgets the places that the writer of a delta has [emptied](Self::emptied) before. If it has received nothing
+    /// since, the delta is still concurrent with their local removal, so their dots are added to `retired_twice`.
+    fn take_emptied(&mut self, writer: Option<ReplicaId>, sender: &Sender, retired_twice: &mut DotSet) {
+        self.emptied.retain(|(emptier, dots)| {
+            let is_same_writer = Some(*emptier) == writer;
+            if is_same_writer && !sender.has_causes {
+                retired_twice.union_with(dots);
+            }
+            !is_same_writer
+        });
+    }
+}
+
+impl<S: DotStore> Merged<'_, S> {
+    /// Returns a dot of the removal of `removed` that was concurrent with the entries `at_place`, if one is known to
+    /// be.
+    ///
+    /// It is the local removal if this merge has brought all those entries, and the merge's own if it has brought none.
+    fn losing_removal(&self, removed: Dot, local_remover: Option<Dot>, at_place: &DotSet) -> Option<Dot> {
+        if at_place.is_subset(self.fresh) {
+            return local_remover;
+        }
+
+        // A single writer's delta would have retired the entries at the place, had the writer seen them.
+        let sender_missed_place = (self.sender.seen.as_ref())
+            .is_none_or(|seen| seen.is_disjoint(at_place) && local_remover.is_none_or(|dot| !seen.contains(dot)));
+        let has_lost = sender_missed_place && at_place.is_disjoint(self.fresh) && self.sender.retired.contains(removed);
+        self.remover.filter(|_| has_lost)
+    }
+}
 
 impl ConflictWatch {
+    /// Adds a report for each removal that has lost in a merge: one that the merge has brought, or a remembered local
+    /// one. `state` is the state after the merge.
     pub(super) fn add_lost_removals<S: DotStore>(
         &mut self,
         state: &Causal<S>,
-        merged @ (gone, _, remover): Merged<'_, S>,
-        sender: &Sender,
+        merged: &Merged<'_, S>,
         conflicts: &mut Vec<Conflict>,
     ) {
+        let sender = merged.sender;
+        let is_single_writer = sender.seen.is_none();
+        let writer = merged.remover.map(Dot::replica);
+        let first_new_report = conflicts.len();
         let mut removals = core::mem::take(&mut self.removals);
-        let writer = remover.map(Dot::replica);
-        let mut twice = sender.retired.difference(&gone.seen);
-        let mut emptied = DotSet::new();
-        removals.emptied.retain(|(by, dots)| {
-            if Some(*by) == writer && !sender.has_causes {
-                twice.union_with(dots);
-            }
-            Some(*by) != writer
-        });
 
-        let known = conflicts.len();
-        self.judge_places(state, (gone, &gone.seen.difference(&self.told), None), merged, sender, conflicts);
-        for removal in removals.all.iter_mut().rev() {
-            if twice.is_empty() && sender.seen.is_none() {
+        // A delta that retires an entry which was gone already is concurrent with the local removal of that entry.
+        let mut retired_twice = sender.retired.difference(&merged.removed.seen);
+        removals.take_emptied(writer, sender, &mut retired_twice);
+
+        // Examine what this merge has removed. To remove a hidden entry clears no value.
+        let dots = merged.removed.seen.difference(&self.known_hidden);
+        let candidates = Candidates { entries: merged.removed, dots: &dots, local_remover: None };
+        self.find_lost_removals(state, &candidates, merged, conflicts);
+
+        // Examine the local removals that the sender had not seen, the newest first.
+        let mut emptied = DotSet::new();
+        for removal in removals.queue.iter_mut().rev() {
+            if retired_twice.is_empty() && is_single_writer {
                 break;
             }
-            let Some(by) = removal.by.filter(|by| sender.seen.is_none() || sender.has_missed(*by)) else { continue };
-            let dots = removal.open.intersection(sender.seen.as_ref().unwrap_or(&twice));
+            let Some(remover) = removal.remover.filter(|dot| is_single_writer || sender.has_missed(*dot)) else {
+                continue;
+            };
+            let dots = removal.unsettled.intersection(sender.seen.as_ref().unwrap_or(&retired_twice));
             if dots.is_empty() {
                 continue;
             }
 
             let Ok(entries) = Causal::<S>::decode(&removal.entries) else { continue };
-            let [empty, written] = self.judge_places(state, (&entries, &dots, Some(by)), merged, sender, conflicts);
-            // Another delta may retire them again, when later writes are at their places.
-            removal.open.subtract(&dots.intersection(&twice).difference(&empty));
-            removal.open.subtract(&written);
-            twice.subtract(&dots);
-            emptied.union_with(&empty);
+            let candidates = Candidates { entries: &entries, dots: &dots, local_remover: Some(remover) };
+            let places = self.find_lost_removals(state, &candidates, merged, conflicts);
+
+            // Settle the dots whose places have a value now. Another delta may retire them again, when later writes are
+            // at their places, and those writes were not concurrent with the removal.
+            removal.unsettled.subtract(&dots.intersection(&retired_twice).difference(&places.empty));
+            removal.unsettled.subtract(&places.rewritten);
+            retired_twice.subtract(&dots);
+            emptied.union_with(&places.empty);
         }
 
-        removals
-            .emptied
-            .extend(writer.filter(|_| sender.seen.is_none() && !emptied.is_empty()).map(|by| (by, emptied)));
+        // The writer's next delta may write at a place that this one has only emptied.
+        if let Some(writer) = writer.filter(|_| is_single_writer && !emptied.is_empty()) {
+            removals.emptied.push((writer, emptied));
+        }
         self.removals = removals;
 
-        // Several removed entries may have had one place.
+        // Several removed entries may have had one place, so keep one report for each winner.
         let mut winners = DotSet::new();
-        for conflict in conflicts.split_off(known) {
+        for conflict in conflicts.split_off(first_new_report) {
             if conflict.winner.is_none_or(|winner| winners.insert(winner)) {
                 conflicts.push(conflict);
             }
         }
     }
 
-    /// Looks at the places of some removed entries. `by` has removed them here, unless this merge has. Returns those whose places
-    /// are empty, and those at whose places the merge has written.
-    fn judge_places<S: DotStore>(
+    /// Examines the place of each candidate, and adds a report where another writer's concurrent write shows there.
+    /// Returns what it has found at those places, so that the caller knows which removals can still lose.
+    fn find_lost_removals<S: DotStore>(
         &self,
         state: &Causal<S>,
-        (removed, dots, by): (&Causal<S>, &DotSet, Option<Dot>),
-        (_, fresh, remover): Merged<'_, S>,
-        sender: &Sender,
+        candidates: &Candidates<'_, S>,
+        merged: &Merged<'_, S>,
         conflicts: &mut Vec<Conflict>,
-    ) -> [DotSet; 2] {
-        let mut all = Vec::new();
-        let mut outer = None::<Path>;
-        let mut empty = DotSet::new();
-        let mut written = DotSet::new();
-        Located::each(&removed.held, &removed.seen, &self.shape, &mut |at| all.push(at));
-        all.order_by(|one, other| (&one.path, one.dots.first()).cmp(&(&other.path, other.dots.first())));
+    ) -> Places {
+        // Sort by path, so that an item or a key comes directly before its content.
+        let removed = candidates.entries;
+        let mut by_path = Vec::new();
+        Located::each(&removed.held, &removed.seen, &self.shape, &mut |at| by_path.push(at));
+        by_path.order_by(|one, other| (&one.path, one.dots.first()).cmp(&(&other.path, other.dots.first())));
 
-        for at in all {
-            // What went with an item or a key is no removal of its own.
-            if outer.as_ref().is_some_and(|outer| at.path.starts_with(outer)) {
+        let mut places = Places { empty: DotSet::new(), rewritten: DotSet::new() };
+        let mut outer_path = None::<Path>;
+        for at in by_path {
+            // An entry that went with an item or a key is no removal of its own.
+            if outer_path.as_ref().is_some_and(|outer| at.path.starts_with(outer)) {
                 continue;
             }
+            outer_path = Some(at.path.clone());
 
-            outer = Some(at.path.clone());
-            let is_cleared =
-                matches!(at.kind, Kind::EwFlag | Kind::LwwRegister | Kind::MvRegister | Kind::OrSet | Kind::OrMap);
             let dot = at.dots.first();
-            if !is_cleared || !dots.contains(dot) || at.fit.leaves_at.is_some() || at.fit.is_red {
-                continue;
-            }
-            if at.kind != Kind::OrMap && at.hidden(&state.held.store, Detail::Around).is_some() {
+            if !candidates.dots.contains(dot) || !can_removal_lose(&at, &state.held.store) {
                 continue;
             }
 
-            let mut there = DotSet::new();
+            // Collect what is at the place now, and the first entry of the same kind that a reader sees there.
+            let mut at_place = DotSet::new();
             let mut shown = None;
-            at_place_of(&state.held, (&removed.held, &at), &self.shape, &mut |other| {
-                there.insert_dots(other.dots);
+            visit_place_of(&state.held, &removed.held, &at, &self.shape, &mut |other| {
+                at_place.insert_dots(other.dots);
                 if other.kind == at.kind && other.hidden(&state.held.store, Detail::Entry).is_none() {
                     shown = shown.or(Some(other.dots.first()));
                 }
             });
+            if !at_place.is_disjoint(merged.fresh) {
+                places.rewritten.insert(dot);
+            }
 
-            written.extend((!there.is_disjoint(fresh)).then_some(dot));
-            let Some(winner) = shown.filter(|winner| !is_of_seed(*winner) && !self.told.contains(*winner)) else {
-                empty.insert(dot);
+            // A seed is no user's edit, and an entry that was hidden before has only been uncovered.
+            let Some(winner) = shown.filter(|dot| !is_of_seed(*dot) && !self.known_hidden.contains(*dot)) else {
+                places.empty.insert(dot);
                 continue;
             };
 
-            let is_unseen = (sender.seen.as_ref())
-                .is_none_or(|seen| seen.is_disjoint(&there) && by.is_none_or(|by| !seen.contains(by)));
-            let loser = if there.is_subset(fresh) {
-                by
-            } else {
-                remover.filter(|_| is_unseen && there.is_disjoint(fresh) && sender.retired.contains(dot))
-            };
-            let Some(loser) = loser.filter(|loser| loser.replica() != winner.replica()) else { continue };
-            conflicts.push(self.lost_removal(state, at, &there, [loser, winner]));
+            // A writer that clears a place and then writes there has no conflict with itself.
+            let loser = merged.losing_removal(dot, candidates.local_remover, &at_place);
+            if let Some(loser) = loser.filter(|loser| loser.replica() != winner.replica()) {
+                conflicts.push(self.lost_removal(state, at, &at_place, loser, winner));
+            }
         }
-        [empty, written]
+        places
     }
 
-    /// Reports the stored edit of a removal that has lost again, if its winner still shows.
+    /// Reports a stored lost removal again, if the entry that has won against it still shows. `winners` holds the dot
+    /// of that entry, and `loser` is a dot of the removal.
     pub(super) fn recall_lost_removal<S: DotStore>(
         &self,
         state: &Causal<S>,
-        winner: &DotSet,
+        winners: &DotSet,
         loser: Option<Dot>,
         conflicts: &mut Vec<Conflict>,
     ) {
-        Located::each(&state.held, winner, &self.shape, &mut |at| {
+        Located::each(&state.held, winners, &self.shape, &mut |at| {
             if let Some(loser) = loser
                 && at.fit.leaves_at.is_none()
                 && at.hidden(&state.held.store, Detail::Entry).is_none()
             {
-                let mut there = DotSet::new();
+                let mut at_place = DotSet::new();
+                visit_place_of(&state.held, &state.held, &at, &self.shape, &mut |other| {
+                    at_place.insert_dots(other.dots);
+                });
+
                 let winner = at.dots.first();
-                at_place_of(&state.held, (&state.held, &at), &self.shape, &mut |it| _ = there.insert_dots(it.dots));
-                conflicts.push(self.lost_removal(state, at, &there, [loser, winner]));
+                conflicts.push(self.lost_removal(state, at, &at_place, loser, winner));
             }
         });
     }
 
-    /// Builds the report of a removal at a place that has these entries.
+    /// Builds the report that the removal `loser` has lost to the write `winner`. The located entry names the place,
+    /// and `at_place` are the entries that are there now.
     fn lost_removal<S: DotStore>(
         &self,
         state: &Causal<S>,
         Located { kind, mut path, .. }: Located<S>,
-        there: &DotSet,
-        [loser, winner]: [Dot; 2],
+        at_place: &DotSet,
+        loser: Dot,
+        winner: Dot,
     ) -> Conflict {
+        // The report of an element has the path of its set.
         path.pop_if(|step| matches!(step, Step::Element(_)));
-        let mut around = part_of(&state.held, &set_of(winner.into()));
-        around.seen.insert(loser);
+
+        // To write the removal again needs its place, which the winner's entry names.
+        let mut context = part_of(&state.held, &set_of(winner.into()));
+        context.seen.insert(loser);
         Conflict {
             kind: ConflictKind::Overruled,
             written: if kind == Kind::EwFlag { Value::from(false).into() } else { Snapshot::Absent },
-            shown: self.shown_by(state, there, &path),
+            shown: self.read_alone(state, at_place, &path),
             path,
             dot: loser,
             winner: Some(winner),
-            edit: encode([&Causal::new(), &around]),
+            edit: StoredEdit::encode(&Causal::new(), &context),
         }
     }
+}
+
+/// Returns whether the removal of an entry can lose to a concurrent write in a way that readers of `store` see.
+fn can_removal_lose<S: DotStore>(removed: &Located<S>, store: &S) -> bool {
+    let do_writes_win =
+        matches!(removed.kind, Kind::EwFlag | Kind::LwwRegister | Kind::MvRegister | Kind::OrSet | Kind::OrMap);
+    // Only commits write red data, and they are never concurrent.
+    if !do_writes_win || removed.fit.leaves_at.is_some() || removed.fit.is_red {
+        return false;
+    }
+
+    // Nothing shows at a place in a hidden item. An entry of the kind `OrMap` inserts a value of a whole map, so it is
+    // itself such an item once it is removed. Another value can still show under its key.
+    removed.kind == Kind::OrMap || removed.hidden(store, Detail::Around).is_none()
 }

@@ -1,9 +1,22 @@
-//! Tells of edits that are hidden by concurrent ones.
+//! The public types of conflict reports, and the steps in which a watch follows a merge.
+//!
+//! A watch reports each hidden edit once, in the merge that hides it. Before the merge, it copies the entries that will
+//! go. After the merge, it examines only the entries that came, and those next to any that came or went.
+//!
+//! ```text
+//! Ann has typed ", green" in the card "Tea". Bob's delta, which removes the card, arrives.
+//!
+//! before:  copy the card's insertion and "Tea"
+//! after:   the removed insertion leads to ", green", which is hidden now. Report it, with the copied entries.
+//! ```
+//!
+//! `report.rs` builds the reports of hidden entries, and `cleared.rs` those of removals that have lost.
 
 use alloc::vec::Vec;
 
+use super::cleared::Merged;
 use super::removals::Removals;
-use super::{Located, Sender, add_near, part_of};
+use super::{Action, Located, Sender, add_affected, part_of};
 use crate::data::shape::Shape;
 use crate::data::snapshot::Snapshot;
 use crate::state::indexed::Indexed;
@@ -79,11 +92,13 @@ impl<S: DotStore> Causal<S> {
 #[derive(Clone, Debug)]
 pub struct ConflictWatch {
     pub(crate) shape: Shape,
-    /// The hidden entries that it has met.
-    pub(super) told: DotSet,
-    /// Those of them that only a value of their own writer hides. If that loses, they join its report, as they do in a later look.
-    pub(super) replaced: DotSet,
+    /// The hidden entries that it has found, and so does not report again.
+    pub(super) known_hidden: DotSet,
+    /// The known hidden entries that only a value of their own writer hides. They have no report. If that value loses,
+    /// they join its report, as they do in a later look.
+    pub(super) superseded: DotSet,
     pub(super) removals: Removals,
+    /// See [`report_all_fields`](Self::report_all_fields).
     pub(crate) has_all_fields: bool,
 }
 
@@ -93,8 +108,8 @@ impl ConflictWatch {
     pub fn new(shape: Shape) -> Self {
         Self {
             shape,
-            told: DotSet::new(),
-            replaced: DotSet::new(),
+            known_hidden: DotSet::new(),
+            superseded: DotSet::new(),
             removals: Removals::default(),
             has_all_fields: false,
         }
@@ -108,7 +123,8 @@ impl ConflictWatch {
 
     /// Returns the conflicts that it has not told of yet. It visits all entries, so call it once, after loading.
     pub fn look<S: DotStore>(&mut self, state: &Causal<S>) -> Vec<Conflict> {
-        self.among(state, &state.live(), &Indexed::with_seed(0), None, &|_, _| false)
+        // Without a merge, nothing was removed, and no two marks are known to be concurrent.
+        self.report_hidden(state, &state.live(), &Indexed::with_seed(0), None, &|_, _| false)
     }
 
     /// Merges a delta, and returns the conflicts that this causes. Takes time in what the delta changes.
@@ -120,7 +136,8 @@ impl ConflictWatch {
         self.after(state, &merging)
     }
 
-    /// The first half of [`merge`](Self::merge): the entries that will go, and the dots that will come.
+    /// Prepares the first half of a [`merge`](Self::merge). Returns the entries that will go, and the dots that will
+    /// come.
     #[doc(hidden)]
     #[must_use]
     pub fn before<S: DotStore>(state: &Causal<S>, delta: &Delta<S>) -> (Causal<S>, DotSet) {
@@ -130,40 +147,45 @@ impl ConflictWatch {
         (part_of(&state.held, &state.moves_of(delta).removed), fresh)
     }
 
-    /// The second half.
+    /// Returns the conflicts of a merge that has just been made. `merging` is the result of [`before`](Self::before).
     #[doc(hidden)]
     pub fn after<S: DotStore>(&mut self, state: &Causal<S>, merging: &(Causal<S>, DotSet)) -> Vec<Conflict> {
         self.after_from(state, merging, None)
     }
 
-    /// The second half, for a delta that has come in causal order from this sender.
+    /// Like [`after`](Self::after), for a delta that has come in causal order from this sender. That also reveals
+    /// removals that have lost, and more of the marks that have lost in part.
     #[doc(hidden)]
     pub fn after_from<S: DotStore>(
         &mut self,
         state: &Causal<S>,
-        (gone, fresh): &(Causal<S>, DotSet),
+        (removed, fresh): &(Causal<S>, DotSet),
         sender: Option<&Sender>,
     ) -> Vec<Conflict> {
+        // Only if one writer has made the whole delta is it known who has removed something.
         let remover = fresh.only_run().and_then(|(writer, _, last)| Dot::new(writer, last));
-        let mut near = fresh.clone();
-        add_near(&state.held.store, (&state.held, fresh), false, &mut near);
-        add_near(&state.held.store, (&gone.held, &gone.seen), true, &mut near);
+
+        let mut affected = fresh.clone();
+        add_affected(&state.held.store, &state.held, fresh, Action::Added, &mut affected);
+        add_affected(&state.held.store, &removed.held, &removed.seen, Action::Removed, &mut affected);
 
         let is_concurrent = |mark, cover| {
             sender.is_some_and(|sender| match (fresh.contains(mark), fresh.contains(cover)) {
+                // Deltas come in causal order, so the cover that was here first cannot have seen the mark.
                 (true, false) => true,
                 (false, true) => sender.has_missed(mark),
                 _ => false,
             })
         };
 
-        let mut conflicts = self.among(state, &near, &gone.held, remover, &is_concurrent);
+        let mut conflicts = self.report_hidden(state, &affected, &removed.held, remover, &is_concurrent);
         if let Some(sender) = sender {
-            self.add_lost_removals(state, (gone, fresh, remover), sender, &mut conflicts);
+            self.add_lost_removals(state, &Merged { removed, fresh, remover, sender }, &mut conflicts);
         }
-        if !gone.seen.is_empty() {
-            // Whoever has missed the first of these dots has missed the removal.
-            self.note_removal(gone.encode(), &gone.seen, remover.and(fresh.iter().next()));
+
+        if !removed.seen.is_empty() {
+            // Whoever has missed the first of the fresh dots has missed the removal.
+            self.note_removal(removed.encode(), &removed.seen, remover.and(fresh.iter().next()));
         }
         conflicts
     }

@@ -1,72 +1,116 @@
-//! Takes out what no reader sees.
+//! Removes the entries that no reader sees, from a state or from a copy of it.
+//!
+//! Hidden entries are stored and sent like any others, so they can leak what a user believes to be deleted. Erasing
+//! removes those that it safely can, and returns the fields in which some may stay.
+//!
+//! ```text
+//! Ann sets the title to "Secret"  ∥  Bob sets it to "Plan", and wins
+//!
+//! merged:  readers see "Plan", but the bytes have both
+//! erased:  the bytes have only "Plan"
+//! ```
+//!
+//! To *retire* a dot is to remove its entry. *Red* fields are those that only commits may write.
 
 use alloc::vec::Vec;
 
-use super::Located;
+use super::{Located, Verdict};
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
-use crate::state::indexed::Indexed;
-use crate::state::indexed::runs_among;
+use crate::state::indexed::{Indexed, runs_among};
 use crate::state::query::{Detail, Hidden};
 use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Edit, Kind, Merge as _, Path, ReplicaId, Step, Writer};
 
-/// The hidden entries of a state.
-pub(crate) struct Unseen<S: DotStore> {
-    /// Each with its [origin](super::Visibility::origin).
-    entries: Vec<(Option<Dot>, DotRun)>,
-    /// What stays of those that are hidden in part.
-    rest: Vec<(DotRun, S::Entry)>,
-    of_other_types: DotSet,
-    red: DotSet,
-    kept: Vec<Path>,
+/// The fields that the library itself keeps in a document. No shape has them, and they hold no deleted data.
+const INTERNAL_FIELDS: [&str; 3] = ["$authors", "$migrations", crate::Document::VOTERS];
+
+/// The treatment of packed arrays of JSON that still have numbers which were replaced since.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum PackedArrays {
+    /// They stay as they are, under their own dots.
+    Keep,
+    /// They are written anew, with zeros in place of those numbers.
+    Rewrite,
 }
 
-impl<S: DotStore> Unseen<S> {
-    fn new(held: &Indexed<S>, shape: &Shape, is_meant: &dyn Fn(&[Step]) -> bool) -> Self {
-        let of_other_types = DotSet::new();
-        let red = DotSet::new();
-        let mut all = Self { entries: Vec::new(), rest: Vec::new(), of_other_types, red, kept: Vec::new() };
+/// The entries of a state that no reader sees, sorted by what can be done about them.
+struct HiddenEntries<S: DotStore> {
+    /// The entries that can be removed, each with its [origin](super::Visibility::origin).
+    removable: Vec<(Option<Dot>, DotRun)>,
+    /// The packed arrays with replaced numbers, each with an entry that lacks those.
+    packed_arrays: Vec<(DotRun, S::Entry)>,
+    /// The entries at places where the shape has another type.
+    of_other_types: DotSet,
+    /// The entries in red fields, which an ordinary edit may not remove.
+    red: DotSet,
+    /// The fields in which hidden data may stay after erasing.
+    unerased_fields: Vec<Path>,
+}
+
+impl<S: DotStore> HiddenEntries<S> {
+    /// Examines all entries at the paths for which `is_meant` returns true.
+    fn find(held: &Indexed<S>, shape: &Shape, is_meant: &dyn Fn(&[Step]) -> bool) -> Self {
+        let mut found = Self {
+            removable: Vec::new(),
+            packed_arrays: Vec::new(),
+            of_other_types: DotSet::new(),
+            red: DotSet::new(),
+            unerased_fields: Vec::new(),
+        };
         Located::each(held, &held.live.to_dot_set(), shape, &mut |at| {
             if is_meant(&at.path) {
-                all.add(&at, &held.store);
+                found.classify(&at, &held.store);
             }
         });
-        all.kept.order();
-        all.kept.dedup();
-        all
+
+        found.unerased_fields.order();
+        found.unerased_fields.dedup();
+        found
     }
 
-    fn add(&mut self, at: &Located<S>, store: &S) {
-        let (mut asked, mut rest) = at.ask(store, Detail::Entry);
-        if asked.hidden.is_none() && asked.is_in_json {
-            (asked, rest) = at.ask(store, Detail::All);
+    /// Asks `store` whether an entry shows, and adds the entry to the group that it belongs in. One that shows joins
+    /// none.
+    fn classify(&mut self, at: &Located<S>, store: &S) {
+        // Only the costlier query finds the replaced numbers of a packed array, so it is put only about JSON that
+        // shows.
+        let mut verdict = at.ask(store, Detail::Entry);
+        if verdict.visibility.hidden.is_none() && verdict.visibility.is_in_json {
+            verdict = at.ask(store, Detail::All);
         }
+        let Verdict { visibility, rewritten } = verdict;
 
-        // Where something was moved is no content, and a node may need it again.
-        let is_move = asked.values.is_some() && at.kind != Kind::RichText;
-        let hidden = asked.hidden.filter(|_| !is_move);
-        // The last step may be the secret.
-        let own = at.path.len() - usize::from(matches!(at.kind, Kind::LwwMap | Kind::GSet | Kind::OrSet | Kind::RwSet));
-        let mut keep = |steps: usize| self.kept.push(at.path[..steps.min(own)].to_vec());
+        // A lost move stays: it is no content, and a node may need it again.
+        let is_move = visibility.values.is_some() && at.kind != Kind::RichText;
+        let hidden = visibility.hidden.filter(|_| !is_move);
+
+        // A returned path leaves out the key or the element, which may itself be the secret.
+        let ends_in_content = matches!(at.kind, Kind::LwwMap | Kind::GSet | Kind::OrSet | Kind::RwSet);
+        let field_len = at.path.len() - usize::from(ends_in_content);
+        let mut note_unerased = |steps: usize| self.unerased_fields.push(at.path[..steps.min(field_len)].to_vec());
+
         if at.fit.is_red && (hidden.is_some() || at.fit.is_other_type) {
             self.red.insert_dots(at.dots);
-            keep(own);
+            note_unerased(field_len);
         } else if at.fit.is_other_type {
             self.of_other_types.insert_dots(at.dots);
         } else if hidden == Some(Hidden::InPart) {
-            keep(own);
-            self.rest.push((at.dots, rest));
+            note_unerased(field_len);
+            self.packed_arrays.push((at.dots, rewritten));
         } else if hidden.is_some() {
-            self.entries.push((asked.origin, at.dots));
-        } else if let Some(steps) = at.fit.leaves_at.or(asked.is_unclear.then_some(1))
-            && !matches!(at.path.first(), Some(Step::Field(name)) if ["$authors", "$migrations", crate::Document::VOTERS].contains(&name.as_str()))
+            self.removable.push((visibility.origin, at.dots));
+        } else if let Some(steps) = at.fit.leaves_at.or(visibility.is_unclear.then_some(1))
+            && !matches!(at.path.first(), Some(Step::Field(name)) if INTERNAL_FIELDS.contains(&name.as_str()))
         {
-            keep(steps);
+            // The shape does not know this name, or which of several types under it readers use. So the entry may be in
+            // use.
+            note_unerased(steps);
         }
     }
 
+    /// Removes the removable entries. One whose origin has not arrived stays: its item is still to come, and was not
+    /// removed.
     fn retire(&self, edit: &mut Edit<'_, S>) {
-        for (origin, dots) in &self.entries {
+        for (origin, dots) in &self.removable {
             if origin.is_none_or(|origin| edit.has_seen(origin)) {
                 edit.retire_hidden(*dots);
             }
@@ -87,10 +131,10 @@ impl<S: DotStore> Edit<'_, S> {
     /// # Panics
     /// If this is not the cursor that the edit passed to its closure.
     pub fn erase_hidden(&mut self, shape: &Shape, is_meant: &dyn Fn(&[Step]) -> bool) -> Vec<Path> {
-        let unseen = Unseen::new(self.held(), shape, is_meant);
-        unseen.retire(self);
-        runs_among(self.held(), &unseen.of_other_types).into_iter().for_each(|dots| self.retire_hidden(dots));
-        unseen.kept
+        let hidden = HiddenEntries::find(self.held(), shape, is_meant);
+        hidden.retire(self);
+        runs_among(self.held(), &hidden.of_other_types).into_iter().for_each(|dots| self.retire_hidden(dots));
+        hidden.unerased_fields
     }
 
     /// Removes what others wrote into whole items, nodes and JSON while those were being removed. No reader sees that, but it stays
@@ -100,14 +144,18 @@ impl<S: DotStore> Edit<'_, S> {
     }
 }
 
+/// Adds the *remains* in a store: the entries that lie in a whole item, a node or a container of JSON that is gone.
+///
+/// Each comes with a dot of that item, or with its own if none is known. The caller has to check that this dot was
+/// seen, as the item may otherwise be still to come.
 fn add_remains<S: DotStore>(store: &S, remains: &mut Vec<(Dot, DotRun)>) {
     let shape = S::plain_shape();
     store.visit(&mut |dots, place| {
-        let visibility =
-            Located::<S>::new(dots, store.entry(dots.first(), &place), &shape).ask(store, Detail::Around).0;
-        remains.extend(
-            (visibility.hidden == Some(Hidden::Removed)).then(|| (visibility.origin.unwrap_or(dots.first()), dots)),
-        );
+        let at = Located::<S>::new(dots, store.entry(dots.first(), &place), &shape);
+        let visibility = at.ask(store, Detail::Around).visibility;
+        if visibility.hidden == Some(Hidden::Removed) {
+            remains.push((visibility.origin.unwrap_or(dots.first()), dots));
+        }
     });
 }
 
@@ -124,24 +172,34 @@ impl<S: DotStore> Causal<S> {
     /// arrays. It writes those arrays anew, so take a clone for a fork that you will merge back.
     #[must_use]
     pub fn without_hidden(&self, shape: &Shape) -> Self {
-        self.shown(shape, true)
+        self.visible_copy(shape, PackedArrays::Rewrite)
     }
 
-    pub(crate) fn shown(&self, shape: &Shape, repacks: bool) -> Self {
-        let mut unseen = Unseen::new(&self.held, shape, &|_| true);
-        let mut copy = Self::with_seed(self.hash_seed());
-        // The copy has not seen these, so merging it back takes nothing from programs with another schema.
-        let own = self.seen.difference(&unseen.of_other_types).difference(&unseen.red);
-        copy.merge(Delta { own: own.clone(), ..self.restrict(&own) });
+    /// Copies this state without the entries that no reader with this shape sees.
+    pub(crate) fn visible_copy(&self, shape: &Shape, packed_arrays: PackedArrays) -> Self {
+        let mut hidden = HiddenEntries::find(&self.held, shape, &|_| true);
 
-        let repacked = if repacks { core::mem::take(&mut unseen.rest) } else { Vec::new() };
-        repacked.iter().for_each(|(dots, _)| unseen.entries.push((None, *dots)));
-        if !unseen.entries.is_empty() {
-            let removed = DotSet::from_iter(unseen.entries.iter().map(|(_, dots)| *dots));
+        // The copy has not even seen red entries and those of other types. So merging it back takes nothing from
+        // programs with another schema.
+        let seen = self.seen.difference(&hidden.of_other_types).difference(&hidden.red);
+        let mut copy = Self::with_seed(self.hash_seed());
+        copy.merge(Delta { own: seen.clone(), ..self.restrict(&seen) });
+
+        // A packed array is rewritten by writing its cleaned entry, and removing the old one.
+        let rewritten = match packed_arrays {
+            PackedArrays::Keep => Vec::new(),
+            PackedArrays::Rewrite => core::mem::take(&mut hidden.packed_arrays),
+        };
+        rewritten.iter().for_each(|(dots, _)| hidden.removable.push((None, *dots)));
+
+        if !hidden.removable.is_empty() {
+            // The writer id is derived from the data, so that equal states give equal copies, and different ones share
+            // no new dot.
+            let removed = DotSet::from_iter(hidden.removable.iter().map(|(_, dots)| *dots));
             let writer = ReplicaId::from_u128(copy.content_digest() ^ u128::from(removed.digest()));
             copy.edit_root(&mut Writer::new(writer), &mut |root| {
-                repacked.iter().for_each(|(_, entry)| root.put(entry.clone()));
-                unseen.retire(root);
+                rewritten.iter().for_each(|(_, entry)| root.put(entry.clone()));
+                hidden.retire(root);
             });
         }
         copy

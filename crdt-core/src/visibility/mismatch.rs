@@ -1,4 +1,7 @@
-//! Values that do not fit the Rust types of their fields.
+//! Lists the stored values that do not fit the Rust types of their fields.
+//!
+//! Such a value is kept and passed on, but reads skip it. For example, if another program writes `"many"` into a
+//! register that this one declares as a number, the register reads as empty here, and `"many"` is listed with its path.
 
 use alloc::vec::Vec;
 
@@ -19,13 +22,15 @@ pub struct Mismatch {
     pub dot: Dot,
 }
 
-fn note<S: DotStore>(dot: Dot, mut entry: S::Entry, all: &mut Vec<Mismatch>) {
-    // All containers pass this question on, also for items that they do not have.
+/// Adds a mismatch if the entry does not fit the type of its field, unless it repeats the previous mismatch.
+fn add_if_mismatched<S: DotStore>(dot: Dot, mut entry: S::Entry, mismatches: &mut Vec<Mismatch>) {
+    // The query needs no store: all containers pass it on, also for items that they do not have.
     let Some(value) = Unfit::default().ask::<S>(&mut entry, None, None).0 else { return };
+
     let mut path = Path::new();
     S::default().observe(&entry, &mut path);
-    if all.last().is_none_or(|last| (&last.path, &last.value) != (&path, &value)) {
-        all.push(Mismatch { path, value, dot });
+    if mismatches.last().is_none_or(|last| (&last.path, &last.value) != (&path, &value)) {
+        mismatches.push(Mismatch { path, value, dot });
     }
 }
 
@@ -34,11 +39,11 @@ impl<S: DotStore> Causal<S> {
     #[must_use]
     pub fn mismatches(&self) -> Vec<Mismatch> {
         let held = &self.held;
-        let mut all = Vec::new();
+        let mut mismatches = Vec::new();
         held.live.unseen_by(&DotSet::new(), |dots, place| {
-            note::<S>(dots.first(), held.store.entry(dots.first(), place), &mut all)
+            add_if_mismatched::<S>(dots.first(), held.store.entry(dots.first(), place), &mut mismatches)
         });
-        all
+        mismatches
     }
 }
 
@@ -46,8 +51,8 @@ impl<S: DotStore> Delta<S> {
     /// Returns the values in it that reads will skip.
     #[must_use]
     pub fn mismatches(&self) -> Vec<Mismatch> {
-        let mut all = Vec::new();
-        self.entries.for_each_run(|dots, entry| note::<S>(dots.first(), entry.clone(), &mut all));
-        all
+        let mut mismatches = Vec::new();
+        self.entries.for_each_run(|dots, entry| add_if_mismatched::<S>(dots.first(), entry.clone(), &mut mismatches));
+        mismatches
     }
 }

@@ -1,4 +1,16 @@
 //! Remembers the entries that were removed lately, as the state keeps no trace of them.
+//!
+//! A watch keeps the entries that each edit and merge has removed, up to [`BYTES_MAX`], and forgets the oldest first.
+//! It uses them to bring a removed item back whole, and to find removals that have lost (see `cleared.rs`).
+//!
+//! ```text
+//! Bob removes the card "Tea". Later, Ann's concurrent ", green" arrives.
+//!
+//! her report has only ", green", as the card went in an earlier merge
+//! `complete` adds the remembered card, so that writing the report again gives "Tea, green"
+//! ```
+//!
+//! The *root* of a hidden edit is the outermost hidden item around it.
 
 use core::panic::AssertUnwindSafe;
 
@@ -8,15 +20,15 @@ use alloc::vec::Vec;
 
 use spin::Once;
 
-use super::replacement::is_replacement;
-use super::report::{Lost, dots_of};
-use super::rewrite::{decode, encode};
+use super::report::{HiddenRun, dots_of};
+use super::stored::StoredEdit;
 use super::{Conflict, ConflictWatch, Located, add_part};
 use crate::types::view;
-use crate::{Causal, Dot, DotSet, DotStore, ReplicaId, Step};
+use crate::{Causal, Dot, DotSet, DotStore, Path, ReplicaId, Step};
 
+/// The most memory that the removals of one watch take.
 const BYTES_MAX: usize = 4 << 20;
-/// About what a removal takes beside its encoded entries.
+/// The approximate memory that a removal takes beside its encoded entries.
 const OVERHEAD_BYTES: usize = 300;
 
 /// The entries that one edit or one merge has removed.
@@ -24,43 +36,78 @@ const OVERHEAD_BYTES: usize = 300;
 pub(super) struct Removal {
     /// An encoded state, so that the watch needs no type.
     pub(super) entries: Vec<u8>,
-    /// Those of their dots that no concurrent edit is known to have removed, too.
-    pub(super) open: DotSet,
+    /// The dots whose removal can still turn out to have lost. A dot is settled once a concurrent edit has left a value
+    /// at its place.
+    pub(super) unsettled: DotSet,
     /// A dot of the edit, if one writer has made it.
-    pub(super) by: Option<Dot>,
-    /// One entry alone is no item with content.
+    pub(super) remover: Option<Dot>,
+    /// Whether it has more than one entry. A single entry is no item with content, so a search for items skips it.
     has_several: bool,
-    /// The ids of the items and nodes that the entries lie in. They are known once the entries were decoded, and save doing that again.
-    items: Arc<AssertUnwindSafe<Once<DotSet>>>,
+    /// A cache of the ids of the items and nodes that the entries lie in. It is filled when the entries are first
+    /// decoded.
+    item_ids: Arc<AssertUnwindSafe<Once<DotSet>>>,
 }
 
+/// The removals that a watch remembers.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Removals {
     /// The oldest first.
-    pub(super) all: VecDeque<Removal>,
+    pub(super) queue: VecDeque<Removal>,
+    /// The memory that the queue takes.
     bytes: usize,
-    /// Dots whose place a writer has emptied, too, before it heard of their removal here. It may still write there.
+    /// For some writers, the dots whose places they have emptied, too, before they heard of the removal here. They may
+    /// still write there, concurrently with that removal.
     pub(super) emptied: Vec<(ReplicaId, DotSet)>,
 }
 
-fn is_item_at(path: &[Step], at: usize) -> Option<bool> {
-    path.get(at).map(|step| matches!(step, Step::Item { .. }))
+/// The outermost hidden item around an edit.
+#[derive(PartialEq)]
+struct Root {
+    path: Path,
+    /// See [`HiddenRun::origin`].
+    origin: Option<Dot>,
+    /// Whether a key or an item lies between the root and the edit. That may have been removed before the root.
+    has_inner_items: bool,
+    /// Whether the edit's path enters the root by an item, and not by a key or a field. `None` if it ends at the root.
+    is_array: Option<bool>,
+}
+
+impl Root {
+    /// Returns whether a removed run lay in this root, and not in another one that has had the same path.
+    fn contains(&self, run: &HiddenRun) -> bool {
+        // An object and an array of JSON may have had one place, and no ids.
+        let is_array = is_item_at(&run.path, self.path.len());
+        let is_other_kind = is_array.zip(self.is_array).is_some_and(|(one, other)| one != other);
+        run.root == self.path && run.origin == self.origin && !is_other_kind
+    }
+}
+
+/// Returns whether the step at an index of a path names an item, or `None` if the path is shorter.
+fn is_item_at(path: &[Step], index: usize) -> Option<bool> {
+    path.get(index).map(|step| matches!(step, Step::Item { .. }))
 }
 
 impl ConflictWatch {
     /// Remembers the [removed entries](crate::Report::removed) of an edit with these dots.
     #[doc(hidden)]
     pub fn note_removal(&mut self, entries: Vec<u8>, dots: &DotSet, by: Option<Dot>) {
-        let Removals { all, bytes, .. } = &mut self.removals;
+        // One large removal must not push out all others.
         if entries.is_empty() || entries.len() > BYTES_MAX / 2 {
             return;
         }
+
+        let Removals { queue, bytes, .. } = &mut self.removals;
         *bytes += entries.len() + OVERHEAD_BYTES;
-        let open = dots.difference(&self.told);
-        let items = Arc::default();
-        all.push_back(Removal { entries, open, by, has_several: dots.len() > 1, items });
+        queue.push_back(Removal {
+            entries,
+            unsettled: dots.difference(&self.known_hidden),
+            remover: by,
+            has_several: dots.len() > 1,
+            item_ids: Arc::default(),
+        });
+
         while *bytes > BYTES_MAX
-            && let Some(oldest) = all.pop_front()
+            && let Some(oldest) = queue.pop_front()
         {
             *bytes -= oldest.entries.len() + OVERHEAD_BYTES;
         }
@@ -70,8 +117,8 @@ impl ConflictWatch {
     #[doc(hidden)]
     pub fn continue_as(&mut self, newer: Self) {
         self.shape = newer.shape;
-        self.told.union_with(&newer.told);
-        self.replaced.union_with(&newer.replaced);
+        self.known_hidden.union_with(&newer.known_hidden);
+        self.superseded.union_with(&newer.superseded);
     }
 
     /// Forgets the removed entries, as an erasure must.
@@ -83,140 +130,155 @@ impl ConflictWatch {
     /// an item went before the edit arrived, or after the report.
     #[must_use]
     pub fn complete<S: DotStore>(&self, state: &Causal<S>, edit: &[u8]) -> Vec<u8> {
-        let Some([own, mut around]) = decode::<S>(edit).filter(|[own, _]| !is_replacement(own)) else {
-            return edit.to_vec();
-        };
+        let stored = StoredEdit::<S>::decode(edit).filter(|stored| !stored.is_replacement());
+        let Some(StoredEdit { entries, mut context }) = stored else { return edit.to_vec() };
 
-        let root_in = |state: &Causal<S>| {
-            let lost = self.enclosed(state, (&own.held, &own.seen)).pop()?;
-            let has_inner = lost.path.iter().skip(lost.root.len()).any(|step| !matches!(step, Step::Field(_)));
-            let is_array = is_item_at(&lost.path, lost.root.len());
-            Some((lost.root, lost.origin, has_inner, is_array))
-        };
-
-        // The state with the items that were found. Each one uncovers the next, which has gone before it.
+        // Search from the newest removal to the oldest. Each item that is found goes into a copy of the state, where it
+        // uncovers the next root: an inner item that was removed before it.
         let mut restored = None::<Causal<S>>;
-        let mut root = root_in(state);
-        for removal in self.removals.all.iter().rev().filter(|removal| removal.has_several) {
-            let Some((path, origin, has_inner, is_array)) = &root else { break };
-            let Some(gone) = self.entries_of::<S>(removal, path) else { continue };
-            let now = restored.as_ref().unwrap_or(state);
-            let mut inside = self.enclosed(now, (&gone.held, &gone.seen.difference(&self.told)));
+        let mut next_root = self.root_of(state, &entries);
+        for removal in self.removals.queue.iter().rev().filter(|removal| removal.has_several) {
+            let Some(root) = &next_root else { break };
+            let Some(removed) = self.decode_if_relevant::<S>(removal, &root.path) else { continue };
 
-            // An object and an array of JSON may have had one place, and no ids.
-            let is_other_kind =
-                |it: &Lost| is_item_at(&it.path, path.len()).zip(*is_array).is_some_and(|(one, other)| one != other);
-            inside.retain(|it| it.root == *path && it.origin == *origin && !is_other_kind(it));
-            let found = dots_of(&inside);
+            // Entries that were hidden before their removal belong to reports of their own.
+            let once_shown = removed.seen.difference(&self.known_hidden);
+            let mut runs = self.find_in_hidden_items(restored.as_ref().unwrap_or(state), &removed.held, &once_shown);
+            runs.retain(|run| root.contains(run));
+            let found = dots_of(&runs);
             if found.is_empty() {
                 continue;
             }
-            if found.is_subset(&around.seen) {
+            // The edit has this item already.
+            if found.is_subset(&context.seen) {
                 break;
             }
 
-            add_part(&mut around, &gone.held, &found);
-            if !has_inner {
+            add_part(&mut context, &removed.held, &found);
+            if !root.has_inner_items {
                 break;
             }
 
+            // If the root stays hidden, the search ends, as an older removal has only an older version of it.
             let restored = restored.get_or_insert_with(|| state.clone());
-            add_part(restored, &gone.held, &found);
-            let next = root_in(restored);
-            root = if next == root { None } else { next };
+            add_part(restored, &removed.held, &found);
+            next_root = self.root_of(restored, &entries).filter(|inner| inner != root);
         }
-        encode([&own, &around])
+        StoredEdit::encode(&entries, &context)
+    }
+
+    /// Finds the outermost item that `state` hides around the entries of a stored edit. Returns `None` if all items
+    /// around them show.
+    fn root_of<S: DotStore>(&self, state: &Causal<S>, entries: &Causal<S>) -> Option<Root> {
+        let HiddenRun { path, root, origin, .. } =
+            self.find_in_hidden_items(state, &entries.held, &entries.seen).pop()?;
+        let has_inner_items = path.iter().skip(root.len()).any(|step| !matches!(step, Step::Field(_)));
+        let is_array = is_item_at(&path, root.len());
+        Some(Root { path: root, origin, has_inner_items, is_array })
     }
 
     /// Returns an edit for [`Edit::write_again`](crate::Edit::write_again) that brings back the removed items around the path of
     /// [a form's conflict](crate::plain::Shape::assign_reporting), if this watch saw them go. Write it before that conflict.
     #[must_use]
     pub fn removed_around<S: DotStore>(&self, state: &Causal<S>, path: &[Step]) -> Option<Vec<u8>> {
-        let shown = view::with(&self.shape, Some(&state.held.store), |mut at| {
+        let steps_shown = view::with(&self.shape, Some(&state.held.store), |mut at| {
             path.iter().take_while(|step| at.below(step).map(|inner| at = inner).is_some()).count()
         })?;
-        let mut items = Causal::<S>::new();
 
-        // An inner item may have gone before an outer one, so each is looked up.
-        for len in (shown + 1..path.len()).filter(|len| !matches!(path[len - 1], Step::Field(_))) {
-            let find = |from: &Causal<S>| {
-                let mut inside = DotSet::new();
-                let mut has_item = false;
-                Located::each(&from.held, &from.seen.difference(&self.told), &self.shape, &mut |at| {
-                    if at.path.starts_with(&path[..len]) {
-                        has_item |= at.path.len() == len;
-                        inside.insert_dots(at.dots);
-                    }
-                });
-                has_item.then_some(inside)
-            };
-            if find(&items).is_some() {
+        // An inner item may have gone before an outer one, so each key and item that does not show is looked up.
+        let mut items = Causal::<S>::new();
+        for len in (steps_shown + 1..path.len()).filter(|len| !matches!(path[len - 1], Step::Field(_))) {
+            let item_path = &path[..len];
+            let has_come_with_outer_item = self.entries_of_item(&items, item_path).is_some();
+            if has_come_with_outer_item {
                 continue;
             }
-            for removal in self.removals.all.iter().rev().filter(|removal| removal.has_several) {
-                if let Some(gone) = self.entries_of::<S>(removal, &path[..len])
-                    && let Some(inside) = find(&gone)
+
+            for removal in self.removals.queue.iter().rev().filter(|removal| removal.has_several) {
+                if let Some(removed) = self.decode_if_relevant::<S>(removal, item_path)
+                    && let Some(inside) = self.entries_of_item(&removed, item_path)
                 {
-                    add_part(&mut items, &gone.held, &inside);
+                    add_part(&mut items, &removed.held, &inside);
                     break;
                 }
             }
         }
-        (!items.seen.is_empty()).then(|| encode([&items, &Causal::new()]))
+        (!items.seen.is_empty()).then(|| StoredEdit::encode(&items, &Causal::new()))
     }
 
-    /// Decodes a removal, unless it is known to have nothing of the item at this path.
-    fn entries_of<S: DotStore>(&self, removal: &Removal, path: &[Step]) -> Option<Causal<S>> {
-        if let (Some(Step::Item { id, .. }), Some(items)) = (path.last(), removal.items.get())
-            && !items.contains(*id)
+    /// Returns the dots of the entries at and below a path, apart from known hidden ones. Returns `None` unless one
+    /// lies at the path itself, as the insertion of an item does.
+    fn entries_of_item<S: DotStore>(&self, part: &Causal<S>, item_path: &[Step]) -> Option<DotSet> {
+        let mut inside = DotSet::new();
+        let mut has_item = false;
+        Located::each(&part.held, &part.seen.difference(&self.known_hidden), &self.shape, &mut |at| {
+            if at.path.starts_with(item_path) {
+                has_item |= at.path.len() == item_path.len();
+                inside.insert_dots(at.dots);
+            }
+        });
+        has_item.then_some(inside)
+    }
+
+    /// Decodes the entries of a removal, unless its cache of ids shows that none lay in the item at this path. The
+    /// cache is filled here, so that later searches for other items need not decode the removal again.
+    fn decode_if_relevant<S: DotStore>(&self, removal: &Removal, item_path: &[Step]) -> Option<Causal<S>> {
+        if let (Some(Step::Item { id, .. }), Some(item_ids)) = (item_path.last(), removal.item_ids.get())
+            && !item_ids.contains(*id)
         {
             return None;
         }
-        let gone = Causal::decode(&removal.entries).ok()?;
-        removal.items.call_once(|| self.items_of(&gone));
-        Some(gone)
+
+        let removed = Causal::decode(&removal.entries).ok()?;
+        removal.item_ids.call_once(|| self.item_ids_in(&removed));
+        Some(removed)
     }
 
-    fn items_of<S: DotStore>(&self, gone: &Causal<S>) -> DotSet {
-        let mut items = DotSet::new();
-        Located::each(&gone.held, &gone.seen, &self.shape, &mut |at| {
+    /// Returns the ids of all list items and tree nodes on the paths of some removed entries.
+    fn item_ids_in<S: DotStore>(&self, removed: &Causal<S>) -> DotSet {
+        let mut ids = DotSet::new();
+        Located::each(&removed.held, &removed.seen, &self.shape, &mut |at| {
             for step in &at.path {
                 if let Step::Item { id, .. } = step {
-                    items.insert(*id);
+                    ids.insert(*id);
                 }
             }
         });
-        items
+        ids
     }
 
     /// Reports the stored [edits](Conflict::edit) of earlier conflicts again, with their whole items, even if they were swept away
     /// since. Those that show by now are left out. Call it before [`look`](Self::look), which then skips them.
     pub fn recall<S: DotStore>(&mut self, state: &Causal<S>, edits: &[Vec<u8>]) -> Vec<Conflict> {
+        // A copy of the state, with the stored entries that it no longer holds. It is made only if there are some.
         let mut unswept = None::<Causal<S>>;
         let mut conflicts = Vec::new();
         for edit in edits {
-            let Some([own, around]) = decode::<S>(edit) else { continue };
+            let Some(stored) = StoredEdit::<S>::decode(edit) else { continue };
+            let StoredEdit { entries, context } = &stored;
             // The store of the document may have lost its last writes.
-            if !own.seen.is_subset(&state.seen) {
+            if !entries.seen.is_subset(&state.seen) {
                 continue;
             }
 
-            let remover = around.seen.difference(&around.live()).iter().next();
-            if is_replacement(&own) {
-                conflicts.extend(remover.and_then(|dot| self.recall_replacement(state, (edit, &around), dot)));
+            let remover = stored.remover();
+            if stored.is_replacement() {
+                conflicts.extend(remover.and_then(|remover| self.recall_replacement(state, edit, context, remover)));
+                continue;
+            }
+            if stored.is_lost_removal() {
+                self.recall_lost_removal(state, &context.live(), remover, &mut conflicts);
                 continue;
             }
 
-            if state.live_within(&own.seen) != own.seen {
-                add_part(unswept.get_or_insert_with(|| state.clone()), &own.held, &own.seen);
-            }
-            if own.seen.is_empty() {
-                self.recall_lost_removal(state, &around.live(), remover, &mut conflicts);
-                continue;
+            if state.live_within(&entries.seen) != entries.seen {
+                add_part(unswept.get_or_insert_with(|| state.clone()), &entries.held, &entries.seen);
             }
 
-            let now = unswept.as_ref().unwrap_or(state);
-            conflicts.append(&mut self.among(now, &own.seen, &around.held, remover, &|_, _| true));
+            // The marks of a stored edit were reported before, so whatever covers them counts as concurrent.
+            let with_entries = unswept.as_ref().unwrap_or(state);
+            conflicts
+                .append(&mut self.report_hidden(with_entries, &entries.seen, &context.held, remover, &|_, _| true));
         }
         conflicts
     }

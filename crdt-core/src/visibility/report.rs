@@ -1,8 +1,20 @@
-//! Builds the reports of hidden entries.
+//! Finds hidden entries, groups them, and builds a [`Conflict`] for each group.
+//!
+//! The *root* of a hidden entry is the outermost hidden thing on its path: a removed item, a value that has lost, or
+//! else the entry itself. One report covers all that one writer wrote under one root. Each move and each style has a
+//! report of its own.
+//!
+//! ```text
+//! Ann sets the title of a card and ticks it  ∥  Cy types in its notes  ∥  Bob removes the card
+//!
+//! root:     the card, for all three edits
+//! reports:  one for Ann at the card, the innermost place around her two edits; one for Cy at the notes
+//! ```
 
 use alloc::vec::Vec;
 
-use super::{Conflict, ConflictKind, ConflictWatch, Located, part_of};
+use super::stored::StoredEdit;
+use super::{Conflict, ConflictKind, ConflictWatch, Located, Verdict, part_of};
 use crate::collections::sort::Sort as _;
 use crate::data::snapshot::Snapshot;
 use crate::state::indexed::{Indexed, first_entry};
@@ -11,138 +23,192 @@ use crate::types::json::shown::is_of_seed;
 use crate::types::view;
 use crate::{Causal, Dot, DotRun, DotSet, DotStore, Kind, Path, Step};
 
-/// A hidden entry, with the path of the outermost hidden thing around it.
-pub(super) struct Lost {
-    pub(super) root: Path,
-    /// Tells that thing from others that have had its path.
-    pub(super) origin: Option<Dot>,
-    /// Moves and styles are told one by one.
-    alone: Option<Dot>,
+/// Entries that no reader sees, under consecutive dots at one place.
+pub(super) struct HiddenRun {
     pub(super) dots: DotRun,
     pub(super) path: Path,
+    /// The path of the root.
+    pub(super) root: Path,
+    /// A dot that was written with the root. It tells the root from others that have had its path.
+    pub(super) origin: Option<Dot>,
+    /// The dot of a move or a style. It is part of the key by which runs are grouped, so that each gets its own report.
+    solo: Option<Dot>,
     winner: Option<Dot>,
-    /// Whether its own writer has hidden it, as an undo does that brings back a value with those that had lost to it.
-    is_replaced: bool,
+    /// Whether a value of its own writer hides it, as after an undo that brings back a value with those that had lost
+    /// to it.
+    is_superseded: bool,
 }
 
-/// Says whether a mark and one that covers a part of it are known to be concurrent.
+impl HiddenRun {
+    /// Returns whether two runs belong in one report: they have the same root and writer, and neither is a move or a
+    /// style.
+    fn shares_report_with(&self, other: &Self) -> bool {
+        (&self.root, self.solo, self.dots.first().replica()) == (&other.root, other.solo, other.dots.first().replica())
+    }
+}
+
+/// Says whether a mark, and a second one that covers a part of it, are known to be concurrent.
 type Concurrency<'a> = &'a dyn Fn(Dot, Dot) -> bool;
 
-pub(super) fn dots_of(group: &[Lost]) -> DotSet {
-    DotSet::from_iter(group.iter().map(|lost| lost.dots))
+/// The states from which one report is built.
+struct ReportParts<'a, S: DotStore> {
+    /// The hidden entries.
+    entries: &'a Causal<S>,
+    /// The entries that were removed around them.
+    context: &'a Causal<S>,
+    /// The hidden entries, brought into view so that they can be read.
+    readable: &'a Causal<S>,
+}
+
+pub(super) fn dots_of(runs: &[HiddenRun]) -> DotSet {
+    DotSet::from_iter(runs.iter().map(|run| run.dots))
+}
+
+/// Returns the runs that have this root. `runs` must be sorted by root.
+fn with_root<'r>(runs: &'r [HiddenRun], root: &Path) -> &'r [HiddenRun] {
+    let start = runs.partition_point(|run| run.root < *root);
+    let end = runs.partition_point(|run| run.root <= *root);
+    &runs[start..end]
 }
 
 impl ConflictWatch {
-    /// Those of some entries that are hidden in the state, by root and writer.
-    fn lost<S: DotStore>(
+    /// Returns the entries of `dots` that `state` hides, sorted by root and then by writer. `source` holds those
+    /// entries.
+    ///
+    /// A mark that still shows in part is included if a concurrent mark of another writer covers the rest.
+    fn find_hidden<S: DotStore>(
         &self,
         state: &Causal<S>,
-        (held, dots): (&Indexed<S>, &DotSet),
+        source: &Indexed<S>,
+        dots: &DotSet,
         detail: Detail,
         is_concurrent: Concurrency<'_>,
-    ) -> Vec<Lost> {
-        let mut lost = Vec::new();
-        Located::each(held, dots, &self.shape, &mut |at| {
-            let (visibility, root) = at.watch(&state.held.store, detail);
+    ) -> Vec<HiddenRun> {
+        let mut runs = Vec::new();
+        Located::each(source, dots, &self.shape, &mut |at| {
+            let Verdict { visibility, rewritten } = at.ask_for_report(&state.held.store, detail);
             let dot = at.dots.first();
-            let is_told = detail == Detail::Around || at.fit.leaves_at.is_none() && !is_of_seed(dot);
             let is_rival = |cover: &Dot| cover.replica() != dot.replica() && is_concurrent(dot, *cover);
             let winner = visibility.winner.or_else(|| visibility.covers.iter().find(is_rival));
-            if is_told
-                && (winner.is_some() || visibility.hidden.is_some_and(|hidden| hidden != Hidden::Tombstone))
-                && visibility.origin.is_none_or(|origin| state.seen.contains(origin))
-            {
-                lost.push(Lost {
-                    root: Located::<S>::new(at.dots, root, &self.shape).path,
-                    origin: visibility.origin,
-                    alone: visibility.values.map(|_| dot),
-                    dots: at.dots,
-                    path: at.path,
-                    winner,
-                    is_replaced: visibility.hidden == Some(Hidden::Overruled)
-                        && winner.is_some_and(|winner| winner.replica() == dot.replica()),
-                });
+
+            // Seeds and data outside the shape get no report, but they do come back with a removed item.
+            let is_wanted = detail == Detail::Around || (at.fit.leaves_at.is_none() && !is_of_seed(dot));
+            let has_lost = winner.is_some() || visibility.hidden.is_some_and(|hidden| hidden != Hidden::Tombstone);
+            // An item whose insertion has not arrived only looks removed.
+            if !is_wanted || !has_lost || visibility.origin.is_some_and(|origin| !state.seen.contains(origin)) {
+                return;
             }
+
+            runs.push(HiddenRun {
+                dots: at.dots,
+                path: at.path,
+                root: Located::<S>::new(at.dots, rewritten, &self.shape).path,
+                origin: visibility.origin,
+                solo: visibility.values.map(|_| dot),
+                winner,
+                is_superseded: visibility.hidden == Some(Hidden::Overruled)
+                    && winner.is_some_and(|winner| winner.replica() == dot.replica()),
+            });
         });
 
-        lost.order_by(|one, other| {
-            (&one.root, one.alone, one.dots.first()).cmp(&(&other.root, other.alone, other.dots.first()))
+        runs.order_by(|one, other| {
+            (&one.root, one.solo, one.dots.first()).cmp(&(&other.root, other.solo, other.dots.first()))
         });
-        lost
+        runs
     }
 
-    /// Those of some entries that lie in something which the state hides. They need not be in the state.
-    pub(super) fn enclosed<S: DotStore>(&self, state: &Causal<S>, entries: (&Indexed<S>, &DotSet)) -> Vec<Lost> {
-        self.lost(state, entries, Detail::Around, &|_, _| false)
+    /// Returns the entries of `dots` that lie in an item or a container which `state` hides, sorted by root. `source`
+    /// holds those entries, so they need not be in the state.
+    pub(super) fn find_in_hidden_items<S: DotStore>(
+        &self,
+        state: &Causal<S>,
+        source: &Indexed<S>,
+        dots: &DotSet,
+    ) -> Vec<HiddenRun> {
+        self.find_hidden(state, source, dots, Detail::Around, &|_, _| false)
     }
 
-    pub(super) fn among<S: DotStore>(
+    /// Reports the hidden entries among `dots` that this watch has not reported yet, and notes them so that it never
+    /// does again.
+    ///
+    /// `removed` holds the entries that went in the same merge, and `remover` is a dot of the edit that removed them. A
+    /// report carries those under its root, so that writing it again brings the whole item back.
+    pub(super) fn report_hidden<S: DotStore>(
         &mut self,
         state: &Causal<S>,
         dots: &DotSet,
-        gone: &Indexed<S>,
+        removed: &Indexed<S>,
         remover: Option<Dot>,
         is_concurrent: Concurrency<'_>,
     ) -> Vec<Conflict> {
-        let mut open = dots.difference(&self.told);
-        let replaced = dots.intersection(&self.replaced);
-        open.union_with(&replaced);
-        let mut lost = self.lost(state, (&state.held, &open), Detail::Entry, is_concurrent);
-        let found = dots_of(&lost);
-        self.told.union_with(&found);
-        lost.retain(|lost| !lost.is_replaced);
-        self.replaced.union_with(&found.difference(&dots_of(&lost)));
+        // Examine superseded entries again: if the value that hides them has lost now, they join its report.
+        let mut to_examine = dots.difference(&self.known_hidden);
+        let superseded = dots.intersection(&self.superseded);
+        to_examine.union_with(&superseded);
+        let mut runs = self.find_hidden(state, &state.held, &to_examine, Detail::Entry, is_concurrent);
 
-        let removed = if lost.is_empty() { Vec::new() } else { self.enclosed(state, (gone, &gone.live.to_dot_set())) };
-        let is_one = |one: &Lost, other: &Lost| {
-            (&one.root, one.alone, one.dots.first().replica())
-                == (&other.root, other.alone, other.dots.first().replica())
-        };
+        // A writer has no conflict with itself, so superseded entries are noted and not reported.
+        let found = dots_of(&runs);
+        self.known_hidden.union_with(&found);
+        runs.retain(|run| !run.is_superseded);
+        self.superseded.union_with(&found.difference(&dots_of(&runs)));
+
         let mut conflicts = Vec::new();
-        for group in lost.chunk_by(is_one) {
-            let mut rest = dots_of(group);
-            if rest.is_subset(&replaced) {
+        if runs.is_empty() {
+            return conflicts;
+        }
+
+        let removed_runs = self.find_in_hidden_items(state, removed, &removed.live.to_dot_set());
+        for group in runs.chunk_by(HiddenRun::shares_report_with) {
+            // Entries that were superseded before get no report by themselves.
+            let mut unreported = dots_of(group);
+            if unreported.is_subset(&superseded) {
                 continue;
             }
+            self.superseded.subtract(&unreported);
 
-            self.replaced.subtract(&rest);
-            // What this merge has removed with the item comes back with it.
-            let root = &group[0].root;
-            let around =
-                &removed[removed.partition_point(|it| it.root < *root)..removed.partition_point(|it| it.root <= *root)];
-            let mut around = part_of(gone, &dots_of(around));
-            let remover = remover.filter(|_| !around.seen.is_empty());
-            around.seen.extend(remover);
+            // The merge's writer is the remover only if the merge has removed something under this root.
+            let mut context = part_of(removed, &dots_of(with_root(&removed_runs, &group[0].root)));
+            let remover = remover.filter(|_| !context.seen.is_empty());
+            context.seen.extend(remover);
 
-            // Edits in two values of one place cannot show together, so each value has a report of its own.
-            while !rest.is_empty() {
-                let (viewed, mut apart) = part_of(&state.held, &rest).in_view(&self.shape, Hidden::Removed);
-                if apart == rest {
-                    apart = DotSet::new();
-                }
-                let own = part_of(&state.held, &rest.difference(&apart));
-                let group: Vec<_> = group.iter().filter(|lost| own.seen.contains(lost.dots.first())).collect();
-                conflicts.extend(self.conflict(state, &group, [&own, &around, &viewed], remover));
-                rest = apart;
+            // Edits in two values of one place cannot show together, so each value has a report of its own. Each round
+            // reports the entries that can show together, or all the rest if none can.
+            while !unreported.is_empty() {
+                let revealed = part_of(&state.held, &unreported).reveal(&self.shape, Hidden::Removed);
+                let postponed = if revealed.still_hidden == unreported { DotSet::new() } else { revealed.still_hidden };
+                let entries = part_of(&state.held, &unreported.difference(&postponed));
+                let runs: Vec<_> = group.iter().filter(|run| entries.seen.contains(run.dots.first())).collect();
+
+                let parts = ReportParts { entries: &entries, context: &context, readable: &revealed.state };
+                conflicts.extend(self.build_report(state, &runs, &parts, remover));
+                unreported = postponed;
             }
         }
         conflicts
     }
 
-    fn conflict<S: DotStore>(
+    /// Builds the report of one writer's hidden runs under one root. The first run decides its kind.
+    ///
+    /// Returns `None` if nothing was lost, as the same value shows in their place. An edit in a removed item is always
+    /// reported.
+    fn build_report<S: DotStore>(
         &self,
         state: &Causal<S>,
-        group: &[&Lost],
-        [own, around, viewed]: [&Causal<S>; 3],
+        runs: &[&HiddenRun],
+        parts: &ReportParts<'_, S>,
         remover: Option<Dot>,
     ) -> Option<Conflict> {
-        let Lost { dots, path, winner, .. } = group.first()?;
-        let shared = |other: &&Lost| path.iter().zip(&other.path).take_while(|(one, other)| one == other).count();
-        let mut path = path[..group.iter().map(shared).min()?].to_vec();
+        // Report the innermost place around all runs. For an element, that is its set.
+        let first = runs.first()?;
+        let shared_steps =
+            |run: &&HiddenRun| first.path.iter().zip(&run.path).take_while(|(one, other)| one == other).count();
+        let mut path = first.path[..runs.iter().map(shared_steps).min()?].to_vec();
         path.pop_if(|step| matches!(step, Step::Element(_)));
 
-        let at = Located::<S>::new(*dots, first_entry(&state.held, *dots), &self.shape);
-        let visibility = at.watch(&state.held.store, Detail::All).0;
+        // Only for a move or a style does the answer have `values`.
+        let at = Located::<S>::new(first.dots, first_entry(&state.held, first.dots), &self.shape);
+        let visibility = at.ask_for_report(&state.held.store, Detail::All).visibility;
         let kind = match (visibility.hidden, &visibility.values) {
             (_, Some(_)) if at.kind == Kind::RichText => ConflictKind::Styled,
             (Some(Hidden::Outranked), _) => ConflictKind::MovedAgain,
@@ -151,28 +217,29 @@ impl ConflictWatch {
             _ => ConflictKind::Overruled,
         };
 
-        let read = || [self.read(viewed, &path), self.shown_by(state, &visibility.blockers, &path)];
-        let [written, shown] = visibility.values.map_or_else(read, |values| values.map(Snapshot::from));
-        (written != shown || kind == ConflictKind::Removed).then(|| Conflict {
-            kind,
-            path,
-            written,
-            shown,
-            dot: dots.first(),
-            winner: winner.or(remover),
-            edit: super::rewrite::encode([own, around]),
-        })
+        let [written, shown] = match visibility.values {
+            Some(values) => values.map(Snapshot::from),
+            None => [self.read(parts.readable, &path), self.read_alone(state, &visibility.blockers, &path)],
+        };
+        if written == shown && kind != ConflictKind::Removed {
+            return None;
+        }
+
+        let edit = StoredEdit::encode(parts.entries, parts.context);
+        Some(Conflict { kind, path, written, shown, dot: first.dots.first(), winner: first.winner.or(remover), edit })
     }
 
-    /// What some entries alone would show at a place.
-    pub(super) fn shown_by<S: DotStore>(&self, state: &Causal<S>, dots: &DotSet, path: &[Step]) -> Snapshot {
-        self.read(&part_of(&state.held, dots).in_view(&self.shape, Hidden::Removed).0, path)
+    /// Returns what a reader would see at a path if the state had only the entries of `dots`, and the items around
+    /// them.
+    pub(super) fn read_alone<S: DotStore>(&self, state: &Causal<S>, dots: &DotSet, path: &[Step]) -> Snapshot {
+        self.read(&part_of(&state.held, dots).reveal(&self.shape, Hidden::Removed).state, path)
     }
 
-    pub(crate) fn read<S: DotStore>(&self, part: &Causal<S>, path: &[Step]) -> Snapshot {
-        let read = view::with(&self.shape, Some(&part.held.store), |root| {
+    /// Returns what a reader with this watch's shape sees at a path of a state. It is absent if the path leads nowhere.
+    pub(crate) fn read<S: DotStore>(&self, state: &Causal<S>, path: &[Step]) -> Snapshot {
+        let snapshot = view::with(&self.shape, Some(&state.held.store), |root| {
             path.iter().try_fold(root, |at, step| at.below(step)).map(|at| at.read())
         });
-        read.flatten().unwrap_or_default()
+        snapshot.flatten().unwrap_or_default()
     }
 }

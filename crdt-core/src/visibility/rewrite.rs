@@ -1,10 +1,22 @@
-//! Writes hidden edits again.
+//! Writes a reported edit again, or dismisses it.
+//!
+//! A hidden entry cannot be made to show. So writing it again is a new edit: it removes the hidden entries, writes
+//! copies of them and of the removed items around them, and then removes whatever would still hide the copies.
+//!
+//! ```text
+//! Ann's ", green" is hidden, as Bob has removed the card "Tea".
+//!
+//! write again:  remove ", green"; write copies of the card's insertion, of "Tea" and of ", green"
+//! dismiss:      remove ", green"
+//! ```
+//!
+//! `stored.rs` describes the `entries` and the `context` of a reported edit. To *retire* a dot is to remove its entry.
 
 use alloc::vec::Vec;
 
-use super::cleared::at_place_of;
-use super::replacement::is_replacement;
-use super::{Conflict, Located, add_near};
+use super::cleared::visit_place_of;
+use super::stored::StoredEdit;
+use super::{Action, Conflict, Located, Verdict, add_affected};
 use crate::codec::DEPTH_MAX;
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
@@ -12,24 +24,12 @@ use crate::state::indexed::runs_among;
 use crate::state::query::{Detail, Hidden, Visibility};
 use crate::{Causal, Document, DotSet, DotStore, Edit, EditError, Kind, Path, ReplicaId, Step, Timestamp, Writer};
 
-/// Bounds a dismissal, as a peer's mark of the highest rank cannot be outranked.
+/// The most lost parts of one mark that a dismissal covers. It ends the loop where a peer's mark has the highest rank,
+/// and so cannot be outranked.
 const LOST_PARTS_MAX: usize = 1_024;
 
-/// The hidden entries and those that were removed around them: the length of the first state in four bytes, and both states.
-///
-/// The second state has also seen a dot of the remover, if that is known. For a removal that has lost, the first state is empty, and
-/// the second also has the winner. For a [replacement](super::encode_replacement), the first state has seen dots that it does not hold,
-/// and the second holds one entry that names the field.
-pub(super) fn encode<S: DotStore>([own, around]: [&Causal<S>; 2]) -> Vec<u8> {
-    let own = own.encode();
-    [&(own.len() as u32).to_le_bytes()[..], &own, &around.encode()].concat()
-}
-
-pub(super) fn decode<S: DotStore>(bytes: &[u8]) -> Option<[Causal<S>; 2]> {
-    let (len, states) = bytes.split_first_chunk()?;
-    let (own, around) = states.split_at_checked(u32::from_le_bytes(*len) as usize)?;
-    Some([Causal::decode(own).ok()?, Causal::decode(around).ok()?])
-}
+/// The most steps that bringing one entry into view may take. Each level of its path needs only a few.
+const UNCOVER_ROUNDS_MAX: usize = 4 * DEPTH_MAX;
 
 impl Conflict {
     /// Writes it again as a new edit; see [`Edit::write_again`]. For a form's conflict, a removed item around the path comes back
@@ -52,9 +52,9 @@ impl Conflict {
     #[doc(hidden)]
     #[must_use]
     pub fn is_outside(shape: &Shape, edit: &[u8]) -> bool {
-        let Some(parts) = decode::<Document>(edit) else { return false };
+        let Some(stored) = StoredEdit::<Document>::decode(edit) else { return false };
         let mut is_outside = true;
-        for part in &parts {
+        for part in [&stored.entries, &stored.context] {
             Located::each(&part.held, &part.seen, shape, &mut |at| is_outside &= at.fit.leaves_at.is_some());
         }
         is_outside
@@ -74,54 +74,82 @@ impl<S: DotStore> Edit<'_, S> {
     /// # Panics
     /// If this is not the cursor that the edit, or its history, passed to its closure.
     pub fn write_again(&mut self, shape: &Shape, edit: &[u8], stamp: Timestamp) -> Result<(), EditError> {
-        let [own, around] = decode::<S>(edit).ok_or(EditError::NoSuchNode)?;
-        if is_replacement(&own) {
-            return self.replace_field(&own, &around);
+        let stored = StoredEdit::<S>::decode(edit).ok_or(EditError::NoSuchNode)?;
+        if stored.is_replacement() {
+            return self.replace_field(&stored);
         }
 
-        let mut missing = DotSet::new();
-        let mut cleared = Vec::new();
-        let mut values = Vec::<Path>::new();
-        Located::each(&own.held, &own.seen, shape, &mut |at| {
-            values.extend((at.kind == Kind::LwwRegister).then_some(at.path))
-        });
-        values.order_by(|one, other| one.cmp(other));
-
-        // The edit has a whole value of JSON there, so what was removed below that place belongs to an earlier one.
-        let is_replaced = |path: &[Step]| {
-            (0..path.len()).any(|len| values.binary_search_by(|value| value[..].cmp(&path[..len])).is_ok())
+        // A lost removal is simply made again. It has no entries, so the later steps find nothing to do.
+        let StoredEdit { entries, context } = &stored;
+        let missing_context = if stored.is_lost_removal() {
+            self.clear_places_of(shape, context);
+            DotSet::new()
+        } else {
+            self.missing_context(shape, &stored)
         };
-        Located::each(&around.held, &around.seen, shape, &mut |at| {
-            if own.seen.is_empty() {
-                at_place_of(self.held(), (&around.held, &at), shape, &mut |other| cleared.push(other.dots));
-            } else if !is_replaced(&at.path) && at.hidden(&self.held().store, Detail::Around).is_some() {
-                missing.insert_dots(at.dots);
-            }
-        });
 
-        self.retire_runs(&cleared);
-        self.drop_hidden(shape, &own.seen);
-        let covered = self.among(shape, &own.seen, &|visibility| !visibility.covers.is_empty());
+        // Remove the originals, which ends their conflict. A mark that has lost in part goes, too, and is copied whole.
+        self.drop_hidden(shape, &entries.seen);
+        let covered = self.filter_by_visibility(shape, &entries.seen, &|visibility| !visibility.covers.is_empty());
         self.retire_runs(&runs_among(self.held(), &covered));
 
-        let restored = self.put_copies(&around.held, &missing, None)?;
-        // All copies get one time, so those that had lost to another part of the edit could win now.
-        let replaced = own.clone().in_view(shape, Hidden::Overruled).1;
-        let wanted = own.seen.difference(&self.live_among(&own.seen)).difference(&replaced);
-        let written = self.put_copies(&own.held, &wanted, Some(stamp))?;
-        let mut near = self.bring_into_view(shape, &written)?;
+        // The items around the edit come back with their old times.
+        let restored = self.put_copies(&context.held, &missing_context, None)?;
+
+        // Copy the entries that are gone. All copies get one time, so those that had lost to another part of the edit
+        // could win now, and are left out.
+        let superseded = entries.clone().reveal(shape, Hidden::Overruled).still_hidden;
+        let to_copy = entries.seen.difference(&self.live_among(&entries.seen)).difference(&superseded);
+        let copies = self.put_copies(&entries.held, &to_copy, Some(stamp))?;
+        let mut written = self.bring_into_view(shape, &copies)?;
 
         // A copy in JSON that stays out of view would be reported as an edit of this writer.
-        let strays = self.among(shape, &restored, &|it| it.is_in_json && it.hidden == Some(Hidden::Removed));
-        self.retire_runs(&runs_among(self.held(), &strays));
-        near.union_with(&restored);
+        let still_hidden = self.filter_by_visibility(shape, &restored, &|visibility| {
+            visibility.is_in_json && visibility.hidden == Some(Hidden::Removed)
+        });
+        self.retire_runs(&runs_among(self.held(), &still_hidden));
+        written.union_with(&restored);
 
         // The writer has seen what showed before, so that is replaced and is no new conflict.
         let mut rivals = DotSet::new();
-        add_near(&self.held().store, (self.held(), &near), false, &mut rivals);
-        let losers = self.among(shape, &rivals, &|visibility| visibility.hidden == Some(Hidden::Overruled));
+        add_affected(&self.held().store, self.held(), &written, Action::Added, &mut rivals);
+        let losers =
+            self.filter_by_visibility(shape, &rivals, &|visibility| visibility.hidden == Some(Hidden::Overruled));
         self.retire_runs(&runs_among(self.held(), &losers));
         Ok(())
+    }
+
+    /// Removes all that is now at the places of the entries of `winners`. This repeats a removal that had lost to them.
+    fn clear_places_of(&mut self, shape: &Shape, winners: &Causal<S>) {
+        let mut to_retire = Vec::new();
+        Located::each(&winners.held, &winners.seen, shape, &mut |at| {
+            visit_place_of(self.held(), &winners.held, &at, shape, &mut |other| to_retire.push(other.dots));
+        });
+        self.retire_runs(&to_retire);
+    }
+
+    /// Returns the entries of a stored edit's context that have to be copied, because the item that they lie in is
+    /// still gone.
+    fn missing_context(&self, shape: &Shape, StoredEdit { entries, context }: &StoredEdit<S>) -> DotSet {
+        let mut registers = Vec::<Path>::new();
+        Located::each(&entries.held, &entries.seen, shape, &mut |at| {
+            registers.extend((at.kind == Kind::LwwRegister).then_some(at.path))
+        });
+        registers.order_by(|one, other| one.cmp(other));
+
+        // Where the edit writes a register of JSON, it has a whole value. What was removed below that belongs to an
+        // earlier one.
+        let is_of_earlier_value = |path: &[Step]| {
+            (0..path.len()).any(|len| registers.binary_search_by(|register| register[..].cmp(&path[..len])).is_ok())
+        };
+
+        let mut missing = DotSet::new();
+        Located::each(&context.held, &context.seen, shape, &mut |at| {
+            if !is_of_earlier_value(&at.path) && at.hidden(&self.held().store, Detail::Around).is_some() {
+                missing.insert_dots(at.dots);
+            }
+        });
+        missing
     }
 
     /// Drops the [`edit`](Conflict::edit) of a conflict, as far as it is still hidden. Then no replica finds it any more.
@@ -132,74 +160,92 @@ impl<S: DotStore> Edit<'_, S> {
     /// # Panics
     /// As [`write_again`](Self::write_again).
     pub fn dismiss(&mut self, shape: &Shape, edit: &[u8]) -> Result<(), EditError> {
-        let [own, _] = decode::<S>(edit).ok_or(EditError::NoSuchNode)?;
-        if is_replacement(&own) {
+        let stored = StoredEdit::<S>::decode(edit).ok_or(EditError::NoSuchNode)?;
+        // The state holds nothing of a replacement that could be dropped.
+        if stored.is_replacement() {
             return Ok(());
         }
 
-        self.drop_hidden(shape, &own.seen);
-        // The rest of a mark that has lost in part stays. A later mark on each lost part ends the conflict.
-        for dots in runs_among(self.held(), &own.seen) {
+        self.drop_hidden(shape, &stored.entries.seen);
+
+        // The rest of a mark that has lost in part stays. A later mark on each lost part, with the winner's value, ends
+        // the conflict.
+        for dots in runs_among(self.held(), &stored.entries.seen) {
             for _ in 0..LOST_PARTS_MAX {
                 let Some(entry) = self.held().entry(dots.first()) else { break };
                 let at = Located::<S>::new(dots, entry, shape);
                 let query = Visibility { confirms: true, ..at.query(Detail::Entry) };
-                let (visibility, mark) = at.ask_with(&self.held().store, query);
-                if visibility.winner.is_none() || visibility.covers.is_empty() {
+                let Verdict { visibility, rewritten: confirmation } = at.ask_with(&self.held().store, query);
+                let has_lost_part = visibility.winner.is_some() && !visibility.covers.is_empty();
+                if !has_lost_part {
                     break;
                 }
-                self.put(mark);
+                self.put(confirmation);
             }
         }
         Ok(())
     }
 
+    /// Removes the hidden entries among `dots`, so that no undo puts them back. Tombstones stay, as they still win
+    /// against writes.
     fn drop_hidden(&mut self, shape: &Shape, dots: &DotSet) {
-        let hidden = self.among(shape, dots, &|visibility| visibility.hidden.is_some_and(|it| it != Hidden::Tombstone));
+        let hidden = self.filter_by_visibility(shape, dots, &|visibility| {
+            visibility.hidden.is_some_and(|hidden| hidden != Hidden::Tombstone)
+        });
         runs_among(self.held(), &hidden).into_iter().for_each(|dots| self.retire_hidden(dots));
     }
 
+    /// Returns those of `dots` that have an entry in the state.
     pub(super) fn live_among(&self, dots: &DotSet) -> DotSet {
         DotSet::from_iter(runs_among(self.held(), dots))
     }
 
-    fn among(&self, shape: &Shape, dots: &DotSet, is_meant: &dyn Fn(&Visibility) -> bool) -> DotSet {
+    /// Asks the state whether each live entry among `dots` shows, and returns the dots whose answers `is_wanted`
+    /// accepts.
+    fn filter_by_visibility(&self, shape: &Shape, dots: &DotSet, is_wanted: &dyn Fn(&Visibility) -> bool) -> DotSet {
         let mut found = DotSet::new();
         Located::each(self.held(), dots, shape, &mut |at| {
-            if is_meant(&at.ask(&self.held().store, Detail::Entry).0) {
+            if is_wanted(&at.ask(&self.held().store, Detail::Entry).visibility) {
                 found.insert_dots(at.dots);
             }
         });
         found
     }
 
-    /// Removes what hides these entries, and writes what they lie in. Returns their dots and the new ones.
+    /// Makes the entries of `dots` show: removes what hides them, and writes the items and containers that they lie in.
+    /// Returns `dots` together with the dots that it has written.
     ///
-    /// It removes the entries that cannot show, and fails if those are all.
+    /// It removes the entries that cannot show, such as a style whose text is gone, and fails if those are all.
     pub(crate) fn bring_into_view(&mut self, shape: &Shape, dots: &DotSet) -> Result<DotSet, EditError> {
-        let mut all = dots.clone();
-        let mut hopeless = DotSet::new();
+        // These entries are never removed to uncover another one.
+        let mut protected = dots.clone();
+        let mut unshowable = DotSet::new();
         for run in runs_among(self.held(), dots) {
-            // Each round uncovers one level.
+            // The store names only the outermost obstacle, so each round uncovers one level.
             for round in 0.. {
                 let Some(entry) = self.held().entry(run.first()) else { break };
-                let (visibility, root) =
+                let Verdict { visibility, rewritten } =
                     Located::<S>::new(run, entry.clone(), shape).ask(&self.held().store, Detail::All);
-                let blockers = runs_among(self.held(), &visibility.blockers.difference(&all));
-                let is_covered = !visibility.covers.is_subset(&all);
+                let blockers = runs_among(self.held(), &visibility.blockers.difference(&protected));
+                let is_covered = !visibility.covers.is_subset(&protected);
+
                 match visibility.hidden {
+                    // It shows, or has its effect without showing.
                     None | Some(Hidden::Tombstone | Hidden::InPart) if !is_covered => break,
-                    _ if round > 4 * DEPTH_MAX => return Err(EditError::NoSuchNode),
+                    _ if round > UNCOVER_ROUNDS_MAX => return Err(EditError::NoSuchNode),
                     _ if !blockers.is_empty() => _ = self.retire_runs(&blockers),
                     // Another part of the same edit has won.
                     _ if !visibility.blockers.is_empty() => break,
-                    _ if root == entry => {
-                        hopeless.insert_dots(run);
+                    // The store offers no entry that would help.
+                    _ if rewritten == entry => {
+                        unshowable.insert_dots(run);
                         self.retire_run(run);
                     }
+                    // Write the missing item or tag. For a style, the new entry is that style with a winning rank, and
+                    // replaces it.
                     _ => {
-                        all.extend(self.next_dot(1));
-                        self.put(root);
+                        protected.extend(self.next_dot(1));
+                        self.put(rewritten);
                         if visibility.values.is_some() {
                             self.retire_run(run);
                         }
@@ -207,20 +253,33 @@ impl<S: DotStore> Edit<'_, S> {
                 }
             }
         }
-        if hopeless.is_empty() || hopeless != *dots { Ok(all) } else { Err(EditError::NoSuchNode) }
+
+        let shows_nothing = !unshowable.is_empty() && unshowable == *dots;
+        if shows_nothing { Err(EditError::NoSuchNode) } else { Ok(protected) }
     }
 }
 
+/// A part of a state whose entries were brought into view.
+pub(super) struct Revealed<S: DotStore> {
+    pub(super) state: Causal<S>,
+    /// The entries that another entry of the same part keeps hidden.
+    pub(super) still_hidden: DotSet,
+}
+
 impl<S: DotStore> Causal<S> {
-    /// Brings the entries of a part of a state into view. Also returns those that another one of them keeps hidden in this way.
-    pub(super) fn in_view(mut self, shape: &Shape, how: Hidden) -> (Self, DotSet) {
+    /// Brings all entries of a [part](super::part_of) into view, so that it can be read without the rest of its state.
+    /// Of the entries that still lose to another one, it lists those that are hidden for this `reason`.
+    pub(super) fn reveal(mut self, shape: &Shape, reason: Hidden) -> Revealed<S> {
         let dots = self.seen.clone();
-        let mut left = DotSet::new();
+        let mut still_hidden = DotSet::new();
+
+        // The result is never merged, so any writer id will do.
         self.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
             _ = root.bring_into_view(shape, &dots);
-            left =
-                root.among(shape, &dots, &|visibility| visibility.hidden == Some(how) && visibility.winner.is_some());
+            still_hidden = root.filter_by_visibility(shape, &dots, &|visibility| {
+                visibility.hidden == Some(reason) && visibility.winner.is_some()
+            });
         });
-        (self, left)
+        Revealed { state: self, still_hidden }
     }
 }

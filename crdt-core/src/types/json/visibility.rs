@@ -1,4 +1,18 @@
-//! What JSON hides. Each map and item on the way to an entry asks this before it goes further down.
+//! Decides which entries of JSON no reader sees.
+//!
+//! JSON is stored in ordinary maps, lists and registers. Each place has a register with a scalar or a *tag*, which
+//! stands for an object or an array. The container's *content* lies beside that register, and shows only while a tag
+//! that *owns* it wins there. A [`Slot`] is all that is stored at one place. A *packed* array has its numbers in its
+//! tag. See `shown.rs` and `array.rs`.
+//!
+//! ```text
+//! Ann sets /size/width to 3  ∥  Bob sets /size to "large"
+//!
+//! the register at /size holds "large", and the tag `{}` is gone
+//! so Ann's entry, which lies in the map beside that register, is hidden
+//! ```
+//!
+//! Each map and item on the path of an entry calls [`answer`] before it passes a query further down.
 
 use alloc::vec::Vec;
 
@@ -6,58 +20,73 @@ use super::array::PACKED_MAX;
 use super::shown::{Shown, marker, parts};
 use super::sweep::{dot_of, owns};
 use crate::collections::nested::Nested as _;
-use crate::state::query::{Detail, Hidden, Visibility};
-use crate::state::query::{Query, Tag};
+use crate::state::query::{Detail, Hidden, Query, Tag, Visibility};
 use crate::types::record::{NodeEntry, Slot};
 use crate::{DocumentMap, DotSet, Fields, Kind, LwwRegister, Node, Timestamp, Undoing, Value};
 
-fn add(node: Option<&Node>, dots: &mut DotSet) {
+/// The position of an entry relative to one place on its path.
+#[derive(Clone, Copy)]
+enum Location<'e> {
+    /// The entry lies at the place itself, as a write of its register does.
+    AtPlace,
+    /// The entry lies in the content beside the register: under this key of the map, or with `None` in the list.
+    InContent(Option<&'e Value>),
+}
+
+impl<'e> Location<'e> {
+    fn of(entry: &'e NodeEntry) -> Self {
+        match entry {
+            NodeEntry::OrMap(inner) => Self::InContent(Some(&inner.0)),
+            NodeEntry::List(_) => Self::InContent(None),
+            _ => Self::AtPlace,
+        }
+    }
+}
+
+/// The reason for which a place hides an entry, and the write to its register that stands for the hidden value.
+struct Loss {
+    reason: Hidden,
+    stamp: Timestamp,
+    value: Value,
+}
+
+fn add_dots_of(node: Option<&Node>, dots: &mut DotSet) {
     node.into_iter().for_each(|node| node.visit(&mut |run, _| _ = dots.insert_dots(run)));
 }
 
+/// Counts the stores from this place down to the entry. The count identifies a place on the entry's path.
 fn depth_of(entry: &NodeEntry) -> usize {
     let mut kinds = Vec::new();
     entry.kinds(&mut kinds);
     kinds.len()
 }
 
-/// If the entry lies in a container: under which key, or None in a list.
-fn key_in(entry: &NodeEntry) -> Option<Option<&Value>> {
-    match entry {
-        NodeEntry::OrMap(inner) => Some(Some(&inner.0)),
-        NodeEntry::List(_) => Some(None),
-        _ => None,
-    }
-}
-
-/// Answers a query for an entry under a name. Returns whether that is all.
+/// Adds what the rules of JSON say about an entry under `name` to a query. `slot` is what the state holds under that
+/// name.
+///
+/// Returns true if the entry is hidden here, so that the query need not go further down.
 pub(crate) fn answer(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, undoing: &mut Undoing) -> bool {
-    match (&mut undoing.query, key_in(entry)) {
-        (Query::Context(context), Some(key)) => {
+    match (&mut undoing.query, Location::of(entry)) {
+        // An undo compares the tags on the path, to learn whether the entry would still lie in the same containers.
+        (Query::Context(context), Location::InContent(key)) => {
             for (_, (stamp, tag)) in slot.register().into_iter().through(LwwRegister::writes) {
                 context.tags.push(Tag { depth: depth_of(entry), stamp, is_owner: owns(tag, key) });
             }
         }
-        (Query::Near(near), None) if matches!(entry.kind(), Kind::LwwRegister | Kind::EwFlag) => {
-            [Kind::OrMap, Kind::List, Kind::LwwRegister]
-                .into_iter()
-                .for_each(|kind| add(slot.get(kind), &mut near.found));
+        // A write to the register, or the flag that removes a packed item, can hide everything else at its place.
+        (Query::Near(near), Location::AtPlace) if matches!(entry.kind(), Kind::LwwRegister | Kind::EwFlag) => {
+            for kind in [Kind::OrMap, Kind::List, Kind::LwwRegister] {
+                add_dots_of(slot.get(kind), &mut near.found);
+            }
         }
         (Query::Visibility(visibility), _) => {
-            visibility.is_in_json = visibility.is_in_json
-                || *name == marker()
-                || match visibility.json_depth {
-                    None => {
-                        !matches!(slot, Slot::Field(..)) && Shown::guess(slot).is_some()
-                            || visibility.recalls_tags && matches!(slot, Slot::Key(map, key) if map.has_lost_tag(key))
-                    }
-                    Some(depth) => depth > 0 && depth == depth_of(entry),
-                };
-
+            visibility.is_in_json = visibility.is_in_json || begins_json(slot, name, entry, visibility);
             visibility.is_unclear |=
                 visibility.json_depth.is_none() && !visibility.is_in_json && slot.nodes().count() > 1;
+
+            // A name of bytes is the marker or the id of a container, and no place. A flag only removes a packed item.
             if visibility.is_in_json && !matches!(name, Value::Bytes(_)) && entry.kind() != Kind::EwFlag {
-                judge(slot, matches!(name, Value::Int(_)), entry, visibility);
+                judge(slot, name, entry, visibility);
             }
             return visibility.hidden.is_some();
         }
@@ -66,88 +95,133 @@ pub(crate) fn answer(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, un
     false
 }
 
-fn judge(slot: Slot<'_, '_>, is_packed: bool, entry: &mut NodeEntry, visibility: &mut Visibility) {
-    let detail = visibility.detail;
-    if let Some(removal) = slot.get(Kind::EwFlag).filter(|_| is_packed) {
-        add(Some(removal), &mut visibility.blockers);
+/// Returns whether the rules of JSON apply from this place on. The marker of `WholeJson` or a shape says so. Without a
+/// shape, it guesses from a tag with content beside it, or from a tag that this replica has lately seen go.
+fn begins_json(slot: Slot<'_, '_>, name: &Value, entry: &NodeEntry, visibility: &Visibility) -> bool {
+    if *name == marker() {
+        return true;
+    }
+    match visibility.json_depth {
+        Some(depth) => depth > 0 && depth == depth_of(entry),
+        None => {
+            let has_container = !matches!(slot, Slot::Field(..)) && Shown::guess(slot).is_some();
+            has_container || (visibility.recalls_tags && matches!(slot, Slot::Key(map, key) if map.has_lost_tag(key)))
+        }
+    }
+}
+
+/// Answers a [`Visibility`] query at one place of JSON. If the place hides the entry, it notes why, and turns the entry
+/// into one at the place itself: the write that would bring it into view, or the flag that has removed its packed item.
+fn judge(slot: Slot<'_, '_>, name: &Value, entry: &mut NodeEntry, visibility: &mut Visibility) {
+    // The items of a packed array lie under their indexes, and a flag there removes one.
+    let is_packed_item = matches!(name, Value::Int(_));
+    if let Some(removal) = slot.get(Kind::EwFlag).filter(|_| is_packed_item) {
+        add_dots_of(Some(removal), &mut visibility.blockers);
         visibility.hidden = Some(Hidden::Removed);
         visibility.winner = visibility.blockers.iter().next();
         *entry = NodeEntry::EwFlag(());
         return;
     }
 
-    let register = slot.register();
-    let winner = register.and_then(LwwRegister::winner);
-    let (hidden, root) = match (key_in(entry), winner, &*entry) {
-        (None, Some((_, (_, shown))), NodeEntry::LwwRegister(own)) if detail > Detail::Around => {
-            match (*shown == own.1).then(|| (detail == Detail::All).then(|| without_replaced(shown, slot))) {
-                None => (Hidden::Overruled, own.clone()),
-                Some(Some(rest)) if rest != own.1 => (Hidden::InPart, (own.0, rest)),
-                Some(_) => return,
-            }
+    let detail = visibility.detail;
+    let winner = slot.register().and_then(LwwRegister::winner);
+    let shown = winner.map(|(_, (_, value))| value);
+    let loss = match (Location::of(entry), shown, &*entry) {
+        (Location::AtPlace, Some(shown), NodeEntry::LwwRegister((stamp, value))) if detail > Detail::Around => {
+            loss_of_write(slot, *stamp, value, shown, detail)
         }
-        (None, ..) => return,
-        (Some(None | Some(Value::Int(_))), None, _) if is_packed => return,
-        (Some(key), ..) => {
-            if winner.is_some_and(|(_, (_, tag))| owns(tag, key)) {
-                return;
-            }
+        (Location::AtPlace, ..) => None,
+        // An array inside a packed array has its tag in the outer one, so its content shows while its register is
+        // empty.
+        (Location::InContent(None | Some(Value::Int(_))), None, _) if is_packed_item => None,
+        (Location::InContent(key), Some(tag), _) if owns(tag, key) => None,
+        (Location::InContent(key), ..) => {
             visibility.origin = key.and_then(dot_of);
-            match register.and_then(|register| register.writes().find(|(_, (_, tag))| owns(tag, key))) {
-                Some((_, (stamp, tag))) => (Hidden::Overruled, (stamp, tag.clone())),
-                None if detail < Detail::All => (Hidden::Removed, (Timestamp::default(), Value::Null)),
-                None => (Hidden::Removed, (Timestamp::default(), tag_for(slot, key))),
-            }
+            Some(loss_of_content(slot, key, detail))
         }
     };
+    let Some(Loss { reason, stamp, value }) = loss else { return };
 
-    visibility.hidden = Some(hidden);
+    visibility.hidden = Some(reason);
     visibility.winner = winner.map(|(dot, _)| dot);
-    if let Some((dot, (_, tag))) = winner.filter(|_| detail == Detail::All && hidden != Hidden::InPart) {
+
+    // The winning write and the content that it owns show instead. A packed array that is hidden in part is itself that
+    // write.
+    if let Some((dot, (_, tag))) = winner.filter(|_| detail == Detail::All && reason != Hidden::InPart) {
         visibility.blockers.insert(dot);
-        add(slot.get(Kind::List).filter(|_| owns(tag, None)), &mut visibility.blockers);
+        add_dots_of(slot.get(Kind::List).filter(|_| owns(tag, None)), &mut visibility.blockers);
         for (key, node) in slot.map().into_iter().through(DocumentMap::iter) {
-            add(owns(tag, Some(key)).then_some(node), &mut visibility.blockers);
+            add_dots_of(owns(tag, Some(key)).then_some(node), &mut visibility.blockers);
         }
     }
-    *entry = NodeEntry::LwwRegister(root);
+    *entry = NodeEntry::LwwRegister((stamp, value));
 }
 
-/// A tag with zeros in place of the packed numbers that do not show.
+/// Judges a write of `value` to a register in which `shown` wins. Returns `None` if a reader sees all of that value.
+///
+/// A packed array that wins is still hidden in part if some of its numbers were replaced. Only [`Detail::All`] checks
+/// for that.
+fn loss_of_write(slot: Slot<'_, '_>, stamp: Timestamp, value: &Value, shown: &Value, detail: Detail) -> Option<Loss> {
+    if shown != value {
+        return Some(Loss { reason: Hidden::Overruled, stamp, value: value.clone() });
+    }
+    if detail < Detail::All {
+        return None;
+    }
+    let cleaned = without_replaced(shown, slot);
+    (cleaned != *value).then_some(Loss { reason: Hidden::InPart, stamp, value: cleaned })
+}
+
+/// Judges content under `key` that the winning tag does not own. It is overruled if its own tag is still in the
+/// register, and removed if not.
+fn loss_of_content(slot: Slot<'_, '_>, key: Option<&Value>, detail: Detail) -> Loss {
+    if let Some((_, (stamp, tag))) = slot.register().and_then(|it| it.writes().find(|(_, (_, tag))| owns(tag, key))) {
+        return Loss { reason: Hidden::Overruled, stamp, value: tag.clone() };
+    }
+
+    // To make up a tag takes time in the size of the content, so that is done only on request.
+    let value = if detail < Detail::All { Value::Null } else { substitute_tag(slot, key) };
+    Loss { reason: Hidden::Removed, stamp: Timestamp::default(), value }
+}
+
+/// Returns a copy of a tag with zeros in place of the packed numbers that were overwritten or removed. An erasure uses
+/// it, as the tag would otherwise keep those numbers. `slot` is the place of the tag.
 fn without_replaced(tag: &Value, slot: Slot<'_, '_>) -> Value {
     match parts(tag) {
         (Some(id), inner) => Value::List([id.clone(), without_replaced(inner, Slot::under(slot.map(), id))].into()),
         (None, Value::List(packed)) => {
-            let item = |(index, item): (usize, &Value)| {
+            let clean_item = |(index, item): (usize, &Value)| {
                 let index = index.into();
                 let slot = Slot::under(slot.map(), &index);
-                if slot.register().is_some() || slot.get(Kind::EwFlag).is_some() {
-                    Value::Int(0)
-                } else {
-                    without_replaced(item, slot)
-                }
+                let is_replaced = slot.register().is_some() || slot.get(Kind::EwFlag).is_some();
+                if is_replaced { Value::Int(0) } else { without_replaced(item, slot) }
             };
-            Value::List(packed.iter().enumerate().map(item).collect())
+            Value::List(packed.iter().enumerate().map(clean_item).collect())
         }
         _ => tag.clone(),
     }
 }
 
-/// A tag for content whose own is gone. Packed numbers went with that, and become null.
-fn tag_for(slot: Slot<'_, '_>, key: Option<&Value>) -> Value {
+/// Makes up a tag that owns the content under `key`, whose own tag is gone. The key tells what the container was: an id
+/// leads to the content below it, a string to an object, and an index or the list to an array.
+///
+/// Packed numbers went with the old tag, and become null.
+fn substitute_tag(slot: Slot<'_, '_>, key: Option<&Value>) -> Value {
     match key {
         Some(id @ Value::Bytes(_)) => {
-            let home = Slot::under(slot.map(), id);
-            Value::List([id.clone(), tag_for(home, home.map().and_then(|map| Some(map.iter().next()?.0)))].into())
+            let content = Slot::under(slot.map(), id);
+            let first_key = content.map().and_then(|map| Some(map.iter().next()?.0));
+            Value::List([id.clone(), substitute_tag(content, first_key)].into())
         }
         Some(Value::Text(_)) => Fields::default().into(),
         _ => {
+            // The array needs a packed item for each index under which something was written.
             let mut packed = Vec::new();
             for (key, node) in slot.map().into_iter().through(DocumentMap::iter) {
                 let Value::Int(index @ 0..) = key else { continue };
                 packed.resize((*index).min(PACKED_MAX as i128) as usize, Value::Null);
                 let is_array = matches!(node.kind(), Kind::OrMap | Kind::List);
-                packed.push(if is_array { tag_for(Slot::under(slot.map(), key), None) } else { Value::Null });
+                packed.push(if is_array { substitute_tag(Slot::under(slot.map(), key), None) } else { Value::Null });
             }
             Value::List(packed)
         }

@@ -1,15 +1,31 @@
-//! What a list hides: the entries of whole items that are gone or have lost, and moves that have lost.
+//! Decides which entries of a list no reader sees: those of whole items that are gone or have lost, and moves that have
+//! lost.
+//!
+//! A *whole* item is there only while its insertion is, or a copy of that. A *plain* item is also kept there by any
+//! data in it. Under each key of a whole map lies a list of the values that were inserted concurrently, and only the
+//! last one shows.
+//!
+//! ```text
+//! edit a whole item    ∥  remove it           the edit is hidden
+//! edit a plain item    ∥  remove it           the edit shows, and keeps the item
+//! move an item to 0    ∥  move it to 3        one move is hidden
+//! insert a under k     ∥  insert b under k    one value is hidden, with all edits in it
+//! ```
 
 use super::entry::What;
 use super::items::Items;
 use super::rule::Rule;
 use crate::state::query::{Bond, Detail, Hidden, Visibility};
 use crate::types::json::array::packed_index;
-use crate::types::sequence::Name;
+use crate::types::sequence::{Branch, Name};
 use crate::{Anchor, Fields, Removable, Value};
 
 impl<M: Removable> Items<M> {
-    /// Returns how an entry rests on its item.
+    /// Returns how an entry depends on its item. A migration uses that to find the edits which would keep an item of a
+    /// replaced result in view.
+    ///
+    /// A copy of the insertion keeps the item there. So does data of a plain item, but without an insertion only in
+    /// part.
     pub(super) fn bond(list: Option<&Self>, item: &Name, what: &What<M::Entry>) -> Bond {
         match what {
             What::Kept => Bond::Keeps,
@@ -24,47 +40,67 @@ impl<M: Removable> Items<M> {
         }
     }
 
-    /// Returns whether the entry is hidden at this level.
+    /// Answers a [`Visibility`] query about the entry `what` of an item. Returns whether this list hides the entry, in
+    /// which case the stores inside the item need not be asked. `list` is `None` if the state has no list at this
+    /// place.
+    ///
+    /// If the item itself is hidden, it turns the entry into a copy of the item's insertion.
     pub(super) fn judge(
         list: Option<&Self>,
         item: &Name,
         what: &mut What<M::Entry>,
         visibility: &mut Visibility,
     ) -> bool {
-        let dot = visibility.dot;
-        let detail = visibility.detail;
         let rule = Rule::of(&item.branch);
         let is_there = Self::has(list, item);
-        let winner = list.filter(|_| rule == Rule::Value).and_then(|list| Some((list, list.winner()?)));
-        if let Some((list, winner)) = winner.filter(|(list, winner)| list.find(item) != Some(*winner)) {
-            // An undo brings back all values of a key. Its writer's own copy is then the winner.
-            list.visit_keepers(winner, &mut |keeper, _| {
-                if visibility.winner.is_none_or(|known| known.replica() != dot.replica()) {
-                    visibility.overrule(keeper.first());
-                }
-            });
-            if detail == Detail::All {
-                list.visit_item(winner, &mut |dots, _| _ = visibility.blockers.insert_dots(dots));
-            }
+        if let Some(list) = list.filter(|_| rule == Rule::Value) {
+            list.judge_value(item, visibility);
         }
 
-        let is_move = matches!(what, What::Moved(_)) && detail > Detail::Around;
+        // A move does not keep even a plain item there. The items of a packed array of JSON are there without any
+        // entry.
+        let is_move = matches!(what, What::Moved(_)) && visibility.detail > Detail::Around;
         if !is_there && (rule.is_whole() || is_move) && packed_index(item.id()).is_none() {
             visibility.hidden = Some(Hidden::Removed);
             visibility.origin = Some(item.id());
         }
+
         if visibility.hidden.is_some() {
             *what = What::Kept;
-        } else if let (What::Moved(branch), Some(list), true) = (what, list, is_move)
-            && let Some(winner) = list.moves_of(item).pop().filter(|winner| *winner != dot)
-            && let Some(shown) = list.position(item.id())
-        {
-            let gap = list.resolve(&Anchor::before(&Name::new(branch, dot)));
-            visibility.overrule(winner);
-            visibility.values = Some(
-                [gap - usize::from(shown < gap), shown].map(|index| Fields::of(&[("index", &Value::from(index))])),
-            );
+        } else if let (What::Moved(target), Some(list), true) = (what, list, is_move) {
+            list.judge_move(item, target, visibility);
         }
         visibility.hidden.is_some()
+    }
+
+    /// Marks the queried entry as overruled if its item is a value of a whole map's key, and another value shows there.
+    fn judge_value(&self, item: &Name, visibility: &mut Visibility) {
+        let Some(shown) = self.winner().filter(|shown| self.find(item) != Some(*shown)) else { return };
+
+        // An undo brings back all values of a key. So if the entry's own writer has inserted or copied the shown value,
+        // that dot is named as the winner, and the entry is no conflict.
+        let writer = visibility.dot.replica();
+        self.visit_keepers(shown, &mut |insertion, _| {
+            if visibility.winner.is_none_or(|known| known.replica() != writer) {
+                visibility.overrule(insertion.first());
+            }
+        });
+
+        if visibility.detail == Detail::All {
+            self.visit_item(shown, &mut |dots, _| _ = visibility.blockers.insert_dots(dots));
+        }
+    }
+
+    /// Marks the queried move of an item to `target` as overruled if another move is in force, and notes the index that
+    /// each gives.
+    fn judge_move(&self, item: &Name, target: &Branch, visibility: &mut Visibility) {
+        let Some(winner) = self.moves_of(item).pop().filter(|winner| *winner != visibility.dot) else { return };
+        let Some(shown_index) = self.position(item.id()) else { return };
+
+        // The item would leave its present place, so it does not count among those before the target.
+        let gap = self.resolve(&Anchor::before(&Name::new(target, visibility.dot)));
+        let lost_index = gap - usize::from(shown_index < gap);
+        visibility.overrule(winner);
+        visibility.values = Some([lost_index, shown_index].map(|index| Fields::of(&[("index", &Value::from(index))])));
     }
 }

@@ -1,4 +1,18 @@
-//! What a rich text hides: styles that have lost, and those whose characters, rows or columns are gone. It hides no text.
+//! Decides which styles of a rich text no reader sees: those that have lost, and those whose characters, rows or
+//! columns are gone. A rich text hides no text.
+//!
+//! A *style* is a mark on a range, or an attribute of a block or a flow. A *flow* is the main text or a cell of a
+//! table. A style names its characters by their `names`, which outlast them. Of the styles with one key at one place,
+//! that of the highest *rank* shows. A writer ranks a style above all that it has seen there, so two styles of equal
+//! rank were concurrent. A null value hides the styles below it.
+//!
+//! ```text
+//! Ann colours "green tea" red (rank 0)  ∥  Bob colours "tea" yellow (rank 0), and wins the tie
+//!
+//! Ann's mark still shows on "green ", so it is not hidden. But it has lost a part, which Bob's mark *covers*.
+//! ```
+//!
+//! A [`Window`] is a range of a flow with the styles that reach into it.
 
 use core::ops::Range;
 
@@ -6,21 +20,27 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::style::{Held, IDS, Shape, Style};
-use super::window::{WHOLE, Window};
+use super::window::{Placed, WHOLE, Window};
 use super::{Axis, Flow, FlowId, RichText};
 use crate::state::query::{Detail, Hidden, Visibility};
 use crate::types::sequence::Name;
 use crate::{Anchor, Dot, DotSet, Fields, Value};
 
 impl Window<'_> {
-    /// For a report, the winners among the marks with this key that the replica of the entry has written.
-    fn own_winners(&self, key: &str, visibility: &Visibility) -> Vec<(Range<usize>, usize)> {
-        let is_own = |held: &Held| held.dot.replica() == visibility.dot.replica() && held.style.key == key;
-        if visibility.is_for_report { self.winners(&|index| is_own(self.marks[index].held)) } else { Vec::new() }
+    /// Returns the ranges in which each mark would win, with its index, if there were only the marks with this key that
+    /// the queried entry's replica has written. The result is empty unless the query is for a report.
+    fn winners_of_same_writer(&self, key: &str, visibility: &Visibility) -> Vec<(Range<usize>, usize)> {
+        if !visibility.is_for_report {
+            return Vec::new();
+        }
+        let is_of_writer = |held: &Held| held.dot.replica() == visibility.dot.replica() && held.style.key == key;
+        self.winners(&|index| is_of_writer(self.marks[index].held))
     }
 
-    /// One of those winners, if they have replaced a mark in all of this part.
-    fn replacer(&self, winners: &[(Range<usize>, usize)], mark: Dot, part: &Range<usize>) -> Option<Dot> {
+    /// Returns a mark by which the writer of `mark` has replaced it, if `mark` wins nowhere in `part` among that
+    /// writer's marks. The part has then lost to nobody else. `winners` is the result of
+    /// [`winners_of_same_writer`](Self::winners_of_same_writer).
+    fn replacing_mark(&self, winners: &[(Range<usize>, usize)], mark: Dot, part: &Range<usize>) -> Option<Dot> {
         let from = winners.partition_point(|(range, _)| range.end <= part.start);
         let within = winners[from..].iter().take_while(|(range, _)| range.start < part.end);
         let mut dots = within.map(|(_, index)| self.marks[*index].held.dot);
@@ -29,13 +49,17 @@ impl Window<'_> {
 }
 
 impl Flow {
+    /// Returns the window between the first two of some named characters, widened by up to `margin` characters of their
+    /// blocks. One name gives an empty range behind that character, and none gives the start of the flow.
     fn window_at(&self, names: &[Name], margin: usize) -> Window<'_> {
-        let at = |name: Option<&Name>| name.map_or(0, |name| self.text.resolve(&Anchor::behind(name)));
-        let (one, other) = (at(names.first()), at(names.get(1).or(names.first())));
-        Window::new(self, one.min(other)..one.max(other), margin)
+        let position = |name: Option<&Name>| name.map_or(0, |name| self.text.resolve(&Anchor::behind(name)));
+        let first = position(names.first());
+        let last = position(names.get(1).or(names.first()));
+        Window::new(self, first.min(last)..first.max(last), margin)
     }
 
-    /// The styles of the blocks at some places, and those of the whole flow.
+    /// Returns all styles that can compete with one at the named characters: those of their blocks, and those of the
+    /// whole flow.
     pub(super) fn styles_near(&self, names: &[Name]) -> Vec<&Held> {
         let mut styles = self.own_styles();
         let window = self.window_at(names, WHOLE);
@@ -46,83 +70,111 @@ impl Flow {
         styles
     }
 
-    /// Adds the concurrent marks with different values that meet at some places.
+    /// Adds the marks at the named characters that tie: they have one key and rank but different values, so they were
+    /// concurrent. New text can make two such marks overlap, and one of them then loses there.
     pub(super) fn add_ties(&self, names: &[Name], found: &mut DotSet) {
         let window = self.window_at(names, 1);
-        let is_level = |one: &Style, other: &Style| (&one.key, one.rank) == (&other.key, other.rank);
-        for marks in window.marks.chunk_by(|one, other| is_level(&one.held.style, &other.held.style)) {
+        let is_tie = |one: &Style, other: &Style| (&one.key, one.rank) == (&other.key, other.rank);
+        for marks in window.marks.chunk_by(|one, other| is_tie(&one.held.style, &other.held.style)) {
+            // Tied marks are sorted by value, so the first and the last differ if any do.
             if marks[0].held.style.value != marks[marks.len() - 1].held.style.value {
                 marks.iter().for_each(|mark| _ = found.insert(mark.held.dot));
             }
         }
     }
 
-    /// Whether another flow has a character that this one lacks, and that a mark with these places may cover.
+    /// Returns whether the `other` flow has a character that this one lacks, and that a mark with this shape and these
+    /// names may cover. An undo passes the text that it may bring back, where a mark that shows nowhere now would show
+    /// again.
     pub(super) fn lacks_marked(&self, other: &Self, shape: Shape, names: &[Name]) -> bool {
+        let start = other.text.resolve(&Anchor::before(&names[0]));
         let end = match shape {
             Shape::Fixed => other.text.resolve(&Anchor::behind(&names[1])),
             Shape::Bounded => other.text.resolve(&Anchor::before(&names[2])),
             _ => other.text.len(),
         };
-        (other.text.resolve(&Anchor::before(&names[0]))..end).filter_map(|at| other.order().point_at(at)).any(|point| {
+
+        // A character is missing here if nothing lies between the positions before and behind it.
+        (start..end).filter_map(|at| other.order().point_at(at)).any(|point| {
             let name = other.order().name(point);
             self.text.resolve(&Anchor::before(&name)) == self.text.resolve(&Anchor::behind(&name))
         })
     }
 
-    /// The same style, with a rank that wins at these places.
-    fn on_top(&self, style: &Style, names: &[Name]) -> Arc<Style> {
+    /// Returns a copy of a style that outranks all styles near the named characters, and so wins there.
+    fn with_winning_rank(&self, style: &Style, names: &[Name]) -> Arc<Style> {
         let rank = self.styles_near(names).iter().fold(0, |rank, held| held.style.rank.saturating_add(1).max(rank));
         Arc::new(Style { key: style.key.clone(), rank, value: style.value.clone(), shape: style.shape })
     }
 
-    /// Finds the marks with other values that show in place of a part of this one. A mark outranks those that its writer saw, so
-    /// one of equal rank was concurrent.
+    /// Finds the marks with other values that show in place of a part of the queried mark, and notes them as its
+    /// covers. A mark outranks those that its writer saw, so another writer's cover of equal rank was concurrent, and
+    /// is noted as the winner.
+    ///
+    /// If there is a cover, it rewrites `style` so that it would win everywhere. If the query
+    /// [confirms](Visibility::confirms), it instead makes `style` and `names` a new mark with the cover's value, on the
+    /// part that was lost.
     fn judge_parts(
         &self,
         window: &Window<'_>,
-        (style, names): (&mut Arc<Style>, &mut Vec<Name>),
+        style: &mut Arc<Style>,
+        names: &mut Vec<Name>,
         visibility: &mut Visibility,
     ) {
-        let Some(own) = window.marks.iter().find(|mark| mark.held.dot == visibility.dot) else { return };
-        let mut chosen = None;
-        let own_winners = window.own_winners(&style.key, visibility);
+        let Some(queried) = window.marks.iter().find(|mark| mark.held.dot == visibility.dot) else { return };
+        let same_writer = window.winners_of_same_writer(&style.key, visibility);
+
+        let mut reported = None;
         for (range, index) in window.winners(&|index| window.marks[index].held.style.key == style.key) {
             let rival = window.marks[index].held;
-            let lost = window.trimmed(range.start.max(own.range.start)..range.end.min(own.range.end));
+            let lost = window.trimmed(range.start.max(queried.range.start)..range.end.min(queried.range.end));
             if lost.is_empty()
                 || rival.style.value == style.value
-                || window.replacer(&own_winners, visibility.dot, &lost).is_some()
+                || window.replacing_mark(&same_writer, visibility.dot, &lost).is_some()
             {
                 continue;
             }
-
             visibility.covers.insert(rival.dot);
+
+            // A report shows one cover: the first concurrent one, else one of another writer, else the first.
             if visibility.winner.is_none() {
                 let is_foreign = rival.dot.replica() != visibility.dot.replica();
                 visibility.winner = (is_foreign && rival.style.rank == style.rank).then_some(rival.dot);
-                chosen = chosen.filter(|_| !is_foreign).or(Some((&rival.style, lost)));
+                if is_foreign || reported.is_none() {
+                    reported = Some((&rival.style, lost));
+                }
             }
         }
 
-        let Some((rival, lost)) = chosen else { return };
+        let Some((rival, lost)) = reported else { return };
         visibility.values = Some([&style.value, &rival.value].map(|value| Fields::of(&[(&style.key, value)])));
-        *style = self.on_top(if visibility.confirms { rival } else { style }, names);
+        *style = self.with_winning_rank(if visibility.confirms { rival } else { style }, names);
         if visibility.confirms {
-            let name = |at: &usize| Some(self.order().name(self.order().point_at(*at)?));
-            *names = [lost.start, lost.end - 1, lost.end].iter().filter_map(name).collect();
-            let shape = match (rival.shape, names.len()) {
-                (Shape::Fixed, _) => Shape::Fixed,
-                (_, 2) => Shape::Open,
-                _ => Shape::Bounded,
-            };
-            names.truncate(shape.places());
-            Arc::get_mut(style).into_iter().for_each(|style| style.shape = shape);
+            self.confine_mark(style, names, lost);
         }
+    }
+
+    /// Makes a new mark cover only `range`. A mark that expands still does, but stops before the next character if
+    /// there is one.
+    fn confine_mark(&self, style: &mut Arc<Style>, names: &mut Vec<Name>, range: Range<usize>) {
+        // Name the first character, the last one, and the next one.
+        let name_at = |at: &usize| Some(self.order().name(self.order().point_at(*at)?));
+        *names = [range.start, range.end - 1, range.end].iter().filter_map(name_at).collect();
+
+        let is_at_end_of_flow = names.len() == 2;
+        let shape = match style.shape {
+            Shape::Fixed => Shape::Fixed,
+            _ if is_at_end_of_flow => Shape::Open,
+            _ => Shape::Bounded,
+        };
+        names.truncate(shape.places());
+        Arc::get_mut(style).into_iter().for_each(|style| style.shape = shape);
     }
 }
 
 impl RichText {
+    /// Answers a [`Visibility`] query about the style of `dot` in a flow. If another style shows in its place, it
+    /// rewrites `style` so that it would win.
     pub(super) fn judge(
         &self,
         flow: &Flow,
@@ -130,77 +182,97 @@ impl RichText {
         (style, names): (&mut Arc<Style>, &mut Vec<Name>),
         visibility: &mut Visibility,
     ) {
+        // An attribute that was copied to another line shows there, in place of its copy; see `first.rs`.
         let window = flow.window_at(names, WHOLE);
         if window.originals.iter().any(|(_, held)| held.dot == dot) || flow.copies_of(style) > 0 {
             return;
         }
 
-        let attribute = window.attributes.iter().find(|(_, held)| held.dot == dot);
-        let own = window.marks.iter().find(|mark| mark.held.dot == dot);
-        let rivals = match attribute {
-            _ if !self.has_tracks(flow) => Vec::new(),
+        // Collect the styles at its place. There are none if that place is gone.
+        let is_mark = style.shape > Shape::Element;
+        let as_attribute = window.attributes.iter().find(|(_, held)| held.dot == dot);
+        let as_mark = window.marks.iter().find(|mark| mark.held.dot == dot);
+        let rivals = match as_attribute {
+            _ if !self.has_row_and_column(flow) => Vec::new(),
             _ if style.shape == Shape::Flow => flow.own_styles(),
             Some((behind, _)) => window.attributes_at(*behind).collect(),
+            // A mark that makes a difference somewhere can only have lost in part.
             _ if !window.unseen(&|_| false).contains(&dot) => {
-                return flow.judge_parts(&window, (style, names), visibility);
+                return flow.judge_parts(&window, style, names, visibility);
             }
+            // Any other mark is judged by its first character.
             _ => {
-                let covers = |mark: &&super::window::Placed<'_>| {
-                    own.is_some_and(|own| !own.range.is_empty() && mark.range.contains(&own.range.start))
+                let covers_start = |rival: &&Placed<'_>| {
+                    as_mark.is_some_and(|mark| !mark.range.is_empty() && rival.range.contains(&mark.range.start))
                 };
-                window.marks.iter().filter(covers).map(|mark| mark.held).collect()
+                window.marks.iter().filter(covers_start).map(|mark| mark.held).collect()
             }
         };
 
+        // The style has not lost if its value shows, whoever wrote that. A long attribute is stored in parts that show
+        // together.
         let winner = rivals.into_iter().filter(|held| held.style.key == style.name()).max_by_key(|held| &held.style);
         let shown = winner.map_or(&Value::Null, |held| &held.style.value);
         if *shown == style.value || style.is_part_of(shown) {
-            // A null mark with nothing below it.
-            visibility.hidden = (*shown == Value::Null && style.shape > Shape::Element).then_some(Hidden::Tombstone);
-            return flow.judge_parts(&window, (style, names), visibility);
+            // A null mark with nothing below it only records a removal.
+            visibility.hidden = (*shown == Value::Null && is_mark).then_some(Hidden::Tombstone);
+            return flow.judge_parts(&window, style, names, visibility);
         }
 
-        let is_removal = (style.value == Value::Null || style.key == IDS) && style.shape <= Shape::Element;
-        // If its own writer has replaced it, that is no conflict.
+        // A null attribute and an editor's ids are no content. And if its own writer has replaced a style, that is no
+        // conflict.
+        let has_no_content = (style.value == Value::Null || style.key == IDS) && !is_mark;
         let is_replaced = winner.is_some_and(|held| held.dot.replica() == dot.replica());
         visibility.hidden = Some(match winner {
-            _ if is_removal || is_replaced => Hidden::Tombstone,
+            _ if has_no_content || is_replaced => Hidden::Tombstone,
             Some(_) => Hidden::Overruled,
             None => Hidden::Removed,
         });
         visibility.origin = names.first().map(Name::id);
         visibility.values = Some([&style.value, shown].map(|value| Fields::of(&[(&style.key, value)])));
-        if is_replaced && style.shape > Shape::Element {
-            flow.judge_parts(&window, (style, names), visibility);
-        } else if let Some(winner) = winner.filter(|_| !is_removal) {
-            let replacer =
-                own.and_then(|own| window.replacer(&window.own_winners(&style.key, visibility), dot, &own.range));
-            visibility.winner = replacer.or((!is_replaced).then_some(winner.dot));
+
+        if is_replaced && is_mark {
+            // Only its first character is known to be replaced. Other parts may have lost to other writers.
+            flow.judge_parts(&window, style, names, visibility);
+        } else if let Some(winner) = winner.filter(|_| !has_no_content) {
+            // If its own writer had replaced the mark before it lost, that writer's mark is named as the winner.
+            let replacing = as_mark.and_then(|mark| {
+                window.replacing_mark(&window.winners_of_same_writer(&style.key, visibility), dot, &mark.range)
+            });
+            visibility.winner = replacing.or((!is_replaced).then_some(winner.dot));
             visibility.covers.insert(winner.dot);
-            *style = flow.on_top(style, names);
+            *style = flow.with_winning_rank(style, names);
         }
     }
 
-    /// Answers [`Covered`](crate::state::query::Covered). Most marks win somewhere, which the characters below them tell.
-    pub(super) fn is_covered(&self, flow: &Flow, dot: Dot, mark: (&mut Arc<Style>, &mut Vec<Name>)) -> bool {
-        let window = flow.window_at(mark.1, 1);
-        let mut visibility = Visibility::of(dot, Detail::Entry, None);
-        if !window.winners(&|_| true).iter().any(|(_, index)| window.marks[*index].held.dot == dot) {
-            self.judge(flow, dot, mark, &mut visibility);
+    /// Returns whether the mark of `dot` shows nowhere, and would be reported as a conflict. This answers the query
+    /// [`Covered`](crate::state::query::Covered).
+    pub(super) fn is_covered(&self, flow: &Flow, dot: Dot, (style, names): (&mut Arc<Style>, &mut Vec<Name>)) -> bool {
+        // Most marks win somewhere, which a window of only their own characters tells. That saves examining their whole
+        // blocks.
+        let window = flow.window_at(names, 1);
+        if window.winners(&|_| true).iter().any(|(_, index)| window.marks[*index].held.dot == dot) {
+            return false;
         }
+
+        let mut visibility = Visibility::of(dot, Detail::Entry, None);
+        self.judge(flow, dot, (style, names), &mut visibility);
         visibility.hidden.is_some_and(|hidden| hidden != Hidden::Tombstone)
     }
 
-    /// Whether the row and the column of a flow are there.
-    fn has_tracks(&self, flow: &Flow) -> bool {
+    /// Returns whether the row and the column of a table's cell are there. A flow with text keeps them there, and one
+    /// outside a table needs neither.
+    fn has_row_and_column(&self, flow: &Flow) -> bool {
         let [table, row, column] = flow.id.parts();
-        let has = |axis, track: &str, own: FlowId| {
+        // A track is a row or a column. It has a flow of its own, in which an attribute keeps it there while it has no
+        // text.
+        let has_track = |axis, track: &str, track_flow: FlowId| {
             track.is_empty()
-                || self.flow(&own).is_some_and(|own| own.attributes().get(super::table::HERE).is_some())
+                || self.flow(&track_flow).is_some_and(|flow| flow.attributes().get(super::table::HERE).is_some())
                 || self.table(table).tracks(axis).iter().any(|other| other == track)
         };
         !flow.text.is_empty()
-            || has(Axis::Rows, row, FlowId::of(table, row, ""))
-                && has(Axis::Columns, column, FlowId::of(table, "", column))
+            || (has_track(Axis::Rows, row, FlowId::of(table, row, ""))
+                && has_track(Axis::Columns, column, FlowId::of(table, "", column)))
     }
 }

@@ -1,5 +1,19 @@
-//! What a tree hides: the entries of nodes that are gone, and moves that are not in force.
+//! Decides which moves of a tree have lost. `store.rs` hides the entries of nodes that are gone.
+//!
+//! An *edge* gives a node a parent and a position: it is the node's *birth* or a move. A move has a higher *rank* than
+//! the edges that its writer saw of the node and of the new ancestors. One edge of each node is *in force*; see
+//! `shape.rs`.
+//!
+//! A move keeps up to two earlier ones of its node. So a move that is not in force need not have lost, and only the
+//! ranks tell.
+//!
+//! ```text
+//! Ann moves n (rank 2), then Bob moves n (rank 3)    Bob had seen her move: no conflict
+//! Ann moves n (rank 2)  ∥  Bob moves n (rank 2)      the tie shows that they were concurrent: one is overruled
+//! Ann moves n (rank 2), and Bob's move has rank 7    nothing tells whether he had seen hers: it is outranked
+//! ```
 
+use super::edit::RANK_OF_SHIFT;
 use super::entry::Edge;
 use super::forest::Forest;
 use super::position::{DIGITS_MAX, Position};
@@ -11,7 +25,8 @@ use crate::state::query::{Hidden, Visibility};
 use crate::{Dot, Fields, Removable, Value};
 
 impl<M: Removable> Forest<M> {
-    /// A birth at the end of the root, for a node whose own is gone.
+    /// Makes a birth that puts a node behind the last child of the root. It brings a removed node back if its own birth
+    /// is not known. Returns `None` if no position is left there.
     pub(super) fn new_birth(tree: Option<&Self>, node: Dot) -> Option<Edge> {
         let last = tree.and_then(|tree| {
             tree.edge_of(tree.child_slot(Parent::Root, tree.child_count(Parent::Root).checked_sub(1)?)?)
@@ -20,49 +35,62 @@ impl<M: Removable> Forest<M> {
         Some(Edge { parent: Parent::Root, position, rank: 0 })
     }
 
-    /// A move keeps up to two earlier ones of its node. So only the ranks tell which of those its writer had seen.
-    pub(super) fn judge(&self, node: u32, own: &Edge, visibility: &mut Visibility) {
+    /// Answers a [`Visibility`] query about an edge of the node in the slot `node`. It marks the edge as hidden if it
+    /// is a move that is not in force, and that no later move is known to have replaced knowingly.
+    pub(super) fn judge(&self, node: u32, queried: &Edge, visibility: &mut Visibility) {
         let graph = &self.graph;
         let shown = self.edge_of(node);
-        let weight = |edge: &Edge| (edge.rank, edge.position.origin());
+        let others = || graph.edges_of(node).map(|edge| graph.edge(edge)).filter(|edge| *edge != queried);
+        let is_tied = others().any(|edge| edge.rank == queried.rank);
+
+        // Another writer has seen the queried move if nothing else explains a rank that is one higher: neither a tied
+        // move, nor the edge of a new ancestor.
         let writer = |edge: &Edge| edge.position.origin().replica();
-        let others = || graph.edges_of(node).map(|edge| graph.edge(edge)).filter(|edge| *edge != own);
-        let is_tied = others().any(|edge| edge.rank == own.rank);
-        let has_seen = |later: &Edge| {
-            let mut above = slot_of(graph, later.parent).into_iter().flat_map(|parent| self.shape().way_up(parent));
-            writer(later) == writer(own)
-                || later.rank - 1 == own.rank
+        let has_seen_queried = |later: &Edge| {
+            let mut ancestors = slot_of(graph, later.parent).into_iter().flat_map(|parent| self.shape().way_up(parent));
+            writer(later) == writer(queried)
+                || (later.rank - 1 == queried.rank
                     && !is_tied
-                    && !above.any(|it| self.edge_of(it).is_some_and(|edge| edge.rank >= own.rank))
+                    && !ancestors.any(|above| self.edge_of(above).is_some_and(|edge| edge.rank >= queried.rank)))
         };
 
-        let is_same =
-            shown.is_some_and(|shown| shown == own || (shown.parent, own.parent) == (Parent::Bin, Parent::Bin));
-        if own.rank <= super::edit::RANK_OF_SHIFT
-            || is_same
-            || others().any(|edge| edge.rank > own.rank && has_seen(edge))
-        {
+        // A birth, or a shift that only made room, is no move of a user. And two moves into the bin have the same
+        // effect.
+        let is_user_move = queried.rank > RANK_OF_SHIFT;
+        let has_its_effect =
+            shown.is_some_and(|shown| shown == queried || (shown.parent, queried.parent) == (Parent::Bin, Parent::Bin));
+        if !is_user_move || has_its_effect || others().any(|edge| edge.rank > queried.rank && has_seen_queried(edge)) {
             return;
         }
 
-        let in_force = self.shape().edge_of(node).filter(|edge| weight(graph.edge(*edge)) > weight(own));
-        in_force.into_iter().for_each(|edge| visibility.overrule(graph.dot(edge)));
-        visibility.hidden = Some(if in_force.is_none() || is_tied { Hidden::Overruled } else { Hidden::Outranked });
-        visibility.origin = if let Parent::Node(parent) = own.parent { Some(parent) } else { None };
-        visibility.values = Some([Some(own), shown].map(|edge| self.described(node, edge)));
+        // If no greater edge is in force, the move was passed over: it would close a cycle, or its parent is gone.
+        let weight = |edge: &Edge| (edge.rank, edge.position.origin());
+        let winner = self.shape().edge_of(node).filter(|edge| weight(graph.edge(*edge)) > weight(queried));
+        if let Some(winner) = winner {
+            visibility.overrule(graph.dot(winner));
+        }
+
+        visibility.hidden = Some(if winner.is_none() || is_tied { Hidden::Overruled } else { Hidden::Outranked });
+        visibility.origin = if let Parent::Node(parent) = queried.parent { Some(parent) } else { None };
+        visibility.values = Some([Some(queried), shown].map(|edge| self.describe_place(node, edge)));
     }
 
-    fn described(&self, node: u32, edge: Option<&Edge>) -> Value {
+    /// Returns the place that an edge gives a node as `{ index, parent }`, for a report. A node without an edge is a
+    /// stray.
+    fn describe_place(&self, node: u32, edge: Option<&Edge>) -> Value {
         let parent = edge.map_or(Parent::Strays, |edge| edge.parent);
         let index = edge.map_or(0, |edge| {
-            let is_before = self.edge_of(node).is_some_and(|own| own.parent == parent && own.position < edge.position);
+            // The node would leave its present place, so it does not count among the siblings before the new one.
+            let is_before = self.edge_of(node).is_some_and(|now| now.parent == parent && now.position < edge.position);
             self.count_before(parent, &edge.position) - usize::from(is_before)
         });
-        let top = TOPS.iter().find(|(_, top)| *top == parent).map_or("", |(name, _)| name);
-        let parent = if let Parent::Node(id) = parent { spell_id(id).into() } else { top.into() };
+
+        let top_name = TOPS.iter().find(|(_, top)| *top == parent).map_or("", |(name, _)| name);
+        let parent = if let Parent::Node(id) = parent { spell_id(id).into() } else { top_name.into() };
         Fields::of(&[("index", &index.into()), ("parent", &parent)])
     }
 
+    /// Counts the children of a parent that stand before a position.
     pub(super) fn count_before(&self, parent: Parent, position: &Position) -> usize {
         let is_before = |other: &u32| self.edge_of(*other).is_some_and(|edge| edge.position < *position);
         self.row(parent).map_or(0, |row| row.chunks().map(|chunk| chunk.partition_point(is_before)).sum())
