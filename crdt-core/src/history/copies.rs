@@ -1,4 +1,9 @@
-//! Which dots undos have written copies of. Older steps mean the copies from then on.
+//! Maps the dots that undos have brought back to the dots of their copies.
+//!
+//! An undo writes a removed entry again under a new dot. Older steps still name the original, but mean the copy from
+//! then on. For example, step 1 types "a" as dot 1, and step 2 removes it. The undo of step 2 writes "a" as dot 3, so
+//! the undo of step 1 has to remove dot 3. To *follow* a set of dots is to replace each original in it by its latest
+//! copy.
 
 use super::record::Record;
 use crate::{Counter, Dot, DotRun, DotSet, DotStore, ReplicaId};
@@ -11,13 +16,14 @@ pub(super) struct Copies {
     /// as one, and a page has its code already.
     distances: Counter,
     writer: Option<ReplicaId>,
-    /// How many undos were appended. Each may have copied a copy.
+    /// The number of undos that were appended. Each may have copied a copy.
     pub(super) appended: usize,
-    /// How many sets of dots were told of the copies before these.
+    /// The number of sets of dots that the last pass over the stack has rewritten. It tells when the next pass is due.
     pub(super) last_pass: usize,
 }
 
 impl Copies {
+    /// Notes that a run of dots was copied to the consecutive dots from `copy` on.
     pub(super) fn note(&mut self, originals: DotRun, copy: Dot) {
         let distance = copy.counter() as i64 - originals.first().counter() as i64;
         self.originals.insert_dots(originals);
@@ -29,10 +35,13 @@ impl Copies {
         self.writer.is_none()
     }
 
+    /// Returns whether one map can hold these copies and `later` ones. It has one writer, and one copy for each
+    /// original.
     pub(super) fn can_append(&self, later: &Self) -> bool {
         self.is_empty() || self.writer == later.writer && self.originals.is_disjoint(&later.originals)
     }
 
+    /// Adds the copies of a later undo. [`can_append`](Self::can_append) must allow that.
     pub(super) fn append(&mut self, later: &Self) {
         self.originals.union_with(&later.originals);
         later.distances.visit(&mut |dots, ()| self.distances.graft_from(dots, &later.distances, &()));
@@ -40,11 +49,13 @@ impl Copies {
         self.appended += 1;
     }
 
+    /// Returns the dot under which `writer` has copied a noted original.
     pub(super) fn copy_of(&self, original: Dot, writer: ReplicaId) -> Dot {
         Dot::known(writer, original.counter().wrapping_add_signed(self.distances.entry(original, &())))
     }
 
-    /// Replaces originals by their latest copies.
+    /// Replaces originals by their latest copies. Each undo may have copied a copy, so that takes up to one round for
+    /// each.
     fn follow(&self, dots: &mut DotSet) {
         let Some(writer) = self.writer else { return };
         let mut originals = dots.intersection(&self.originals);
@@ -65,10 +76,11 @@ impl Copies {
         dots
     }
 
-    /// Returns how many sets of dots that were.
+    /// Replaces the originals that a record names, as its writes and in its guards, by their latest copies. Returns the
+    /// number of sets of dots that it has examined, as a measure of its cost.
     pub(super) fn follow_in<S: DotStore>(&self, record: &mut Record<S>) -> usize {
         self.follow(&mut record.added);
-        record.guards.iter_mut().for_each(|(_, rivals, _)| self.follow(rivals));
+        record.guards.iter_mut().for_each(|guard| self.follow(&mut guard.rivals));
         1 + record.guards.len()
     }
 }

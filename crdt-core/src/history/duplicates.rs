@@ -6,33 +6,52 @@
 use alloc::vec::Vec;
 
 use crate::collections::sort::Sort as _;
-use crate::state::indexed::Indexed;
-use crate::state::indexed::{first_entry, runs_among};
+use crate::state::indexed::{Indexed, first_entry, runs_among};
 use crate::state::query::Identity;
 use crate::{Dot, DotSet, DotStore, Path, ReplicaId};
 
-/// Finds equal entries of one writer, and pairs each with the last of them. That one is kept, because it wins a tie.
+/// An entry that needs no copy, because the copy of an equal one stands for both.
+pub(super) struct Duplicate {
+    pub(super) dot: Dot,
+    /// The dot of the equal entry that is copied.
+    pub(super) kept: Dot,
+}
+
+/// Finds the entries among `dots` that equal a later one of the same writer at the same place. The last of equal
+/// entries is kept, because it wins a tie.
 ///
-/// Entries of the `own` ids are skipped. A later undo may remove one of them, and must not remove the equal ones with it.
-pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[ReplicaId]) -> Vec<(Dot, Dot)> {
+/// Entries of the history's `own` writer ids are skipped. A later undo may remove one of them, and must not remove the
+/// equal ones with it.
+pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[ReplicaId]) -> Vec<Duplicate> {
+    // Reduce each entry to what all copies of it have in common. Without a key, no entry at its place can share a copy.
     let empty = S::with_seed(0);
-    let mut all = Vec::new();
+    let mut candidates = Vec::new();
     for dots in runs_among(held, dots).into_iter().filter(|dots| !own.contains(&dots.first().replica())) {
         for dot in dots.iter() {
             let mut entry = first_entry(held, dot.into());
             let Some(key) = Identity { dot, key: None }.ask(&mut entry, None, Some(&held.store)).key else { break };
             let mut path = Path::new();
             empty.observe(&entry, &mut path);
-            all.push(((key, path, dot), entry));
+            candidates.push(Candidate { key, path, dot, entry });
         }
     }
 
-    all.order_by(|one, other| other.0.cmp(&one.0));
-    let mut pairs = Vec::new();
-    for group in all.chunk_by(|(a, _), (b, _)| a.0 == b.0 && a.1 == b.1 && a.2.replica() == b.2.replica()) {
-        for (nth, ((.., dot), entry)) in group.iter().enumerate() {
-            pairs.extend(group[..nth].iter().find(|(_, later)| later == entry).map(|((.., last), _)| (*dot, *last)));
+    // Sort in descending order, so that the first equal entry of a group is the last one written.
+    candidates.order_by(|one, other| (&other.key, &other.path, other.dot).cmp(&(&one.key, &one.path, one.dot)));
+    let mut duplicates = Vec::new();
+    for group in candidates.chunk_by(|a, b| a.key == b.key && a.path == b.path && a.dot.replica() == b.dot.replica()) {
+        for (nth, candidate) in group.iter().enumerate() {
+            let kept = group[..nth].iter().find(|later| later.entry == candidate.entry);
+            duplicates.extend(kept.map(|kept| Duplicate { dot: candidate.dot, kept: kept.dot }));
         }
     }
-    pairs
+    duplicates
+}
+
+/// An entry that may share a copy with others that have its key, path and writer.
+struct Candidate<E> {
+    key: [i64; 3],
+    path: Path,
+    dot: Dot,
+    entry: E,
 }

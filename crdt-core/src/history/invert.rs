@@ -1,31 +1,56 @@
-//! Makes the opposite of an edit.
+//! Makes the opposite of a recorded edit.
+//!
+//! The opposite writes copies of the entries that the edit removed, and removes those that it wrote. A removed entry is
+//! *outdated*, and stays away, if somebody has since written at its place or removed an item around it.
+//!
+//! ```text
+//! Ann changes the title from "Tea" to "Coffee", and undoes that.
+//!
+//! if "Coffee" is still the only value:  write a copy of "Tea", and remove "Coffee"
+//! if Bob has written "Milk" since:      "Tea" is outdated, and "Milk" stays
+//! ```
+//!
+//! The *rivals* of an entry are the live dots at its place, where writes replace each other. *Tags* stand for the JSON
+//! containers around it. To *retire* a dot is to remove its entry.
 
 use alloc::vec::Vec;
 
 use super::copies::Copies;
-use super::duplicates::duplicates;
+use super::duplicates::{Duplicate, duplicates};
 use super::origin::copies_of;
-use super::record::{Record, Recorder, Way, first_of, way_of, whole};
+use super::record::{Guard, Nesting, Record, Recorder, UndoMethod, first_of, undo_method, whole};
 use crate::data::shape::{Shape, Type};
 use crate::state::edit::{Ledger as _, Scope as _};
-use crate::state::indexed::Indexed;
-use crate::state::indexed::{first_entry, runs_among, set_of};
-use crate::state::query::Tag;
-use crate::state::query::{Covered, Label, Removal, Restore, Total};
+use crate::state::indexed::{Indexed, first_entry, runs_among, set_of};
+use crate::state::query::{Covered, Label, Removal, Restore, Tag, Total};
 use crate::visibility::Located;
 use crate::{Dot, DotRun, DotSet, DotStore, EditError, Kind, Migration};
 
+/// The present state of the entries that an edit wrote.
+struct Writes {
+    /// The dots that are no longer live.
+    gone: DotSet,
+    /// The live copies that others have written of those, with an undo or a restore.
+    restored: DotSet,
+    /// All dots that the undo removes: the edit's own, and those copies.
+    to_remove: DotSet,
+}
+
 impl<S: DotStore> Recorder<'_, S> {
-    /// Undoes an edit, and ends the record of that. The record does not know of the `earlier` copies yet.
+    /// Undoes the edit of a record, and ends the record of that undo.
+    ///
+    /// `removed` and `written` hold the record's entries. It may name dots of which `earlier` undos have written
+    /// copies. `copies` has those of the present undo, and gets the new ones.
     pub(super) fn invert(
         &mut self,
         record: &Record<S>,
-        [removed, written]: [&Indexed<S>; 2],
+        removed: &Indexed<S>,
+        written: &Indexed<S>,
         earlier: &Copies,
         copies: &mut Copies,
     ) {
-        let mut outdated = DotSet::new();
         // A replaced result of a migration stays away, as the remaining one has the same data.
+        let mut outdated = DotSet::new();
         for (writer, _) in record.removed.rows() {
             let last = self.last_seen(writer);
             if Migration::remover_of_result(writer, last).is_some_and(|remover| self.has_seen(remover)) {
@@ -33,38 +58,22 @@ impl<S: DotStore> Recorder<'_, S> {
             }
         }
 
-        let look = |dots| self.context(first_entry(removed, dots));
-        for (dots, left) in &record.homes {
-            // What a step wrote and removed again is forgotten.
-            if runs_among(removed, &set_of(*dots)).pop().is_some_and(|held| look(held).items_there < *left) {
+        // Nothing comes back into an item that was removed since.
+        for Nesting { dots, items_left } in &record.nestings {
+            // The history has forgotten the entries that a step wrote and removed again.
+            let remembered = runs_among(removed, &set_of(*dots)).pop();
+            if remembered.is_some_and(|run| self.context(first_entry(removed, run)).items_there < *items_left) {
                 outdated.insert_dots(*dots);
             }
         }
 
+        // Nothing comes back to a place that others have changed since.
         let added = copies.followed(&earlier.followed(&record.added));
-        let (gone, restored) = self.restored_by_others(record, written, &added);
-        let mut going = added.clone();
-        going.union_with(&restored);
-        for (dots, left, tags) in &record.guards {
-            let now = look(*dots);
-            let left = copies.followed(&earlier.followed(left));
-            let is_restored = |rivals: &DotSet| {
-                !rivals.is_disjoint(&restored) && rivals.difference(&restored) == left.difference(&gone)
-            };
-            let is_unchanged = now.rivals.as_ref().is_some_and(|rivals| *rivals == left || is_restored(rivals))
-                && Tag::are_same(tags, &now.tags);
-
-            // Whether what replaced the entry is still there, whatever was written beside it.
-            let stands = |rivals: &DotSet| {
-                left.difference(&gone).is_subset(rivals)
-                    && (left.is_disjoint(&gone) || !rivals.is_disjoint(&restored))
-                    && tags.iter().all(|tag| now.tags.contains(tag))
-            };
-
-            // In a restored item, a replica that has seen only the removal may yet sweep the writes beside it.
-            let may_lose_all = || now.is_restored && !now.is_hidden && now.rivals.as_ref().is_some_and(stands);
-            if !(is_unchanged || may_lose_all() && self.lacks_value(*dots, removed, &going)) {
-                outdated.insert_dots(*dots);
+        let writes = self.trace_writes(record, written, &added);
+        for guard in &record.guards {
+            let left = copies.followed(&earlier.followed(&guard.rivals));
+            if !self.may_put_back(guard, &left, &writes, removed) {
+                outdated.insert_dots(guard.dots);
             }
         }
 
@@ -72,23 +81,55 @@ impl<S: DotStore> Recorder<'_, S> {
             return self.refuse(error);
         }
 
+        // Putting back may have copied an entry that the edit also wrote, so follow the copies once more.
         let mut added = copies.followed(&added);
-        added.union_with(&restored);
-        self.take_out(&added);
+        added.union_with(&writes.restored);
+        self.remove_writes(&added);
         self.drop_covered_copies(removed);
         self.end_record();
     }
 
-    /// Whether a removed entry is a value of which no copy will be there, once the dots of the undone edit are `going`. A move
-    /// is no value: without it, an item still has a place.
-    fn lacks_value(&self, dots: DotRun, removed: &Indexed<S>, going: &DotSet) -> bool {
+    /// Returns whether the removed entries of a guard may come back, given what is at their place now. `left` are the
+    /// rivals that the edit left there, or the copies that this history has made of them.
+    fn may_put_back(&self, guard: &Guard, left: &DotSet, writes: &Writes, removed: &Indexed<S>) -> bool {
+        let Writes { gone, restored, to_remove } = writes;
+        let now = self.context(first_entry(removed, guard.dots));
+
+        // The place also counts as unchanged if somebody has removed the edit's write, and brought it back as a copy.
+        let is_restored =
+            |rivals: &DotSet| !rivals.is_disjoint(restored) && rivals.difference(restored) == left.difference(gone);
+        let is_unchanged = now.rivals.as_ref().is_some_and(|rivals| rivals == left || is_restored(rivals))
+            && Tag::are_same(&guard.tags, &now.tags);
+        if is_unchanged {
+            return true;
+        }
+
+        // In a restored item, a replica that has seen only the removal may yet sweep away what others wrote beside the
+        // edit's write. The place would then have no value at all. So the old one comes back, as long as what replaced
+        // it is still there.
+        let has_replacement = |rivals: &DotSet| {
+            left.difference(gone).is_subset(rivals)
+                && (left.is_disjoint(gone) || !rivals.is_disjoint(restored))
+                && guard.tags.iter().all(|tag| now.tags.contains(tag))
+        };
+        now.is_restored
+            && !now.is_hidden
+            && now.rivals.as_ref().is_some_and(has_replacement)
+            && self.lacks_value(guard.dots, removed, to_remove)
+    }
+
+    /// Returns whether the removed entry of `dots` is a value of which no copy will be live, once the undo has removed
+    /// the dots `to_remove`. A move is no value: without it, an item still has a place.
+    fn lacks_value(&self, dots: DotRun, removed: &Indexed<S>, to_remove: &DotSet) -> bool {
         let entry = first_entry(removed, dots);
         let mut kinds = Vec::new();
         S::kinds_of(&entry, &mut kinds);
-        !matches!(kinds.pop(), Some(Kind::List | Kind::Tree))
-            && copies_of(whole(self.root), removed, dots, &entry, going).is_subset(going)
+        let is_move = matches!(kinds.pop(), Some(Kind::List | Kind::Tree));
+        !is_move && copies_of(whole(self.root), removed, dots, &entry, to_remove).is_subset(to_remove)
     }
 
+    /// Removes the marks that this undo has put back, and that show nowhere.
+    ///
     /// An edit of a rich text also removes the marks near it that have lost before. Their copies would lose again, and be reported
     /// as edits of the writer who undoes.
     fn drop_covered_copies(&mut self, removed: &Indexed<S>) {
@@ -100,68 +141,82 @@ impl<S: DotStore> Recorder<'_, S> {
         }
     }
 
-    /// Those of an edit's dots that are gone, and the copies that stand for them.
-    fn restored_by_others(&self, record: &Record<S>, written: &Indexed<S>, added: &DotSet) -> (DotSet, DotSet) {
+    /// Finds out which of the dots that an edit has `added` are gone, and which copies others have written of them. The
+    /// undo has to remove those copies in their place. `written` holds the entries that the record wrote, apart from
+    /// its rows.
+    fn trace_writes(&self, record: &Record<S>, written: &Indexed<S>, added: &DotSet) -> Writes {
         let held = whole(self.root);
-        let mut known = added.clone();
         let gone = added.difference(&DotSet::from_iter(runs_among(held, added)));
+
+        let mut to_remove = added.clone();
         if !gone.is_empty() {
+            // Search by the entries as they were written, as the history holds none under the dots of its copies.
             let missing = record.written.difference(&added.difference(&gone));
             let in_rows = record.build_rows(&missing, held.live.seed());
             for written in [&in_rows, written] {
                 Located::each(written, &missing, &Shape::new(Type::Any), &mut |at| {
-                    known.union_with(&copies_of(held, written, at.dots, &at.entry, &known));
+                    to_remove.union_with(&copies_of(held, written, at.dots, &at.entry, &to_remove));
                 });
             }
         }
-        (gone, known.difference(added))
+        Writes { gone, restored: to_remove.difference(added), to_remove }
     }
 
-    /// Removes what an edit wrote. A whole item goes with what others wrote in it, so that a redo has all of it.
-    fn take_out(&mut self, added: &DotSet) {
-        let mut going = added.clone();
+    /// Removes the entries that an edit has `added`, with their later copies, apart from those that edits of others
+    /// rest on. A whole item goes with what others wrote in it, so that a redo has all of it.
+    fn remove_writes(&mut self, added: &DotSet) {
+        let mut with_copies = added.clone();
         let mut staying = DotSet::new();
-        let mut dependents = DotSet::new();
+        let mut to_retire = DotSet::new();
         for dots in runs_among(whole(self.root), added) {
-            let asked = Removal::of(dots).ask(&mut first_entry(whole(self.root), dots), self.store(), None);
-            // What this undo has put back there was hidden before a restore brought the item back.
-            dependents.union_with(&asked.dependents.difference(self.added()));
-            going.union_with(&asked.copies.difference(self.added()));
-            staying.union_with(&asked.staying);
-            if asked.is_hidden {
+            let removal = Removal::of(dots).ask(&mut first_entry(whole(self.root), dots), self.store(), None);
+            // Spare what this undo has just put back. It was hidden there before a restore brought the item back.
+            to_retire.union_with(&removal.dependents.difference(self.added()));
+            with_copies.union_with(&removal.copies.difference(self.added()));
+            staying.union_with(&removal.staying);
+
+            // A redo need not bring back a write in an item that is gone.
+            if removal.is_hidden {
                 self.retire_hidden(dots);
             }
         }
 
-        dependents.union_with(&going.difference(&staying));
-        self.retire_set(&dependents);
+        to_retire.union_with(&with_copies.difference(&staying));
+        self.retire_set(&to_retire);
     }
 
+    /// Writes copies of the entries that `removed` holds under `dots`, and notes in `copies` which new dot stands for
+    /// which old one. Duplicates share one copy.
     pub(super) fn put_back(
         &mut self,
-        all: &DotSet,
+        dots: &DotSet,
         removed: &Indexed<S>,
         copies: &mut Copies,
     ) -> Result<(), EditError> {
-        let duplicates = duplicates(removed, all, self.writers);
+        let duplicates = duplicates(removed, dots, self.writers);
         // Ascending, so that of concurrent writes the same one wins as before.
-        for dots in runs_among(removed, &all.difference(&duplicates.iter().map(|(dot, _)| *dot).collect())) {
-            self.put_run_back(dots, removed, copies)?;
+        for run in runs_among(removed, &dots.difference(&duplicates.iter().map(|it| it.dot).collect())) {
+            self.put_run_back(run, removed, copies)?;
         }
-        for (dot, last) in duplicates {
-            copies.note(dot.into(), copies.copy_of(last, self.replica()));
+
+        for Duplicate { dot, kept } in duplicates {
+            copies.note(dot.into(), copies.copy_of(kept, self.replica()));
         }
         Ok(())
     }
 
-    fn put_run_back(&mut self, all: DotRun, removed: &Indexed<S>, copies: &mut Copies) -> Result<(), EditError> {
+    /// Writes copies of a run of removed entries, and notes them in `copies`. Each round copies as many dots as one
+    /// entry can span, such as a passage of text.
+    fn put_run_back(&mut self, run: DotRun, removed: &Indexed<S>, copies: &mut Copies) -> Result<(), EditError> {
         let mut done = 0;
-        while done < all.len() {
-            let first = Dot::known(all.first().replica(), all.first().counter() + done);
-            let dots = DotRun::known(first, all.len() - done);
+        while done < run.len() {
+            let first = Dot::known(run.first().replica(), run.first().counter() + done);
+            let dots = DotRun::known(first, run.len() - done);
             let mut entry = first_entry(removed, dots);
             let next = self.next_dot(dots.len()).ok_or(EditError::Exhausted)?;
-            if way_of::<S>(&entry) == Way::ByAmount {
+
+            if undo_method::<S>(&entry) == UndoMethod::ByAmount {
+                // Add the amount to this writer's running total, and replace the old total.
                 let replaced = Total { next, replaced: None }
                     .ask(&mut entry, self.store(), None)
                     .replaced
@@ -170,9 +225,11 @@ impl<S: DotStore> Recorder<'_, S> {
                 self.retire_set(&replaced);
                 done += 1;
             } else {
+                // The stores on the path turn the entry into its copy.
                 let since = first_of(self.added()).unwrap_or(next);
                 let query = Restore { dots, next, since, stamp: self.stamp, earlier: None, label: None };
                 let asked = query.ask(&mut entry, self.store(), Some(&removed.store));
+
                 // Several dots of one character come back as one, or they would double with each concurrent undo.
                 if let Some(copy) = asked.earlier {
                     copies.note(first.into(), copy);
@@ -180,6 +237,8 @@ impl<S: DotStore> Recorder<'_, S> {
                     continue;
                 }
 
+                // The copy of a counter's amount follows three entries that sum to zero. They label it with its
+                // original, so that concurrent copies count once.
                 if let Some(label) = asked.label {
                     for part in [0, label, -label] {
                         let mut entry = entry.clone();

@@ -17,7 +17,7 @@ use alloc::vec::Vec;
 
 use super::copies::Copies;
 use super::origin::equals_of;
-use super::record::{Recorder, Way, way_of};
+use super::record::{Recorder, UndoMethod, undo_method};
 use crate::collections::sort::Sort as _;
 use crate::data::shape::Shape;
 use crate::migration::LackedFields;
@@ -162,7 +162,7 @@ impl Comparison<'_> {
 
         // Return the paths of the data that cannot or must not be restored. For an element, that is the path of its
         // set.
-        if way_of::<S>(&at.entry) != Way::ByDot || at.fit.is_red || (self.stays)(&at.path) {
+        if undo_method::<S>(&at.entry) != UndoMethod::ByDot || at.fit.is_red || (self.stays)(&at.path) {
             let mut path = at.path;
             path.pop_if(|step| matches!(step, Step::Element(_)));
             return self.skipped.push(path);
@@ -267,7 +267,7 @@ impl<S: DotStore> Edit<'_, S> {
         // Only entries that are undone by dot can be copied here. A faulty peer can hide a running total among the
         // unknown fields of a struct.
         let mut runs = runs_among(removed, &removed.live.to_dot_set());
-        runs.retain(|dots| way_of::<S>(&first_entry(removed, *dots)) == Way::ByDot);
+        runs.retain(|dots| undo_method::<S>(&first_entry(removed, *dots)) == UndoMethod::ByDot);
 
         let mut recorder = Recorder::with_seed(removed.live.seed(), self.scope_mut());
         if let Err(error) = recorder.put_back(&DotSet::from_iter(runs), removed, &mut Copies::default()) {

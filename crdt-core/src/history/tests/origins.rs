@@ -1,4 +1,5 @@
-//! Which dots are copies of which, as the writers of the copies know it. An undo elsewhere has to infer that from the entries.
+//! Tracks which dots are copies of which, as the writers of the copies know it. An undo elsewhere has to infer that
+//! from the entries, so these tests can check that it removes only copies of what its step wrote.
 
 use std::collections::BTreeMap;
 use std::prelude::rust_2024::*;
@@ -17,9 +18,9 @@ impl Origins {
     pub(super) fn invert(&mut self, person: &mut Person, redo: bool) -> (Delta<All>, DotSet) {
         let Person { state, writer, history } = person;
         let (delta, noted) = state.edit(writer, |all| if redo { history.redo(all) } else { history.undo(all) });
-        let Undone { stack, left, copies } = noted.news.undone.as_ref().unwrap();
+        let Undone { stack, steps_left, copies } = noted.recording.undone.as_ref().unwrap();
         let mut undone = DotSet::new();
-        for record in noted.history.stacks[*stack].range(*left..).flatten() {
+        for record in noted.history.stacks[*stack].range(*steps_left..).flatten() {
             // `written` also has what the step removed again. Somebody else may have seen that, and restored it.
             undone.union_with(&record.written);
             undone.union_with(&record.added);
@@ -44,13 +45,16 @@ impl Origins {
         (delta, undone)
     }
 
-    /// An edit that empties an item that somebody has removed writes a copy of the item's insertion.
+    /// Notes the copies of insertions among the dots that an edit has `written`. An edit that empties an item which
+    /// somebody has removed writes such a copy, to keep the item there.
     pub(super) fn note_kept_items(&mut self, state: &Causal<All>, written: &DotSet) {
         for (dot, entry) in written.iter().filter_map(|dot| Some((dot, state.held.entry(dot)?))) {
             let mut path = Path::new();
             let mut copy = entry.clone();
             let asked = Context::default().ask::<All>(&mut copy, None, None);
             state.held.store.observe(&entry, &mut path);
+
+            // A move also has the kind of a list, but unlike an insertion it has rivals.
             if let Some(Step::Item { id, .. }) = path.last()
                 && kind_of(&entry) == Some(Kind::List)
                 && copy == entry
@@ -61,18 +65,20 @@ impl Origins {
         }
     }
 
-    /// Whether a dot is a copy of one of these, or of what one of these is a copy of.
+    /// Returns whether a dot is a copy that shares an original with one of `dots`. A dot that is no copy is its own
+    /// original.
     pub(super) fn is_copy_of_any(&self, dot: Dot, dots: &DotSet) -> bool {
-        self.0.contains_key(&dot) && dots.iter().any(|other| !self.first(other).is_disjoint(&self.first(dot)))
+        self.0.contains_key(&dot) && dots.iter().any(|other| !self.originals(other).is_disjoint(&self.originals(dot)))
     }
 
-    /// The dots under which an entry was first written.
-    fn first(&self, dot: Dot) -> DotSet {
+    /// Follows a dot back through all copies, and returns the dots under which its entry was first written.
+    fn originals(&self, dot: Dot) -> DotSet {
         let Some(originals) = self.0.get(&dot) else { return DotSet::from_iter([dot]) };
-        originals.iter().flat_map(|original| Vec::from_iter(self.first(original).iter())).collect()
+        originals.iter().flat_map(|original| Vec::from_iter(self.originals(original).iter())).collect()
     }
 }
 
+/// Returns the kind of the innermost store around an entry.
 fn kind_of(entry: &<All as DotStore>::Entry) -> Option<Kind> {
     let mut kinds = Vec::new();
     All::kinds_of(entry, &mut kinds);

@@ -62,7 +62,9 @@ fn read(all: &All) -> String {
     format!("{all:?} {:?}", all.board().ids().collect::<Vec<_>>())
 }
 
-/// Three edit, undo and redo. They hear of each other in any order, and in the end of everything.
+/// Lets three people edit, undo and redo at random, and returns them. They merge each other's deltas in any order, and
+/// in the end all of them. It checks that an undo removes an entry of somebody else only if that is a copy of what the
+/// undone step wrote.
 pub(super) fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
     let mut people = people::<3>();
     let mut deltas = Vec::<Delta<All>>::new();
