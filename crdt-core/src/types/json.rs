@@ -1,13 +1,13 @@
 //! JSON of any shape, in the bytes of `t.json()` and `t.wholeJson()` of the npm package.
 //!
 //! ```text
-//! shown.rs   how it is stored, and what a reader sees
-//! array.rs   the order of an array
-//! write.rs   one edit
-//! rows.rs    the rows of a new value
+//! shown.rs       the stored layout, and what a reader sees of it
+//! array.rs       the order of an array
+//! write.rs       makes one edit
+//! rows.rs        writes a new value as rows
 //! overwrite.rs   finds the edits that only overwrite a register
-//! visibility.rs   what it hides
-//! sweep.rs   what is left of removed containers
+//! visibility.rs  decides which entries no reader sees
+//! sweep.rs       finds what is left of removed containers
 //! ```
 
 pub(crate) mod array;
@@ -80,7 +80,10 @@ impl WholeJson {
     }
 }
 
-/// The same for JSON that begins after so many steps.
+/// Turns a stored path into the keys and items that a reader sees, for JSON that begins after `start` steps.
+///
+/// Keys of bytes are the marker of [`WholeJson`] and the ids of containers, and are left out. A number is the index of
+/// an item in a packed array, and becomes that item.
 pub(crate) fn shown_path(path: &[Step], start: usize) -> Path {
     let shown = |(nth, step): (usize, &Step)| match step {
         Step::Key(Value::Bytes(_)) if nth >= start => None,
@@ -217,18 +220,21 @@ macro_rules! json_types {
 
 json_types!(Json WholeJson);
 
+/// An edit at a pointer.
 pub(crate) enum Act {
     Set(Value),
     Insert(Value),
     Remove,
 }
 
+/// Splits a JSON Pointer into its unescaped keys and indexes. Returns `None` unless it is empty or begins with `/`.
 fn names_of(pointer: &str) -> Option<Vec<String>> {
     let mut names = pointer.split('/');
     names.next()?.is_empty().then(|| names.map(|name| name.replace("~1", "/").replace("~0", "~")).collect())
 }
 
-/// None in an object.
+/// Parses one name of a pointer as an index into the array `around`, up to its length, which `-` stands for. Returns
+/// `None` in an object, and for a name that is no such index.
 fn index_of(around: View<'_>, name: &str) -> Option<usize> {
     match name.as_bytes() {
         _ if around.kind() != Some(Kind::List) => None,
@@ -238,10 +244,13 @@ fn index_of(around: View<'_>, name: &str) -> Option<usize> {
     }
 }
 
+/// Returns the step that one name of a pointer takes in a container: a key, or the item at an index if there is one.
 fn step_of(around: View<'_>, name: &str) -> Option<Step> {
     around.step(&index_of(around, name).map_or_else(|| name.into(), Value::from))
 }
 
+/// Follows the names of a pointer from the root, and adds its steps to `path`. Returns `None` if there is no such
+/// value.
 fn find<'j>(root: View<'j>, names: &[String], path: &mut Path) -> Option<View<'j>> {
     names.iter().try_fold(root, |around, name| {
         path.push(step_of(around, name)?);
@@ -249,12 +258,14 @@ fn find<'j>(root: View<'j>, names: &[String], path: &mut Path) -> Option<View<'j
     })
 }
 
-/// None if the place is not there.
+/// Plans an edit at a pointer as a patch, without writing anything. Returns `None` if the place is not there.
 fn plan(root: View<'_>, pointer: &str, act: Act) -> Option<Result<Patch, EditError>> {
     let mut planner = Planner::new(true);
     let mut names = names_of(pointer)?;
     let last = names.pop();
     let around = find(root, &names, &mut planner.path)?;
+
+    // The last name is read both as an index and as a step. The empty pointer has none, and names the root.
     let planned = match (last.map(|last| (index_of(around, &last), step_of(around, &last))), act) {
         (None, Act::Set(value)) => planner.assign(root, None, &value.into()),
         (None, _) => return Some(Err(EditError::NotJson)),

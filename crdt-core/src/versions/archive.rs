@@ -1,4 +1,7 @@
 //! Keeps versions of a state.
+//!
+//! Versions share their entries in a *pool*. Each version is only a summary of the dots that it had seen and held, from
+//! which it is rebuilt when it is viewed.
 
 use core::fmt;
 
@@ -33,11 +36,12 @@ use crate::{Causal, Delta, DotSet, DotStore, Merge as _, Summary};
 /// removing and erasing take time in the size of the archive.
 #[derive(Clone)]
 pub struct Archive<S: DotStore> {
-    /// Another one begins only if a dot has come to name another entry.
+    /// The oldest first. A new pool begins only if a dot has come to name another entry.
     pub(super) pools: Vec<Pool<S>>,
     pub(super) last_id: u64,
 }
 
+/// Consecutive versions in which each dot names the same entry.
 #[derive(Clone)]
 pub(super) struct Pool<S: DotStore> {
     /// The entries of these versions. It has seen no other dots.
@@ -160,21 +164,26 @@ impl<S: DotStore> Archive<S> {
         self.retain(&|version| version.name.is_some() || now_ms.saturating_sub(version.time_ms) <= keep.age_ms_max)
     }
 
+    /// Adds a version without checking any limit, and returns its id. An unnamed version that equals the newest one is
+    /// not added, and gets that one's id. Returns `None` if the ids are used up.
     fn add(&mut self, state: &Causal<S>, name: Option<&str>, time_ms: u64) -> Option<u64> {
         if self.pools.last().is_none_or(|pool| !pool.entries.clashes_with(state).is_empty()) {
             self.pools.push(Pool { entries: Causal::with_seed(state.held.live.seed()), versions: Vec::new() });
         }
+
         let Pool { entries, versions } = self.pools.last_mut()?;
         let summary = state.summary();
         if let Some(newest) = versions.last().filter(|newest| name.is_none() && newest.summary == summary) {
             return Some(newest.id);
         }
+
         entries.merge(state.restrict(&summary.live.difference(entries.seen())));
         self.last_id = self.last_id.checked_add(1)?;
         versions.push(Version { id: self.last_id, name: name.map(String::from), time_ms, summary });
         Some(self.last_id)
     }
 
+    /// Keeps only the versions that `stays` accepts, and their entries. Returns whether it has removed any.
     fn retain(&mut self, stays: &dyn Fn(&Version) -> bool) -> bool {
         let drops = !self.versions().all(stays);
         if drops {
@@ -189,12 +198,15 @@ impl<S: DotStore> Archive<S> {
 }
 
 impl<S: DotStore> Pool<S> {
+    /// Returns the dots of the entries that any of its versions holds.
     pub(super) fn used(&self) -> DotSet {
         let mut used = DotSet::new();
         self.versions.iter().for_each(|version| _ = used.union_with(&version.summary.live));
         used
     }
 
+    /// Removes the entries that no version holds. It also forgets their dots, so that a later version can add them
+    /// again.
     pub(super) fn drop_unused(&mut self) {
         let unused = self.entries.seen.difference(&self.used());
         self.entries.merge(Delta::retiring(DotSet::new(), unused.clone()));

@@ -70,6 +70,7 @@ impl<T: Element> Authors<T> {
         users
     }
 
+    /// Counts the claims whose dots are at most this one.
     fn up_to(&self, dot: Dot) -> usize {
         self.claims.partition_point(|(since, _)| *since <= dot)
     }

@@ -1,7 +1,8 @@
 //! The order of an array.
 //!
-//! The items of a packed array have fixed names in its list, whether or not an entry keeps them there. So other items can be put
-//! between them, and they can be moved. Under the index of each, the array's map has its later value, or a flag once it is removed.
+//! A *packed* array has its numbers in its tag, and no entry for each. Its items have fixed names in its list, whether
+//! or not an entry keeps them there. So other items can be put between them, and they can be moved. Under the index of
+//! each, the array's map has its later value, or a flag once it is removed.
 
 use alloc::vec::Vec;
 
@@ -23,18 +24,22 @@ pub fn packed_id(index: usize) -> Dot {
     Dot::known(PACKER, index as u64 + 1)
 }
 
+/// Returns the original index of a packed item, or `None` if the id is that of an ordinary item.
 pub(crate) fn packed_index(id: Dot) -> Option<usize> {
     (id.replica() == PACKER).then(|| id.counter() as usize - 1)
 }
 
+/// Returns the fixed name that a packed item has in the array's list.
 pub(super) fn packed_name(id: Dot) -> Name {
     Name::new(&Rule::Whole.branch(packed_id(0)), id)
 }
 
-/// At an index of the list, a packed item that stands before that one; or None if a reader skips that one.
+/// A difference between an array and its list, at an index of the list. With an id, that packed item is not in the
+/// list, and stands before the index. With `None`, the list has a removed packed item there, which a reader skips.
 type Exception = (usize, Option<Dot>);
 
 impl<'j> Container<'j> {
+    /// Returns what shows of the packed item with this original index, or `None` if it was removed.
     pub(super) fn packed_item(self, index: usize) -> Option<Shown<'j>> {
         let key = Value::from(index);
         let packed = self.packed.get(index)?;
@@ -42,12 +47,14 @@ impl<'j> Container<'j> {
         self.value(slot, Some(packed)).filter(|_| slot.get(Kind::EwFlag).is_none())
     }
 
-    /// An item has no value if somebody removed that before the item itself had reached them.
+    /// Returns what shows of an ordinary item. It is null if somebody removed its value before the item itself had
+    /// reached them.
     pub(super) fn listed_item(self, item: &'j DocumentItem) -> Shown<'j> {
         self.value(Slot::Item(item), None).unwrap_or(Shown::Scalar(&Value::Null))
     }
 
-    /// How the array differs from its list, in order.
+    /// Lists the differences between the array and its list, by index. At one index, packed items come before a skipped
+    /// one.
     fn exceptions(self) -> Vec<Exception> {
         let mut all = Vec::<Exception>::new();
         let mut add = |new: Exception| {
@@ -66,6 +73,7 @@ impl<'j> Container<'j> {
         all
     }
 
+    /// Returns the ids and values of all items that a reader sees, in order.
     pub(crate) fn items(self) -> Vec<(Dot, Shown<'j>)> {
         let mut items = Vec::new();
         let mut add = |id: Dot, item: Option<&'j DocumentItem>| {
@@ -95,6 +103,8 @@ impl<'j> Container<'j> {
         self.exceptions().iter().fold(listed, |len, (_, packed)| if packed.is_some() { len + 1 } else { len - 1 })
     }
 
+    /// Returns the id of the item at an index of the array. Each exception before it shifts its index in the list by
+    /// one.
     pub(crate) fn id(self, mut index: usize) -> Option<Dot> {
         for (at, packed) in self.exceptions() {
             match packed {
@@ -107,6 +117,7 @@ impl<'j> Container<'j> {
         self.list?.id(index)
     }
 
+    /// Returns the index of an item in the array, or `None` if no reader sees it.
     pub(crate) fn position(self, id: Dot) -> Option<usize> {
         let listed = self.list.and_then(|list| list.position(id));
         let mut shift = 0;

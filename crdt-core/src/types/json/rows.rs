@@ -1,4 +1,11 @@
 //! Writes a new value of JSON as [rows](crate::state::rows), in the layout of `shown.rs`.
+//!
+//! A value is a [`Tag`] of the row format, then what its register holds, then its content or an end mark. The register
+//! holds a scalar, `{}` or `[]` for a container, the numbers of a *packed* array, or the number of pieces of a long
+//! string.
+//!
+//! The `Tag` has two flags. A *timed* value takes a timestamp of its own, and the values inside it share that. A value
+//! *with an id* keeps its content under that id, apart from the content of concurrent values at the same place.
 
 use alloc::vec::Vec;
 
@@ -16,12 +23,14 @@ pub(crate) struct JsonRows<'w> {
 }
 
 impl JsonRows<'_> {
-    /// Writes a value that is put under a key, or in the place of another one.
+    /// Writes a value that is put under a key, or in the place of another one. In `WholeJson`, a container gets an id,
+    /// as others may write to the same place.
     pub(crate) fn put(&mut self, data: &Snapshot) -> Option<()> {
         self.value(data, true, self.is_whole)
     }
 
-    /// The same for a key that is new. Each item of a long array takes a timestamp, as if it were inserted by itself.
+    /// Writes the value of a key that is new, like [`put`](Self::put). But each item of a long array takes a timestamp,
+    /// as if it were inserted by itself.
     pub(crate) fn new_key(&mut self, data: &Snapshot) -> Option<()> {
         match data {
             Snapshot::List(items, _) if items.len() > PACKED_MAX => {
@@ -32,11 +41,14 @@ impl JsonRows<'_> {
         }
     }
 
-    /// Writes the value of an item that is inserted by itself.
+    /// Writes the value of an item that is inserted by itself. It needs no id, as no other value can have been in a new
+    /// item.
     pub(crate) fn new_item(&mut self, data: &Snapshot) -> Option<()> {
         self.value(data, true, false)
     }
 
+    /// Writes any value with its content. With `is_timed`, it takes a timestamp of its own. With `may_have_id`, a
+    /// container gets an id. A long string always has one.
     fn value(&mut self, data: &Snapshot, is_timed: bool, may_have_id: bool) -> Option<()> {
         match data {
             Snapshot::Scalar(Value::Text(text)) if text.len() > STRING_BYTES_MAX => {
@@ -48,7 +60,8 @@ impl JsonRows<'_> {
             }
             Snapshot::Scalar(value) => self.register(Tag::of_json_value(is_timed, false), value),
             Snapshot::Absent => self.register(Tag::of_json_value(is_timed, false), &Value::Null),
-            Snapshot::List(..) if self.is_whole && room_beside(data, PACKED_MAX).is_some() => {
+            // `WholeJson` packs a small array of numbers into one register.
+            Snapshot::List(..) if self.is_whole && room_after_packing(data, PACKED_MAX).is_some() => {
                 self.register(Tag::of_json_value(is_timed, may_have_id), &data.to_value());
             }
             Snapshot::List(items, _) => {
@@ -63,13 +76,15 @@ impl JsonRows<'_> {
         Some(())
     }
 
-    /// Writes a value that has no content beside its register.
+    /// Writes a value that lies wholly in its register: a scalar or a packed array.
     fn register(&mut self, tag: Tag, value: &Value) {
         self.to.tag(tag);
         self.to.value(value);
         self.to.end();
     }
 
+    /// Writes `[]` for the register of an array, and then its items as a list. With `are_timed`, each item takes a
+    /// timestamp.
     fn array(&mut self, items: &[Snapshot], are_timed: bool) -> Option<()> {
         self.to.value(&Value::List(Vec::new()));
         if !items.is_empty() {
@@ -86,6 +101,8 @@ impl JsonRows<'_> {
         Some(())
     }
 
+    /// Writes `{}` for the register of an object, and then its keys as a map, without the absent ones. Returns `None`
+    /// unless the keys are strictly ascending.
     fn object(&mut self, entries: &[(Value, Snapshot)]) -> Option<()> {
         entries.is_sorted_by(|one, other| one.0 < other.0).then_some(())?;
         self.to.value(&Fields::default().into());
@@ -102,7 +119,8 @@ impl JsonRows<'_> {
         Some(())
     }
 
-    /// Writes a string that is too long for one value.
+    /// Writes a string that is too long for one value: the number of pieces for its register, and then the pieces as a
+    /// map by index. Each piece ends at a character boundary.
     fn pieces(&mut self, text: &str) {
         let count = text.len().div_ceil(PIECE_BYTES);
         let start = |piece: usize| {
@@ -119,11 +137,14 @@ impl JsonRows<'_> {
     }
 }
 
-/// Returns how many more values fit a tag beside this one, if it consists of numbers.
-fn room_beside(data: &Snapshot, room: usize) -> Option<usize> {
+/// Checks whether a value can be packed into a register that has `room` for so many numbers and arrays. Returns the
+/// room that is left, or `None` if the value is too large, or contains anything else.
+fn room_after_packing(data: &Snapshot, room: usize) -> Option<usize> {
     match data {
         Snapshot::Scalar(Value::Int(_) | Value::Float(_)) => room.checked_sub(1),
-        Snapshot::List(items, _) => items.iter().try_fold(room.checked_sub(1)?, |room, item| room_beside(item, room)),
+        Snapshot::List(items, _) => {
+            items.iter().try_fold(room.checked_sub(1)?, |room, item| room_after_packing(item, room))
+        }
         _ => None,
     }
 }

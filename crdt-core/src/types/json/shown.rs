@@ -23,12 +23,12 @@ use crate::{DocumentList, DocumentMap, Dot, Kind, LwwRegister, Node, Step, Value
 pub(crate) const STRING_BYTES_MAX: usize = 480 << 10;
 pub(crate) const PIECE_BYTES: usize = 128 << 10;
 
-/// Another layout would take another key.
+/// Returns the key under which all of a `WholeJson` lies. Another layout would take another key.
 pub(crate) fn marker() -> Value {
     Value::Bytes(b"json1".into())
 }
 
-/// The id in a tag, and the rest of it.
+/// Splits a tag into its id, if it has one, and the rest.
 pub(super) fn parts(tag: &Value) -> (Option<&Value>, &Value) {
     match tag {
         Value::List(parts) if matches!(parts[..], [Value::Bytes(_), _]) => (Some(&parts[0]), &parts[1]),
@@ -36,7 +36,8 @@ pub(super) fn parts(tag: &Value) -> (Option<&Value>, &Value) {
     }
 }
 
-/// Whether a `Json` writes such a value into a register.
+/// Returns whether a `Json` can have written this value into a register: a scalar, `{}`, `[]` or the tag of a long
+/// string.
 pub(super) fn is_of_json(value: &Value) -> bool {
     match parts(value) {
         (Some(_), pieces) => matches!(pieces, Value::Int(_)),
@@ -45,7 +46,8 @@ pub(super) fn is_of_json(value: &Value) -> bool {
     }
 }
 
-/// Whether a `Json` could have written this, as far as so many keys of each map and the first item of each list show.
+/// Returns whether a `Json` could have written this node, and not only another type that shares its place. It checks up
+/// to `keys` keys of each map, and the first item of each list.
 pub(crate) fn could_be_json(node: &Node, keys: usize) -> bool {
     match node {
         Node::LwwRegister(register) => register.get().is_none_or(is_of_json),
@@ -59,12 +61,13 @@ pub(crate) fn could_be_json(node: &Node, keys: usize) -> bool {
     }
 }
 
-/// A seed is written at time zero, under an id that begins with five zeros and goes on with a hash.
+/// Returns whether a dot belongs to a seed, the initial content of a document. A seed is written at time zero, under an
+/// id that begins with five zeros and goes on with a hash.
 pub(crate) fn is_of_seed(dot: Dot) -> bool {
     (1 << 72..1 << 88).contains(&u128::from_be_bytes(dot.replica().to_bytes()))
 }
 
-/// What a reader sees at one place.
+/// The value that a reader sees at one place. `Long` is a string that is stored in pieces.
 #[derive(Clone, Copy)]
 pub enum Shown<'j> {
     Scalar(&'j Value),
@@ -73,11 +76,14 @@ pub enum Shown<'j> {
     Array(Container<'j>),
 }
 
+/// The stored content of an object, an array or a long string.
 #[derive(Clone, Copy, Default)]
 pub struct Container<'j> {
     pub(crate) map: Option<&'j DocumentMap>,
     pub(crate) list: Option<&'j DocumentList>,
+    /// The items in the tag of a packed array.
     pub(super) packed: &'j [Value],
+    /// The id in its tag, under which the map and the list lie.
     pub(super) id: Option<&'j Value>,
     pub(super) is_whole: bool,
     /// How many containers of the JSON are around its values in the bytes, at most.
@@ -94,7 +100,7 @@ impl<'j> Shown<'j> {
         Slot::under(map, &marker()).map().is_some()
     }
 
-    /// Without a schema, a tag with its container beside it is taken for JSON.
+    /// Returns the container at a place, for a reader without a schema. A tag with content beside it is taken for JSON.
     pub(crate) fn guess(slot: Slot<'j, '_>) -> Option<Self> {
         let shown = Container::default().value(slot, None)?;
         let (Self::Long(it) | Self::Object(it) | Self::Array(it)) = shown else { return None };
@@ -114,7 +120,8 @@ impl<'j> Shown<'j> {
 }
 
 impl<'j> Container<'j> {
-    /// What shows at a place in this container. `packed` is its value until somebody writes there.
+    /// Returns what shows at a place in this container. `packed` is the value of a packed item until somebody writes
+    /// there.
     pub(super) fn value(self, slot: Slot<'j, '_>, packed: Option<&'j Value>) -> Option<Shown<'j>> {
         let tag =
             slot.register().and_then(LwwRegister::get).or(packed).filter(|tag| self.is_whole || is_of_json(tag))?;
@@ -136,7 +143,7 @@ impl<'j> Container<'j> {
         })
     }
 
-    /// The pieces of a long string, joined.
+    /// Joins the pieces of a long string.
     pub(crate) fn text(self) -> String {
         let mut text = String::new();
         for index in 0.. {

@@ -1,4 +1,8 @@
-//! What is left of removed containers: the edits that their removal had not seen.
+//! Finds the *remains* of removed containers: the edits in them that their removal had not seen.
+//!
+//! No reader sees remains, so writes *sweep* them away from the containers on their path. A container's content lies
+//! beside a register with its *tag*, and is remains once no tag there owns it. In `WholeJson`, a tag may have an id,
+//! under which its content lies. See `shown.rs`.
 
 use alloc::vec::Vec;
 
@@ -11,17 +15,20 @@ use crate::{DocumentMap, Dot, DotRun, Kind, Node, ReplicaId, Timestamp, Value};
 /// On average, a write looks at so many stored keys of each object on its way. So remains stay a small part of an object.
 const KEYS_MEAN: usize = 16;
 
-/// Whether this write looks at all keys of a map, or at none. Equal maps keep their keys in different orders, so a part of them
-/// would differ between replicas.
+/// Decides whether this write examines all keys of a map, or none, so that it examines `keys_mean` on average. `turn`
+/// differs from write to write. Equal maps keep their keys in different orders, so a part of them would differ between
+/// replicas.
 fn is_due(map: &DocumentMap, turn: u64, keys_mean: usize) -> bool {
     hash::of(keys_mean as u64, &turn) as u32 as usize % map.len().max(1) < keys_mean
 }
 
-/// The dot of a tag, and its time in case that dot is issued again.
+/// Makes the id under which the content of a new container lies. It holds the dot of the container's tag, and the low
+/// 16 bits of its time in case that dot is issued again.
 pub(crate) fn new_id(dot: Dot, stamp: Timestamp) -> Value {
     Value::Bytes([&dot.replica().to_bytes()[..], &(stamp.ms() << 48 | dot.counter()).to_be_bytes()].concat())
 }
 
+/// Returns the dot of the tag that an id of [`new_id`] was made from, or `None` if the value is no such id.
 pub(super) fn dot_of(id: &Value) -> Option<Dot> {
     let Value::Bytes(id) = id else { return None };
     let (writer, rest) = id.split_first_chunk()?;
@@ -32,7 +39,8 @@ pub(super) fn add_dots(node: &Node, dots: &mut Vec<DotRun>) {
     node.visit(&mut |run, _| dots.push(run));
 }
 
-/// Whether a tag stands for what lies beside it: in the list, or under a key of the map.
+/// Returns whether some content beside a tag belongs to that tag: the content under `key` in the map, or with `None`
+/// the list.
 pub(super) fn owns(tag: &Value, key: Option<&Value>) -> bool {
     match (parts(tag), key) {
         ((Some(id), _), key) => key == Some(id),
@@ -52,7 +60,7 @@ pub(super) fn remains_in(around: Container<'_>, sweep: Sweep, turn: u64, remains
 
         let register = Slot::Key(map, key).register();
         let mut is_json = None;
-        let mut look = |inner: Option<&Value>, content: &Node| {
+        let mut add_if_unowned = |inner: Option<&Value>, content: &Node| {
             if register.is_some_and(|it| it.writes().any(|(_, (_, tag))| owns(tag, inner))) {
                 return;
             }
@@ -68,11 +76,12 @@ pub(super) fn remains_in(around: Container<'_>, sweep: Sweep, turn: u64, remains
 
         match node {
             Node::OrMap(inner) => {
+                // A map without any tag is far more likely to hold remains.
                 if is_due(inner, turn, if register.is_some() { KEYS_MEAN / 4 } else { 4 * KEYS_MEAN }) {
-                    inner.samples(usize::MAX).for_each(|(key, content)| look(Some(key), content));
+                    inner.samples(usize::MAX).for_each(|(key, content)| add_if_unowned(Some(key), content));
                 }
             }
-            list => look(None, list),
+            list => add_if_unowned(None, list),
         }
     }
 }

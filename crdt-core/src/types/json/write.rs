@@ -1,4 +1,16 @@
-//! One edit of JSON.
+//! Makes one edit of JSON in the maps, lists and registers that store it.
+//!
+//! An edit names its place by the *path* that a reader sees. A [`Cursor`] turns that into a *route* through the stored
+//! data, which also has the marker of `WholeJson` and the ids of containers. See `shown.rs` for the layout.
+//!
+//! ```text
+//! path:   size · width
+//! route:  marker · "size" · id of that object · "width"
+//! ```
+//!
+//! An item of a *packed* array lies under its index in a map, and enters the array's list only when it is needed there;
+//! see `array.rs`. New containers are written as [rows](crate::state::rows), which add many entries in one pass. Each
+//! edit also *sweeps* the *remains* of removed containers from the objects on its path; see `sweep.rs`.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -16,13 +28,14 @@ use crate::types::record::{NodeEntry, Slot};
 use crate::types::sequence::Name;
 use crate::{DocumentList, DocumentMap, Dot, Edit, EditError, Kind, Step, Value};
 
-/// A step in the stored data. The first one is a key.
+/// A step of a route. The first one is a key.
 #[derive(Clone)]
 enum Hop {
     Key(Value),
     Item(Name),
 }
 
+/// Returns what is stored at the end of a route.
 fn slot_at<'j, 'r>(root: Option<&'j DocumentMap>, route: &'r [Hop]) -> Slot<'j, 'r> {
     match route {
         [] => Slot::Empty,
@@ -34,6 +47,7 @@ fn slot_at<'j, 'r>(root: Option<&'j DocumentMap>, route: &'r [Hop]) -> Slot<'j, 
     }
 }
 
+/// Wraps an entry in the maps and items of a route, so that it becomes an entry of the root map.
 fn entry_at(route: &[Hop], entry: NodeEntry) -> (Value, NodeEntry) {
     match route {
         [] => unreachable!("a route begins with a key"),
@@ -45,6 +59,7 @@ fn entry_at(route: &[Hop], entry: NodeEntry) -> (Value, NodeEntry) {
     }
 }
 
+/// Turns a step of a path in a container into a step of a route. Returns `None` if the list lacks that item.
 fn hop(around: Container<'_>, step: &Step) -> Option<Hop> {
     let Step::Item { id, .. } = step else { return Some(Hop::Key(step.clone().into_value())) };
     packed_index(*id).map(|index| Hop::Key(index.into())).or_else(|| around.list?.name_by_id(*id).map(Hop::Item))
@@ -62,7 +77,8 @@ impl Writing<'_> {
         }
     }
 
-    /// The same for any edit of a patch.
+    /// Makes an edit of a patch in the map that stores the JSON. If it adds rows under consecutive dots, it returns the
+    /// first of those. It fails if the place is not there.
     pub(crate) fn write_plain_json(self, edit: &mut Edit<'_, DocumentMap>) -> Written {
         Ok(match Cursor::new(edit, self).write().ok_or(UNFIT)? {
             Wrote::At(_) => None,
@@ -71,7 +87,7 @@ impl Writing<'_> {
     }
 }
 
-/// What an edit did in its object or array.
+/// The effect of an edit in its object or array.
 enum Wrote {
     /// It wrote, moved or removed the value at this step.
     At(Step),
@@ -79,21 +95,29 @@ enum Wrote {
     Rows(Option<Dot>),
 }
 
+/// An edit on its way to its place in the stored data.
 struct Cursor<'c, 'e> {
     edit: &'c mut Edit<'e, DocumentMap>,
+    /// The path, the operation and the times of the edit.
     at: Writing<'c>,
+    /// The route to the place that the cursor has reached.
     route: Vec<Hop>,
+    /// Whether the JSON is a `WholeJson`.
     is_whole: bool,
 }
 
 impl<'c, 'e> Cursor<'c, 'e> {
+    /// Starts at the root object, which in `WholeJson` lies under the marker.
     fn new(edit: &'c mut Edit<'e, DocumentMap>, at: Writing<'c>) -> Self {
         let is_whole = at.shape.of == Type::WholeJson;
         let route = if is_whole { Vec::from([Hop::Key(marker())]) } else { Vec::new() };
         Self { edit, at, route, is_whole }
     }
 
+    /// Walks to the object or array at the edit's path, applies the operation there, and sweeps the remains that it has
+    /// found on the way. Returns `None` if there is no such container, or if the operation does not fit it.
     fn write(mut self) -> Option<Wrote> {
+        // The counter of the next dot decides which objects this edit searches for remains.
         let turn = self.edit.next_dot(1).map_or(0, Dot::counter);
         let mut remains = Vec::new();
         let mut shown = Shown::root(self.edit.view(), self.is_whole);
@@ -123,21 +147,22 @@ impl<'c, 'e> Cursor<'c, 'e> {
             }
             Op::Create(_, index, value) if is_array => {
                 let between = neighbours(around.len().min(*index));
-                let index = self.gap(between)?;
+                let index = self.list_index_between(between)?;
                 Wrote::At(Step::Item { id: self.insert(index, value), index: None })
             }
             Op::Rows(_, index, rows) if is_array && rows.tag() == Tag::ARRAY => {
                 let between = neighbours(around.len().min(*index));
-                let index = self.gap(between)?;
+                let index = self.list_index_between(between)?;
                 Wrote::Rows(self.insert_rows(index, rows).ok()?)
             }
             Op::Rows(.., rows) if !is_array && rows.tag() == Tag::OBJECT => {
                 Wrote::Rows(self.add_keys(rows, self.at.times).ok()?)
             }
             &Op::Move(id, _, to) if is_array => {
+                // `to` is the index after the move, and the item still counts among those before it.
                 let between = neighbours(to + usize::from(around.position(id)? < to));
-                self.keep(id);
-                let gap = self.gap(between)?;
+                self.enlist(id);
+                let gap = self.list_index_between(between)?;
                 let from = self.position(id)?;
                 self.list().move_to(from, gap - usize::from(from < gap));
                 Wrote::At(Step::Item { id, index: None })
@@ -146,7 +171,7 @@ impl<'c, 'e> Cursor<'c, 'e> {
         };
 
         for (tag, dots) in remains {
-            // A tag that has not arrived is still to come.
+            // Content whose tag has not arrived only looks removed.
             if tag.is_none_or(|tag| self.edit.has_seen(tag)) {
                 self.edit.retire_hidden(dots);
             }
@@ -154,6 +179,7 @@ impl<'c, 'e> Cursor<'c, 'e> {
         Some(wrote)
     }
 
+    /// Returns a cursor for the list of the array at the end of the route.
     fn list(&mut self) -> Edit<'_, DocumentList> {
         self.edit.inside(
             self.route.clone(),
@@ -162,23 +188,28 @@ impl<'c, 'e> Cursor<'c, 'e> {
         )
     }
 
+    /// Returns the index of an item in that list. It may differ from the index in the array, as packed items need not
+    /// be listed.
     fn position(&self, id: Dot) -> Option<usize> {
         slot_at(self.edit.view(), &self.route).list()?.position(id)
     }
 
-    /// Puts a packed item into the list, so that others can be placed beside it.
-    fn keep(&mut self, id: Dot) {
+    /// Puts a packed item into the array's list unless it is there, so that it can be moved, or others can be placed
+    /// beside it.
+    fn enlist(&mut self, id: Dot) {
         if packed_index(id).is_some() && self.position(id).is_none() {
             self.list().put(ItemEntry::kept(packed_name(id)));
         }
     }
 
-    /// The index in the list that lies between two items of the array.
-    fn gap(&mut self, between: [Option<Dot>; 2]) -> Option<usize> {
-        between.into_iter().flatten().for_each(|id| self.keep(id));
+    /// Returns the index in the list that lies between two neighbouring items of the array, after enlisting both.
+    /// `None` stands for an end of the array.
+    fn list_index_between(&mut self, between: [Option<Dot>; 2]) -> Option<usize> {
+        between.into_iter().flatten().for_each(|id| self.enlist(id));
         between[0].map_or(Some(0), |before| Some(self.position(before)? + 1))
     }
 
+    /// Inserts an item with a value at an index of the array's list, and returns its id.
     fn insert(&mut self, index: usize, value: &Value) -> Dot {
         let name = self.list().insert_item(index, Rule::Whole);
         let id = name.id();
@@ -188,7 +219,10 @@ impl<'c, 'e> Cursor<'c, 'e> {
         id
     }
 
-    /// Inserts rows into the list of the array. Where they find no room, a single item makes some.
+    /// Inserts rows as items at an index of the array's list. Returns their first dot if they all went in at once.
+    ///
+    /// The list declines rows that it cannot place together there. Then the first row is inserted as a single item,
+    /// which makes room, and the rest is tried again behind it.
     fn insert_rows(&mut self, mut index: usize, rows: &Rows) -> Written {
         let mut times = self.at.times;
         let mut left = rows.clone();
@@ -208,7 +242,8 @@ impl<'c, 'e> Cursor<'c, 'e> {
         Ok(None)
     }
 
-    /// Adds rows to the map at the end of the route.
+    /// Adds rows as new keys to the map at the end of the route, which is the root map if the route is empty. Returns
+    /// their first dot.
     fn add_keys(&mut self, rows: &Rows, times: Times) -> Written {
         if self.route.is_empty() {
             return self.edit.add_keys(rows, times);
@@ -221,11 +256,13 @@ impl<'c, 'e> Cursor<'c, 'e> {
         map.add_keys(rows, times)
     }
 
-    /// Gives its value to an item of the list at the end of the route.
+    /// Writes rows as the value of an item in the list at the end of the route. Returns their first dot.
     fn fill_item(&mut self, item: Name, content: &Rows, times: Times) -> Written {
         self.list().inside(item, |list, name| list.named(name), ItemEntry::inside).add_keys(content, times)
     }
 
+    /// Removes a key or an item with all that is in it. A packed item stays in its array's tag, so a flag marks it as
+    /// removed.
     fn remove(&mut self, step: &Step, hop: Hop) {
         let item = if let Step::Item { id, .. } = step { Some(*id) } else { None };
         if let Some(index) = item.and_then(|id| self.position(id)) {
@@ -239,30 +276,40 @@ impl<'c, 'e> Cursor<'c, 'e> {
         });
     }
 
-    /// Removes all JSON at this place, also what is left of earlier values, but for what `write` writes.
+    /// Removes all JSON at the end of the route, also what is left of earlier values, and lets `write` write the new
+    /// value.
+    ///
+    /// The old content goes before that write, as the new one may take the same keys. The old writes of the register go
+    /// after it.
     fn replace(&mut self, write: &mut dyn FnMut(&mut Self)) {
         let slot = slot_at(self.edit.view(), &self.route);
-        let mut old = [Vec::new(), Vec::new()];
+        let mut old_content = Vec::new();
+        let mut old_writes = Vec::new();
         for node in [Kind::OrMap, Kind::List, Kind::LwwRegister].into_iter().filter_map(|kind| slot.get(kind)) {
+            // `Json` has no marker, so a map or a list at its place may belong to another type.
             let is_register = node.kind() == Kind::LwwRegister;
             if self.is_whole || is_register || could_be_json(node, usize::MAX) {
-                add_dots(node, &mut old[usize::from(is_register)]);
+                add_dots(node, if is_register { &mut old_writes } else { &mut old_content });
             }
         }
-        old[0].order_by_key(|run| run.first());
-        self.edit.retire_runs(&old[0]);
+
+        old_content.order_by_key(|run| run.first());
+        self.edit.retire_runs(&old_content);
         write(self);
-        self.edit.retire_runs(&old[1]);
+        self.edit.retire_runs(&old_writes);
     }
 
-    /// Writes a value at the end of the route. With `with_id`, the content of a container lies under an id of its own.
+    /// Writes a value at the end of the route, and refuses the edit if it is too large. With `with_id`, the content of
+    /// a container lies under an id of its own, apart from that of concurrent values.
     fn put(&mut self, value: &Value, with_id: bool) {
+        // A scalar is a single write to the register.
         let is_long = matches!(value, Value::Text(text) if text.len() > STRING_BYTES_MAX);
         if !is_long && !matches!(value, Value::List(_) | Value::Record(_)) {
             return self.edit.put(entry_at(&self.route, NodeEntry::LwwRegister((self.at.stamp(), value.clone()))));
         }
 
-        // The value is one row of the map or the item that it lies in.
+        // Any other value is one row of the map or the item that it lies in, so the route steps back to that for the
+        // write.
         let hop = self.route.pop();
         let mut to = RowWriter::default();
         match &hop {
