@@ -1,24 +1,50 @@
-//! Fills a new field from an old one, once.
+//! Fills a new field from an old one, once, however many replicas do it while they are apart.
+//!
+//! # The rule
+//!
+//! A migration does not write under the id of its replica. It writes under an id that it derives from its name and from
+//! the content. Replicas that compute the same content therefore make the very same edit, and a merge counts it once.
+//! If their contents differ, one stays and the others are removed.
+//!
+//! For example, a phone and a laptop both copy the register `name` into the text `title` while they are offline. If both
+//! read "Plan", they write the same four dots, and after a sync the title is "Plan", not "PlanPlan". If the laptop has
+//! read the later name "Plan B", the title has both texts after the sync. The next run of the migration removes that of
+//! the phone, as it has seen less.
+//!
+//! # Terms
+//!
+//! - A *result* is the data that one run has written into the new fields. It is identified by its writer's id.
+//! - A *record* says which edits of the old fields a result had seen. The others are *missed*.
+//! - A *dismissal* says that the application has dealt with some missed edits.
+//! - A *draft* is a result in a saved version that is about to be restored. The restore copies it, and it never shows.
+//! - A *restore marker* is a dot without an entry. It says from which result or draft a restore has copied.
+//! - A *sweep* removes the entries of users that would keep parts of a removed result in view.
+//! - A *remover* is the dot that the removal of a writer's entries takes. Whoever has seen it knows of that removal.
+//!
+//! # Ids of writers
+//!
+//! The upper 64 bits of an id hold the [`Part`] and the name of the migration. The lower 64 bits are its *payload*.
 //!
 //! ```text
-//! record.rs     what a result has seen of the old fields
-//! results.rs    which result stays
-//! edits.rs      what users have done in a result, and what of that goes with it
-//! reports.rs    the conflicts of a replaced result
-//! migrator.rs   runs a migration, and finds what its result has missed
-//! fields.rs     which entries are old, and which fields a version lacks
+//!           part     name       payload
+//! result    0 (24) · name (40) · length of its bytes (24) · hash of its bytes (40)
+//! record    1 (24) · name (40) · count of edits seen (24) · end of the result's id (16) · hash of the record (24)
+//! draft     2 (24) · name (40) · as a result
+//! dismissal 3 (24) · name (40) · hash of its record (64)
+//! restore   4 (24) · name (40) · end of the live result's id (24) · end of the copied one's (24) · hash of the state (16)
+//! sweep     5 (24) · name (40) · hash of the entries that it removes (64)
+//! remover   hash of the removed writer and its last counter (128)
 //! ```
 //!
-//! All that a migration writes has a writer that is named after its content, so replicas that write the same make one edit:
+//! # Modules
 //!
 //! ```text
-//! result    0 (24 bits) · name (40) · length of its bytes (24) · hash of its bytes (40)
-//! record    1 (24 bits) · name (40) · count of edits seen (24) · end of the result's id (16) · hash of the record (24)
-//! draft     2 (24 bits) · name (40) · as a result. A restore copies from it, and it never shows
-//! dismissal 3 (24 bits) · name (40) · hash of its record (64)
-//! restore   4 (24 bits) · name (40) · end of the live result's id (24) · end of the copied one's (24) · hash of the state (16)
-//! sweep     5 (24 bits) · name (40) · hash of the entries that it removes (64)
-//! remover   hash of the removed writer and its last counter
+//! migrator.rs   runs a migration, and finds the edits that its result has missed
+//! results.rs    decides which result stays
+//! record.rs     reads and writes records and dismissals
+//! edits.rs      finds the edits of users in a result, and the entries to sweep
+//! reports.rs    reports the conflicts of a replaced result
+//! fields.rs     tells old fields from new ones, and finds those that a version lacks
 //! ```
 
 mod edits;
@@ -63,11 +89,11 @@ use crate::{Causal, Dot, DotSet, DotStore, EditError, ReplicaId};
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Migration {
-    /// A part of its writers' ids. These are low, so that users win where ids decide.
+    /// A hash of the name, which is a part of its writers' ids. These are low, so that users win where ids decide.
     name: u64,
 }
 
-/// What a writer of a migration has written.
+/// The kind of thing that a writer of a migration has written. Its number is stored in the writer's id.
 #[derive(Clone, Copy, PartialEq)]
 enum Part {
     Result,
@@ -78,8 +104,11 @@ enum Part {
     Sweep,
 }
 
+/// The width of a migration's name in an id. Its highest bit is always set, so that small ids are no migration's.
 const NAME_BITS: u32 = 40;
+/// The width of the hash in a result's payload. The length stands above it.
 const HASH_BITS: u32 = 40;
+/// The greatest length of a result, or count of edits, that fits into the 24 bits above the hash.
 const LENGTH_MAX: u64 = 0xff_ffff;
 
 impl Migration {
@@ -89,7 +118,7 @@ impl Migration {
     /// Names a migration. Each has a name of its own, for ever.
     #[must_use]
     pub fn named(name: &str) -> Self {
-        Self { name: xxh3_64(name.as_bytes()) >> 24 | 1 << 39 }
+        Self { name: xxh3_64(name.as_bytes()) >> (64 - NAME_BITS) | 1 << (NAME_BITS - 1) }
     }
 
     /// Returns whether a state has the result of this migration. One that wrote nothing has not run.
@@ -120,52 +149,58 @@ impl Migration {
     pub fn settle<S: DotStore>(self, seen: &DotSet) -> Causal<S> {
         let mut removal = Causal::<S>::new();
         for loser in Results::new(self, seen, &[], &DotSet::new, &|_| 0).losers() {
-            insert_all_of(loser, seen, &mut removal.seen);
+            insert_dots_of(loser, seen, &mut removal.seen);
             removal.seen.insert(remover_of(loser, seen));
         }
         removal
     }
 
-    /// The writer of a result that has these bytes when it is written under an id of ones.
+    /// Returns the writer's id for a result. `draft` is that result as it encodes when it is written under an id of
+    /// ones.
     #[doc(hidden)]
     #[must_use]
     pub fn writer(self, draft: &[u8]) -> ReplicaId {
-        self.id(Part::Result, (draft.len() as u64).min(LENGTH_MAX) << HASH_BITS | xxh3_64(draft) >> 24)
+        self.id(Part::Result, (draft.len() as u64).min(LENGTH_MAX) << HASH_BITS | xxh3_64(draft) >> (64 - HASH_BITS))
     }
 
-    /// Those of some dots that any migration has written. Each replica can write them again.
+    /// Returns the dots in `seen` that any migration has written, with their removers. Each replica can write them
+    /// again.
     #[doc(hidden)]
     #[must_use]
     pub fn dots_among(seen: &DotSet) -> DotSet {
         let mut dots = DotSet::new();
-        for (writer, _) in seen.rows().filter(|(writer, _)| Self::of(*writer).is_some()) {
-            insert_all_of(writer, seen, &mut dots);
+        for (writer, _) in seen.rows().filter(|(writer, _)| Self::of_writer(*writer).is_some()) {
+            insert_dots_of(writer, seen, &mut dots);
             dots.insert(remover_of(writer, seen));
         }
         dots.intersection(seen)
     }
 
-    /// Whether merging a state that a migration has returned changes more than its records.
+    /// Returns whether merging a state that a migration has returned changes more than its records. `written` are its
+    /// dots.
     #[doc(hidden)]
     #[must_use]
     pub fn changes_data(written: &DotSet) -> bool {
-        written.rows().any(|(writer, _)| matches!(Self::of(writer), Some((_, Part::Result | Part::Sweep))))
+        written.rows().any(|(writer, _)| matches!(Self::of_writer(writer), Some((_, Part::Result | Part::Sweep))))
     }
 
-    fn id(self, part: Part, rest: u64) -> ReplicaId {
-        ReplicaId::from_u128(u128::from((part as u64) << NAME_BITS | self.name) << 64 | u128::from(rest))
+    /// Builds the id of one of this migration's writers.
+    fn id(self, part: Part, payload: u64) -> ReplicaId {
+        ReplicaId::from_u128(u128::from((part as u64) << NAME_BITS | self.name) << 64 | u128::from(payload))
     }
 
-    /// The migration that a writer belongs to, if any.
-    fn of(writer: ReplicaId) -> Option<(Self, Part)> {
+    /// Reads the migration and the part from an id. Returns `None` for any other writer, such as a user or a remover.
+    fn of_writer(writer: ReplicaId) -> Option<(Self, Part)> {
         let upper = (u128::from_be_bytes(writer.to_bytes()) >> 64) as u64;
         let parts = [Part::Result, Part::Record, Part::Draft, Part::Dismissal, Part::Restore, Part::Sweep];
         let part = *parts.get(usize::try_from(upper >> NAME_BITS).ok()?)?;
-        (upper >> (NAME_BITS - 1) & 1 == 1).then_some((Self { name: upper & ((1 << NAME_BITS) - 1) }, part))
+        let has_name = upper >> (NAME_BITS - 1) & 1 == 1;
+        has_name.then_some((Self { name: upper & ((1 << NAME_BITS) - 1) }, part))
     }
 
+    /// Returns whether an id is that of a result of any migration.
     fn is_result(writer: ReplicaId) -> bool {
-        matches!(Self::of(writer), Some((_, Part::Result)))
+        matches!(Self::of_writer(writer), Some((_, Part::Result)))
     }
 
     /// Returns the dot that removes all that a writer has written up to `last`, if that is a result.
@@ -173,36 +208,43 @@ impl Migration {
         Self::is_result(writer).then(|| remover_up_to(writer, last))
     }
 
+    /// Lists the results of this migration that are in `seen`, and whose removal is not.
     fn live_results(self, seen: &DotSet) -> Vec<ReplicaId> {
         let mut results = self.writers(Part::Result, seen);
         results.retain(|result| !is_removed(*result, seen));
         results
     }
 
+    /// Lists this migration's writers of one part that have dots in `seen`, also the removed ones.
     fn writers(self, part: Part, seen: &DotSet) -> Vec<ReplicaId> {
-        seen.rows().map(|(writer, _)| writer).filter(|writer| Self::of(*writer) == Some((self, part))).collect()
+        seen.rows().map(|(writer, _)| writer).filter(|writer| Self::of_writer(*writer) == Some((self, part))).collect()
     }
 }
 
-fn lower_half(writer: ReplicaId) -> u64 {
+/// Returns the lower 64 bits of an id. The table at the top says what they mean for each part.
+fn payload_of(writer: ReplicaId) -> u64 {
     u128::from_be_bytes(writer.to_bytes()) as u64
 }
 
-fn insert_all_of(writer: ReplicaId, seen: &DotSet, dots: &mut DotSet) {
+/// Adds all dots of a writer to `dots`, from its first up to the last one in `seen`.
+fn insert_dots_of(writer: ReplicaId, seen: &DotSet, dots: &mut DotSet) {
     if seen.last(writer) > 0 {
         dots.insert_run(writer, 1, seen.last(writer));
     }
 }
 
+/// Returns whether `seen` has the removal of all that a migration's writer has written.
 fn is_removed(writer: ReplicaId, seen: &DotSet) -> bool {
     seen.contains(remover_of(writer, seen))
 }
 
-/// A removal takes a dot. All replicas take the same one.
+/// Returns the dot that the removal of all of a writer's entries takes.
 fn remover_of(writer: ReplicaId, seen: &DotSet) -> Dot {
     remover_up_to(writer, seen.last(writer))
 }
 
+/// Derives the dot for the removal of a writer's dots up to `last`. Every removal takes a dot. As all replicas derive
+/// the same one, their removals are one edit, and each can look it up in its seen dots.
 fn remover_up_to(writer: ReplicaId, last: u64) -> Dot {
     let remover = xxh3_128(&[&writer.to_bytes()[..], &last.to_le_bytes()].concat());
     Dot::known(ReplicaId::from_u128(remover), 1)

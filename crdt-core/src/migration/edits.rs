@@ -1,123 +1,160 @@
-//! Finds what users have done in a result, and the entries that go with a removed one.
+//! Finds the edits that users have made in the result of a migration, and the entries that must go with a removed one.
 //!
-//! Removing the entries of a result is not enough. A copy that an undo or a restore has written keeps its item beside that of the
-//! remaining result, and an edit keeps a part of a plain item. These *leftovers* are swept.
+//! An entry *rests on* a writer if it names an item, a node or a character that this writer has made. Its [`Bond`] says
+//! whether it only refers to that, or keeps it in view.
 //!
-//! A user may also bring an item of a removed result back on purpose. So whole leftovers are swept only with the removal, by a
-//! replica that had them before the removal arrived, and once for each restore that has not seen the removal. For that, a restore
-//! leaves a marker: a dot whose writer names the result.
+//! Removing the entries of a result is not enough. A copy that an undo or a restore has written keeps its item beside
+//! that of the remaining result, and an edit keeps a part of an item of a plain `List`. These *leftovers* are *swept*:
+//! they are removed, too.
+//!
+//! For example, a result has the item `{ sku: "bolt", stock: 10 }`, and a user sets its stock to 6. Then another result
+//! replaces it. Without a sweep, the list would show `{ stock: 6 }` beside the bolts of the other result.
+//!
+//! A user may also bring an item of a removed result back on purpose. So copies of whole items are swept only
+//!
+//! - together with the removal,
+//! - by a replica that had them before the removal arrived, and
+//! - once for each restore that has not seen the removal.
+//!
+//! For the last case, a restore leaves a *marker*: a dot whose writer's id has the [tags](tag) of the result that was
+//! live, and of the result or draft that it has copied from. The sweep removes the marker, and so *settles* it.
 
 use alloc::vec::Vec;
 
-use super::{Migration, Part, insert_all_of, is_removed, lower_half, remover_of};
+use super::{Migration, Part, insert_dots_of, is_removed, payload_of, remover_of};
 use crate::data::shape::ANY;
 use crate::state::query::{Basis, Bond, Detail, Hidden};
 use crate::visibility::Located;
 use crate::{Causal, Dot, DotSet, DotStore, ReplicaId};
 
-type Filter<'a, S> = &'a dyn Fn(&Located<S>, ReplicaId, Bond) -> bool;
+/// A test of an entry, a writer that it rests on, and the bond between them.
+type BondFilter<'a, S> = &'a dyn Fn(&Located<S>, ReplicaId, Bond) -> bool;
 
 const TAG_MASK: u64 = 0xff_ffff;
+/// Stands in a marker for the tag of the live result, if there was none.
+const NO_RESULT: u64 = 0;
+/// The positions of the two tags in a marker's payload. A hash of the state fills the bits below them.
+const LIVE_TAG_SHIFT: u32 = 40;
+const SOURCE_TAG_SHIFT: u32 = 16;
 
-/// The end of a writer's id, which is never 0.
+/// Shortens the id of a result or draft to its last 24 bits, so that two fit into a marker. It is never [`NO_RESULT`].
 pub(super) fn tag(writer: ReplicaId) -> u64 {
-    lower_half(writer) & TAG_MASK | 1
+    payload_of(writer) & TAG_MASK | 1
 }
 
-/// Returns the marker of a restore that copies from `source` into a state.
-pub(super) fn marker(migration: Migration, live: Option<ReplicaId>, source: ReplicaId, seen: &DotSet) -> Dot {
-    Dot::known(migration.id(Part::Restore, live.map_or(0, tag) << 40 | tag(source) << 16 | seen.digest() >> 48), 1)
+/// Returns the marker of a restore that copies from `source` into a state with these seen dots and this live result.
+pub(super) fn restore_marker(migration: Migration, live: Option<ReplicaId>, source: ReplicaId, seen: &DotSet) -> Dot {
+    let tags = live.map_or(NO_RESULT, tag) << LIVE_TAG_SHIFT | tag(source) << SOURCE_TAG_SHIFT;
+    Dot::known(migration.id(Part::Restore, tags | seen.digest() >> (64 - SOURCE_TAG_SHIFT)), 1)
 }
 
-/// Returns those of some dots whose entries rest on a writer in a certain way.
-pub(super) fn resting<S: DotStore>(state: &Causal<S>, dots: &DotSet, is_meant: Filter<'_, S>) -> DotSet {
+/// Returns the live dots among `dots` whose entries rest on a writer in a way that `filter` accepts. It looks only at
+/// the edits of users, and skips what migrations have written.
+pub(super) fn edits_resting_on<S: DotStore>(state: &Causal<S>, dots: &DotSet, filter: BondFilter<'_, S>) -> DotSet {
     let mut found = DotSet::new();
     Located::each(&state.held, &dots.difference(&Migration::dots_among(dots)), &ANY, &mut |mut at| {
         let Basis(basis) = Basis::default().ask(&mut at.entry, Some(&state.held.store), None);
-        if basis.iter().any(|(writer, bond)| is_meant(&at, *writer, *bond)) {
+        if basis.iter().any(|(writer, bond)| filter(&at, *writer, *bond)) {
             found.insert_dots(at.dots);
         }
     });
     found
 }
 
-/// Counts the edits that a removal of a result would hide, displace or take back. `older` are dots from before it.
+/// Counts the edits of users that a removal of a result would hide, displace or take back: its entries that they have
+/// removed, and their entries that rest on it. `older` are dots from before the result, which need no visit.
 pub(super) fn count_edits<S: DotStore>(state: &Causal<S>, result: ReplicaId, older: &DotSet) -> u64 {
-    let mut own = DotSet::new();
-    insert_all_of(result, &state.seen, &mut own);
-    let removed = own.len() - state.live_within(&own).len();
-    removed + resting(state, &state.live_outside(older), &|_, writer, _| writer == result).len()
+    let mut written = DotSet::new();
+    insert_dots_of(result, &state.seen, &mut written);
+    let removed = written.len() - state.live_within(&written).len();
+    removed + edits_resting_on(state, &state.live_outside(older), &|_, writer, _| writer == result).len()
 }
 
-/// Returns those of some dots whose entries are hidden in a result that is removed in `seen`.
-pub(super) fn stranded<S: DotStore>(state: &Causal<S>, dots: &DotSet, seen: &DotSet) -> DotSet {
-    resting(state, dots, &|at, writer, _| {
+/// Returns the edits among `dots` that no reader sees, because they lie in a result whose removal is in `seen`.
+pub(super) fn hidden_in_removed_results<S: DotStore>(state: &Causal<S>, dots: &DotSet, seen: &DotSet) -> DotSet {
+    edits_resting_on(state, dots, &|at, writer, _| {
         Migration::is_result(writer)
             && is_removed(writer, seen)
             && at.hidden(&state.held.store, Detail::Entry) == Some(Hidden::Removed)
     })
 }
 
+/// The arguments of a search for [`Leftovers`].
+pub(super) struct LeftoverSearch<'a> {
+    /// The dots whose entries are not looked at.
+    pub(super) skipped: &'a DotSet,
+    /// Dots that were made without knowledge of any removal outside this set; see [`after`](super::Migrator::after).
+    pub(super) earlier: &'a DotSet,
+    /// The results that are about to be removed.
+    pub(super) losers: &'a [ReplicaId],
+    /// Whether a result is live once the losers are removed.
+    pub(super) has_result: bool,
+}
+
+/// The dots that a sweep removes and adds.
 #[derive(Default)]
 pub(super) struct Leftovers {
+    /// The dots of the entries to remove.
     pub(super) dots: DotSet,
-    /// The removers of the markers that sweeping them settles.
+    /// The removers of the markers that the sweep settles.
     pub(super) settled: DotSet,
 }
 
 impl Leftovers {
-    /// Looks at the entries outside `known`. `losers` are about to be removed, and `has_result` tells whether one is live then.
-    /// `earlier` has dots that were made without knowledge of the removals outside it.
-    pub(super) fn new<S: DotStore>(
-        migration: Migration,
-        state: &Causal<S>,
-        [known, earlier]: [&DotSet; 2],
-        losers: &[ReplicaId],
-        has_result: bool,
-    ) -> Self {
+    /// Finds the entries that keep items of a migration's removed results in view, and that no user wants there.
+    pub(super) fn find<S: DotStore>(migration: Migration, state: &Causal<S>, search: &LeftoverSearch<'_>) -> Self {
+        let LeftoverSearch { skipped, earlier, losers, has_result } = *search;
         let seen = &state.seen;
         let mut leftovers = Self::default();
-        // The tags of the results and drafts that are gone, that are swept whole, and that users work with.
+
+        // Sort the results by their tags: those that are removed, now or before; those of them whose copies are swept
+        // now; and those that users work with.
         let mut gone = Vec::new();
-        let mut swept = Vec::new();
-        let mut used = Vec::new();
+        let mut swept_whole = Vec::new();
+        let mut in_use = Vec::new();
         for result in migration.writers(Part::Result, seen) {
             if losers.contains(&result) {
-                swept.push(tag(result));
+                swept_whole.push(tag(result));
             } else if !is_removed(result, seen) {
-                used.push(tag(result));
+                in_use.push(tag(result));
                 continue;
             }
             gone.push(tag(result));
         }
 
+        // The copies of a restore go with the result that they were restored over. If there was none, they give way
+        // to any result. A settled marker causes no second sweep, so that a user can bring the copies back.
         let results_gone = gone.len();
         for marker in migration.writers(Part::Restore, seen) {
-            let result = lower_half(marker) >> 40;
-            let source = lower_half(marker) >> 16 & TAG_MASK;
-            if gone[..results_gone].contains(&result) || result == 0 && has_result {
+            let restored_over = payload_of(marker) >> LIVE_TAG_SHIFT;
+            let source = payload_of(marker) >> SOURCE_TAG_SHIFT & TAG_MASK;
+            let is_replaced = gone[..results_gone].contains(&restored_over) || restored_over == NO_RESULT && has_result;
+            if is_replaced {
                 gone.push(source);
                 if !is_removed(marker, seen) {
-                    swept.push(source);
+                    swept_whole.push(source);
                     leftovers.settled.insert(remover_of(marker, seen));
                 }
             } else {
-                used.push(source);
+                in_use.push(source);
             }
         }
 
         if !gone.is_empty() {
-            leftovers.dots = resting(state, &state.live_within(&seen.difference(known)), &|at, writer, bond| {
-                let is_unused =
-                    Migration::of(writer).is_some_and(|of| of.0 == migration) && !used.contains(&tag(writer));
-                let is_concurrent =
+            let candidates = state.live_within(&seen.difference(skipped));
+            leftovers.dots = edits_resting_on(state, &candidates, &|at, writer, bond| {
+                let is_unused = Migration::of_writer(writer).is_some_and(|(owner, _)| owner == migration)
+                    && !in_use.contains(&tag(writer));
+                let predates_removal =
                     earlier.contains(at.dots.last()) && Migration::is_result(writer) && !is_removed(writer, earlier);
-                let going = if bond == Bond::KeepsPart || is_concurrent { &gone } else { &swept };
-                is_unused && bond != Bond::Refers && going.contains(&tag(writer))
+
+                // Neither a part of an item nor a copy from before the removal was brought back on purpose.
+                let to_sweep = if bond == Bond::KeepsPart || predates_removal { &gone } else { &swept_whole };
+                is_unused && bond != Bond::Refers && to_sweep.contains(&tag(writer))
             });
         }
 
-        // The copies of a restore may arrive after its marker.
+        // The copies of a restore may arrive after its marker, so a marker stays while there is nothing to remove.
         if leftovers.dots.is_empty() && losers.is_empty() {
             leftovers.settled = DotSet::new();
         }

@@ -1,17 +1,32 @@
-//! Runs a migration on one replica.
+//! Runs a migration on one replica, and finds the edits of the old fields that its result has missed.
+//!
+//! A *result* is the data that one run has written into the new fields, and its *record* says which old edits it had
+//! seen. Of several live results the *winner* stays, and the *losers* are removed. *Leftovers* are entries of users that
+//! would keep items of a loser in view. The [parent module](super) explains these terms and the ids of the writers.
+//!
+//! A migrator never changes a state. It returns another state to merge, whose seen dots without entries are removals.
+//! A run has three steps, which bindings call one by one:
+//!
+//! 1. [`Migrator::need`] decides whether a result must be computed.
+//! 2. [`Migrator::writer`] derives the id of that result from its bytes.
+//! 3. [`Migrator::finish`] joins the result, its record, and the removal of the losers and their leftovers.
+//!
+//! For example, a first run copies the name "Plan" into the title. An old client then changes the name to "Late". If
+//! nobody has edited the title, the next run replaces the result by "Late". Otherwise the title stays, and
+//! [`Migrator::missed`] returns the new name.
 
 use alloc::vec::Vec;
 
-use super::edits::{Leftovers, count_edits, marker, stranded, tag};
-use super::fields::{add_dots, count_fields, fields_of, in_field, leads_into, old_dots, without_fields_of};
+use super::edits::{LeftoverSearch, Leftovers, count_edits, hidden_in_removed_results, restore_marker, tag};
+use super::fields::{add_dots_in_shape, count_fields, fields_of, in_field, leads_into, old_dots, without_fields_of};
 use super::record::Record;
 use super::results::{Candidate, Results};
-use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_all_of, is_removed, lower_half, remover_of};
+use super::{HASH_BITS, LENGTH_MAX, Migration, Part, insert_dots_of, is_removed, payload_of, remover_of};
 use crate::data::shape::{ANY, Shape};
 use crate::{Causal, Change, Document, Dot, DotSet, DotStore, EditError, Merge as _, ReplicaId, Summary, Writer};
 
-/// So often an unedited result follows any old edit. Each further time takes twice as many, because every result leaves a record
-/// behind, and an old client may go on typing.
+/// The number of times that a single old edit is enough to compute an unedited result again. Each further time takes
+/// twice as many edits, because every result leaves a record behind, and an old client may go on typing.
 const PROMPT_RENEWALS: usize = 32;
 
 /// A [`Migration`], with what a replica knows about it: its old fields, the time, and whether the replica may write.
@@ -39,19 +54,30 @@ const PROMPT_RENEWALS: usize = 32;
 #[derive(Clone, Debug)]
 pub struct Migrator {
     migration: Migration,
+    /// The old fields, if the caller has named them.
     old: Option<Shape>,
     time_ms: u64,
     role: Role,
+    /// The dots that were given to [`after`](Self::after).
     earlier: DotSet,
 }
 
+/// The purpose for which a replica runs a migration.
 #[derive(Clone, Debug)]
 enum Role {
+    /// It may write, and so decides for all replicas.
     Writer,
-    /// With the dots that the server has.
+    /// It may only read at its server, which has these dots. Its own result is for its own use.
     Reader(DotSet),
-    /// With the dots that the restoring replica has seen.
+    /// It migrates a saved version, to restore that into a state that has seen these dots.
     Restorer(DotSet),
+}
+
+/// The dots of the old edits that a result has missed.
+struct MissedDots {
+    result: ReplicaId,
+    /// The missed insertions are its live dots. The missed removals are its dots that are only seen.
+    edits: Summary,
 }
 
 /// The edits of the old fields that the result of a migration has not seen.
@@ -82,9 +108,13 @@ pub enum Need {
 #[doc(hidden)]
 #[derive(Default, Debug)]
 pub struct OldFieldsCache {
+    /// The old fields. It is `None` before the first digest.
     shape: Option<Shape>,
+    /// The digest of the dots that were live in the old fields.
     digest: u64,
+    /// The number of dots that were live in the whole state.
     live_len: u64,
+    /// Whether a change in the old fields was noted since the last digest.
     is_touched: bool,
 }
 
@@ -152,10 +182,12 @@ impl Migrator {
     #[must_use]
     pub fn drafts<S: DotStore>(version: &Causal<S>) -> Causal<S> {
         let mut drafts = Causal::<S>::new();
-        for (writer, _) in
-            version.seen.rows().filter(|row| matches!(Migration::of(row.0), Some((_, Part::Draft | Part::Restore))))
+        for (writer, _) in version
+            .seen
+            .rows()
+            .filter(|row| matches!(Migration::of_writer(row.0), Some((_, Part::Draft | Part::Restore))))
         {
-            insert_all_of(writer, &version.seen, &mut drafts.seen);
+            insert_dots_of(writer, &version.seen, &mut drafts.seen);
         }
         drafts
     }
@@ -176,12 +208,14 @@ impl Migrator {
         if matches!(self.need(state), Need::Nothing | Need::Comparison) {
             return Ok(self.finish(state, None));
         }
-        let by = |writer| {
+
+        // The id of a result depends on its bytes, and these contain the id. So a first run has a fixed one.
+        let fill_as = |writer| {
             let mut filled = Causal::<S>::with_seed(state.hash_seed());
             filled.try_edit(&mut Writer::new(writer), &fill).map(|_| filled)
         };
-        let writer = self.writer(state, &by(ReplicaId::from_bytes([1; 16]))?.encode());
-        Ok(self.finish(state, Some((writer, by(writer)?))))
+        let writer = self.writer(state, &fill_as(ReplicaId::from_bytes([1; 16]))?.encode());
+        Ok(self.finish(state, Some((writer, fill_as(writer)?))))
     }
 
     /// Returns the edits of the old fields that the result has not seen, if there are any. It visits all later entries. Of a result that
@@ -190,9 +224,11 @@ impl Migrator {
     /// If an earlier migration has filled the old fields, the edits that are hidden in its replaced results are missed, too.
     #[must_use]
     pub fn missed<S: DotStore>(&self, state: &Causal<S>) -> Option<Missed<S>> {
-        let (_, Summary { seen, live }) = self.missed_dots(state)?;
+        let Summary { seen, live } = self.missed_dots(state)?.edits;
         let mut written = Causal::<S>::with_seed(state.hash_seed());
         written.merge(state.restrict(&live));
+
+        // An edit in an item shows only with that item, which the result may have seen.
         let shape = self.old.as_ref().unwrap_or(&ANY);
         written.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
             _ = root.bring_into_view(shape, &live);
@@ -204,7 +240,7 @@ impl Migrator {
     /// reports them. This does not change which result stays.
     #[must_use]
     pub fn dismiss<S: DotStore>(&self, state: &Causal<S>) -> Causal<S> {
-        let Some((result, history)) = self.missed_dots(state) else { return Causal::new() };
+        let Some(MissedDots { result, edits: history }) = self.missed_dots(state) else { return Causal::new() };
         Record { result, time_ms: 0, fields: Vec::new(), sizes: Vec::new(), history }
             .to_state(self.migration, Part::Dismissal)
     }
@@ -215,11 +251,11 @@ impl Migrator {
     #[must_use]
     pub fn replaced<S: DotStore>(&self, state: &Causal<S>) -> Vec<Causal<S>> {
         let results = self.results(state);
-        let only = |loser| {
+        let state_with_only = |loser| {
             let mut copy = state.clone();
             let mut others = Causal::<S>::new();
             for other in results.live().into_iter().filter(|other| Some(*other) != loser) {
-                insert_all_of(other, &state.seen, &mut others.seen);
+                insert_dots_of(other, &state.seen, &mut others.seen);
             }
             copy.merge(others);
             copy
@@ -230,10 +266,10 @@ impl Migrator {
         if losers.is_empty() && !self.leftovers(state, &DotSet::new(), &[], true).dots.is_empty() {
             losers.push(None);
         }
-        losers.into_iter().map(only).collect()
+        losers.into_iter().map(state_with_only).collect()
     }
 
-    /// The first step of [`run`](Self::run).
+    /// Decides whether a result must be computed. This is the first step of [`run`](Self::run).
     #[doc(hidden)]
     #[must_use]
     pub fn need<S: DotStore>(&self, state: &Causal<S>) -> Need {
@@ -246,109 +282,121 @@ impl Migrator {
         }
     }
 
-    /// The second step: the writer of a result that has these bytes when it is written under an id of ones.
+    /// Chooses the id under which a result is written. This is the second step of [`run`](Self::run). `draft` is that
+    /// result as it encodes when it is written under an id of ones.
     #[doc(hidden)]
     #[must_use]
     pub fn writer<S: DotStore>(&self, state: &Causal<S>, draft: &[u8]) -> ReplicaId {
-        let mut rest = lower_half(self.migration.writer(draft));
-        let hash_of = |id: u64| id & ((1 << HASH_BITS) - 1);
+        let mut payload = payload_of(self.migration.writer(draft));
+        let hash_of = |payload: u64| payload & ((1 << HASH_BITS) - 1);
         let results = self.results(state);
         if let Some(winner) = results.winner()
             && !results.needs_result()
-            && hash_of(lower_half(winner.writer)) == hash_of(rest)
+            && hash_of(payload_of(winner.writer)) == hash_of(payload)
         {
             // The old edits have not changed the result. It stays, as other replicas may have edited it.
-            rest = lower_half(winner.writer);
+            payload = payload_of(winner.writer);
         } else if self.need(state) == Need::NewResult {
-            // Equal dots may be retired. It passes for the longest result, so that release `0dd9c20b` keeps it, too.
+            // An equal result may have been removed, and its dots cannot come back. So the new id states a greater
+            // length than all earlier ones. Then release `0dd9c20b`, which keeps the longest result, keeps it, too.
             let earlier = self.migration.writers(Part::Result, &state.seen);
-            let length = earlier.iter().map(|writer| (lower_half(*writer) >> HASH_BITS) + 1).fold(0, u64::max);
-            let hash = if length > LENGTH_MAX { rest ^ earlier.len() as u64 } else { rest };
-            rest = length.min(LENGTH_MAX) << HASH_BITS | hash_of(hash);
+            let length = earlier.iter().map(|writer| (payload_of(*writer) >> HASH_BITS) + 1).fold(0, u64::max);
+
+            // Once the length can grow no further, only the hash can make the id a new one.
+            let hash = if length > LENGTH_MAX { payload ^ earlier.len() as u64 } else { payload };
+            payload = length.min(LENGTH_MAX) << HASH_BITS | hash_of(hash);
         }
 
-        let writer = self.migration.id(Part::Result, rest);
+        let writer = self.migration.id(Part::Result, payload);
         let Role::Restorer(present) = &self.role else { return writer };
+
+        // A version that gives the present result shares its items. Any other gets a draft, which is no rival of that
+        // result. A draft goes with the result that it was restored over, so each result has its own.
         let live = self.migration.live_results(present);
-        // A draft goes with the result that it was restored over, so each result has its own.
-        let draft = self.migration.id(Part::Draft, rest ^ live.first().map_or(0, |result| tag(*result)));
+        let draft = self.migration.id(Part::Draft, payload ^ live.first().map_or(0, |result| tag(*result)));
         if live.contains(&writer) { writer } else { draft }
     }
 
-    /// The last step. It takes what that writer has written, if anything was needed.
+    /// Returns what to merge into the state. This is the last step of [`run`](Self::run). `result` has the chosen
+    /// writer and what it has written, if anything was needed.
     #[doc(hidden)]
     #[must_use]
     pub fn finish<S: DotStore>(&self, state: &Causal<S>, result: Option<(ReplicaId, Causal<S>)>) -> Causal<S> {
         let results = self.results(state);
         let seen = &state.seen;
-        let mut all = Causal::<S>::with_seed(state.hash_seed());
+        let mut update = Causal::<S>::with_seed(state.hash_seed());
         let is_needed = self.needs_result(state, &results);
         let is_restore = matches!(self.role, Role::Restorer(_));
         let mut losers = self.losers(&results, is_needed);
-        let mut stays = results.winner().map(|winner| winner.writer);
+        let mut remaining = results.winner().map(|winner| winner.writer);
+
+        // Add the new result and its record. A version that is being restored gets no records.
         match result {
             Some((writer, result)) if is_needed => {
-                stays = (!result.seen.is_empty()).then_some(writer);
+                remaining = (!result.seen.is_empty()).then_some(writer);
                 losers.retain(|loser| *loser != writer);
+
                 // An empty result can outdate another one only if something was removed.
-                let is_telling = !result.seen.is_empty() || seen.len() > state.live_len() as u64;
-                if is_telling && !is_restore {
-                    all.merge(self.record(state, &results, writer, &result));
+                let needs_record = !result.seen.is_empty() || seen.len() > state.live_len() as u64;
+                if needs_record && !is_restore {
+                    update.merge(self.record(state, &results, writer, &result));
                 }
-                all.merge(result);
+                update.merge(result);
             }
+            // The present data gives a result that is live already, so that one counts as having seen this data.
             Some((writer, result)) if !is_restore && results.live().contains(&writer) => {
-                all.merge(self.record(state, &results, writer, &result));
+                update.merge(self.record(state, &results, writer, &result));
             }
             // The last live result goes only with its replacement.
             None if is_needed => losers.clear(),
             _ => {}
         }
 
+        // A reader that has the server's result also removes the records that only it has. They would make it replace
+        // the server's result after a restart, before it knows that it only reads.
         if let Role::Reader(at_server) = &self.role
             && results.live().iter().any(|writer| at_server.last(*writer) > 0)
         {
-            // Its own records would make it replace the server's result after a restart, before it knows that it only reads.
             for (writer, record) in Record::all(&state.held, seen) {
                 let is_shared = at_server.last(writer) > 0 || at_server.last(record.result) > 0;
                 losers.extend((results.get(record.result).is_some() && !is_shared).then_some(writer));
             }
         }
 
+        // Remove the leftovers and the losers. Each removal takes a dot. In a version that is the dot of a draft, as
+        // the real ones would say that the removal has happened in the present state.
         let draft = Dot::known(self.migration.id(Part::Draft, 0), 1);
-        let Leftovers { dots, settled } = self.leftovers(state, &DotSet::new(), &losers, stays.is_some());
+        let Leftovers { dots, settled } = self.leftovers(state, &DotSet::new(), &losers, remaining.is_some());
         if !dots.is_empty() {
-            all.seen.union_with(&dots);
-            all.seen.insert(if is_restore {
-                draft
-            } else {
-                Dot::known(self.migration.id(Part::Sweep, dots.digest()), 1)
-            });
+            update.seen.union_with(&dots);
+            let sweep = if is_restore { draft } else { Dot::known(self.migration.id(Part::Sweep, dots.digest()), 1) };
+            update.seen.insert(sweep);
         }
-
         if !is_restore {
-            all.seen.union_with(&settled);
+            update.seen.union_with(&settled);
         }
-
         for loser in losers {
-            insert_all_of(loser, seen, &mut all.seen);
-            all.seen.insert(if is_restore { draft } else { remover_of(loser, seen) });
+            insert_dots_of(loser, seen, &mut update.seen);
+            update.seen.insert(if is_restore { draft } else { remover_of(loser, seen) });
         }
 
         if let Role::Restorer(present) = &self.role {
+            // The marker lets a later run remove the restored copies, if the present result is replaced.
             let live = self.migration.live_results(present).first().copied();
-            all.seen.extend(stays.map(|source| marker(self.migration, live, source, present)));
-            // Now the version is not older than the migration, even if its result is empty.
+            update.seen.extend(remaining.map(|source| restore_marker(self.migration, live, source, present)));
+
+            // With the dots of the present results, the version is not older than the migration, even if its own
+            // result is empty.
             for writer in self.migration.writers(Part::Result, present) {
                 if seen.last(writer) == 0 {
-                    insert_all_of(writer, present, &mut all.seen);
+                    insert_dots_of(writer, present, &mut update.seen);
                 }
             }
         }
-        all
+        update
     }
 
-    /// How many results were removed.
+    /// Counts the results that were removed.
     #[doc(hidden)]
     #[must_use]
     pub fn removed_results(&self, seen: &DotSet) -> usize {
@@ -356,78 +404,95 @@ impl Migrator {
         writers.into_iter().filter(|writer| is_removed(*writer, seen)).count()
     }
 
-    /// Changes whenever another answer of the migrator may. It visits the entries outside `known`, which is what the state had
-    /// seen at the last call, and the old fields only if they may have changed since.
+    /// Returns a number that changes whenever another answer of the migrator may, so that a caller can skip a run. It
+    /// visits the entries outside `known`, which is what the state had seen at the last call, and the old fields only
+    /// if they may have changed since.
     #[doc(hidden)]
     #[must_use]
     pub fn digest(&self, state: &Causal<Document>, known: &DotSet, cache: &mut OldFieldsCache) -> u64 {
+        // The dots tell that an entry was removed, but only a noted change tells that it was in an old field.
         let fresh = state.live_within(&state.seen.difference(known));
         let has_removals = cache.live_len + fresh.len() != state.live_len() as u64;
         let has_insertions = !old_dots(state, &fresh, self.migration, self.old.as_ref()).is_empty();
         if cache.shape.is_none() || has_insertions || has_removals && cache.is_touched {
             let mut dots = DotSet::new();
-            self.old.iter().for_each(|shape| add_dots(state, shape, &mut dots));
+            self.old.iter().for_each(|shape| add_dots_in_shape(state, shape, &mut dots));
             cache.digest = dots.digest();
         }
         cache.shape.clone_from(&self.old);
         cache.live_len = state.live_len() as u64;
         cache.is_touched = false;
 
-        let own = Migration::dots_among(&state.seen).digest();
+        let migrations = Migration::dots_among(&state.seen).digest();
         let leftovers = self.leftovers(state, known, &[], true).dots.digest();
-        cache.digest ^ leftovers.rotate_left(16) ^ own.rotate_left(32) ^ u64::from(matches!(self.role, Role::Writer))
+        cache.digest
+            ^ leftovers.rotate_left(16)
+            ^ migrations.rotate_left(32)
+            ^ u64::from(matches!(self.role, Role::Writer))
     }
 
-    fn present<S: DotStore>(&self, state: &Causal<S>) -> Summary {
+    /// Returns the history that a result would have if it were computed now: all seen dots, and the live old ones.
+    fn present_history<S: DotStore>(&self, state: &Causal<S>) -> Summary {
         Summary { seen: state.seen.clone(), live: old_dots(state, &state.live(), self.migration, self.old.as_ref()) }
     }
 
-    /// Returns the winner, with the entries that it has missed as live dots, and the removals as dots that are only seen.
-    fn missed_dots<S: DotStore>(&self, state: &Causal<S>) -> Option<(ReplicaId, Summary)> {
+    /// Finds the edits of the old fields that the winner has not seen, and that nobody has dismissed. Returns `None`
+    /// if there are none.
+    fn missed_dots<S: DotStore>(&self, state: &Causal<S>) -> Option<MissedDots> {
         let results = self.results(state);
         let winner = results.winner();
-        let all = state.live();
-        let old = |dots: &DotSet| old_dots(state, &all.difference(dots), self.migration, self.old.as_ref());
+        let all_live = state.live();
+        let old_dots_outside =
+            |dots: &DotSet| old_dots(state, &all_live.difference(dots), self.migration, self.old.as_ref());
         let mut live = DotSet::new();
         let mut seen = DotSet::new();
 
-        // A result has seen the dots of hidden edits, but not their data. An empty result is no winner.
+        // Edits may be hidden in a replaced result of an earlier migration. This one has seen their dots, but not their
+        // data. An empty result is no winner, so the state's dots stand in for its history.
         let history = winner.map_or(&state.seen, |winner| &winner.history.seen);
         if history.rows().any(|(writer, _)| Migration::is_result(writer) && is_removed(writer, history)) {
-            live = stranded(state, &old(&results.dismissed), history);
-        }
-        if let Some(Candidate { known, .. }) = winner {
-            let mut present = Summary { seen: state.seen.clone(), live: all.intersection(&known.live) };
-            present.live.union_with(&old(&known.seen));
-            live.union_with(&results.unseen(known, &present));
-            seen = results.unremoved(known, &present);
+            live = hidden_in_removed_results(state, &old_dots_outside(&results.dismissed), history);
         }
 
+        // Compare the winner with the present data. Only the entries that it has not seen need a look at their fields.
+        if let Some(Candidate { handled, .. }) = winner {
+            let mut present = Summary { seen: state.seen.clone(), live: all_live.intersection(&handled.live) };
+            present.live.union_with(&old_dots_outside(&handled.seen));
+            live.union_with(&results.missed_insertions(handled, &present));
+            seen = results.missed_removals(handled, &present);
+        }
+
+        // A dismissal has to name a result, so a placeholder stands in if there is no winner.
         seen.union_with(&live);
         let result = winner.map_or(self.migration.id(Part::Result, 0), |winner| winner.writer);
-        (!seen.is_empty()).then_some((result, Summary { seen, live }))
+        (!seen.is_empty()).then_some(MissedDots { result, edits: Summary { seen, live } })
     }
 
-    /// A reader removes nothing that others wrote. The callers of [`Migration::run`] name no old fields, and would get no report.
+    /// Finds the leftovers that this replica may remove. [`LeftoverSearch`] explains the arguments.
     fn leftovers<S: DotStore>(
         &self,
         state: &Causal<S>,
-        known: &DotSet,
+        skipped: &DotSet,
         losers: &[ReplicaId],
         has_result: bool,
     ) -> Leftovers {
+        // The callers of `Migration::run` name no old fields, and would get no report of the removal. A reader removes
+        // nothing that others wrote.
         if self.old.is_none() || matches!(self.role, Role::Reader(_)) {
             return Leftovers::default();
         }
-        Leftovers::new(self.migration, state, [known, &self.earlier], losers, has_result)
+        Leftovers::find(self.migration, state, &LeftoverSearch { skipped, earlier: &self.earlier, losers, has_result })
     }
 
+    /// Gathers the results that a state has of this migration, with their records and the edits of users in them.
     fn results<S: DotStore>(&self, state: &Causal<S>) -> Results {
         let records = Record::all(&state.held, &state.seen);
-        let old = || self.present(state).live;
+        let old = || self.present_history(state).live;
         Results::new(self.migration, &state.seen, &records, &old, &|it| count_edits(state, it.writer, &it.history.live))
     }
 
+    /// Returns whether this replica must compute a result. A reader does so only if it has none, as it cannot replace a
+    /// result for the others.
     fn needs_result<S: DotStore>(&self, state: &Causal<S>, results: &Results) -> bool {
         match self.role {
             Role::Reader(_) => results.winner().is_none(),
@@ -435,7 +500,8 @@ impl Migrator {
         }
     }
 
-    /// Returns whether the winner has missed old edits, and nobody has edited it or dealt with them.
+    /// Returns whether the winner should be computed again: it has missed old edits, and nobody has edited it or
+    /// dismissed those. Without named old fields, no result is stale.
     fn is_stale<S: DotStore>(&self, state: &Causal<S>, results: &Results) -> bool {
         let (Some(shape), Some(winner)) = (&self.old, results.winner()) else { return false };
         let Candidate { history, .. } = winner;
@@ -444,18 +510,22 @@ impl Migrator {
         }
 
         // The record may be from a schema with other old fields, whose entries must not pass for removed.
-        let mut present = self.present(state);
+        let mut present = self.present_history(state);
         let has_empty_field = fields_of(&state.held, &present.live).len() < count_fields(shape);
         present.live.union_with(&state.live_within(&history.live));
-        let added = results.unseen(history, &present).len();
-        let removed = results.unremoved(history, &present).len();
+        let added = results.missed_insertions(history, &present).len();
+        let removed = results.missed_removals(history, &present).len();
 
         // An old field may have been erased or cleared because it was migrated. Then the result has the only copy.
         let may_be_erased = has_empty_field && removed > added;
+
+        // After the prompt renewals, it takes 2, 4, 8 and so on missed edits.
         let doublings = Record::count_states(self.migration, &state.seen).saturating_sub(PROMPT_RENEWALS).min(63);
         !may_be_erased && results.covers(&present, history) && (added + removed) >> doublings > 0
     }
 
+    /// Lists the live results that this replica removes. That is all of them if a new one is needed, and otherwise all
+    /// but the winner. A reader removes only those that its server lacks, and only if the server has one.
     fn losers(&self, results: &Results, is_needed: bool) -> Vec<ReplicaId> {
         let mut live = results.live();
         match &self.role {
@@ -469,22 +539,25 @@ impl Migrator {
         }
     }
 
-    /// Records that a result has seen the present data, unless that is known. `holder` has its entries.
+    /// Returns a state with a record that `result` has seen the present data. It is empty if the records of that result
+    /// say so already. `content` has the entries of the result.
     fn record<S: DotStore>(
         &self,
         state: &Causal<S>,
         results: &Results,
         result: ReplicaId,
-        holder: &Causal<S>,
+        content: &Causal<S>,
     ) -> Causal<S> {
-        let history = self.present(state);
-        let mut dots = DotSet::new();
+        let history = self.present_history(state);
         if results.get(result).is_some_and(|known| known.is_recorded && results.covers(&known.history, &history)) {
             return Causal::new();
         }
-        insert_all_of(result, &holder.seen, &mut dots);
-        let fields = fields_of(&holder.held, &dots);
-        let sizes: Vec<_> = fields.iter().map(|field| in_field(&holder.held, &dots, *field).len()).collect();
+
+        // The sizes tell later in which fields users have deleted something.
+        let mut dots = DotSet::new();
+        insert_dots_of(result, &content.seen, &mut dots);
+        let fields = fields_of(&content.held, &dots);
+        let sizes: Vec<_> = fields.iter().map(|field| in_field(&content.held, &dots, *field).len()).collect();
         Record { result, time_ms: self.time_ms, fields, sizes, history }.to_state(self.migration, Part::Record)
     }
 }

@@ -1,14 +1,21 @@
-//! What a result has seen of the old fields. Each record is an element of a `GSet`, under a writer of its own.
+//! Reads and writes the records that say which edits of the old fields the result of a migration has seen.
+//!
+//! Each record is one element of the `GSet` in [`Migration::FIELD`], under a writer of its own. That writer's id repeats
+//! the count of the edits seen, so that a replica can rank results even if it has nothing but its seen dots.
+//!
+//! For example, a result is computed from a set in which the dots 1 and 3 are live, and 2 was removed. Its record has
+//! `seen = {1, 2, 3}` and `live = {1, 3}`. If 4 is live later and 1 is gone, it has missed an insertion and a removal.
 //!
 //! ```text
 //! record := 1 (format) · id of the result · time · bytes (keys of the filled fields, 8 bytes each) · bytes (summary)
 //!           · bytes (sizes of those fields, 8 bytes each)?
 //! ```
-//! The record of a dismissal has only the dots that were missed, and no time or fields.
+//! A *dismissal* says that the application has dealt with missed edits. It has the same format, with only the dots that
+//! were missed, and no time or fields.
 
 use alloc::vec::Vec;
 
-use super::{HASH_BITS, LENGTH_MAX, Migration, Part, lower_half};
+use super::{HASH_BITS, LENGTH_MAX, Migration, Part, payload_of};
 use crate::codec::{Decoder, Encoder, Ids};
 use crate::collections::hash::xxh3_64;
 use crate::collections::nested::Nested as _;
@@ -17,22 +24,31 @@ use crate::state::indexed::Indexed;
 use crate::{Canonical as _, Causal, Document, Dot, DotSet, DotStore, Path, ReplicaId, Step, Summary, Value, Writer};
 
 const FORMAT: u8 = 1;
+/// The width of the hash at the end of a record's id. The last 16 bits of the result's id stand above it.
+const RECORD_HASH_BITS: u32 = 24;
 
+/// A record or a dismissal. The id of its writer says which.
 pub(super) struct Record {
+    /// The writer of the result that it is about.
     pub(super) result: ReplicaId,
+    /// The time at which the result was computed, in milliseconds since 1970.
     pub(super) time_ms: u64,
+    /// The [keys](super::fields::Field::key) of the fields that the result has filled.
     pub(super) fields: Vec<u64>,
-    /// How many dots the result has written into each of the fields. It is empty if that is unknown.
+    /// The number of dots that the result has written into each of the fields. It is empty if that is unknown.
     pub(super) sizes: Vec<u64>,
     /// All dots that its replica had seen, and those that were live in the old fields.
     pub(super) history: Summary,
 }
 
 impl Record {
-    /// Reads the records of all migrations, with their writers. It skips those of an unknown format.
+    /// Reads the records and dismissals of all migrations among `dots`, with their writers. Skips those of an unknown
+    /// format.
     pub(super) fn all<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<(ReplicaId, Self)> {
         let read = |writer| {
-            Migration::of(writer).filter(|(_, part)| matches!(part, Part::Record | Part::Dismissal))?;
+            Migration::of_writer(writer).filter(|(_, part)| matches!(part, Part::Record | Part::Dismissal))?;
+
+            // The path of a set's entry ends with its element. That finds the bytes whatever type `S` is.
             let mut path = Path::new();
             S::default().observe(&held.entry(Dot::known(writer, 1))?, &mut path);
             let Some(Step::Element(Value::Bytes(bytes))) = path.last() else { return None };
@@ -44,12 +60,17 @@ impl Record {
     /// Returns a state that holds this record. If the data type is no struct, or the record is too large, it has only the dot.
     pub(super) fn to_state<S: DotStore>(&self, migration: Migration, part: Part) -> Causal<S> {
         let bytes = self.encode();
-        let edits = self.history.seen.difference(&Migration::dots_among(&self.history.seen)).len();
-        let tag = u64::from(lower_half(self.result) as u16);
+        let user_edits = self.history.seen.difference(&Migration::dots_among(&self.history.seen)).len();
+        let result_tag = u64::from(payload_of(self.result) as u16);
         let hash = xxh3_64(&bytes);
-        let rest =
-            if part == Part::Record { edits.min(LENGTH_MAX) << HASH_BITS | tag << 24 | hash >> 40 } else { hash };
-        let writer = migration.id(part, rest);
+        let payload = if part == Part::Record {
+            user_edits.min(LENGTH_MAX) << HASH_BITS | result_tag << RECORD_HASH_BITS | hash >> (64 - RECORD_HASH_BITS)
+        } else {
+            hash
+        };
+        let writer = migration.id(part, payload);
+
+        // `S` has no cursor for the field. But a struct decodes the bytes of a document, and keeps unknown fields.
         let mut document = Causal::<Document>::new();
         document.edit_root(&mut Writer::new(writer), &mut |root| {
             root.g_set(Migration::FIELD).insert(Value::Bytes(bytes.clone()));
@@ -59,20 +80,23 @@ impl Record {
         state
     }
 
-    /// Returns how many edits a result had seen, if this writer is that of one of its records.
+    /// Reads from the id of a record's writer how many edits its result had seen. Returns `None` if the record is
+    /// about another result than this one.
     pub(super) fn edits_seen(writer: ReplicaId, result: ReplicaId) -> Option<u64> {
-        ((lower_half(writer) >> 24) as u16 == lower_half(result) as u16).then_some(lower_half(writer) >> HASH_BITS)
+        let is_about_result = (payload_of(writer) >> RECORD_HASH_BITS) as u16 == payload_of(result) as u16;
+        is_about_result.then_some(payload_of(writer) >> HASH_BITS)
     }
 
     /// Counts the states in which a migration has run. Replicas that had seen equally many edits count once.
     pub(super) fn count_states(migration: Migration, seen: &DotSet) -> usize {
         let mut edits_seen: Vec<_> =
-            migration.writers(Part::Record, seen).iter().map(|it| lower_half(*it) >> HASH_BITS).collect();
+            migration.writers(Part::Record, seen).iter().map(|it| payload_of(*it) >> HASH_BITS).collect();
         edits_seen.order();
         edits_seen.dedup();
         edits_seen.len()
     }
 
+    /// Returns how many dots the result has written into the field with this key, or 0 if that is not recorded.
     pub(super) fn size_of(&self, field: u64) -> u64 {
         self.fields.iter().zip(&self.sizes).find(|(key, _)| **key == field).map_or(0, |(_, size)| *size)
     }
@@ -97,15 +121,18 @@ impl Record {
             time_ms: from.varint().ok()?,
             fields: numbers_of(from.bytes().ok()?),
             history: Summary::decode(from.bytes().ok()?).ok()?,
+            // The sizes are optional.
             sizes: numbers_of(from.bytes().unwrap_or_default()),
         })
     }
 }
 
+/// Writes numbers in 8 bytes each, little-endian.
 fn bytes_of(numbers: &[u64]) -> Vec<u8> {
     numbers.iter().through(|number| number.to_le_bytes()).collect()
 }
 
+/// Reads numbers of 8 bytes each, little-endian. Ignores a shorter rest.
 fn numbers_of(bytes: &[u8]) -> Vec<u64> {
     bytes.as_chunks().0.iter().map(|number| u64::from_le_bytes(*number)).collect()
 }

@@ -1,23 +1,34 @@
-//! Reports the edits that go with a replaced result, where no hidden entry stands for them.
+//! Reports the edits that users lose when the result of a migration is replaced, where no hidden entry stands for them.
 //!
-//! A deletion leaves no entry, and nothing tells which item of one result is which of another. So such edits cannot be carried
-//! over, or reported one by one. The report has the whole field, as it looked on this replica before the removal arrived.
-//! Its edit puts copies of the replaced entries in the place of those of the remaining result.
+//! A *result* is the data that one run of a migration has written, and its *remover* is the dot that its removal takes.
+//! A deletion leaves no entry, and nothing tells which item of one result is which of another. So such edits cannot be
+//! carried over, or reported one by one. The report has the whole field, as it looked on this replica before the removal
+//! arrived. Its edit puts copies of the replaced entries in the place of those of the remaining result.
+//!
+//! For example, a user deletes "b" from the list `[a, b]` of one result. A merge replaces that result by `[a, b, c]`, so
+//! "b" is back. The conflict has `[a]` as written and `[a, b, c]` as shown, and writing it again gives `[a]`.
 
 use alloc::vec::Vec;
 
-use super::edits::resting;
-use super::fields::{field_of, in_field};
+use super::edits::edits_resting_on;
+use super::fields::{Field, field_of, in_field};
 use super::record::Record;
-use super::{Migration, Part, insert_all_of, remover_of};
+use super::{Migration, Part, insert_dots_of, remover_of};
 use crate::state::indexed::{first_entry, runs_among};
 use crate::state::query::Bond;
 use crate::visibility::{Located, add_part, encode_replacement, part_of};
 use crate::{Causal, Conflict, ConflictWatch, Dot, DotSet, DotStore, Kind, Merge as _, ReplicaId, Sender, Step};
 
+/// A field that some result has filled.
+struct FilledField<S: DotStore> {
+    field: Field,
+    /// A state with one entry of a result in it. A stored report finds its field and its migration by that.
+    sample: Causal<S>,
+}
+
 impl Migration {
-    /// Calls [`ConflictWatch::after_from`]. It leaves out what only migrations have done to each other, and adds the edited fields
-    /// of the results that the merge has removed.
+    /// Calls [`ConflictWatch::after_from`]. It leaves out what only migrations have done to each other, and adds the
+    /// edited fields of the results that the merge has removed.
     #[doc(hidden)]
     pub fn conflicts_after<S: DotStore>(
         watch: &mut ConflictWatch,
@@ -26,90 +37,110 @@ impl Migration {
         sender: Option<&Sender>,
     ) -> Vec<Conflict> {
         let mut conflicts = watch.after_from(state, merging, sender);
-        let (gone, fresh) = merging;
+        let (removed_entries, new_dots) = merging;
+
+        // Keep the conflicts of users' edits, and those of results that have not lost to a migration.
         if !conflicts.is_empty() {
-            let own = Self::dots_among(&state.seen);
+            let by_migrations = Self::dots_among(&state.seen);
             conflicts.retain(|Conflict { dot, winner, .. }| {
-                !own.contains(*dot) || Self::is_result(dot.replica()) && winner.is_none_or(|it| !own.contains(it))
+                !by_migrations.contains(*dot)
+                    || Self::is_result(dot.replica()) && winner.is_none_or(|winner| !by_migrations.contains(winner))
             });
         }
 
-        // A remover has one dot, and no entry.
-        if fresh.rows().any(|(writer, _)| fresh.last(writer) == 1 && !state.is_live(Dot::known(writer, 1))) {
+        // A remover has one dot, and no entry. Most merges bring no such writer, and need no search for results.
+        let may_have_remover =
+            new_dots.rows().any(|(writer, _)| new_dots.last(writer) == 1 && !state.is_live(Dot::known(writer, 1)));
+        if may_have_remover {
             for (result, _) in state.seen.rows() {
-                if let Some((migration, Part::Result)) = Self::of(result)
-                    && fresh.last(result) == 0
-                    && fresh.contains(remover_of(result, &state.seen))
+                // A result that arrives together with its removal never showed here, so nobody has lost anything.
+                if let Some((migration, Part::Result)) = Self::of_writer(result)
+                    && new_dots.last(result) == 0
+                    && new_dots.contains(remover_of(result, &state.seen))
                 {
-                    migration.add_edited_fields(result, watch, [state, gone], &mut conflicts);
+                    migration.report_edited_fields(result, watch, state, removed_entries, &mut conflicts);
                 }
             }
         }
         conflicts
     }
 
-    fn add_edited_fields<S: DotStore>(
+    /// Adds a conflict for each field in which users have lost edits, as a merge has removed `result`. `state` is the
+    /// state after that merge, and `removed_entries` has the entries that it took out.
+    fn report_edited_fields<S: DotStore>(
         self,
         result: ReplicaId,
         watch: &ConflictWatch,
-        [state, gone]: [&Causal<S>; 2],
+        state: &Causal<S>,
+        removed_entries: &Causal<S>,
         conflicts: &mut Vec<Conflict>,
     ) {
+        // Put the removed entries back into a copy of the state, which then has all results side by side.
         let mut before = state.clone();
-        let mut own = DotSet::new();
-        let mut others = Causal::<S>::new();
-        add_part(&mut before, &gone.held, &gone.seen);
+        add_part(&mut before, &removed_entries.held, &removed_entries.seen);
+
+        // `rivals` has dots and no entries, so merging it removes the other results.
+        let mut result_dots = DotSet::new();
+        let mut rivals = Causal::<S>::new();
         for writer in self.writers(Part::Result, &state.seen) {
-            insert_all_of(writer, &state.seen, if writer == result { &mut own } else { &mut others.seen });
+            insert_dots_of(writer, &state.seen, if writer == result { &mut result_dots } else { &mut rivals.seen });
         }
 
-        // The other results name the fields that users have emptied.
-        let mut keys = Vec::new();
-        let mut paths = Vec::new();
-        let mut all = own.clone();
-        let mut samples = Vec::new();
-        all.union_with(&others.seen);
+        // Only the other results still name a field that users have emptied in this one.
+        let mut all_results = result_dots.clone();
+        all_results.union_with(&rivals.seen);
+        let fields = fields_to_report(&before, &all_results, watch);
 
-        for run in runs_among(&before.held, &all) {
-            let at = Located::<S>::new(run, first_entry(&before.held, run), &watch.shape);
-            let (key, path) = field_of::<S>(&at.entry);
-            if (watch.has_all_fields || at.fit.leaves_at.is_none()) && !keys.contains(&key) {
-                keys.push(key);
-                paths.push(path);
-                let mut sample = DotSet::new();
-                sample.insert(run.first());
-                samples.push(part_of(&before.held, &sample));
-            }
-        }
-
+        // Take out the other results with the edits in their items. That leaves the fields as the user saw them.
         let is_in_item = |at: &Located<S>| at.path.iter().any(|step| matches!(step, Step::Item { .. }));
         let live = before.live();
         let records = Record::all(&state.held, &state.seen);
-        let in_others = resting(&before, &live, &|at, writer, _| others.seen.last(writer) > 0 && is_in_item(at));
-        others.seen.union_with(&in_others);
+        let edits_in_rivals =
+            edits_resting_on(&before, &live, &|at, writer, _| rivals.seen.last(writer) > 0 && is_in_item(at));
+        rivals.seen.union_with(&edits_in_rivals);
+        let rival_dots = rivals.seen.clone();
+        before.merge(rivals);
 
-        let theirs = others.seen.clone();
-        before.merge(others);
-        let mut ours = resting(&before, &live, &|_, writer, _| writer == result);
-        // Data in a whole item is hidden with it, and has a conflict of its own.
-        let displaced = resting(&before, &ours, &|at, _, bond| {
+        // Find the edits in the removed result, and those of them that no other conflict reports. Data in a whole item
+        // is hidden with it, and has a conflict of its own.
+        let mut to_restore = edits_resting_on(&before, &live, &|_, writer, _| writer == result);
+        let displaced = edits_resting_on(&before, &to_restore, &|at, _, bond| {
             bond != Bond::Refers || matches!(at.kind, Kind::List | Kind::Tree) || !is_in_item(at)
         });
-        ours.union_with(&own);
+        to_restore.union_with(&result_dots);
 
         let record = records.iter().map(|(_, it)| it).find(|it| it.result == result && !it.sizes.is_empty());
-        for ((key, path), sample) in keys.into_iter().zip(paths).zip(samples) {
+        for FilledField { field: Field { key, path }, sample } in fields {
             let within = |dots| in_field(&before.held, dots, key);
+
+            // A deleted entry does not say where it was. Without recorded sizes, a deletion counts for every field.
             let has_deletions = match record {
-                Some(record) => within(&own).len() < record.size_of(key),
-                None => before.live_within(&own) != own,
+                Some(record) => within(&result_dots).len() < record.size_of(key),
+                None => before.live_within(&result_dots) != result_dots,
             };
             if has_deletions || !within(&displaced).is_empty() {
-                let replaced = in_field(&state.held, &theirs, key);
-                let dot = remover_of(result, &state.seen);
-                let edit = encode_replacement(&before.held, [&within(&ours), &replaced], sample, dot);
-                conflicts.extend(watch.whole_field([&before, state], path, dot, edit));
+                let to_remove = in_field(&state.held, &rival_dots, key);
+                let remover = remover_of(result, &state.seen);
+                let edit = encode_replacement(&before.held, [&within(&to_restore), &to_remove], sample, remover);
+                conflicts.extend(watch.whole_field([&before, state], path, remover, edit));
             }
         }
     }
+}
+
+/// Lists the fields in which the dots of some results are live, each once. Leaves out the fields that the shape of the
+/// watch lacks, unless it reports all fields.
+fn fields_to_report<S: DotStore>(state: &Causal<S>, results: &DotSet, watch: &ConflictWatch) -> Vec<FilledField<S>> {
+    let mut fields = Vec::<FilledField<S>>::new();
+    for run in runs_among(&state.held, results) {
+        let at = Located::<S>::new(run, first_entry(&state.held, run), &watch.shape);
+        let field = field_of::<S>(&at.entry);
+        let is_watched = watch.has_all_fields || at.fit.leaves_at.is_none();
+        if is_watched && !fields.iter().any(|known| known.field.key == field.key) {
+            let mut first_dot = DotSet::new();
+            first_dot.insert(run.first());
+            fields.push(FilledField { field, sample: part_of(&state.held, &first_dot) });
+        }
+    }
+    fields
 }
