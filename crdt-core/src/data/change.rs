@@ -1,4 +1,11 @@
-//! What a reader notices after a merge.
+//! The types that describe what a reader notices of a merge or an edit.
+//!
+//! A *place* is one thing that a reader can see: a register, a counter, an element of a set, an item of a list, a text.
+//! A [`Change`] has the path to a place, and what was [`Observed`] there before and after. A place that looks as before
+//! is left out, whatever was written there.
+//!
+//! For example, a merge that turns the text "cat" in the field `title` into "cats" gives one change. Its path is
+//! `[Field("title")]`, it goes from `Length(3)` to `Length(4)`, and it has one [`Splice`] that inserts "s" at 3.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -8,7 +15,7 @@ use crate::collections::small::BTreeSet;
 use crate::collections::sort::Sort as _;
 use crate::{Dot, Parent, Value};
 
-/// What a merge reports as one change if it is new, whatever it holds.
+/// The things that a merge reports as one change if they are new, without a change for each place in them.
 #[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -103,7 +110,8 @@ pub struct Change {
 }
 
 impl Change {
-    /// Whether this place looks as before, but a write there may have made a key above it come or go.
+    /// Returns whether this place looks as before, but a write there may have made a key above it come or go. A key of
+    /// a map exists while it has any entry, also one that shows nothing.
     #[doc(hidden)]
     #[must_use]
     pub fn may_hide_a_key(&self) -> bool {
@@ -172,14 +180,17 @@ impl SubAssign for Extent {
     }
 }
 
-/// Leaves out places that look as before.
+/// Removes the changes of places that look as before.
 ///
-/// An item that moved may have the index that it had. If another item of the list has a new one, it is told nevertheless:
-/// whoever follows the list takes out and puts in all that moved.
+/// An item that moved may have the index that it had. If another item of its list has a new one, it is kept
+/// nevertheless: whoever follows the list takes out and puts in all items that moved.
 pub(crate) fn leave_out_unchanged(changes: &mut Vec<Change>) {
+    // A crowded place was not read, so it may differ.
     let differs = |change: &Change| {
         change.before != change.after || !change.splices.is_empty() || change.after == Observed::Crowded
     };
+
+    // Collect the paths of the lists in which some item has another index.
     let mut lists = BTreeSet::<Path>::new();
     for change in changes.iter().filter(|change| differs(change)) {
         if [&change.before, &change.after].iter().any(|observed| matches!(observed, Observed::Index(_)))
@@ -196,49 +207,58 @@ pub(crate) fn leave_out_unchanged(changes: &mut Vec<Change>) {
     });
 }
 
-/// A piece of a text: what is before it, its length, and what it says.
-pub(crate) type Piece = (Extent, Extent, String);
+/// Consecutive characters of a text.
+pub(crate) struct Piece {
+    /// The length of the text before them.
+    pub(crate) at: Extent,
+    pub(crate) len: Extent,
+    pub(crate) text: String,
+}
 
-/// What turns a text into another one, if these pieces are taken out of the first one and those are in the second.
+/// Returns the ascending splices that turn an old text into a new one. `removed` are the pieces that only the old text
+/// has, at their positions there. `inserted` are those that only the new one has, at their positions there.
 ///
 /// If `may_stay` is set, a piece can be in both lists only because another dot shows it now. That is no change.
-pub(crate) fn splices(mut gone: Vec<Piece>, mut new: Vec<Piece>, may_stay: bool) -> Vec<Splice> {
-    gone.order_by_key(|(at, ..)| at.len);
-    new.order_by_key(|(at, ..)| at.len);
-    let mut gone = gone.into_iter().peekable();
-    let mut new = new.into_iter().peekable();
+pub(crate) fn splices_of_pieces(mut removed: Vec<Piece>, mut inserted: Vec<Piece>, may_stay: bool) -> Vec<Splice> {
+    removed.order_by_key(|piece| piece.at.len);
+    inserted.order_by_key(|piece| piece.at.len);
+    let mut removed = removed.into_iter().peekable();
+    let mut inserted = inserted.into_iter().peekable();
 
-    // How far both texts were compared.
-    let (mut before, mut after) = (Extent::default(), Extent::default());
+    // The positions up to which the two texts were compared.
+    let mut in_old = Extent::default();
+    let mut in_new = Extent::default();
     let mut splices = Vec::new();
     loop {
-        let kept = [gone.peek().map(|piece| piece.0 - before), new.peek().map(|piece| piece.0 - after)];
-        let Some(kept) = kept.into_iter().flatten().min_by_key(|kept| kept.len) else { return splices };
-        before += kept;
-        after += kept;
+        // Skip the text that both have, up to the next piece of either list.
+        let distances = [removed.peek().map(|piece| piece.at - in_old), inserted.peek().map(|piece| piece.at - in_new)];
+        let Some(kept) = distances.into_iter().flatten().min_by_key(|distance| distance.len) else { return splices };
+        in_old += kept;
+        in_new += kept;
 
+        // Join all pieces that follow each other from here into one splice.
         let mut splice =
-            Splice { at: after, removed: Extent::default(), inserted: Extent::default(), text: String::new() };
-        let mut removed = String::new();
-        while let Some((_, len, text)) = gone.next_if(|piece| piece.0 == before) {
-            removed.push_str(&text);
+            Splice { at: in_new, removed: Extent::default(), inserted: Extent::default(), text: String::new() };
+        let mut removed_text = String::new();
+        while let Some(Piece { len, text, .. }) = removed.next_if(|piece| piece.at == in_old) {
+            removed_text.push_str(&text);
             splice.removed += len;
-            before += len;
+            in_old += len;
         }
-
-        while let Some((_, len, text)) = new.next_if(|piece| piece.0 == after) {
+        while let Some(Piece { len, text, .. }) = inserted.next_if(|piece| piece.at == in_new) {
             splice.inserted += len;
             splice.text.push_str(&text);
-            after += len;
+            in_new += len;
         }
 
-        if !may_stay || splice.text != removed {
+        if !may_stay || splice.text != removed_text {
             splices.push(splice);
         }
     }
 }
 
-/// Whether a value is a tag of JSON without id or numbers.
+/// Returns whether a value is `{}` or `[]`. JSON writes such a *tag* into a register to say that an object or an array
+/// stands at that place. Other tags also hold the id of the content, or packed numbers.
 pub(crate) fn is_bare_tag(value: &Value) -> bool {
     matches!(value, Value::Record(fields) if fields.is_empty())
         || matches!(value, Value::List(items) if items.is_empty())

@@ -1,131 +1,181 @@
-//! Says in one pass over a text or list what several steps have done to it, one after the other.
+//! Combines the steps of an edit, made one after the other, into one description of what it did to a text or a list.
+//!
+//! A [`Splice`] replaces a range of a text. Its position counts in the text as the splices before it have left that. The
+//! steps of an edit come in any order and may overlap. A report needs splices that ascend and do not touch.
+//!
+//! ```text
+//! "cat"   insert "s" at 3      "cats"
+//!         replace 0..1 by "b"  "bats"
+//!         remove 2..4          "ba"       combined: replace 0..1 by "b", then remove 2..3
+//! ```
+//!
+//! A list is treated as a text whose items have the length 1 and no content. Steps are combined by halves, as in a merge
+//! sort, because one by one would cost the square of their number.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::collections::sort::Sort as _;
+use crate::collections::utf8::byte_at;
 use crate::data::change::{Extent, Splice};
 
-/// What happens at an index of a list.
+/// An event at an index of a list. The index counts in the list as the earlier steps have left it.
 #[derive(Clone, Copy)]
 pub(crate) enum ListStep {
     Removed(usize),
     Inserted(usize),
     /// An item is there that was in the list from the start.
-    Seen(usize),
+    Seen(ItemAt),
+}
+
+/// An item of a list at an index. They are ordered by index.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ItemAt {
+    pub(crate) index: usize,
+    /// Any number by which the caller knows the item.
+    pub(crate) item: usize,
+}
+
+/// The combined effect of consecutive steps on a list.
+#[derive(Default)]
+struct ListEffect {
+    /// The insertions and removals, as ascending splices without text.
+    splices: Vec<Splice>,
+    /// The items that were seen, each at its index before the first of these steps.
+    seen: Vec<ItemAt>,
 }
 
 const NOTHING: Extent = Extent { len: 0, utf16: 0 };
 
-/// Splices that ascend and do not touch, with the effect of these. By halves, as one by one would cost the square of their number.
-pub(crate) fn all(mut steps: Vec<Splice>) -> Vec<Splice> {
+/// Combines splices that were made one after the other into a list with the same effect, in which they ascend and do
+/// not touch.
+pub(crate) fn compose_all(mut steps: Vec<Splice>) -> Vec<Splice> {
     if steps.len() < 2 {
         return steps;
     }
     let later = steps.split_off(steps.len() / 2);
-    both(all(steps), all(later))
+    compose_splices(compose_all(steps), compose_all(later))
 }
 
-/// The index before all steps of each item that was [seen](ListStep::Seen), with the number that its step has.
-pub(crate) fn first_indexes(steps: &[(usize, ListStep)]) -> Vec<(usize, usize)> {
-    follow(steps).1
+/// Returns each item that was [seen](ListStep::Seen), at the index that it had before all steps.
+pub(crate) fn original_indexes(steps: &[ListStep]) -> Vec<ItemAt> {
+    compose_list_steps(steps).seen
 }
 
-fn follow(steps: &[(usize, ListStep)]) -> (Vec<Splice>, Vec<(usize, usize)>) {
-    let splice = |at, removed, inserted| {
+/// Combines the steps on one list by halves, and traces the items that were seen back to the start.
+fn compose_list_steps(steps: &[ListStep]) -> ListEffect {
+    let one_splice = |at, removed, inserted| {
         let [at, removed, inserted] = [at, removed, inserted].map(|len| Extent { len, utf16: len });
-        (Vec::from([Splice { at, removed, inserted, text: String::new() }]), Vec::new())
+        ListEffect { splices: Vec::from([Splice { at, removed, inserted, text: String::new() }]), seen: Vec::new() }
     };
     match *steps {
-        [] => Default::default(),
-        [(_, ListStep::Removed(index))] => splice(index, 1, 0),
-        [(_, ListStep::Inserted(index))] => splice(index, 0, 1),
-        [(item, ListStep::Seen(index))] => (Vec::new(), Vec::from([(index, item)])),
+        [] => ListEffect::default(),
+        [ListStep::Removed(index)] => one_splice(index, 1, 0),
+        [ListStep::Inserted(index)] => one_splice(index, 0, 1),
+        [ListStep::Seen(item)] => ListEffect { splices: Vec::new(), seen: Vec::from([item]) },
         _ => {
             let (earlier, later) = steps.split_at(steps.len() / 2);
-            let (first, mut seen) = follow(earlier);
-            let (second, mut seen_later) = follow(later);
-            seen_later.order();
+            let mut earlier = compose_list_steps(earlier);
+            let mut later = compose_list_steps(later);
 
-            let mut passed = first.iter().peekable();
+            // The indexes of the later half count in the list as the earlier half has left it. Take back what that has
+            // inserted and removed before each. The shift may be negative, so it wraps.
+            later.seen.order();
+            let mut splices = earlier.splices.iter().peekable();
             let mut shift = 0usize;
-            for (index, _) in &mut seen_later {
-                while let Some(splice) = passed.next_if(|splice| splice.at.len <= *index) {
+            for ItemAt { index, .. } in &mut later.seen {
+                while let Some(splice) = splices.next_if(|splice| splice.at.len <= *index) {
                     shift = shift.wrapping_add(splice.removed.len).wrapping_sub(splice.inserted.len);
                 }
                 *index = index.wrapping_add(shift);
             }
 
-            seen.append(&mut seen_later);
-            (both(first, second), seen)
+            earlier.seen.append(&mut later.seen);
+            ListEffect { splices: compose_splices(earlier.splices, later.splices), seen: earlier.seen }
         }
     }
 }
 
-/// Both lists ascend. The walk goes along the text that lies between them.
-fn both(first: Vec<Splice>, second: Vec<Splice>) -> Vec<Splice> {
+/// Combines two sorted lists of splices into one with the same effect as applying `first` and then `second`.
+///
+/// It walks along the *middle text*, which `first` has made and `second` changes. There, an insertion of `first` and a
+/// removal of `second` are both ranges, and where they overlap they cancel each other.
+fn compose_splices(first: Vec<Splice>, second: Vec<Splice>) -> Vec<Splice> {
     let mut first = first.into_iter().peekable();
     let mut second = second.into_iter().peekable();
-    // What the second list has inserted and removed so far.
-    let mut added = NOTHING;
-    let mut taken = NOTHING;
-    let mut all = Vec::new();
+    let mut composed = Vec::new();
     let least = |extents: [Option<Extent>; 2]| extents.into_iter().flatten().min_by_key(|extent| extent.len);
-    while let Some(mut at) = least([first.peek().map(|it| it.at), second.peek().map(|it| it.at + taken - added)]) {
-        let mut whole = Splice { at: at + added - taken, removed: NOTHING, inserted: NOTHING, text: String::new() };
-        // What is left of an insertion of the first list, and of a removal of the second.
-        let mut new = NOTHING;
+
+    // These count what `second` has inserted and removed so far. Its positions are in the final text, and
+    // `at + removed - inserted` is such a position in the middle text.
+    let mut inserted = NOTHING;
+    let mut removed = NOTHING;
+
+    // Each round begins at the next splice of either list, and joins all that touch or overlap from there on.
+    while let Some(mut at) = least([first.peek().map(|it| it.at), second.peek().map(|it| it.at + removed - inserted)]) {
+        let mut joined =
+            Splice { at: at + inserted - removed, removed: NOTHING, inserted: NOTHING, text: String::new() };
+
+        // The rest of an insertion of `first` that lies ahead of `at`. Its content is `text[byte..]`.
+        let mut open_insertion = NOTHING;
         let mut text = String::new();
         let mut byte = 0;
-        let mut going = NOTHING;
+        // The rest of a removal of `second` that lies ahead of `at`.
+        let mut open_removal = NOTHING;
+
         loop {
-            if let Some(splice) = first.next_if(|it| new == NOTHING && it.at.len == at.len) {
-                whole.removed += splice.removed;
-                new = splice.inserted;
+            if let Some(splice) = first.next_if(|it| open_insertion == NOTHING && it.at.len == at.len) {
+                // A splice of `first` begins here. Its removal is final, but its insertion may be removed again.
+                joined.removed += splice.removed;
+                open_insertion = splice.inserted;
                 text = splice.text;
                 byte = 0;
-            } else if let Some(splice) = second.next_if(|it| going == NOTHING && (it.at + taken - added).len == at.len)
+            } else if let Some(splice) =
+                second.next_if(|it| open_removal == NOTHING && (it.at + removed - inserted).len == at.len)
             {
-                whole.inserted += splice.inserted;
-                whole.text.push_str(&splice.text);
-                added = added + splice.inserted;
-                taken = taken + splice.removed;
-                going = splice.removed;
-            } else if new != NOTHING {
-                let ahead =
-                    if going == NOTHING { second.peek().map(|it| it.at + taken - added - at) } else { Some(going) };
-                let part = least([Some(new), ahead]).unwrap_or(new);
-                let rest = &text[byte..];
+                // A splice of `second` begins here. Its insertion is final, but it may remove what `first` inserted.
+                joined.inserted += splice.inserted;
+                joined.text.push_str(&splice.text);
+                inserted += splice.inserted;
+                removed += splice.removed;
+                open_removal = splice.removed;
+            } else if open_insertion != NOTHING {
+                // Pass inserted text, up to where a removal of `second` begins or ends. It stays unless one is open.
+                let to_boundary = if open_removal == NOTHING {
+                    second.peek().map(|it| it.at + removed - inserted - at)
+                } else {
+                    Some(open_removal)
+                };
+                let part = least([Some(open_insertion), to_boundary]).unwrap_or(open_insertion);
 
                 // The items of a list have no text.
-                let piece = if rest.is_empty() {
-                    rest
+                let rest = &text[byte..];
+                let piece = if rest.is_empty() { rest } else { &rest[..byte_at(rest, open_insertion.len, part.len)] };
+                if open_removal == NOTHING {
+                    joined.inserted += part;
+                    joined.text.push_str(piece);
                 } else {
-                    &rest[..crate::collections::utf8::byte_at(rest, new.len, part.len)]
-                };
-                if going == NOTHING {
-                    whole.inserted += part;
-                    whole.text.push_str(piece);
-                } else {
-                    going -= part;
+                    open_removal -= part;
                 }
 
-                at = at + part;
-                new = new - part;
-                byte = byte + piece.len();
-            } else if going != NOTHING {
-                let part = least([Some(going), first.peek().map(|it| it.at - at)]).unwrap_or(going);
-                whole.removed += part;
-                at = at + part;
-                going = going - part;
+                at += part;
+                open_insertion -= part;
+                byte += piece.len();
+            } else if open_removal != NOTHING {
+                // Remove original text, up to the next splice of `first`.
+                let part = least([Some(open_removal), first.peek().map(|it| it.at - at)]).unwrap_or(open_removal);
+                joined.removed += part;
+                at += part;
+                open_removal -= part;
             } else {
                 break;
             }
         }
 
-        if whole.removed != NOTHING || whole.inserted != NOTHING {
-            all.push(whole);
+        // Nothing is left of an insertion that was removed again.
+        if joined.removed != NOTHING || joined.inserted != NOTHING {
+            composed.push(joined);
         }
     }
-    all
+    composed
 }

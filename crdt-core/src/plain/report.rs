@@ -1,10 +1,28 @@
-//! The conflicts of a form's save. They are plain data, as no hidden entry is stored for them.
+//! Reports the conflicts of saving a form. They are plain data, as no hidden entry is stored for them.
+//!
+//! A form is filled from a *base* and saved later, while others may have edited the data. The planner turns the save into
+//! a [`Patch`], and finds two kinds of conflict:
+//!
+//! - A change of the form is *dropped* if it lies in an item that somebody has removed since the base.
+//! - A [`Loss`] is a place where the patch takes away an edit that somebody has made since the base. That place is read
+//!   before and after the patch, and reported if the edit is really gone.
+//!
+//! For example, a form opens with the title "Plan". A colleague changes it to "Plan B", and then the form saves "Draft".
+//! The conflict has "Plan B" as written and "Draft" as shown.
 
 use alloc::vec::Vec;
 
 use super::{Loss, Op, Patch, Shape, Snapshot, Stored, Sweep, TOPS, View, spell_id};
 use crate::types::view;
 use crate::{Conflict, ConflictKind, Dot, DotStore, Edit, EditError, Parent, Path, Step, Timestamp, Value};
+
+/// The place of a [`Loss`], as it is at one moment.
+struct Reading {
+    data: Snapshot,
+    /// Whether it is a rich text that has all parts that it must keep. Then the edit is not lost, even
+    /// if the text has changed.
+    has_all_parts: bool,
+}
 
 impl Patch {
     /// Like [`apply`](Self::apply). Returns the changes that it has dropped, and then the edits that it has taken away.
@@ -19,7 +37,8 @@ impl Patch {
         stamp: Timestamp,
         sweep: Sweep,
     ) -> Result<Vec<Conflict>, EditError> {
-        let own = edit.next_dot(1);
+        // The first dot of the save stands for all of it. A placeholder stands for an edit whose writer is unknown.
+        let save_dot = edit.next_dot(1);
         let unknown = Dot::known(Self::NEW, 1);
         let conflict = |kind, path: Path, written, shown, dot: Option<Dot>, winner| Conflict {
             kind,
@@ -31,27 +50,30 @@ impl Patch {
             edit: Vec::new(),
         };
 
+        // Report the changes of the form that lie in removed items.
         let mut conflicts = Vec::new();
         for (around, op) in &self.writes {
             let Op::Dropped(step, data) = op else { continue };
             let path = around.iter().chain([step]).cloned().collect();
-            conflicts.push(conflict(ConflictKind::Removed, path, data.into(), Snapshot::Absent, own, None));
+            conflicts.push(conflict(ConflictKind::Removed, path, data.into(), Snapshot::Absent, save_dot, None));
         }
 
-        let read = |edit: &Edit<'_, S>| {
-            let all = |root: View<'_>| Vec::from_iter(losses.iter().map(|loss| loss.read(root)));
-            if losses.is_empty() { Vec::new() } else { view::with(shape, edit.view(), all).unwrap_or_default() }
+        // Read the place of each loss before and after the patch.
+        let read_losses = |edit: &Edit<'_, S>| {
+            let read_all = |root: View<'_>| Vec::from_iter(losses.iter().map(|loss| loss.read(root)));
+            if losses.is_empty() { Vec::new() } else { view::with(shape, edit.view(), read_all).unwrap_or_default() }
         };
-        let before = read(edit);
+        let before = read_losses(edit);
         self.apply(edit, shape, stamp, sweep)?;
+        let after = read_losses(edit);
 
-        let after = read(edit);
-        for ((loss, (written, _)), (shown, has_all_parts)) in losses.into_iter().zip(before).zip(after) {
-            let written = loss.written.unwrap_or(written);
+        // A removal always takes the edit away. Any other write may have left the place as it was.
+        for ((loss, before), Reading { data: shown, has_all_parts }) in losses.into_iter().zip(before).zip(after) {
+            let written = loss.written.unwrap_or(before.data);
             if loss.kind == ConflictKind::Removed {
-                conflicts.push(conflict(loss.kind, loss.path, written, Snapshot::Absent, loss.dot, own));
+                conflicts.push(conflict(loss.kind, loss.path, written, Snapshot::Absent, loss.dot, save_dot));
             } else if written != shown && !has_all_parts {
-                conflicts.push(conflict(loss.kind, loss.path, written, shown, loss.dot, own));
+                conflicts.push(conflict(loss.kind, loss.path, written, shown, loss.dot, save_dot));
             }
         }
         Ok(conflicts)
@@ -59,33 +81,39 @@ impl Patch {
 }
 
 impl Loss {
-    /// Reads its place for a report. Also returns whether that is a rich text with all parts that it must keep.
-    fn read(&self, root: View<'_>) -> (Snapshot, bool) {
+    /// Reads the place of this loss: the position of a moved item, and otherwise the data there.
+    fn read(&self, root: View<'_>) -> Reading {
         if self.kind == ConflictKind::Moved {
-            return (position(root, &self.path).unwrap_or_default(), false);
+            return Reading { data: position(root, &self.path).unwrap_or_default(), has_all_parts: false };
         }
-        let Some(place) = view_at(root, &self.path) else { return (Snapshot::Absent, false) };
+        let Some(place) = view_at(root, &self.path) else {
+            return Reading { data: Snapshot::Absent, has_all_parts: false };
+        };
+
         #[cfg(not(crdt_small))]
         if let Some(parts) = &self.parts {
             let blocks = View::new(&Shape::new(place.shape.of), place.stored).read();
-            return (place.read(), parts.is_within(&super::parts::Parts::read(&blocks)));
+            return Reading { data: place.read(), has_all_parts: parts.is_within(&super::parts::Parts::read(&blocks)) };
         }
-        (place.read(), false)
+        Reading { data: place.read(), has_all_parts: false }
     }
 }
 
+/// Follows a path from the root. Returns `None` if it leads nowhere.
 fn view_at<'a>(root: View<'a>, path: &[Step]) -> Option<View<'a>> {
     path.iter().try_fold(root, View::place)
 }
 
 /// Reads where an item or a node stands, as `{ index }` or `{ parent, index }`.
 fn position(root: View<'_>, path: &[Step]) -> Option<Snapshot> {
-    let (Step::Item { id, .. }, way) = path.split_last()? else { return None };
-    let around = view_at(root, way)?;
+    let (Step::Item { id, .. }, container_path) = path.split_last()? else { return None };
+    let container = view_at(root, container_path)?;
     let entry = |name: &str, value: Value| (name.into(), value.into());
-    let Stored::Tree(tree) = around.stored else {
-        return Some(Snapshot::Map([entry("index", around.position(*id)?.into())].into()));
+    let Stored::Tree(tree) = container.stored else {
+        return Some(Snapshot::Map([entry("index", container.position(*id)?.into())].into()));
     };
+
+    // A parent is the id of a node, or the name of a top of the tree.
     let parent = match tree.parent(*id)? {
         Parent::Node(parent) => spell_id(parent).into(),
         top => TOPS.iter().find(|(_, it)| *it == top)?.0.into(),
@@ -94,7 +122,8 @@ fn position(root: View<'_>, path: &[Step]) -> Option<Snapshot> {
 }
 
 impl Conflict {
-    /// The part of [`write_again`](Self::write_again) for the conflict of a form.
+    /// Does [`write_again`](Self::write_again) for the conflict of a form. That has no stored edit, so this plans one
+    /// that assigns the written data to its place, or moves the item back.
     pub(crate) fn assign_again<S: DotStore>(&self, root: &mut Edit<'_, S>, stamp: Timestamp) -> Result<(), EditError> {
         let shape = S::plain_shape();
         let is_move = self.kind == ConflictKind::Moved;

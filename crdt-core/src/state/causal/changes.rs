@@ -1,10 +1,16 @@
-//! What a reader notices of a merge.
+//! Merges a delta and reports what a reader notices, or lists the places that a merge would touch.
+//!
+//! A merge *touches* the entries that it adds and those that it removes. Only their places can change, so only these are
+//! read, once before the merge and once after it. The [`Reporter`] does the reading.
+//!
+//! For example, a delta overwrites the register `title`: it has one new entry, and retires the old one. Both lie at the
+//! same place, so there is one change, from the old value to the new one. Merging the delta again touches nothing.
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
 use super::Causal;
-use super::report::{Reporter, Reporting, Turn};
+use super::report::{Reporter, Reporting, StepSize, Touch};
 use crate::collections::sort::Sort as _;
 use crate::data::change::{Change, Outline, Path, Step};
 use crate::{Delta, DotRun, DotStore, Kind, Merge};
@@ -27,7 +33,8 @@ impl<S: DotStore> Causal<S> {
         self.merge_reporting(delta, Outline::Nothing)
     }
 
-    /// The same, with only one change for each new thing that is outlined.
+    /// Like [`merge_changes_and_unseen`](Self::merge_changes_and_unseen), with only one change for each new thing that
+    /// is outlined.
     #[doc(hidden)]
     pub fn merge_reporting(&mut self, delta: &Delta<S>, outline: Outline) -> (Vec<Change>, Vec<Path>) {
         self.merge_reporting_from(Cow::Borrowed(delta), outline)
@@ -36,15 +43,19 @@ impl<S: DotStore> Causal<S> {
     /// Like [`merge_reporting`](Self::merge_reporting). An empty state takes over the entries of an owned delta without a copy.
     #[doc(hidden)]
     pub fn merge_reporting_from(&mut self, delta: Cow<'_, Delta<S>>, outline: Outline) -> (Vec<Change>, Vec<Path>) {
-        let mut reporter = Reporter::new(self, Reporting { outline, is_in_order: false, has_paths: false }, false);
+        // A merge is one step: announce all its entries while the state is still as before.
+        let mut reporter = Reporter::for_merge(self, Reporting { outline, is_in_order: false, has_paths: false });
         let retired = self.retired_by(&delta);
-        let sizes = [retired.iter().map(|dots| dots.len() as usize).sum(), delta.entry_count()];
-        self.for_each_turn(&delta, &retired, &mut |turn, entry| reporter.touch(self, turn, entry, sizes));
+        let size =
+            StepSize { removed: retired.iter().map(|dots| dots.len() as usize).sum(), added: delta.entry_count() };
+        self.for_each_touch(&delta, &retired, &mut |touch, entry| reporter.touch(self, touch, entry, size));
         reporter.begin_step(self, delta.retired());
+
         match delta {
             Cow::Owned(delta) => self.merge(delta),
             Cow::Borrowed(delta) => self.merge(delta),
         };
+
         let report = reporter.finish(self);
         (report.changes, report.unseen)
     }
@@ -60,7 +71,7 @@ impl<S: DotStore> Causal<S> {
             return if delta.entry_count() == 0 { Vec::new() } else { Vec::from([Path::new()]) };
         }
         let mut places = Vec::<Path>::new();
-        self.for_each_touched(delta, |_, mut path| {
+        self.for_each_touched_path(delta, |_, mut path| {
             path.pop_if(|step| matches!(step, Step::Element(_) | Step::Item { .. }));
             if places.last() != Some(&path) {
                 places.push(path);
@@ -77,7 +88,7 @@ impl<S: DotStore> Causal<S> {
     #[must_use]
     pub fn paths_of(&self, delta: &Delta<S>) -> Vec<Path> {
         let mut paths = Vec::new();
-        self.for_each_touched(delta, |entry, mut path| {
+        self.for_each_touched_path(delta, |entry, mut path| {
             let mut kinds = Vec::new();
             S::kinds_of(entry, &mut kinds);
             if matches!((path.last(), kinds.last()), (Some(Step::Item { .. }), Some(Kind::List | Kind::Tree))) {
@@ -90,29 +101,33 @@ impl<S: DotStore> Causal<S> {
         paths
     }
 
-    /// Visits the entries that merging would put in or take out, with the way to each.
-    fn for_each_touched(&self, delta: &Delta<S>, mut touch: impl FnMut(&S::Entry, Path)) {
-        // What is observed in an empty store is nothing, at the price of the way there.
-        let nothing = S::default();
-        self.for_each_turn(delta, &self.retired_by(delta), &mut |_, entry| {
+    /// Visits the entries that merging this delta would add or remove, each with its path. The paths have no indexes.
+    fn for_each_touched_path(&self, delta: &Delta<S>, mut visit: impl FnMut(&S::Entry, Path)) {
+        // Observing an entry in an empty store gives its path, and reads no data.
+        let empty = S::default();
+        self.for_each_touch(delta, &self.retired_by(delta), &mut |_, entry| {
             let mut path = Path::new();
-            nothing.observe(entry, &mut path);
-            touch(entry, path);
+            empty.observe(entry, &mut path);
+            visit(entry, path);
         });
     }
 
-    /// The same by dots that share a place, with the entry of one of them.
-    fn for_each_turn(&self, delta: &Delta<S>, retired: &[DotRun], touch: &mut dyn FnMut(Turn, &S::Entry)) {
+    /// Visits the dots that merging this delta would add or remove, in runs that share a place, each with its first
+    /// entry. `retired` are the live dots that the delta removes.
+    fn for_each_touch(&self, delta: &Delta<S>, retired: &[DotRun], visit: &mut dyn FnMut(Touch, &S::Entry)) {
         let [fresh, known] = delta.entries.by_seen(&self.seen);
         for dots in fresh {
-            touch(Turn::Comes(dots), &delta.entries.get(dots.first()).expect("it has an entry"));
+            visit(Touch::Added(dots), &delta.entries.get(dots.first()).expect("it has an entry"));
         }
+
+        // Two replicas have used one dot for different entries, and that of the delta wins.
         for (dot, mine, theirs) in self.outranked(delta, &known) {
-            touch(Turn::Goes(dot.into()), &mine);
-            touch(Turn::Comes(dot.into()), &theirs);
+            visit(Touch::Removed(dot.into()), &mine);
+            visit(Touch::Added(dot.into()), &theirs);
         }
+
         for &dots in retired {
-            touch(Turn::Goes(dots), &self.held.entry(dots.first()).expect("dots to retire are live"));
+            visit(Touch::Removed(dots), &self.held.entry(dots.first()).expect("dots to retire are live"));
         }
     }
 }

@@ -34,7 +34,7 @@ impl<S: DotStore> Causal<S> {
         f: &mut dyn FnMut(&mut S::Cursor<'_>) -> Result<(), E>,
         allow: &dyn Fn(&Delta<S>) -> Result<(), E>,
     ) -> Result<(Delta<S>, Report), E> {
-        let mut reporter = options.reporting.map(|wanted| Reporter::new(self, wanted, true));
+        let mut reporter = options.reporting.map(|wanted| Reporter::for_edit(self, wanted));
         let mut delta = Delta::with_seed(self.hash_seed());
         let mut transaction = Transaction::new(self, writer, &mut delta, true);
         transaction.observer = reporter.as_mut().map(|reporter| reporter as &mut dyn Observer<S>);

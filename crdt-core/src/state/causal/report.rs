@@ -1,7 +1,22 @@
-//! What a reader notices of a merge or an edit.
+//! Works out what a reader notices of a merge or an edit, without comparing whole states.
 //!
-//! Both go by steps. Before a step, the [`Reporter`] is told which entries come and go, and reads each new place once. At the end
-//! it reads all places again. A merge is one step, and an edit has one for each write.
+//! A *place* is one thing that a reader can see: a register, a counter, an element, an item of a list, a node, a text.
+//! The [`Reporter`] reads each place once before it is first touched, and once at the end. What differs is a [`Change`].
+//!
+//! The state changes in *steps*. A merge is one step, and an edit has one for each write. Each step goes like this:
+//!
+//! 1. [`Reporter::touch`] announces each entry that is about to be added or removed, and notes its place.
+//! 2. [`Reporter::begin_step`] notes what else the step may show or hide, and saves the text that it may remove.
+//! 3. The state changes.
+//! 4. [`Reporter::end_step`] turns the step into splices of texts and shifts of indexes.
+//!
+//! For example, an edit removes `a` from the list `[a, b]`, and then sets `b.done`. The first step notes the item `a` at
+//! index 0. The second notes the flag as unset, and `b` at index 0, which the end corrects to its original index 1. The
+//! report says that `a` has gone from index 0, and that the flag is set.
+//!
+//! A *whole* item of a list, a value of a whole map and a node of a tree hide their content when they are removed, and
+//! show it when they come back. Those entries are the *dependents* of the step. An *outline* reports a new item as one
+//! change, without its content.
 
 use core::mem;
 
@@ -9,20 +24,20 @@ use alloc::vec::Vec;
 
 use super::Causal;
 use crate::collections::hash;
-use crate::collections::small::HashTable;
+use crate::collections::small::{BTreeSet, HashTable};
 use crate::collections::sort::Sort as _;
 use crate::data::change;
 use crate::data::change::{Change, Observed, Outline, Path, Piece, Splice, Step};
-use crate::data::compose;
+use crate::data::compose::{self, ItemAt, ListStep};
 use crate::state::edit::Observer;
 use crate::state::indexed::Indexed;
 use crate::state::query::{Overruled, Reveal, Sharers};
 use crate::{Dot, DotRun, DotSet, DotStore, Kind};
 
-/// Up to so many places are compared one by one.
+/// The number of places up to which a linear search finds one. More get a hash table.
 const SCANNED_MAX: usize = 8;
 
-/// What a merge or an edit has changed.
+/// The changes of a merge or an edit.
 #[doc(hidden)]
 #[derive(Default, Debug)]
 #[non_exhaustive]
@@ -39,11 +54,11 @@ pub struct Report {
     pub retired: DotSet,
 }
 
-/// What a [`Report`] says.
+/// The options of a [`Report`].
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct Reporting {
-    /// What is reported without its content.
+    /// The new things that are reported without their content.
     pub outline: Outline,
     /// Whether changes stand in the order of the writes. Then an item that was only edited has no change, whatever its index.
     /// Otherwise they are sorted by path.
@@ -52,84 +67,132 @@ pub struct Reporting {
     pub has_paths: bool,
 }
 
-/// Dots that share a place, and what a step does with their entries there.
+/// A run of dots that share a place, and what a step does with their entries.
 #[derive(Clone, Copy)]
-pub(super) enum Turn {
-    Comes(DotRun),
-    Goes(DotRun),
-    /// They lie in a whole item that may come or go.
-    Stays(DotRun),
+pub(super) enum Touch {
+    Added(DotRun),
+    Removed(DotRun),
+    /// They stay live, but the step may show or hide them.
+    Dependent(DotRun),
+}
+
+/// Upper bounds on the number of entries that a step removes and adds.
+#[derive(Clone, Copy)]
+pub(super) struct StepSize {
+    pub(super) removed: usize,
+    pub(super) added: usize,
 }
 
 /// A place that may change, as it was before.
-struct Touched {
-    /// Without indexes. The path alone is not enough: a document may hold stores of two kinds under one name.
+struct TouchedPlace {
+    /// Its path, without indexes. The path alone is not enough: a document may hold stores of two kinds under one name.
     path: Path,
-    /// The kinds around the place, and last its own.
+    /// The kinds of the stores around the place, and last its own.
     kinds: Vec<Kind>,
-    /// The number of an entry that leads there, or through there.
+    /// The position in [`Reporter::entries`] of an entry that lies at this place or inside it.
     entry: usize,
     before: Observed,
+    /// Whether the place is an item of a list, of which a reader sees the index.
     is_item: bool,
-    /// Whether the item itself comes, goes or moves.
+    /// Whether the item itself is inserted, removed or moved, and not only edited inside.
     is_arranged: bool,
     /// Whether it is a node that a cycle elsewhere has moved.
     is_displaced: bool,
-    /// What the ended steps have replaced, one after the other.
+    /// The splices of the ended steps, one after the other, if the place is a text.
     splices: Vec<Splice>,
-    /// Which of the texts of the open step it is.
+    /// Its position in [`Reporter::texts`], if it is a text that the open step touches.
     text: Option<usize>,
 }
 
-/// What the open step does to a text.
+/// The characters of one text that the open step touches.
 #[derive(Default)]
 struct TextStep {
     place: usize,
-    coming: DotSet,
-    going: DotSet,
-    /// What goes, as it was.
-    gone: Vec<Piece>,
+    added: DotSet,
+    removed: DotSet,
+    /// The removed characters with their positions, as they were before the step.
+    removed_pieces: Vec<Piece>,
     /// Restored characters can share their places with others. A reader may see these instead, before or after.
     sharers: Option<DotSet>,
-    /// Characters that stay, in a whole item that may come or go. And the same in runs, with what a reader saw of each.
-    staying: DotSet,
-    shown: Vec<(DotSet, Vec<Piece>)>,
+    /// The characters that stay live, in a whole item that the step may show or hide.
+    dependents: DotSet,
+    /// The dependents in runs, each with the pieces that a reader saw of it before the step.
+    dependents_before: Vec<(DotSet, Vec<Piece>)>,
 }
 
+/// An item of a list that the open step of an edit may insert, remove or move. They are ordered by index.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ItemStep {
+    /// Its index before the step, if it was in the list.
+    index: Option<usize>,
+    place: usize,
+}
+
+/// A tree whose shape the open step may change.
+struct TreeStep<S: DotStore> {
+    path: Path,
+    kinds: Vec<Kind>,
+    /// Any of its edges. A query finds the tree by that.
+    edge: S::Entry,
+}
+
+/// The place of an entry, as a reader sees it now.
+struct Reading {
+    /// The path to it, with the present index of each item.
+    path: Path,
+    observed: Observed,
+}
+
+/// Follows the steps of one merge or edit, and makes its [`Report`]. A place is named by its position in `places`.
 pub(crate) struct Reporter<S: DotStore> {
     wanted: Reporting,
     /// An edit reads its place at each step, as its cursor does. A merge must not, as a peer chooses how often.
     is_edit: bool,
-    /// What is observed in an empty store is nothing, at the price of the way there.
-    nothing: S,
-    places: Vec<Touched>,
+    /// Observing an entry in this empty store gives its path, and reads no data.
+    empty: S,
+    /// All touched places, in the order in which they were first touched.
+    places: Vec<TouchedPlace>,
+    /// Finds a place by its path, once there are more than [`SCANNED_MAX`]. It is filled when it is searched.
     table: HashTable<u32>,
     seed: u64,
+    /// The entries through which the places are read again at the end.
     entries: Vec<S::Entry>,
-    /// What the steps of an edit have done to lists, and the index at which each item was first seen.
-    indexes: Vec<(usize, compose::ListStep)>,
+    /// A log of how an edit has shifted lists, and of the items that it first saw after a shift. Each step has the
+    /// place of its item.
+    list_steps: Vec<(usize, ListStep)>,
+
+    // The other fields describe the open step.
     texts: Vec<TextStep>,
-    /// The items that the open step may arrange, by their indexes before it.
-    items: Vec<(Option<usize>, usize)>,
-    /// The path and the kinds of each tree whose shape the open step may change, with one of its edges.
-    trees: Vec<(Path, Vec<Kind>, S::Entry)>,
-    /// The entries that the open step may bring into view, or take out of it.
+    items: Vec<ItemStep>,
+    trees: Vec<TreeStep<S>>,
+    /// The entries that the step may show or hide without touching them.
     dependents: DotSet,
-    /// The places of the nodes whose entries are among those. Undos can give one any number of births.
-    revealed: crate::collections::small::BTreeSet<usize>,
+    /// The places of the nodes whose entries are among the dependents already. Undos can give a node any number of
+    /// births, and each would visit those entries again.
+    revealed: BTreeSet<usize>,
 }
 
 impl<S: DotStore> Reporter<S> {
-    pub(crate) fn new(state: &Causal<S>, wanted: Reporting, is_edit: bool) -> Self {
+    /// Makes a reporter that follows an edit as its [`Observer`].
+    pub(crate) fn for_edit(state: &Causal<S>, wanted: Reporting) -> Self {
+        Self::new(state, wanted, true)
+    }
+
+    /// Makes a reporter for a merge, whose caller announces its one step.
+    pub(super) fn for_merge(state: &Causal<S>, wanted: Reporting) -> Self {
+        Self::new(state, wanted, false)
+    }
+
+    fn new(state: &Causal<S>, wanted: Reporting, is_edit: bool) -> Self {
         Self {
             wanted,
             is_edit,
-            nothing: S::default(),
+            empty: S::default(),
             places: Vec::new(),
             table: HashTable::new(),
             seed: state.hash_seed(),
             entries: Vec::new(),
-            indexes: Vec::new(),
+            list_steps: Vec::new(),
             texts: Vec::new(),
             items: Vec::new(),
             trees: Vec::new(),
@@ -138,62 +201,68 @@ impl<S: DotStore> Reporter<S> {
         }
     }
 
-    fn find(&mut self, path: &[Step], kinds: &[Kind]) -> Option<usize> {
+    /// Returns the place with this path and these kinds, if it was touched before.
+    fn find_place(&mut self, path: &[Step], kinds: &[Kind]) -> Option<usize> {
         let Self { places, table, seed, .. } = self;
-        let is_it = |at: &u32| places[*at as usize].kinds == kinds && places[*at as usize].path == path;
+        let is_match = |at: &u32| places[*at as usize].kinds == kinds && places[*at as usize].path == path;
         if places.len() <= SCANNED_MAX {
-            return (0..places.len() as u32).find(is_it).map(|at| at as usize);
+            return (0..places.len() as u32).find(is_match).map(|at| at as usize);
         }
+
+        // Index the places that were added since the last search.
         let hash = |at: &u32| hash::of(*seed, &places[*at as usize].path[..]);
         for at in table.len() as u32..places.len() as u32 {
             table.insert_unique(hash(&at), at, hash);
         }
-        table.find(hash::of(*seed, path), is_it).map(|at| *at as usize)
+        table.find(hash::of(*seed, path), is_match).map(|at| *at as usize)
     }
 
-    fn add(&mut self, path: Path, kinds: Vec<Kind>, entry: usize, before: Observed) -> usize {
-        let is_item = false;
-        let is_arranged = false;
-        let is_displaced = false;
-        self.places.push(Touched {
+    /// Adds a place that was not touched before, and returns its position.
+    fn add_place(&mut self, path: Path, kinds: Vec<Kind>, entry: usize, before: Observed) -> usize {
+        self.places.push(TouchedPlace {
             path,
             kinds,
             entry,
             before,
-            is_item,
-            is_arranged,
-            is_displaced,
+            is_item: false,
+            is_arranged: false,
+            is_displaced: false,
             splices: Vec::new(),
             text: None,
         });
         self.places.len() - 1
     }
 
-    /// Notes an entry that the open step touches. The step removes at most `going` dots, and has `count` entries.
-    pub(super) fn touch(&mut self, state: &Causal<S>, turn: Turn, entry: &S::Entry, [going, count]: [usize; 2]) {
-        let Some((place, kind)) = self.note(state, turn, entry, going + count) else { return };
-        let (goes, is_known) = match turn {
-            Turn::Goes(dots) => (true, self.dependents.contains(dots.first())),
+    /// Announces an entry that the open step adds or removes. Notes its place, and collects the entries that it may
+    /// show or hide.
+    pub(super) fn touch(&mut self, state: &Causal<S>, touch: Touch, entry: &S::Entry, size: StepSize) {
+        // An added entry may replace another one under the same dot.
+        let removed_max = size.removed + size.added;
+        let Some((place, kind)) = self.note_place(state, touch, entry, removed_max) else { return };
+        let (is_removal, is_dependent) = match touch {
+            Touch::Removed(dots) => (true, self.dependents.contains(dots.first())),
             _ => (false, false),
         };
+
         if kind == Kind::Tree {
-            let Touched { path, kinds, .. } = &self.places[place];
+            let TouchedPlace { path, kinds, .. } = &self.places[place];
             let path = &path[..path.len().saturating_sub(1)];
             // A merge goes by dots, so the edges of one tree mostly follow each other.
-            if self.trees.last().is_none_or(|last| last.0 != path || last.1 != *kinds) {
-                self.trees.push((path.to_vec(), kinds.clone(), entry.clone()));
+            if self.trees.last().is_none_or(|last| last.path != path || last.kinds != *kinds) {
+                self.trees.push(TreeStep { path: path.to_vec(), kinds: kinds.clone(), edge: entry.clone() });
             }
         }
 
-        // Nothing can lie in an item that this edit is making.
-        let is_fresh = self.is_edit && kind == Kind::List && self.is_new(state, place);
-        let may_reveal = match kind {
+        // Only the entries that keep a node, an item or the value of a whole map in view have dependents. Those of an
+        // entry that is a dependent itself are known already, and nothing can lie in an item that this edit is making.
+        let is_being_made = self.is_edit && kind == Kind::List && self.is_unseen_item(state, place);
+        let may_have_dependents = match kind {
             Kind::Tree => !self.revealed.contains(&place),
-            Kind::List | Kind::EwFlag => !is_known && (goes || !is_fresh),
+            Kind::List | Kind::EwFlag => !is_dependent && (is_removal || !is_being_made),
             _ => false,
         };
-        if may_reveal {
-            let query = Reveal { going: if goes { going + count } else { 0 }, found: DotSet::new() };
+        if may_have_dependents {
+            let query = Reveal { going: if is_removal { removed_max } else { 0 }, found: DotSet::new() };
             let found = query.ask(&mut entry.clone(), Some(&state.held.store), None).found;
             self.dependents.union_with(&found);
             if kind == Kind::Tree && found.len() > 1 {
@@ -202,74 +271,92 @@ impl<S: DotStore> Reporter<S> {
         }
     }
 
-    fn is_new(&self, state: &Causal<S>, place: usize) -> bool {
+    /// Returns whether a place is an item whose id the state has not seen, so that this merge or edit creates it.
+    fn is_unseen_item(&self, state: &Causal<S>, place: usize) -> bool {
         matches!(self.places[place].path.last(), Some(Step::Item { id, .. }) if !state.seen.contains(*id))
     }
 
-    /// Notes the place of an entry and the items around it. Returns that place and its kind, unless it is left out of an outline.
-    fn note(&mut self, state: &Causal<S>, turn: Turn, entry: &S::Entry, going: usize) -> Option<(usize, Kind)> {
+    /// Returns whether a place was touched, and showed nothing before.
+    fn was_absent(&self, place: Option<usize>) -> bool {
+        place.is_some_and(|place| self.places[place].before == Observed::Absent)
+    }
+
+    /// Notes the place of an entry and each list item around it, and reads those that are touched for the first time.
+    /// The step removes at most `removed_max` dots.
+    ///
+    /// Returns the entry's place and the kind of its store, or `None` if the outline leaves that place out.
+    fn note_place(
+        &mut self,
+        state: &Causal<S>,
+        touch: Touch,
+        entry: &S::Entry,
+        removed_max: usize,
+    ) -> Option<(usize, Kind)> {
+        // An edit reads its place at once. A merge gets only the path here.
         let mut path = Path::with_capacity(4);
         let mut kinds = Vec::with_capacity(8);
-        let observed = if self.is_edit { &state.held.store } else { &self.nothing }.observe(entry, &mut path);
+        let observed = if self.is_edit { &state.held.store } else { &self.empty }.observe(entry, &mut path);
         S::kinds_of(entry, &mut kinds);
 
-        let number = self.entries.len();
-        let known = self.places.len();
+        let entry_number = self.entries.len();
+        let places_before = self.places.len();
         let outline = self.wanted.outline;
         let kind = kinds.last().copied().unwrap_or(S::KIND);
-        let mut innermost = None;
+        let mut innermost_item = None;
         let mut is_outlined = false;
+        // A merge reads the state only for a new place. One reading serves for the items on the path and for its end.
+        let mut reading = None;
 
-        // A merge reads the way only for a new place, and once for the items on it and for its end.
-        let mut looked = None;
+        // Go down the path, until it enters something new that the outline reports as a whole. The nth item on the
+        // path belongs to the nth list or tree among the kinds.
         let mut lists = (0..kinds.len()).filter(|store| matches!(kinds[*store], Kind::List | Kind::Tree));
         for at in 0..path.len() {
-            let is_around = |store: usize| store + 1 < kinds.len();
-            let was_absent = |this: &Self, place: Option<usize>| {
-                place.is_some_and(|place| this.places[place].before == Observed::Absent)
-            };
+            let is_outer_store = |store: usize| store + 1 < kinds.len();
             is_outlined = match &mut path[at] {
                 Step::Item { id, index } => {
                     let list = lists.next().unwrap_or(0);
                     let index = index.take();
-                    let is_new = outline != Outline::Nothing && is_around(list) && !state.seen.contains(*id);
+                    let may_outline = outline != Outline::Nothing && is_outer_store(list) && !state.seen.contains(*id);
                     let path = &path[..=at];
                     let kinds = &kinds[..=list];
                     if kinds[list] == Kind::Tree {
-                        is_new && {
-                            let node = self.find(path, kinds);
-                            was_absent(self, node)
+                        may_outline && {
+                            let node = self.find_place(path, kinds);
+                            self.was_absent(node)
                         }
                     } else {
-                        // An edit in an item may bring the item back, or be the last that was left of it.
-                        let item = self.find(path, kinds).unwrap_or_else(|| {
+                        // The item is a place, too: an edit in it may bring it back, or be the last that was left of it.
+                        let item = self.find_place(path, kinds).unwrap_or_else(|| {
                             let index = if self.is_edit {
                                 index
                             } else {
-                                index_at(&looked.get_or_insert_with(|| state.look(entry)).0, at)
+                                index_at(&reading.get_or_insert_with(|| state.read_place(entry)).path, at)
                             };
-                            let item = self.add(path.to_vec(), kinds.to_vec(), number, observed_at(index));
+                            let item = self.add_place(path.to_vec(), kinds.to_vec(), entry_number, observed_at(index));
                             self.places[item].is_item = true;
-                            if let Some(index) = index.filter(|_| !self.indexes.is_empty()) {
-                                self.indexes.push((item, compose::ListStep::Seen(index)));
+
+                            // Earlier steps may have shifted it. `correct_indexes` takes that back.
+                            if let Some(index) = index.filter(|_| !self.list_steps.is_empty()) {
+                                self.list_steps.push((item, ListStep::Seen(ItemAt { index, item })));
                             }
                             item
                         });
 
-                        let stays = index.is_some() && is_around(list) && matches!(turn, Turn::Comes(_));
-                        if self.is_edit && !stays && !matches!(turn, Turn::Stays(_)) {
-                            self.items.push((index, item));
+                        // A write inside an item that shows cannot move that. After any other, its index is read again.
+                        let keeps_index = index.is_some() && is_outer_store(list) && matches!(touch, Touch::Added(_));
+                        if self.is_edit && !keeps_index && !matches!(touch, Touch::Dependent(_)) {
+                            self.items.push(ItemStep { index, place: item });
                         }
 
-                        innermost = Some(item);
-                        is_new && was_absent(self, Some(item))
+                        innermost_item = Some(item);
+                        may_outline && self.was_absent(Some(item))
                     }
                 }
                 // The value of a whole map counts as a flag around its data.
                 Step::Key(_) if outline == Outline::ItemsAndValues => (0..kinds.len()).any(|store| {
-                    kinds[store] == Kind::EwFlag && is_around(store) && {
-                        let key = self.find(&path[..=at], &kinds[..=store]);
-                        was_absent(self, key)
+                    kinds[store] == Kind::EwFlag && is_outer_store(store) && {
+                        let key = self.find_place(&path[..=at], &kinds[..=store]);
+                        self.was_absent(key)
                     }
                 }),
                 _ => false,
@@ -280,124 +367,140 @@ impl<S: DotStore> Reporter<S> {
             }
         }
 
+        // An entry of a list itself inserts, keeps or moves an item, so its place is that item.
         let place = match kind {
             _ if is_outlined => None,
-            Kind::List => innermost,
-            _ => Some(self.find(&path, &kinds).unwrap_or_else(|| {
-                let before = if self.is_edit { observed } else { looked.unwrap_or_else(|| state.look(entry)).1 };
-                self.add(path, kinds, number, before)
+            Kind::List => innermost_item,
+            _ => Some(self.find_place(&path, &kinds).unwrap_or_else(|| {
+                let before =
+                    if self.is_edit { observed } else { reading.unwrap_or_else(|| state.read_place(entry)).observed };
+                self.add_place(path, kinds, entry_number, before)
             })),
         };
 
-        if self.places.len() > known {
+        // The new places will be read again through this entry.
+        if self.places.len() > places_before {
             self.entries.push(entry.clone());
         }
 
         let place = place?;
         let item = &mut self.places[place];
         match kind {
-            Kind::List if !matches!(turn, Turn::Stays(_)) => {
+            Kind::List if !matches!(touch, Touch::Dependent(_)) => {
                 item.is_arranged = true;
             }
-            Kind::Text | Kind::RichText => self.note_text(state, place, turn, entry, going),
+            Kind::Text | Kind::RichText => self.note_characters(state, place, touch, entry, removed_max),
             _ => {}
         }
         Some((place, kind))
     }
 
-    fn note_text(&mut self, state: &Causal<S>, place: usize, turn: Turn, entry: &S::Entry, going: usize) {
+    /// Adds touched characters to the [`TextStep`] of their text, and finds the others that share their positions.
+    fn note_characters(&mut self, state: &Causal<S>, place: usize, touch: Touch, entry: &S::Entry, removed_max: usize) {
         let nth = *self.places[place].text.get_or_insert_with(|| {
             self.texts.push(TextStep { place, ..TextStep::default() });
             self.texts.len() - 1
         });
         let text = &mut self.texts[nth];
-        let (all, dots) = match turn {
-            Turn::Comes(dots) => (&mut text.coming, dots),
-            Turn::Goes(dots) => (&mut text.going, dots),
-            Turn::Stays(dots) => (&mut text.staying, dots),
+
+        let (set, dots) = match touch {
+            Touch::Added(dots) => (&mut text.added, dots),
+            Touch::Removed(dots) => (&mut text.removed, dots),
+            Touch::Dependent(dots) => (&mut text.dependents, dots),
         };
-        all.insert_dots(dots);
-        if matches!(turn, Turn::Stays(_)) {
+        set.insert_dots(dots);
+        if matches!(touch, Touch::Dependent(_)) {
             return;
         }
 
-        let query = Sharers { dots, going, found: text.sharers.take() };
+        let query = Sharers { dots, going: removed_max, found: text.sharers.take() };
         text.sharers = query.ask(&mut entry.clone(), Some(&state.held.store), None).found;
     }
 
-    /// All turns of a step are noted, and the state is about to change.
+    /// Reads all else that the open step may change. Call it after its last [`touch`](Self::touch), and before the
+    /// state changes. `retired` are the dots that the step removes.
     pub(super) fn begin_step(&mut self, state: &Causal<S>, retired: &DotSet) {
         let mut dependents = mem::take(&mut self.dependents);
+
+        // An edge that is overruled, as it would close a cycle, may come into force by any change of its tree.
         if self.trees.len() > 1 {
-            self.trees.order_by(|one, other| (&one.0, &one.1).cmp(&(&other.0, &other.1)));
-            self.trees.dedup_by(|one, other| one.0 == other.0 && one.1 == other.1);
+            self.trees.order_by(|one, other| (&one.path, &one.kinds).cmp(&(&other.path, &other.kinds)));
+            self.trees.dedup_by(|one, other| one.path == other.path && one.kinds == other.kinds);
+        }
+        for tree in &self.trees {
+            dependents.extend(state.overruled_edges(&tree.edge).into_iter().map(|(dot, _)| dot));
         }
 
-        for (.., edge) in &self.trees {
-            dependents.extend(state.overruled(edge).into_iter().map(|(dot, _)| dot));
-        }
-
+        // Note the places of the dependents. Those that the step removes were touched already.
         if !dependents.is_empty() {
             dependents.subtract(retired);
             state.held.live.among(&dependents, |dots, place| {
-                self.note(state, Turn::Stays(dots), &state.held.store.entry(dots.first(), place), 0);
+                self.note_place(state, Touch::Dependent(dots), &state.held.store.entry(dots.first(), place), 0);
             });
         }
 
-        for touched in &mut self.texts {
-            if let Some(sharers) = &touched.sharers {
-                touched.coming.union_with(&sharers.difference(&touched.going));
-                touched.going.union_with(sharers);
+        // Save the characters that may go out of view, as they cannot be read afterwards. A sharer may come into view
+        // or go out of it, so it counts as removed and added again.
+        for text in &mut self.texts {
+            if let Some(sharers) = &text.sharers {
+                text.added.union_with(&sharers.difference(&text.removed));
+                text.removed.union_with(sharers);
             }
-            touched.gone = state.pieces(&touched.going);
-            if !touched.staying.is_empty() {
-                state.held.live.among(&touched.staying.difference(&touched.going), |dots, _| {
+            text.removed_pieces = state.visible_pieces(&text.removed);
+
+            if !text.dependents.is_empty() {
+                state.held.live.among(&text.dependents.difference(&text.removed), |dots, _| {
                     let dots = DotSet::from_iter([dots]);
-                    let pieces = state.pieces(&dots);
-                    touched.shown.push((dots, pieces));
+                    let pieces = state.visible_pieces(&dots);
+                    text.dependents_before.push((dots, pieces));
                 });
             }
         }
     }
 
-    /// The state has changed by the open step.
+    /// Records what the open step has done to texts, lists and trees, now that the state has changed. It does nothing
+    /// if no step is open.
     fn end_step(&mut self, state: &Causal<S>) {
-        for TextStep { place, mut coming, mut gone, sharers, shown, .. } in self.texts.drain(..) {
-            for (dots, pieces) in shown {
+        for TextStep { place, mut added, mut removed_pieces, sharers, dependents_before, .. } in self.texts.drain(..) {
+            // Dependents that were hidden count as added if they show now, and the others as removed if they do not.
+            for (dots, pieces) in dependents_before {
                 if pieces.is_empty() {
-                    coming.union_with(&dots);
-                } else if state.pieces(&dots).is_empty() {
-                    gone.extend(pieces);
+                    added.union_with(&dots);
+                } else if state.visible_pieces(&dots).is_empty() {
+                    removed_pieces.extend(pieces);
                 }
             }
+
             let text = &mut self.places[place];
             let may_stay = sharers.is_some_and(|dots| !dots.is_empty());
-            text.splices.append(&mut change::splices(gone, state.pieces(&coming), may_stay));
+            text.splices.append(&mut change::splices_of_pieces(removed_pieces, state.visible_pieces(&added), may_stay));
             text.text = None;
         }
 
-        // Items go from the back, and come from the front.
-        let mut came = Vec::new();
-        for (was, item) in self.items.drain(..).rev() {
-            let Touched { entry, path, .. } = &self.places[item];
-            let is = index_at(&state.look(&self.entries[*entry]).0, path.len() - 1);
-            if was != is {
-                self.indexes.extend(was.map(|index| (item, compose::ListStep::Removed(index))));
-                came.extend(is.map(|index| (index, item)));
+        // Log how the step has shifted lists. Items are removed from the back and inserted from the front, so that
+        // each index holds at its time.
+        let mut inserted = Vec::new();
+        for ItemStep { index: old_index, place: item } in self.items.drain(..).rev() {
+            let TouchedPlace { entry, path, .. } = &self.places[item];
+            let new_index = index_at(&state.read_place(&self.entries[*entry]).path, path.len() - 1);
+            if old_index != new_index {
+                self.list_steps.extend(old_index.map(|index| (item, ListStep::Removed(index))));
+                inserted.extend(new_index.map(|index| (index, item)));
             }
         }
+        self.list_steps.extend(inserted.into_iter().rev().map(|(index, item)| (item, ListStep::Inserted(index))));
 
-        self.indexes.extend(came.into_iter().rev().map(|(index, item)| (item, compose::ListStep::Inserted(index))));
-        // A new cycle may be broken at a node that the step does not name.
-        for (.., edge) in mem::take(&mut self.trees) {
-            for (dot, before) in state.overruled(&edge) {
+        // A new cycle may be broken at a node that the step does not name. Its overruled edge says where it was.
+        for tree in mem::take(&mut self.trees) {
+            for (dot, before) in state.overruled_edges(&tree.edge) {
                 let Some(edge) = state.held.entry(dot) else { continue };
                 let mut path = Path::new();
                 let mut kinds = Vec::new();
-                self.nothing.observe(&edge, &mut path);
+                self.empty.observe(&edge, &mut path);
                 S::kinds_of(&edge, &mut kinds);
-                if self.find(&path, &kinds).is_none() && state.look(&edge).1 != Observed::Absent {
-                    let node = self.add(path, kinds, self.entries.len(), before);
+
+                if self.find_place(&path, &kinds).is_none() && state.read_place(&edge).observed != Observed::Absent {
+                    let node = self.add_place(path, kinds, self.entries.len(), before);
                     self.places[node].is_displaced = true;
                     self.entries.push(edge);
                 }
@@ -406,72 +509,82 @@ impl<S: DotStore> Reporter<S> {
         self.revealed = Default::default();
     }
 
-    /// An item that an edit has touched late was seen at an index that earlier steps had shifted.
+    /// Gives each item the index that it had before the whole edit. One that the edit has touched late was read at an
+    /// index that earlier steps had shifted.
     fn correct_indexes(&mut self) {
-        if !self.indexes.iter().any(|(_, step)| matches!(step, compose::ListStep::Seen(_))) {
+        if !self.list_steps.iter().any(|(_, step)| matches!(step, ListStep::Seen(_))) {
             return;
         }
 
+        // Group the steps by their lists, and keep their order within each.
         let places = &self.places;
-        let list = |at: &usize| {
-            let Touched { path, kinds, .. } = &places[self.indexes[*at].0];
+        let list_of = |at: &usize| {
+            let (item, _) = self.list_steps[*at];
+            let TouchedPlace { path, kinds, .. } = &places[item];
             (&path[..path.len() - 1], kinds)
         };
-        let mut order: Vec<_> = (0..self.indexes.len()).collect();
-        order.order_by(|one, other| list(one).cmp(&list(other)).then(one.cmp(other)));
+        let mut order: Vec<_> = (0..self.list_steps.len()).collect();
+        order.order_by(|one, other| list_of(one).cmp(&list_of(other)).then(one.cmp(other)));
 
-        let mut found = Vec::new();
-        for steps in order.chunk_by(|one, other| list(one) == list(other)) {
-            found.append(&mut compose::first_indexes(&steps.iter().map(|at| self.indexes[*at]).collect::<Vec<_>>()));
+        let mut originals = Vec::new();
+        for of_one_list in order.chunk_by(|one, other| list_of(one) == list_of(other)) {
+            let steps: Vec<_> = of_one_list.iter().map(|at| self.list_steps[*at].1).collect();
+            originals.append(&mut compose::original_indexes(&steps));
         }
-        found.into_iter().for_each(|(index, item)| self.places[item].before = Observed::Index(index));
+        originals.into_iter().for_each(|ItemAt { index, item }| self.places[item].before = Observed::Index(index));
     }
 
-    /// Ends the last step, and says what differs.
+    /// Ends the last step, reads all touched places again, and reports those that differ.
     pub(crate) fn finish(mut self, state: &Causal<S>) -> Report {
+        // No item is first seen after the last step, so its shifts need no log.
         self.items.clear();
         self.end_step(state);
         self.correct_indexes();
+
+        // Unless the order of the writes is wanted, sort by path. Displaced nodes come last, as they were found.
         let Reporting { is_in_order, has_paths, .. } = self.wanted;
         let mut report = Report { changes: Vec::with_capacity(self.places.len()), ..Report::default() };
         let mut order: Vec<_> = (0..self.places.len()).collect();
         if !is_in_order {
             let key = |at: &usize| {
-                let Touched { is_displaced, path, kinds, .. } = &self.places[*at];
+                let TouchedPlace { is_displaced, path, kinds, .. } = &self.places[*at];
                 (is_displaced.then_some(*at), path, kinds.split_last())
             };
             order.order_by(|one, other| key(one).cmp(&key(other)));
         }
 
-        // An item and the first place in it share their entry.
-        let mut read = (usize::MAX, Path::new(), Observed::Absent);
+        // An item and the first place in it share their entry, so the last reading is cached.
+        let mut read_entry = usize::MAX;
+        let mut reading = Reading { path: Path::new(), observed: Observed::Absent };
         for at in order {
-            let Touched { path, kinds, entry, before, is_item, is_arranged, splices, .. } = &mut self.places[at];
+            let TouchedPlace { path, kinds, entry, before, is_item, is_arranged, splices, .. } = &mut self.places[at];
             let mut path = mem::take(path);
             let before = mem::replace(before, Observed::Absent);
             let is_item = *is_item;
-            if read.0 != *entry {
-                read.1.clear();
-                read.0 = *entry;
-                read.2 = state.held.store.observe(&self.entries[*entry], &mut read.1);
+            if read_entry != *entry {
+                reading.path.clear();
+                read_entry = *entry;
+                reading.observed = state.held.store.observe(&self.entries[*entry], &mut reading.path);
             }
 
+            // An item or a node that comes, goes or moves counts for its whole list or tree.
             if has_paths && (!is_item || *is_arranged) {
-                let is_shape = is_item || kinds.last() == Some(&Kind::Tree);
-                report.paths.push(path[..path.len().saturating_sub(is_shape.into())].to_vec());
+                let is_item_or_node = is_item || kinds.last() == Some(&Kind::Tree);
+                report.paths.push(path[..path.len().saturating_sub(is_item_or_node.into())].to_vec());
             }
 
+            // The path of a change has the indexes that hold now.
             for (at, step) in path.iter_mut().enumerate() {
                 if let Step::Item { index, .. } = step {
-                    *index = index_at(&read.1, at);
+                    *index = index_at(&reading.path, at);
                 }
             }
 
-            let after = if is_item { observed_at(index_at(&path, path.len() - 1)) } else { read.2.clone() };
-            // An item that was only edited is where it was.
+            // An item that was only edited has kept its place among the others. Only a sorted report has its new index.
+            let after = if is_item { observed_at(index_at(&path, path.len() - 1)) } else { reading.observed.clone() };
             let came_or_went = (before == Observed::Absent) != (after == Observed::Absent);
             if !is_item || *is_arranged || came_or_went || before != after && !is_in_order {
-                let splices = if self.is_edit { compose::all(mem::take(splices)) } else { mem::take(splices) };
+                let splices = if self.is_edit { compose::compose_all(mem::take(splices)) } else { mem::take(splices) };
                 let change = Change { path, before, after, splices };
                 if !is_item && change.may_hide_a_key() {
                     report.unseen.push(change.path.clone());
@@ -479,8 +592,9 @@ impl<S: DotStore> Reporter<S> {
                 report.changes.push(change);
             }
         }
-
         change::leave_out_unchanged(&mut report.changes);
+
+        // Indexes hold for one merge. The path of one item marks its end, for callers that join several reports.
         if !is_in_order {
             let has_index = |change: &&Change| {
                 matches!((&change.before, &change.after), (Observed::Index(_), _) | (_, Observed::Index(_)))
@@ -491,10 +605,11 @@ impl<S: DotStore> Reporter<S> {
     }
 }
 
+/// Each write of an edit is a step. An observer is called only before a write, so each call first ends the last step.
 impl<S: DotStore> Observer<S> for Reporter<S> {
     fn putting(&mut self, state: &Causal<S>, dots: DotRun, entry: &S::Entry) {
         self.end_step(state);
-        self.touch(state, Turn::Comes(dots), entry, [0, dots.len() as usize]);
+        self.touch(state, Touch::Added(dots), entry, StepSize { removed: 0, added: dots.len() as usize });
         self.begin_step(state, &DotSet::new());
     }
 
@@ -502,8 +617,10 @@ impl<S: DotStore> Observer<S> for Reporter<S> {
         self.end_step(state);
         state.held.live.among(dots, |run, place| {
             let entry = state.held.store.entry(run.first(), place);
-            self.touch(state, Turn::Goes(run), &entry, [dots.len() as usize, 0]);
+            self.touch(state, Touch::Removed(run), &entry, StepSize { removed: dots.len() as usize, added: 0 });
         });
+
+        // Several entries may lie in one item. `end_step` needs each item once, in the order of their indexes.
         self.items.order();
         self.items.dedup();
         self.begin_step(state, dots);
@@ -512,40 +629,45 @@ impl<S: DotStore> Observer<S> for Reporter<S> {
     fn merging(&mut self, state: &Causal<S>, dots: DotRun, entries: &Indexed<S>) {
         self.end_step(state);
         entries.live.among(&DotSet::from_iter([dots]), |run, place| {
-            self.touch(state, Turn::Comes(run), &entries.store.entry(run.first(), place), [0, run.len() as usize]);
+            let entry = entries.store.entry(run.first(), place);
+            self.touch(state, Touch::Added(run), &entry, StepSize { removed: 0, added: run.len() as usize });
         });
+
+        // Several entries may lie in one item, which `end_step` needs once.
         self.items.order();
         self.items.dedup();
         self.begin_step(state, &DotSet::new());
     }
 }
 
+/// Returns the index of the item that is step `at` of a path, or `None` if that is not in its list.
 fn index_at(path: &[Step], at: usize) -> Option<usize> {
     if let Some(Step::Item { index, .. }) = path.get(at) { *index } else { None }
 }
 
+/// Returns what a reader sees of an item that has this index, or none.
 fn observed_at(index: Option<usize>) -> Observed {
     index.map_or(Observed::Absent, Observed::Index)
 }
 
 impl<S: DotStore> Causal<S> {
-    /// The overruled edges of the tree that this edge belongs to.
-    fn overruled(&self, edge: &S::Entry) -> Vec<(Dot, Observed)> {
+    /// Lists the overruled edges of the tree that `edge` belongs to, each with the position that it would give its node.
+    fn overruled_edges(&self, edge: &S::Entry) -> Vec<(Dot, Observed)> {
         Overruled::default().ask(&mut edge.clone(), Some(&self.held.store), None).0
     }
 
-    /// The way to the place of an entry, and what a reader sees there.
-    fn look(&self, entry: &S::Entry) -> (Path, Observed) {
+    /// Reads the place of an entry. The entry need not be in the state.
+    fn read_place(&self, entry: &S::Entry) -> Reading {
         let mut path = Path::new();
         let observed = self.held.store.observe(entry, &mut path);
-        (path, observed)
+        Reading { path, observed }
     }
 
-    /// The pieces of texts that dots stand for, as far as they are live.
-    fn pieces(&self, dots: &DotSet) -> Vec<Piece> {
+    /// Returns the pieces of text that a reader sees of these dots, with their positions.
+    fn visible_pieces(&self, dots: &DotSet) -> Vec<Piece> {
         let mut pieces = Vec::new();
         self.held.live.among(dots, |dots, place| {
-            self.held.store.locate(dots, place, &mut |at, len, text| pieces.push((at, len, text.into())));
+            self.held.store.locate(dots, place, &mut |at, len, text| pieces.push(Piece { at, len, text: text.into() }));
         });
         pieces
     }

@@ -75,7 +75,7 @@ impl<S: DotStore> Draft<S> {
         wanted: Option<Reporting>,
         f: impl FnOnce(&mut S::Cursor<'_>) -> R,
     ) -> Result<(R, bool, Report), EditError> {
-        let mut reporter = wanted.map(|wanted| Reporter::new(&self.state, wanted, true));
+        let mut reporter = wanted.map(|wanted| Reporter::for_edit(&self.state, wanted));
         let (answer, has_changed) = self.step(reporter.as_mut().map(|reporter| reporter as &mut dyn Observer<S>), f)?;
         Ok((answer, has_changed, reporter.map(|reporter| reporter.finish(&self.state)).unwrap_or_default()))
     }
