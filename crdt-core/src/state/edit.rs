@@ -6,9 +6,9 @@ mod expired;
 pub(crate) mod fill;
 mod keeping;
 pub(crate) mod overwrite;
-#[cfg(not(crdt_small))]
-mod respell;
 mod scope;
+#[cfg(not(crdt_small))]
+mod stored_keys;
 mod transaction;
 #[cfg(not(crdt_small))]
 pub(crate) mod unfit;
@@ -250,7 +250,7 @@ impl<S: DotStore, K: 'static, F: DotStore> Scope<F> for Inside<'_, S, K, F> {
     fn put(&mut self, entry: F::Entry) {
         let entry = (self.lift)(&self.key, entry);
         #[cfg(not(crdt_small))]
-        if const { matches!(S::KIND, crate::Kind::Record) } && respell::put::<S, K>(self.up, &entry) {
+        if const { matches!(S::KIND, crate::Kind::Record) } && stored_keys::put::<S, K>(self.up, &entry) {
             return;
         }
         self.up.put(entry);

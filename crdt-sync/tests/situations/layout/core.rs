@@ -31,7 +31,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("state::store", "types"),
     // Every cursor guards the voters, and what a struct keeps of unknown or unfit fields. All of those lie in a `Document`.
     ("state::edit", "types"),
-    ("state::edit::respell", "types"),
+    ("state::edit::stored_keys", "types"),
     ("state::edit::unfit", "types"),
     // A patch carries the blocks of a rich text.
     ("state::patch", "types"),
