@@ -6,10 +6,10 @@
 //! the content. Replicas that compute the same content therefore make the very same edit, and a merge counts it once.
 //! If their contents differ, one stays and the others are removed.
 //!
-//! For example, a phone and a laptop both copy the register `name` into the text `title` while they are offline. If both
-//! read "Plan", they write the same four dots, and after a sync the title is "Plan", not "PlanPlan". If the laptop has
-//! read the later name "Plan B", the title has both texts after the sync. The next run of the migration removes that of
-//! the phone, as it has seen less.
+//! For example, a phone and a laptop both copy the register `name` into the text `title` while they are offline. If
+//! both read "Plan", they write the same four dots, and after a sync the title is "Plan", not "PlanPlan". If the laptop
+//! has read the later name "Plan B", the title has both texts after the sync. The next run of the migration removes
+//! that of the phone, as it has seen less.
 //!
 //! # Terms
 //!
@@ -31,7 +31,7 @@
 //! record    1 (24) · name (40) · count of edits seen (24) · end of the result's id (16) · hash of the record (24)
 //! draft     2 (24) · name (40) · as a result
 //! dismissal 3 (24) · name (40) · hash of its record (64)
-//! restore   4 (24) · name (40) · end of the live result's id (24) · end of the copied one's (24) · hash of the state (16)
+//! restore   4 (24) · name (40) · end of the live result's id (24) · of the copied one's (24) · hash of the state (16)
 //! sweep     5 (24) · name (40) · hash of the entries that it removes (64)
 //! remover   hash of the removed writer and its last counter (128)
 //! ```

@@ -1,7 +1,7 @@
 //! Combines the steps of an edit, made one after the other, into one description of what it did to a text or a list.
 //!
-//! A [`Splice`] replaces a range of a text. Its position counts in the text as the splices before it have left that. The
-//! steps of an edit come in any order and may overlap. A report needs splices that ascend and do not touch.
+//! A [`Splice`] replaces a range of a text. Its position counts in the text as the splices before it have left that.
+//! The steps of an edit come in any order and may overlap. A report needs splices that ascend and do not touch.
 //!
 //! ```text
 //! "cat"   insert "s" at 3      "cats"
@@ -9,8 +9,8 @@
 //!         remove 2..4          "ba"       combined: replace 0..1 by "b", then remove 2..3
 //! ```
 //!
-//! A list is treated as a text whose items have the length 1 and no content. Steps are combined by halves, as in a merge
-//! sort, because one by one would cost the square of their number.
+//! A list is treated as a text whose items have the length 1 and no content. Steps are combined by halves, as in a
+//! merge sort, because one by one would cost the square of their number.
 
 use alloc::string::String;
 use alloc::vec::Vec;

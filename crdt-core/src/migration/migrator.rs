@@ -1,8 +1,9 @@
 //! Runs a migration on one replica, and finds the edits of the old fields that its result has missed.
 //!
 //! A *result* is the data that one run has written into the new fields, and its *record* says which old edits it had
-//! seen. Of several live results the *winner* stays, and the *losers* are removed. *Leftovers* are entries of users that
-//! would keep items of a loser in view. The [parent module](super) explains these terms and the ids of the writers.
+//! seen. Of several live results the *winner* stays, and the *losers* are removed. *Leftovers* are entries of users
+//! that would keep items of a loser in view. The [parent module](super) explains these terms and the ids of the
+//! writers.
 //!
 //! A migrator never changes a state. It returns another state to merge, whose seen dots without entries are removals.
 //! A run has three steps, which bindings call one by one:
@@ -11,9 +12,9 @@
 //! 2. [`Migrator::writer`] derives the id of that result from its bytes.
 //! 3. [`Migrator::finish`] joins the result, its record, and the removal of the losers and their leftovers.
 //!
-//! For example, a first run copies the name "Plan" into the title. An old client then changes the name to "Late". If
-//! nobody has edited the title, the next run replaces the result by "Late". Otherwise the title stays, and
-//! [`Migrator::missed`] returns the new name.
+//! For example, a migrator that is [reading](Migrator::reading) the old field copies the name "Plan" into the title.
+//! An old client then changes the name to "Late". If nobody has edited the title, the next run replaces the result by
+//! "Late". Otherwise the title stays, and [`Migrator::missed`] returns the new name.
 
 use alloc::vec::Vec;
 
@@ -363,8 +364,8 @@ impl Migrator {
             }
         }
 
-        // Remove the leftovers and the losers. Each removal takes a dot. In a version that is the dot of a draft, as
-        // the real ones would say that the removal has happened in the present state.
+        // Remove the leftovers and the losers. Each removal takes a dot. In a version that is the dot of a draft,
+        // which `drafts` passes on to the restoring replica. Unlike a remover, it says nothing of the results there.
         let draft = Dot::known(self.migration.id(Part::Draft, 0), 1);
         let Leftovers { dots, settled } = self.leftovers(state, &DotSet::new(), &losers, remaining.is_some());
         if !dots.is_empty() {

@@ -1,7 +1,7 @@
 //! Reads and writes the records that say which edits of the old fields the result of a migration has seen.
 //!
-//! Each record is one element of the `GSet` in [`Migration::FIELD`], under a writer of its own. That writer's id repeats
-//! the count of the edits seen, so that a replica can rank results even if it has nothing but its seen dots.
+//! Each record is one element of the `GSet` in [`Migration::FIELD`], under a writer of its own. That writer's id
+//! repeats the count of the edits seen, so that a replica can rank results even if it has nothing but its seen dots.
 //!
 //! For example, a result is computed from a set in which the dots 1 and 3 are live, and 2 was removed. Its record has
 //! `seen = {1, 2, 3}` and `live = {1, 3}`. If 4 is live later and 1 is gone, it has missed an insertion and a removal.

@@ -3,9 +3,9 @@
 //! A *result* is the data that one run of a migration has written. Its *history* is the old data that it was computed
 //! from, as its *records* describe it. A result is *outdated* if another one has seen all of its history, and more.
 //!
-//! Keeping a result hides the edits that users have made in the others, and the old edits that only those have seen. The
-//! one that hides the fewest stays. At a tie the one with more edits of users stays, as the old fields keep what it has
-//! missed. Then comes one that is not outdated, and then the earliest.
+//! Keeping a result hides the edits that users have made in the others, and the old edits that only those have seen.
+//! The one that hides the fewest stays. At a tie the one with more edits of users stays, as the old fields keep what it
+//! has missed. Then comes one that is not outdated, and then the earliest.
 //!
 //! For example, a team has made 40 edits in its result. A laptop returns with a result of its own, which has seen one
 //! more edit of the old field. Keeping the team's result hides 1 edit, and keeping the laptop's hides 40. So the team's

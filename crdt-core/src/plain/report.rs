@@ -1,14 +1,14 @@
 //! Reports the conflicts of saving a form. They are plain data, as no hidden entry is stored for them.
 //!
-//! A form is filled from a *base* and saved later, while others may have edited the data. The planner turns the save into
-//! a [`Patch`], and finds two kinds of conflict:
+//! A form is filled from a *base* and saved later, while others may have edited the data. The planner turns the save
+//! into a [`Patch`], and finds two kinds of conflict:
 //!
 //! - A change of the form is *dropped* if it lies in an item that somebody has removed since the base.
 //! - A [`Loss`] is a place where the patch takes away an edit that somebody has made since the base. That place is read
 //!   before and after the patch, and reported if the edit is really gone.
 //!
-//! For example, a form opens with the title "Plan". A colleague changes it to "Plan B", and then the form saves "Draft".
-//! The conflict has "Plan B" as written and "Draft" as shown.
+//! For example, a form opens with the title "Plan". A colleague changes it to "Plan B", and then the form saves
+//! "Draft". The conflict has "Plan B" as written and "Draft" as shown.
 
 use alloc::vec::Vec;
 

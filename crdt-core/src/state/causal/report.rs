@@ -1,7 +1,8 @@
 //! Works out what a reader notices of a merge or an edit, without comparing whole states.
 //!
 //! A *place* is one thing that a reader can see: a register, a counter, an element, an item of a list, a node, a text.
-//! The [`Reporter`] reads each place once before it is first touched, and once at the end. What differs is a [`Change`].
+//! The [`Reporter`] reads each place once before it is first touched, and once at the end. What differs is a
+//! [`Change`].
 //!
 //! The state changes in *steps*. A merge is one step, and an edit has one for each write. Each step goes like this:
 //!
@@ -10,9 +11,9 @@
 //! 3. The state changes.
 //! 4. [`Reporter::end_step`] turns the step into splices of texts and shifts of indexes.
 //!
-//! For example, an edit removes `a` from the list `[a, b]`, and then sets `b.done`. The first step notes the item `a` at
-//! index 0. The second notes the flag as unset, and `b` at index 0, which the end corrects to its original index 1. The
-//! report says that `a` has gone from index 0, and that the flag is set.
+//! For example, an edit removes `a` from the list `[a, b]`, and then sets `b.done`. The first step notes the item `a`
+//! at index 0. The second notes the flag as unset, and `b` at index 0, which the end corrects to its original index 1.
+//! The report says that `a` has gone from index 0, and that the flag is set.
 //!
 //! A *whole* item of a list, a value of a whole map and a node of a tree hide their content when they are removed, and
 //! show it when they come back. Those entries are the *dependents* of the step. An *outline* reports a new item as one
@@ -325,7 +326,8 @@ impl<S: DotStore> Reporter<S> {
                             self.was_absent(node)
                         }
                     } else {
-                        // The item is a place, too: an edit in it may bring it back, or be the last that was left of it.
+                        // The item is a place, too: an edit in it may bring it back, or be the last that was left of
+                        // it.
                         let item = self.find_place(path, kinds).unwrap_or_else(|| {
                             let index = if self.is_edit {
                                 index
@@ -651,7 +653,8 @@ fn observed_at(index: Option<usize>) -> Observed {
 }
 
 impl<S: DotStore> Causal<S> {
-    /// Lists the overruled edges of the tree that `edge` belongs to, each with the position that it would give its node.
+    /// Lists the overruled edges of the tree that `edge` belongs to, each with the position that it would give its
+    /// node.
     fn overruled_edges(&self, edge: &S::Entry) -> Vec<(Dot, Observed)> {
         Overruled::default().ask(&mut edge.clone(), Some(&self.held.store), None).0
     }
