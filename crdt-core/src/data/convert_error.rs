@@ -20,6 +20,7 @@ pub struct ConvertError {
 }
 
 impl ConvertError {
+    /// Puts a step before the path, as the error passes up through the container that this step leads into.
     pub(crate) fn under(mut self, step: Value) -> Self {
         self.path.insert(0, step);
         self

@@ -1,4 +1,7 @@
-//! What differs between two texts: first by lines, then by words.
+//! Finds what differs between two texts, and merges the changes of two sides.
+//!
+//! It compares by lines first, and by words within the lines that differ. A difference is a [`Hunk`]. From "a red car"
+//! to "a real car" there is one, which replaces the whole word "red". An array of two texts has the old one first.
 
 use core::ops::Range;
 
@@ -11,10 +14,10 @@ use crate::collections::hash;
 use crate::collections::sort::Sort as _;
 use crate::{Extent, Splice};
 
-/// The bytes of the old text that go, and those of the new one that come.
+/// A range of bytes in the old text, and the range in the new text that replaces it.
 type Hunk = [Range<usize>; 2];
 
-/// Longer runs of letters are cut.
+/// The greatest length of a word. Longer runs of letters are cut.
 const WORD_BYTES_MAX: usize = 128;
 
 /// Returns the splices that turn one text into another. They replace whole words, and never cut a grapheme.
@@ -39,16 +42,20 @@ pub(crate) struct Merged {
     pub(crate) is_blend_of_insertions: bool,
 }
 
-/// Combines the changes of both sides. A change that both made counts once.
+/// Merges two texts that were both edited from `base`. A change that both made counts once.
 pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> Merged {
     if base == theirs {
         return Merged { text: mine.into(), is_blend: false, is_blend_of_insertions: false };
     }
+
+    // List the changes of both sides as (start, end, side, new text), in the order of the base.
     let mut changes = Vec::new();
     for (nth, side) in [theirs, mine].into_iter().enumerate() {
         hunks([base, side]).into_iter().for_each(|[gone, come]| changes.push((gone.start, gone.end, nth, &side[come])));
     }
     changes.order_by_key(|(start, end, nth, _)| (*start, *end, *nth));
+
+    // Two insertions are rivals if they replace the same text, or if both sides have made the same one.
     let insertions = changes.iter().filter(|(.., text)| !text.is_empty());
     let has_rivals = insertions
         .clone()
@@ -56,6 +63,7 @@ pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> Merged {
         .any(|((start, end, _, text), (next, .., other))| next < end || (next == start && other == text));
     changes.dedup_by_key(|(start, end, _, text)| (*start, *end, *text));
 
+    // Apply the changes. `done` is how far the base was copied or replaced.
     let mut merged = String::new();
     let mut done = 0;
     let mut last_side = None;
@@ -74,15 +82,17 @@ pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> Merged {
     }
     merged.push_str(&base[done..]);
 
+    // Two changes lie in one word if no word ends between them.
     let shares_word = gaps.into_iter().any(|mut gap| !gap.any(|at| is_word_edge(&merged, at)));
-    let is_new = merged != mine;
+    let differs_from_mine = merged != mine;
     Merged {
-        is_blend: (has_overlap || shares_word) && is_new,
-        is_blend_of_insertions: has_rivals || (shares_word && is_new),
+        is_blend: (has_overlap || shares_word) && differs_from_mine,
+        is_blend_of_insertions: has_rivals || (shares_word && differs_from_mine),
         text: merged,
     }
 }
 
+/// Returns the differences of two texts in ascending order: first the lines that differ, then the words in those.
 fn hunks(texts: [&str; 2]) -> Vec<Hunk> {
     let is_line_start = |text: &str, at: usize| at == 0 || at == text.len() || text.as_bytes()[at - 1] == b'\n';
     let mut hunks = Vec::new();
@@ -94,7 +104,7 @@ fn hunks(texts: [&str; 2]) -> Vec<Hunk> {
     hunks
 }
 
-/// Leaves out the equal ends, as far as both texts may be cut there.
+/// Shrinks a hunk by the start and the end that both texts have, as far as `may_cut` allows a cut there in both.
 fn trimmed(texts: [&str; 2], [old, new]: &Hunk, may_cut: fn(&str, usize) -> bool) -> Hunk {
     let one = &texts[0].as_bytes()[old.clone()];
     let other = &texts[1].as_bytes()[new.clone()];
@@ -110,7 +120,9 @@ fn trimmed(texts: [&str; 2], [old, new]: &Hunk, may_cut: fn(&str, usize) -> bool
     [old.start + head..old.end - tail, new.start + head..new.end - tail]
 }
 
-/// A replacement takes whole words. Else two at once could leave a word or a number that nobody wrote, and that looks right.
+/// Shrinks a hunk to what differs. A pure insertion or removal is cut at graphemes. A replacement takes whole words,
+/// unless these are very long: otherwise two at once could leave a word or a number that nobody wrote, and that looks
+/// right.
 fn narrowed(texts: [&str; 2], hunk: &Hunk) -> Hunk {
     let least = trimmed(texts, hunk, is_grapheme_edge);
     if least.iter().any(Range::is_empty) {
@@ -120,9 +132,11 @@ fn narrowed(texts: [&str; 2], hunk: &Hunk) -> Hunk {
     if words[0].len() > least[0].len() + 2 * WORD_BYTES_MAX { least } else { words }
 }
 
-/// Cuts both sides into tokens, and returns what differs between those that stay. Blank ones say too little to count.
+/// Splits a hunk into smaller ones. Cuts both sides into tokens with `token_end`, aligns the equal tokens, and returns
+/// what differs between those. Blank tokens are too common to be aligned.
 fn between_equal(texts: [&str; 2], hunk: Hunk, token_end: fn(&str, usize) -> usize) -> Vec<Hunk> {
-    let tokens = |side: usize| {
+    // If one side is empty, nothing can be equal, and the other needs no tokens.
+    let tokenize = |side: usize| {
         let mut at = hunk[side].start;
         let mut ranges = Vec::new();
         let mut tokens = Vec::new();
@@ -136,18 +150,22 @@ fn between_equal(texts: [&str; 2], hunk: Hunk, token_end: fn(&str, usize) -> usi
             }
         }
 
+        // An empty range at the end closes the last gap.
         ranges.push(hunk[side].end..hunk[side].end);
         (ranges, tokens)
     };
 
-    let [(were, old), (are, new)] = [0, 1].map(tokens);
+    let [(old_ranges, old), (new_ranges, new)] = [0, 1].map(tokenize);
     let is_equal = |[old, new]: &Hunk| texts[0][old.clone()] == texts[1][new.clone()];
     let mut pairs = align(&old, &new);
-    let mut done = (hunk[0].start, hunk[1].start);
-    let mut hunks = Vec::new();
     pairs.push((old.len(), new.len()));
 
-    for [was, is] in pairs.into_iter().map(|(was, is)| [were[was].clone(), are[is].clone()]).filter(is_equal) {
+    // Equal hashes may collide, so the texts of each pair are compared, too.
+    let mut done = (hunk[0].start, hunk[1].start);
+    let mut hunks = Vec::new();
+    for [was, is] in
+        pairs.into_iter().map(|(was, is)| [old_ranges[was].clone(), new_ranges[is].clone()]).filter(is_equal)
+    {
         let gap = [done.0..was.start, done.1..is.start];
         if !is_equal(&gap) {
             hunks.push(gap);
@@ -157,24 +175,29 @@ fn between_equal(texts: [&str; 2], hunk: Hunk, token_end: fn(&str, usize) -> usi
     hunks
 }
 
-/// Line breaks are tokens of their own, so the last line is like any other.
+/// Returns where the line that begins at `start` ends. Line breaks are tokens of their own, so the last line is like
+/// any other.
 fn line_end(text: &str, start: usize) -> usize {
     let rest = &text.as_bytes()[start..];
     let is_break = |byte: &u8| matches!(byte, b'\r' | b'\n');
     start + rest.iter().take_while(|byte| is_break(byte) == is_break(&rest[0])).count()
 }
 
+/// Returns the next edge of a word after `start`, or that of a grapheme if the word is too long.
 fn word_end(text: &str, start: usize) -> usize {
     let is_end =
         |at: &usize| if at - start < WORD_BYTES_MAX { is_word_edge(text, *at) } else { is_grapheme_edge(text, *at) };
     (start + 1..text.len()).find(is_end).unwrap_or(text.len())
 }
 
-/// In scripts without spaces, each grapheme is a word.
+/// Returns whether a byte offset lies between two graphemes that are not both letters of a word. In scripts without
+/// spaces, each grapheme is a word.
 fn is_word_edge(text: &str, at: usize) -> bool {
     let is_letter = |character: char| match u32::from(character) {
         ..0x80 => character.is_ascii_alphanumeric(),
+        // The signs × and ÷ stand among the Latin letters.
         0xd7 | 0xf7 => false,
+        // These ranges hold the scripts that put spaces between words, from Latin to Hangul.
         code => matches!(code, 0xc0..0xe00 | 0x10a0..0x1780 | 0x1e00..0x2000 | 0xac00..0xd800),
     };
     is_grapheme_edge(text, at)

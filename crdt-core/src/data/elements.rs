@@ -1,4 +1,8 @@
 //! The Rust type that a shape demands of values and keys.
+//!
+//! One value can have several *spellings*: a web page writes `12` where a Rust field of floats writes `12.0`. Plain
+//! data is converted to the spelling of the Rust type before it is compared or written. A value that the type cannot
+//! hold does not *fit*.
 
 use core::any::TypeId;
 
@@ -9,38 +13,44 @@ use super::snapshot::Snapshot;
 use crate::value::convert::element;
 use crate::{Element, Kind, Value};
 
-/// The Rust type of some values or keys, as a function that spells a value like it.
+/// The Rust type of some values or keys, as a function that converts a value to its spelling, or returns `None` if it
+/// does not fit. Without a function, every value fits as it is.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Elements(Option<fn(&Value) -> Option<Value>>);
 
 impl Elements {
     pub(crate) const ANY: Self = Self(None);
 
+    /// Returns the conversion for the element type `T`.
     pub(crate) fn of<T: Element>() -> Self {
         // Nothing decodes as a `&'static str`, but it can be read.
         let is_any = [TypeId::of::<Value>(), TypeId::of::<&str>()].contains(&TypeId::of::<T>());
         if is_any { Self::ANY } else { Self(Some(|value| Some(element::<T>(value)?.to_value()))) }
     }
 
+    /// Wraps a conversion for a type that is no [`Element`].
     #[cfg(feature = "serde")]
     pub(crate) fn by(convert: fn(&Value) -> Option<Value>) -> Self {
         Self(Some(convert))
     }
 
-    /// A page has no Rust types.
+    /// Returns whether every value fits as it is. That is always so in the small build, as a web page has no Rust
+    /// types.
     pub(crate) fn is_any(self) -> bool {
         cfg!(crdt_small) || self.0.is_none()
     }
 
+    /// Returns whether a value fits the type.
     pub(crate) fn takes(self, value: &Value) -> bool {
         self.is_any() || self.convert(value).is_some()
     }
 
+    /// Returns a value in the spelling of the type, or `None` if it does not fit.
     pub(crate) fn convert(self, value: &Value) -> Option<Cow<'_, Value>> {
         self.0.filter(|_| !self.is_any()).map_or(Some(Cow::Borrowed(value)), |convert| convert(value).map(Cow::Owned))
     }
 
-    /// One value as the type spells it, if it fits.
+    /// Returns the data of one value in the spelling of the type. Data that is absent or does not fit stays as it is.
     pub(crate) fn spelled(self, data: &Snapshot) -> Cow<'_, Snapshot> {
         if self.is_any() || data.is_absent() {
             return Cow::Borrowed(data);
@@ -48,7 +58,8 @@ impl Elements {
         self.convert(&data.to_value()).map_or(Cow::Borrowed(data), |value| Cow::Owned((&*value).into()))
     }
 
-    /// The same for all data of a register or a set.
+    /// Converts all data of a register or a set, as [`spelled`](Self::spelled) does. A list stands for several values,
+    /// except in a last-writer register, where it is the one value.
     pub(crate) fn spelled_in(self, kind: Kind, data: &Snapshot) -> Cow<'_, Snapshot> {
         match data {
             Snapshot::List(items, _) if kind != Kind::LwwRegister && !self.is_any() => Cow::Owned(Snapshot::List(

@@ -35,9 +35,11 @@ const JOINS_NEXT: &[u16] = &[
     2, 1, 1, 261, 1, 60, 6, 15, 1, 684, 1, 443, 1, 63, 1,
 ];
 
-/// So far it looks back. Without a bound, a long row of flags or marks would cost its square.
+/// The number of characters that the test for an edge looks back. Without a bound, a long row of flags or marks would
+/// cost its square.
 const CONTEXT_MAX: usize = 1024;
 
+/// Looks a character up in one of the tables. It is in it if an odd number of ranges ends at or before it.
 fn is_in(table: &[u16], character: char) -> bool {
     let mut end = 0;
     let is_passed = |len: &&u16| {
@@ -49,22 +51,30 @@ fn is_in(table: &[u16], character: char) -> bool {
         && table.iter().take_while(is_passed).count() % 2 == 1
 }
 
+/// Returns whether a character belongs to the grapheme before it. Tags and variation selectors lie beyond the table.
 fn joins_previous(character: char) -> bool {
     is_in(JOINS_PREVIOUS, character) || matches!(character, '\u{e0020}'..='\u{e01ef}')
 }
 
+/// Returns whether a text may be cut at a byte offset. That is so at its ends, and never inside a character.
 pub(crate) fn is_grapheme_edge(text: &str, at: usize) -> bool {
     let Some((before, after)) = text.split_at_checked(at) else { return false };
     let Some((last, next)) = before.chars().next_back().zip(after.chars().next()) else { return true };
+
+    // In ASCII and beside a control character, only CR LF holds together.
     if last.is_ascii() && next.is_ascii() || last.is_ascii_control() || next.is_ascii_control() {
         return (last, next) != ('\r', '\n');
     }
 
     let earlier = before.chars().rev().take(CONTEXT_MAX);
     let is_flag = |half: &char| matches!(half, '\u{1f1e6}'..='\u{1f1ff}');
+
+    // A joiner or a virama among the marks before links the next character, as in emoji and Indic conjuncts.
     let is_linked = !next.is_ascii()
         && earlier.clone().take_while(|mark| joins_previous(*mark)).any(|mark| is_in(JOINS_NEXT, mark));
     let is_prefixed = is_in(JOINS_NEXT, last) && !joins_previous(last);
+
+    // A flag is two regional indicators, so an odd number of them before leaves one open.
     !(joins_previous(next)
         || is_linked
         || is_prefixed

@@ -1,5 +1,17 @@
-//! Which item of a list is which of an earlier one. A wrong guess never changes what the caller reads afterwards. But concurrent
-//! edits, and fields that the caller does not know, are lost or end up in another item.
+//! Guesses which item of a new list is which item of the old one, when a caller assigns a whole list as plain data.
+//!
+//! A *paired* item is edited or moved. Any other is removed or inserted. A wrong guess never changes what the caller
+//! reads afterwards. But concurrent edits, and fields that the caller does not know, are lost or end up in another
+//! item.
+//!
+//! The passes go from the surest evidence to the weakest, and each looks only at the items that are still unpaired:
+//!
+//! 1. [`Matching::by_content`]: identity, id, equality, and values that no other item has.
+//! 2. [`Matching::by_resemblance`]: strings that were edited.
+//! 3. [`Matching::by_position`]: the same position between two items that stay.
+//!
+//! Throughout, `was` is an index in the old list, and `is` one in the new list. An array of two has the [`OLD`] side
+//! first. A *print* is a fingerprint, that is, a hash of some data. A [`Token`] is a hash with the index of its item.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -12,8 +24,13 @@ use crate::collections::hash;
 use crate::collections::nested::Nested as _;
 use crate::value::convert::integer;
 
-/// In JSON, so few numbers are a point, a colour or a matrix: each position has its own meaning.
+/// The greatest length of a tuple. In JSON, so few numbers are a point, a colour or a matrix: each position has its own
+/// meaning.
 pub(crate) const TUPLE_MAX: usize = 16;
+
+/// The positions of the two lists in an array of two.
+const OLD: usize = 0;
+const NEW: usize = 1;
 
 /// For each item of `after`, its index in `before`, if their content says so.
 #[must_use]
@@ -21,14 +38,23 @@ pub fn sources(before: &[Snapshot], after: &[Snapshot]) -> Vec<Option<usize>> {
     Matching::by_content(before, after, None, &|_| Snapshot::Absent).sources
 }
 
+/// The pairs that were found so far between two lists.
 pub(crate) struct Matching<'a> {
     before: &'a [Snapshot],
     after: &'a [Snapshot],
-    /// For each new item, the old one.
+    /// The index of the old item that each new item is paired with.
     pub(crate) sources: Vec<Option<usize>>,
-    /// Which old and new items are paired, or are no other item as they have an id.
+    /// Which old and new items are paired, or cannot be any other item as they have an id.
     is_done: [Vec<bool>; 2],
+    /// Whether ids tell items apart. Then the list is never taken for a row of values that were edited in place.
     has_ids: bool,
+}
+
+/// A possible pair, with the votes of the values that only these two items share.
+struct Candidate {
+    votes: usize,
+    was: usize,
+    is: usize,
 }
 
 impl<'a> Matching<'a> {
@@ -45,14 +71,16 @@ impl<'a> Matching<'a> {
             return matching;
         }
 
+        // The caller has said which items are unchanged.
         for (is, item) in after.iter().enumerate() {
             if let Snapshot::Same(was) = item {
                 matching.pair(*was, is);
             }
         }
 
+        // An item with the id that the schema names is the item with the same id, or none.
         if let Some(key) = id_key {
-            let ids = matching.open(&|item| id_of(item, key).map(print));
+            let ids = matching.unpaired_tokens(&|item| id_of(item, key).map(print));
             matching.pair_equal(&ids);
             for (side, ids) in ids.iter().enumerate() {
                 ids.iter().for_each(|(_, at)| matching.is_done[side][*at] = true);
@@ -60,17 +88,19 @@ impl<'a> Matching<'a> {
             }
         }
 
-        matching.pair_equal(&matching.open(&|item| Some(print(item))));
-        matching.pair_equal(&matching.open(&|item| id_of(item, "id").map(print)));
+        // Any other field `id` is only a hint, which counts less than equality.
+        matching.pair_equal(&matching.unpaired_tokens(&|item| Some(print(item))));
+        matching.pair_equal(&matching.unpaired_tokens(&|item| id_of(item, "id").map(print)));
         matching.pair_similar(left_out);
         matching
     }
 
-    /// Also pairs items whose strings were edited, wherever they stand, if one `is_at_stake`: it would lose unknown data. A new item
-    /// that is taken for an old one is lost to a concurrent removal of that, so it is not worth the risk otherwise.
+    /// Also pairs items whose strings were edited, wherever they stand, if an unpaired old item `is_at_stake`: it would
+    /// lose data that the caller does not know. A new item that is taken for an old one is lost to a concurrent removal
+    /// of that, so it is not worth the risk otherwise.
     pub(crate) fn by_resemblance(mut self, is_at_stake: &dyn Fn(usize) -> bool) -> Self {
         let unpaired = self.unpaired();
-        if unpaired[1].is_empty() || !unpaired[0].iter().any(|was| is_at_stake(*was)) {
+        if unpaired[NEW].is_empty() || !unpaired[OLD].iter().any(|was| is_at_stake(*was)) {
             return self;
         }
         for (was, is) in resembling(self.before, self.after, &unpaired) {
@@ -81,58 +111,73 @@ impl<'a> Matching<'a> {
         self
     }
 
-    /// The old and new items that may still be paired.
+    /// Returns the indexes of the old and of the new items that may still be paired.
     pub(crate) fn unpaired(&self) -> [Vec<usize>; 2] {
-        [0, 1].map(|side| (0..self.is_done[side].len()).filter(|at| !self.is_done[side][*at]).collect())
+        [OLD, NEW].map(|side| (0..self.is_done[side].len()).filter(|at| !self.is_done[side][*at]).collect())
     }
 
-    /// Also pairs items that have only their place in common.
+    /// Also pairs items that have little but their place in common, and returns the old index of each new item.
+    ///
+    /// `has_parts` tells whether an item can be edited in part. `has_tuples` says that a short list of numbers is a
+    /// tuple.
     pub(crate) fn by_position(mut self, has_parts: &dyn Fn(&Snapshot) -> bool, has_tuples: bool) -> Vec<Option<usize>> {
         for [gone, come] in self.gaps() {
-            let mut left = &gone[..];
+            // If a gap has kept its length, its items pair in order. Otherwise a new item takes the first of the next
+            // few old ones that it resembles.
+            let mut remaining = &gone[..];
             for is in &come {
                 let is_edit =
                     |was: &usize| has_parts(&self.before[*was]) && resembles(&self.before[*was], &self.after[*is]);
-                if let Some(nth) = left.iter().take(TUPLE_MAX).position(|was| gone.len() == come.len() || is_edit(was))
-                {
-                    if is_replaced(&self.before[left[nth]], &self.after[*is]) {
+                let found = remaining.iter().take(TUPLE_MAX).position(|was| gone.len() == come.len() || is_edit(was));
+                if let Some(nth) = found {
+                    if is_replaced(&self.before[remaining[nth]], &self.after[*is]) {
                         self.has_ids = true;
                     } else {
-                        self.pair(left[nth], *is);
+                        self.pair(remaining[nth], *is);
                     }
-                    left = &left[nth + 1..];
+                    remaining = &remaining[nth + 1..];
                 }
             }
         }
+
         if self.is_edited_in_place(has_tuples) { (0..self.after.len()).map(Some).collect() } else { self.sources }
     }
 
+    /// Pairs an old and a new item, unless one of them is done already or `was` is out of range.
     fn pair(&mut self, was: usize, is: usize) {
-        if self.is_done[0].get(was) == Some(&false) && !self.is_done[1][is] {
-            self.is_done[0][was] = true;
-            self.is_done[1][is] = true;
+        if self.is_done[OLD].get(was) == Some(&false) && !self.is_done[NEW][is] {
+            self.is_done[OLD][was] = true;
+            self.is_done[NEW][is] = true;
             self.sources[is] = Some(was);
         }
     }
 
-    /// The marks of the old and new items that are not done.
-    fn open(&self, mark: &dyn Fn(&Snapshot) -> Option<u64>) -> [Vec<Token>; 2] {
-        [0, 1].map(|side| {
+    /// Returns a token for each old and each new item that is not done, and for which `hash_of` gives a hash.
+    fn unpaired_tokens(&self, hash_of: &dyn Fn(&Snapshot) -> Option<u64>) -> [Vec<Token>; 2] {
+        [OLD, NEW].map(|side| {
             let items = [self.before, self.after][side].iter().enumerate();
-            items.filter(|(at, _)| !self.is_done[side][*at]).filter_map(|(at, item)| Some((mark(item)?, at))).collect()
+            items
+                .filter(|(at, _)| !self.is_done[side][*at])
+                .filter_map(|(at, item)| Some((hash_of(item)?, at)))
+                .collect()
         })
     }
 
-    /// Of many equal items, those that keep their index or their order come first.
-    fn pair_equal(&mut self, marks: &[Vec<Token>; 2]) {
-        let left = |this: &Self| {
-            [0, 1].map(|side| marks[side].iter().copied().filter(|it| !this.is_done[side][it.1]).collect::<Vec<_>>())
+    /// Pairs the items whose tokens have equal hashes. Of many equal items, those that keep their index or their order
+    /// come first.
+    fn pair_equal(&mut self, tokens: &[Vec<Token>; 2]) {
+        let unpaired = |this: &Self| {
+            [OLD, NEW]
+                .map(|side| tokens[side].iter().copied().filter(|it| !this.is_done[side][it.1]).collect::<Vec<_>>())
         };
-        let ends = marks[0].iter().zip(&marks[1]).take_while(|(old, new)| old.0 == new.0);
-        ends.for_each(|(old, new)| self.pair(old.1, new.1));
 
+        // Pair the common start.
+        let prefix = tokens[OLD].iter().zip(&tokens[NEW]).take_while(|(old, new)| old.0 == new.0);
+        prefix.for_each(|(old, new)| self.pair(old.1, new.1));
+
+        // Pair the common end. If the list has kept its length, pair the items that have kept their index instead.
         let keeps_length = self.before.len() == self.after.len();
-        for (old, new) in marks[0].iter().rev().zip(marks[1].iter().rev()) {
+        for (old, new) in tokens[OLD].iter().rev().zip(tokens[NEW].iter().rev()) {
             if old.0 == new.0 && (!keeps_length || old.1 == new.1) {
                 self.pair(old.1, new.1);
             } else if !keeps_length {
@@ -140,21 +185,28 @@ impl<'a> Matching<'a> {
             }
         }
 
-        let [old, new] = left(self);
+        // Pair the items that have kept their order.
+        let [old, new] = unpaired(self);
         align(&old, &new).into_iter().for_each(|(was, is)| self.pair(was, is));
-        let [old, new] = left(self);
+
+        // The rest has moved. Each takes the first equal old item that is still free.
+        let [old, new] = unpaired(self);
         let old = Index::new(old);
-        for (mark, is) in new {
-            let equal = old.get(mark);
-            if let Some((_, was)) = equal.get(equal.partition_point(|(_, was)| self.is_done[0][*was])) {
+        for (hash, is) in new {
+            let equal = old.get(hash);
+            if let Some((_, was)) = equal.get(equal.partition_point(|(_, was)| self.is_done[OLD][*was])) {
                 self.pair(*was, is);
             }
         }
     }
 
-    /// An edited item mostly keeps values that no other item has, such as its title.
+    /// Pairs edited items by the values that only one old item has, such as a title. Each such value in a new item is
+    /// a vote for that old one. `left_out` reads an old item that the caller has left out as unchanged.
     fn pair_similar(&mut self, left_out: &dyn Fn(usize) -> Snapshot) {
-        let [gone, come] = self.open(&|item| (!matches!(item, Snapshot::Scalar(_)) && !is_numeric(item)).then_some(0));
+        let has_parts = |item: &Snapshot| !matches!(item, Snapshot::Scalar(_)) && !is_numeric(item);
+        let [gone, come] = self.unpaired_tokens(&|item| has_parts(item).then_some(0));
+
+        // One item that differs at its index will be paired by position. That spares reading all that were left out.
         let is_one_edit = gone.len() == 1 && gone == come && self.before.len() == self.after.len();
         if gone.is_empty()
             || come.is_empty()
@@ -163,49 +215,57 @@ impl<'a> Matching<'a> {
             return;
         }
 
+        // Index the values of all old items. Paired ones count too, as a value that they share identifies no item.
         let mut owners = Vec::new();
         for (was, item) in self.before.iter().enumerate() {
             let read = matches!(item, Snapshot::Same(_)).then(|| left_out(was));
             add_leaves(read.as_ref().unwrap_or(item), (0, was), &mut owners);
         }
-
         let owners = Index::new(owners);
+
+        // Count the votes. One number alone is too weak for an item that has strings, none of which matches.
         let mut candidates = Vec::new();
         for (_, is) in come {
             let mut leaves = Vec::new();
             add_leaves(&self.after[is], (0, is), &mut leaves);
             let has_strings = leaves.iter().any(|(leaf, _)| votes_of(*leaf) > 1);
-            let only = |(leaf, _): &Token| {
+            let vote_for_only_owner = |(leaf, _): &Token| {
                 if let [(_, was)] = owners.get(*leaf) { Some((*was as u64, votes_of(*leaf))) } else { None }
             };
-            for votes in Index::new(leaves.iter().filter_map(only).collect()).groups() {
-                let count = votes.iter().map(|(_, count)| count).sum();
-                candidates.extend((count > 1 || !has_strings).then_some((count, votes[0].0 as usize, is)));
+            for for_one_item in Index::new(leaves.iter().filter_map(vote_for_only_owner).collect()).groups() {
+                let votes = for_one_item.iter().map(|(_, count)| count).sum();
+                let was = for_one_item[0].0 as usize;
+                candidates.extend((votes > 1 || !has_strings).then_some(Candidate { votes, was, is }));
             }
         }
 
-        let rank = |(nth, (votes, was, is)): (usize, &(usize, usize, usize))| {
+        // An index sorts ascending, so the inverted score puts the most votes first. An unchanged index breaks a tie.
+        let rank = |(nth, Candidate { votes, was, is }): (usize, &Candidate)| {
             (!(2 * *votes as u64 + u64::from(was == is)), nth)
         };
         for (_, nth) in Index::new(candidates.iter().enumerate().map(rank).collect()).groups().through(|equal| equal) {
-            let (_, was, is) = candidates[*nth];
+            let Candidate { was, is, .. } = candidates[*nth];
             if !have_other_ids(&self.before[was], &self.after[is]) {
                 self.pair(was, is);
             }
         }
     }
 
-    /// The old and new items that are not done, between each two that stay.
+    /// Returns the unpaired old and new items between each two neighbours among the pairs that keep their order. A gap
+    /// that has no items at all on one side is left out.
     fn gaps(&self) -> Vec<[Vec<usize>; 2]> {
+        // A pair behind both ends closes the last gap.
         let mut sources = self.sources.clone();
         sources.push(Some(self.before.len()));
+
         let mut gaps = Vec::new();
         let mut start = [0, 0];
         for (is, stays) in rising(&sources).into_iter().enumerate() {
             let Some(was) = sources[is].filter(|_| stays) else { continue };
-            if was > start[0] && is > start[1] {
+            if was > start[OLD] && is > start[NEW] {
                 gaps.push(
-                    [0, 1].map(|side| (start[side]..[was, is][side]).filter(|at| !self.is_done[side][*at]).collect()),
+                    [OLD, NEW]
+                        .map(|side| (start[side]..[was, is][side]).filter(|at| !self.is_done[side][*at]).collect()),
                 );
             }
             start = [was + 1, is + 1];
@@ -213,53 +273,69 @@ impl<'a> Matching<'a> {
         gaps
     }
 
-    /// Whether values changed at their positions, and some only happen to equal their old neighbours. Taking that for removals and
-    /// insertions would let two such edits change the length.
+    /// Returns whether values have changed at their positions, and some only happen to equal their old neighbours, as
+    /// when the point `[1, 2]` moves to `[2, 3]`. Taking that for removals and insertions would let two such edits
+    /// change the length.
     fn is_edited_in_place(&self, has_tuples: bool) -> bool {
         let len = self.after.len();
         let displaced: Vec<_> = (0..len).filter(|is| self.sources[*is] != Some(*is)).collect();
-        let all = |is_so: &dyn Fn(&Snapshot) -> bool| {
-            displaced.iter().all(|at| is_so(&self.before[*at]) && is_so(&self.after[*at]))
+        let all_displaced = |test: &dyn Fn(&Snapshot) -> bool| {
+            displaced.iter().all(|at| test(&self.before[*at]) && test(&self.after[*at]))
         };
         if self.before.len() != len
             || self.has_ids
             || displaced.is_empty()
-            || !all(&|it| !matches!(it, Snapshot::Same(_)))
+            || !all_displaced(&|it| !matches!(it, Snapshot::Same(_)))
         {
             return false;
         }
 
+        // A value that the old list has several times is weak evidence of a move.
         let prints = Index::new(self.before.iter().map(|item| (print(item), 0)).collect());
-        let is_common = displaced
+        let are_moved_values_common = displaced
             .iter()
             .filter_map(|is| self.sources[*is])
             .all(|was| prints.get(print(&self.before[was])).len() > 1);
-        let saved = (2 * rising(&self.sources).iter().filter(|stays| !**stays).count()).cmp(&displaced.len());
-        match (self.sources.contains(&None), all(&is_numeric)) {
-            (true, true) => has_tuples && len <= TUPLE_MAX || saved.is_ge(),
-            (false, true) => len == 2 || saved.is_ge() && prints.groups().count() < len,
+
+        // By the pairs, each item that does not keep its order costs a removal and an insertion. In place, each
+        // displaced item costs one write.
+        let cost_by_pairs = 2 * rising(&self.sources).iter().filter(|stays| !**stays).count();
+        let is_no_dearer = cost_by_pairs >= displaced.len();
+        let is_cheaper = cost_by_pairs > displaced.len();
+
+        let has_new_values = self.sources.contains(&None);
+        match (has_new_values, all_displaced(&is_numeric)) {
+            // Numbers have no identity, and those of a tuple never move.
+            (true, true) => has_tuples && len <= TUPLE_MAX || is_no_dearer,
+            // The same numbers in another order have moved, unless they are a pair or some are equal.
+            (false, true) => len == 2 || is_no_dearer && prints.groups().count() < len,
+            // Other items keep their pairs, unless these are weak or plain values save writes.
             (true, false) => {
-                saved.is_ge() && is_common || saved.is_gt() && all(&|it| matches!(it, Snapshot::Scalar(_)))
+                is_no_dearer && are_moved_values_common
+                    || is_cheaper && all_displaced(&|it| matches!(it, Snapshot::Scalar(_)))
             }
-            (false, false) => saved.is_ge() && is_common,
+            (false, false) => is_no_dearer && are_moved_values_common,
         }
     }
 }
 
+/// Returns the id that an item has in the field `key`. Null is no id.
 pub(crate) fn id_of<'s>(item: &'s Snapshot, key: &str) -> Option<&'s Snapshot> {
     item.get(key).filter(|id| !matches!(id, Snapshot::Absent | Snapshot::Scalar(Value::Null)))
 }
 
+/// Returns whether both items have a field `id`, and these differ.
 fn have_other_ids(old: &Snapshot, new: &Snapshot) -> bool {
     id_of(old, "id").zip(id_of(new, "id")).is_some_and(|(old, new)| old != new)
 }
 
-/// An item with another `id` is another item, unless that is all that was changed.
+/// Returns whether a new item is another one than the old item at its position. That is so if it has another `id`,
+/// unless that is all that was changed.
 fn is_replaced(old: &Snapshot, new: &Snapshot) -> bool {
     have_other_ids(old, new) && new.entries().iter().filter(|(key, data)| old.under(key) != Some(data)).count() > 1
 }
 
-/// Whether it has neither strings nor objects.
+/// Returns whether an item is a scalar other than a string, or a list of only such at any depth.
 pub(crate) fn is_numeric(item: &Snapshot) -> bool {
     match item {
         Snapshot::Scalar(value) => !matches!(value, Value::Text(_)),
@@ -268,7 +344,8 @@ pub(crate) fn is_numeric(item: &Snapshot) -> bool {
     }
 }
 
-/// Equal data has equal prints, also if it leaves empty fields out. That of empty data is 0.
+/// Returns a fingerprint of data. Equal data has equal prints, also if it leaves empty fields out. That of empty data
+/// is 0.
 pub(crate) fn print(data: &Snapshot) -> u64 {
     match data {
         Snapshot::Absent | Snapshot::Same(_) | Snapshot::Scalar(Value::Bool(false)) => 0,
@@ -283,11 +360,13 @@ pub(crate) fn print(data: &Snapshot) -> u64 {
     }
 }
 
+/// Hashes two hashes into one. Their order matters.
 pub(crate) fn mix(one: u64, other: u64) -> u64 {
     hash::xxh3_64(&(u128::from(one) << 64 | u128::from(other)).to_le_bytes())
 }
 
-/// Adds a hash of each telling value with its path, for one item. That of a string is odd.
+/// Adds a token for each [telling](is_telling) value in the data of one item. Its hash covers the value and its path,
+/// and is odd for a string. `path` is the hash of the path so far, and `item` the index that the tokens get.
 fn add_leaves(data: &Snapshot, (path, item): Token, leaves: &mut Vec<Token>) {
     match data {
         Snapshot::Map(entries) => {
@@ -302,16 +381,19 @@ fn add_leaves(data: &Snapshot, (path, item): Token, leaves: &mut Vec<Token>) {
     }
 }
 
-/// Numbers pass from one item to another, as ranks and prices do. Strings seldom do.
+/// Returns the weight of a hash from [`add_leaves`] as evidence. A string counts more: numbers pass from one item to
+/// another, as ranks and prices do, and strings seldom do.
 pub(crate) fn votes_of(leaf: u64) -> usize {
     if leaf % 2 == 1 { 4 } else { 1 }
 }
 
+/// Returns whether a value can identify an item. Null, booleans, 0 and the empty string cannot.
 pub(crate) fn is_telling(leaf: &Snapshot) -> bool {
     print(leaf) != 0 && !matches!(leaf, Snapshot::Scalar(Value::Null | Value::Bool(_)))
 }
 
-/// Whether some part of an item is still in the data: a number, or half of a string.
+/// Returns whether some part of an old item is still in the new one: a number, or the ends of a string that make up
+/// half of the shorter one.
 fn resembles(old: &Snapshot, new: &Snapshot) -> bool {
     match (old, new) {
         (Snapshot::Scalar(Value::Text(old)), Snapshot::Scalar(Value::Text(new))) => {
@@ -329,7 +411,7 @@ fn resembles(old: &Snapshot, new: &Snapshot) -> bool {
     }
 }
 
-/// The elements of a set.
+/// The elements of a set, with an index of their hashes for fast tests of membership.
 pub(crate) struct Members<'a>(&'a [Snapshot], Index);
 
 impl<'a> Members<'a> {
@@ -342,7 +424,7 @@ impl<'a> Members<'a> {
     }
 }
 
-/// Like [`print`], but empty fields count.
+/// Returns a fingerprint like [`print()`], but one in which empty fields count.
 fn exact_print(data: &Snapshot) -> u64 {
     match data {
         Snapshot::List(items, _) => items.iter().fold(1, |all, item| mix(all, exact_print(item))),

@@ -1,4 +1,10 @@
-//! Finds the items whose strings were edited, by the trigrams of their words, as PostgreSQL's `pg_trgm` does. It takes about linear time.
+//! Finds the items of a list whose strings were edited, by the trigrams of their words, as PostgreSQL's `pg_trgm` does.
+//!
+//! A *trigram* is three bytes that follow each other in a word. "Buy milk" and "Buy more milk" share all trigrams of
+//! the shorter one, so an item with the second title is probably the one that had the first. An index from each trigram
+//! to its *owners*, the old items that have it, makes this take about linear time.
+//!
+//! `was` is an index in the old list, and `is` one in the new list.
 
 use alloc::vec::Vec;
 
@@ -9,12 +15,13 @@ use crate::collections::align::{Index, Token};
 use crate::collections::hash;
 use crate::collections::nested::Nested as _;
 
-/// Only the start of a string is compared.
+/// The number of bytes at the start of a string that are compared.
 const BYTES_MAX: usize = 256;
-/// A trigram that more old items have tells nothing. This bounds the work for each new item.
+/// A trigram that more old items than this have identifies none of them. This bounds the work for each new item.
 const OWNERS_MAX: usize = 16;
 
-/// Returns pairs of an old and a new item among those that are left, the most similar first. An item may be in several.
+/// Returns pairs `(was, is)` of an old item in `gone` and a new one in `come`, the most similar first. An item may be
+/// in several.
 ///
 /// Two items resemble each other if the one with fewer trigrams shares more than half of them.
 pub(crate) fn resembling(
@@ -26,18 +33,21 @@ pub(crate) fn resembling(
         return Vec::new();
     }
 
+    // Index the trigrams of the old items, and count for each item those that are rare enough.
     let strings = Strings::new(before);
-    let mut all = Vec::new();
+    let mut owners = Vec::new();
     for was in gone {
-        all.extend(strings.trigrams(&before[*was], 1).into_iter().map(|trigram| (trigram, *was)));
+        owners.extend(strings.trigrams(&before[*was], 1).into_iter().map(|trigram| (trigram, *was)));
     }
-
-    let owners = Index::new(all);
+    let owners = Index::new(owners);
     let mut sizes = alloc::vec![0; before.len()];
-    owners.groups().filter(|group| group.len() <= OWNERS_MAX).through(|group| group).for_each(|it| sizes[it.1] += 1);
+    let rare = owners.groups().filter(|group| group.len() <= OWNERS_MAX);
+    rare.through(|group| group).for_each(|(_, was)| sizes[*was] += 1);
+
     let mut pairs = Vec::new();
     let mut ranks = Vec::new();
     for is in come {
+        // Each rare trigram of the new item is a vote for the old items that have it.
         let mut size = 0;
         let mut votes = Vec::new();
         for group in strings.trigrams(&after[*is], 0).into_iter().map(|trigram| owners.get(trigram)) {
@@ -47,6 +57,7 @@ pub(crate) fn resembling(
             }
         }
 
+        // An index sorts ascending, so the inverted score puts the best first. An unchanged index breaks a tie.
         for shared in Index::new(votes).groups() {
             let was = shared[0].0 as usize;
             if 2 * shared.len() > size.min(sizes[was]) {
@@ -59,37 +70,40 @@ pub(crate) fn resembling(
     Index::new(ranks).groups().through(|equal| equal).map(|(_, nth)| pairs[*nth]).collect()
 }
 
-/// The strings of all old items. One that several have, such as a status, does not say which item it is.
+/// The hashes of the strings of all old items, with their paths. A string that several items have, such as a status,
+/// does not say which item it is.
 pub(crate) struct Strings(Index);
 
 impl Strings {
     pub(crate) fn new(items: &[Snapshot]) -> Self {
         let mut all = Vec::<Token>::new();
         for item in items {
-            visit(item, 0, &mut |path, text| all.push((hash::of(path, &text), 0)));
+            visit_strings(item, 0, &mut |path, text| all.push((hash::of(path, &text), 0)));
         }
         Self(Index::new(all))
     }
 
-    /// Returns the hashes of an item's words and their trigrams, each once. It skips the strings that more old items have.
+    /// Returns the hashes of an item's words and their trigrams, each once. Skips the strings that the old items have
+    /// more than `owners_max` times. That is 1 for an old item, which has its own strings, and 0 for a new one.
     pub(crate) fn trigrams(&self, item: &Snapshot, owners_max: usize) -> Vec<u64> {
         let mut all = Vec::<Token>::new();
-        visit(item, 0, &mut |path, text| {
+        visit_strings(item, 0, &mut |path, text| {
             if self.0.get(hash::of(path, &text)).len() > owners_max {
                 return;
             }
+
             let start = &text.as_bytes()[..text.len().min(BYTES_MAX)];
             for word in start.split(|byte| byte.is_ascii() && !byte.is_ascii_alphanumeric()).filter(|it| !it.is_empty())
             {
-                // A word ends with the hash of all its letters, which tells numbers apart whose trigrams are all common.
-                let mut last = 0;
-                let mut whole = path;
+                // The hash of the whole word is added too. It tells numbers apart whose trigrams are all common.
+                let mut trigram = 0;
+                let mut word_hash = path;
                 for byte in word {
-                    last = (last << 8 | u64::from(byte.to_ascii_lowercase())) & 0xff_ffff;
-                    whole = mix(whole, last);
-                    all.push((mix(!path, last), 0));
+                    trigram = (trigram << 8 | u64::from(byte.to_ascii_lowercase())) & 0xff_ffff;
+                    word_hash = mix(word_hash, trigram);
+                    all.push((mix(!path, trigram), 0));
                 }
-                all.push((whole, 0));
+                all.push((word_hash, 0));
             }
         });
         Index::new(all).groups().map(|equal| equal[0].0).collect()
@@ -97,10 +111,12 @@ impl Strings {
 }
 
 /// Calls `each` with the strings in the fields of an item, and a hash of their path. An item that is a string has none.
-fn visit(data: &Snapshot, path: u64, each: &mut dyn FnMut(u64, &str)) {
+fn visit_strings(data: &Snapshot, path: u64, each: &mut dyn FnMut(u64, &str)) {
     match data {
-        Snapshot::Map(entries) => entries.iter().for_each(|(key, data)| visit(data, mix(path, hash::of(0, key)), each)),
-        Snapshot::List(items, _) => items.iter().for_each(|item| visit(item, mix(path, 0), each)),
+        Snapshot::Map(entries) => {
+            entries.iter().for_each(|(key, data)| visit_strings(data, mix(path, hash::of(0, key)), each))
+        }
+        Snapshot::List(items, _) => items.iter().for_each(|item| visit_strings(item, mix(path, 0), each)),
         Snapshot::Scalar(Value::Text(text)) if path != 0 => each(path, text),
         _ => {}
     }

@@ -145,17 +145,19 @@ impl Shape {
         }
     }
 
+    /// Returns the shape of the items or values. That is the shape itself in JSON, and [`ANY`] if it has none.
     pub(crate) fn item(&self) -> &Self {
         if self.is_json() { self } else { self.item.as_deref().unwrap_or(&ANY) }
     }
 
-    /// A key as its Rust type spells it, if that differs.
+    /// Returns the key of a step as the Rust type of the keys would write it, if that differs, such as `12.0` for `12`.
     #[cfg(not(crdt_small))]
     pub(crate) fn respelled_key(&self, step: &Step) -> Option<Value> {
         let Step::Key(key) = step else { return None };
         self.key_type.convert(key).filter(|own| **own != *key).map(alloc::borrow::Cow::into_owned)
     }
 
+    /// Returns whether a map of this shape shows a key. It hides those of other types than it expects.
     pub(crate) fn shows_key(&self, key: &Value) -> bool {
         match key {
             _ if !self.key_type.takes(key) => false,
@@ -173,7 +175,7 @@ impl Shape {
             && self.fields.iter().all(|(_, field)| field.is_known())
     }
 
-    /// How many containers it takes in the bytes.
+    /// Returns how many nested stores the outermost type takes in the encoding. They count against the limit of depth.
     pub(crate) fn levels(&self) -> usize {
         match self.of {
             Type::WholeMap => 3,

@@ -98,10 +98,12 @@ impl Snapshot {
         matches!(self, Self::Absent)
     }
 
+    /// Returns the keys or fields of a map with their data. Any other data has none.
     pub(crate) fn entries(&self) -> &[(Value, Self)] {
         if let Self::Map(entries) = self { entries } else { &[] }
     }
 
+    /// Returns the data under a key, if this is a map that has it.
     pub(crate) fn under(&self, key: &Value) -> Option<&Self> {
         let entries = self.entries();
         entries.binary_search_by(|entry| entry.0.cmp(key)).ok().map(|at| &entries[at].1)
@@ -144,7 +146,7 @@ impl PartialEq for Snapshot {
 
 impl Eq for Snapshot {}
 
-/// A key as that of a record.
+/// Converts the key of a map to the name of a field. Only strings, and integers whose magnitude fits 64 bits, have one.
 pub(crate) fn name_of(key: &Value) -> Option<String> {
     match key {
         Value::Text(name) => Some(name.clone()),

@@ -170,7 +170,8 @@ impl<'de> Deserializer<'de> for Read {
     }
 }
 
-/// Leaves out the id of an item, which only a struct that asks for it gets.
+/// Iterates over the fields of a record without [`OFFERED_ID`]. That is added to offer an item's id to a struct that
+/// asks for it, and is no data.
 fn own_fields(fields: Fields) -> impl Iterator<Item = (String, Value)> {
     fields.into_iter().filter(|(name, _)| name != OFFERED_ID)
 }
