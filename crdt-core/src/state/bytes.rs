@@ -1,4 +1,7 @@
-//! Whole buffers: a header, the ids, and a state, a delta or a set of dots.
+//! Encodes and decodes whole buffers: a header, a table of ids, and a state, a delta or a set of dots.
+//!
+//! Each value has one *canonical spelling*. A decoder checks that by encoding what it has read, and comparing the
+//! bytes. The *root* is the outermost store of a state or a delta.
 
 mod flagged;
 mod parts;
@@ -68,6 +71,7 @@ pub trait Canonical: Sized {
     fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError>;
 }
 
+/// Reads a value, and refuses it unless encoding it gives the same bytes.
 fn decode_canonical<T: Canonical>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
     let value = T::read(bytes, limits)?;
     // One spelling per value: what is read must be what would be written.
@@ -77,17 +81,21 @@ fn decode_canonical<T: Canonical>(bytes: &[u8], limits: DecodeLimits) -> Result<
 /// Decodes a state or delta of the store `S`, in the spelling of any release.
 fn decode_with_root<T: Canonical, S: DotStore>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
     decode_canonical(bytes, limits)
-        .or_else(|error| decode_canonical(&flagged::respell::<S>(bytes, limits).ok_or(error)?, limits))
+        .or_else(|error| decode_canonical(&flagged::to_canonical::<S>(bytes, limits).ok_or(error)?, limits))
 }
 
-/// Compares by words: in WebAssembly, `==` on slices takes a step for each byte.
+/// Checks that the `given` bytes equal those that their value encodes to `again`. The error has the offset of the first
+/// difference.
 pub(crate) fn check_spelling(again: &[u8], given: &[u8]) -> Result<(), DecodeError> {
+    // Compare 8 bytes at a time: in WebAssembly, `==` on slices takes a step for each byte.
     let words = again.as_chunks().0;
     let others = given.as_chunks().0;
     let mut at = 0;
     while at < words.len() && at < others.len() && u64::from_le_bytes(words[at]) == u64::from_le_bytes(others[at]) {
         at += 1;
     }
+
+    // Find the first byte that differs in the rest.
     at *= 8;
     at += again[at..].iter().zip(&given[at..]).take_while(|(again, given)| again == given).count();
     if at == again.len().max(given.len()) {
@@ -105,6 +113,7 @@ pub fn decode<T: Canonical>(bytes: &[u8]) -> Result<T, DecodeError> {
     T::decode(bytes)
 }
 
+/// Encodes a buffer of one form. Its header states the lowest version of the format that can hold what `body` wrote.
 pub(crate) fn write(
     form: Form,
     ids: impl IntoIterator<Item = ReplicaId>,
@@ -117,7 +126,7 @@ pub(crate) fn write(
     to.into_bytes()
 }
 
-/// What every buffer begins with: its form and its ids.
+/// Writes the header of a buffer: its format, its form and its ids.
 fn begin(form: Form, table: &Ids) -> Encoder<'_> {
     let mut to = Encoder::new(table);
     to.byte(FORMAT);
@@ -148,7 +157,8 @@ pub(crate) fn read<T>(
     Ok(value)
 }
 
-/// Reads the bytes of one type as another of the same kind, as in a field of a struct.
+/// Converts a store to another type of the same kind, by encoding it as a field of a struct and decoding that. `dots`
+/// are its dots. Returns `None` if the other type refuses the bytes.
 pub(crate) fn recode<T>(
     dots: &DotSet,
     kind: Kind,
@@ -160,6 +170,8 @@ pub(crate) fn recode<T>(
         to.kind(kind);
         encode(to);
     });
+
+    // The store is in memory already, so its copies need no limit.
     let limits = DecodeLimits {
         copied_bytes_max: u64::MAX,
         seed: crate::collections::hash::of(0, &bytes),
@@ -168,7 +180,7 @@ pub(crate) fn recode<T>(
     read(&bytes, limits, &[Form::State], |_, from| from.kind().and_then(|_| decode(from))).ok()
 }
 
-/// Reads what every buffer begins with, and where its body begins.
+/// Reads the header of a buffer. Returns its form, its ids, and the offset of its body.
 fn open(bytes: &[u8], limits: &DecodeLimits, wanted: &[Form]) -> Result<(Form, Ids, usize), DecodeError> {
     let mut ids = Ids::with_seed(limits.seed);
     let no_ids = Ids::default();
@@ -203,6 +215,7 @@ fn open(bytes: &[u8], limits: &DecodeLimits, wanted: &[Form]) -> Result<(Form, I
     Ok((form, ids, position))
 }
 
+/// Writes the outermost store: its kind and its columns, or a single 0 if it is empty.
 pub(crate) fn write_root<S: DotStore>(store: &S, to: &mut Encoder<'_>) {
     if store.is_bottom() {
         return to.byte(0);
@@ -211,6 +224,7 @@ pub(crate) fn write_root<S: DotStore>(store: &S, to: &mut Encoder<'_>) {
     S::encode_many(&[store], to);
 }
 
+/// Reads what [`write_root`] wrote.
 pub(crate) fn read_root<S: DotStore>(from: &mut Decoder<'_>) -> Result<S, DecodeError> {
     if from.peek() == Some(0) {
         from.byte()?;
@@ -219,7 +233,7 @@ pub(crate) fn read_root<S: DotStore>(from: &mut Decoder<'_>) -> Result<S, Decode
     read_store::<S>(1, from)?.pop().ok_or_else(|| from.error(DecodeErrorKind::TooShort))
 }
 
-/// A kind, and a column of that many stores.
+/// Reads a kind, and the columns of `count` stores of it. None of them may be empty.
 pub(crate) fn read_store<S: DotStore>(count: usize, from: &mut Decoder<'_>) -> Result<Vec<S>, DecodeError> {
     let kind: Kind = from.kind()?;
     if kind != S::KIND {

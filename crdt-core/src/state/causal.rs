@@ -1,4 +1,9 @@
 //! The replicated state. This module alone decides what a merge keeps.
+//!
+//! A state has *seen* a set of dots. Those that have an entry are *live*, and the others are *retired*. A merge adds
+//! the entries whose dots it has not seen, and removes those that the other side has retired. If two replicas have used
+//! one dot for different entries, the entry that *outranks* the other stays. The `merge_` functions return whether the
+//! state has changed.
 
 mod changes;
 mod partial;
@@ -302,6 +307,7 @@ impl<S: DotStore> Causal<S> {
         self.held.has(dot)
     }
 
+    /// Returns a delta that creates all dots outside `seen`, with their live entries, and retires `retired`.
     fn delta_with(&self, seen: &DotSet, retired: DotSet) -> Delta<S> {
         let Indexed { store, live } = &self.held;
         let delta = Delta::copied(store, live.seed(), |visit| live.unseen_by(seen, |dots, place| visit(dots, place)));
@@ -326,7 +332,7 @@ impl<S: DotStore> Causal<S> {
         }
     }
 
-    /// What merging would do.
+    /// Lists the entries that merging a delta would add and remove, each ascending by dot.
     fn effect_of(&self, delta: &Delta<S>) -> Effect<S> {
         let mut effect = Effect { added: Vec::new(), removed: Vec::new() };
         let [fresh, known] = delta.entries.by_seen(&self.seen);
@@ -348,7 +354,7 @@ impl<S: DotStore> Causal<S> {
         effect
     }
 
-    /// The live dots that a delta retires.
+    /// Returns the live dots that a delta retires.
     fn retired_by(&self, delta: &Delta<S>) -> SmallVec<[DotRun; 1]> {
         let mut gone = SmallVec::new();
         self.held.live.among(&delta.retired, |dots, _| gone.push(dots));
@@ -361,7 +367,7 @@ impl<S: DotStore> Causal<S> {
         gone
     }
 
-    /// The dots that have an entry in a delta and were seen here. Mostly there are none.
+    /// Returns the dots that have an entry in a delta and were seen here. Mostly there are none.
     fn known_in(&self, delta: &Delta<S>) -> SmallVec<[DotRun; 1]> {
         if self.seen.is_disjoint(&delta.own) {
             return SmallVec::new();
@@ -370,7 +376,7 @@ impl<S: DotStore> Causal<S> {
         known
     }
 
-    /// The entries of a delta that win over other ones here, among dots that are known here.
+    /// Returns the dots among `known` whose entry in a delta differs from that here and outranks it, with both entries.
     fn outranked(&self, delta: &Delta<S>, known: &[DotRun]) -> Vec<Clash<S>> {
         equivocation::outranked(known, &|dot| self.held.entry(dot), &delta.entries)
     }
@@ -393,6 +399,8 @@ impl<S: DotStore> Causal<S> {
         clashes.into_iter().map(|(dot, ..)| dot).collect()
     }
 
+    /// Puts in one entry of a delta if its dot is new, or if it outranks the live entry of that dot. The caller adds
+    /// the dot to those seen.
     fn merge_entry(&mut self, dot: Dot, entry: S::Entry) -> bool {
         if self.seen.contains(dot) {
             if !self.held.entry(dot).is_some_and(|mine| outranks::<S>(dot, &entry, &mine)) {
@@ -455,7 +463,8 @@ impl<S: DotStore> Causal<S> {
         grew
     }
 
-    /// Everything of a delta but its entries; `gone` are the live dots that it retires.
+    /// Ends a merge whose entries are in: removes the live dots in `gone`, and adds `own` and `retired` to the seen
+    /// dots.
     fn merge_dots(&mut self, gone: &[DotRun], own: &DotSet, retired: &DotSet) -> bool {
         // After the entries, so that a key whose value is replaced does not vanish and come back.
         gone.iter().for_each(|dots| self.held.take_out_run(*dots));
@@ -463,6 +472,7 @@ impl<S: DotStore> Causal<S> {
         self.seen.union_with(own) | self.seen.union_with(retired) | !gone.is_empty()
     }
 
+    /// Merges a whole state. It does not compare the entries of dots that both have.
     fn merge_state(&mut self, other: &Self) -> bool {
         let gone = self.held.live.retired_by(&other.seen, &other.held.live);
         // Room is made at once where much comes in; what is new among theirs is a bound for it.
@@ -540,7 +550,8 @@ impl<S: DotStore> Causal<S> {
         }
     }
 
-    /// A state from a decoded store.
+    /// Builds a state from a decoded store and its seen dots. Fails if a dot has two entries, or has one and was not
+    /// seen.
     pub(crate) fn from_parts(store: S, seen: DotSet, seed: u64) -> Result<Self, Invalid> {
         let held = Indexed::of(store, seed).map_err(Invalid::Twice)?;
         let mut unseen = None;

@@ -1,4 +1,7 @@
 //! Deltas, and the effect of merging one.
+//!
+//! A delta *creates* its `own` dots, and *retires* older ones, whose entries a merge removes. An own dot without an
+//! entry was *retired at birth*: it is the dot of a removal, or its entry was removed again within the delta.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -39,7 +42,7 @@ impl<S: DotStore> Delta<S> {
         Self::with_seed(0)
     }
 
-    /// Nothing yet. The hash tables of what comes in are keyed by `seed`.
+    /// Makes an empty delta whose hash tables are keyed by `seed`.
     pub(crate) fn with_seed(seed: u64) -> Self {
         Self { entries: Entries::new(), own: DotSet::with_seed(seed), retired: DotSet::new() }
     }
@@ -56,7 +59,7 @@ impl<S: DotStore> Delta<S> {
         Self { entries, own: [dot].into_iter().collect(), retired: DotSet::new() }
     }
 
-    /// Copies of the entries that `each` visits, as a delta that creates just their dots.
+    /// Makes a delta with copies of the entries of `from` that `each` visits. It creates just their dots.
     pub(crate) fn copied(from: &S, seed: u64, each: impl FnOnce(&mut dyn FnMut(DotRun, &S::Place))) -> Self {
         let mut delta = Self::with_seed(seed);
         each(&mut |dots, place| {
@@ -158,6 +161,7 @@ impl<S: DotStore> Delta<S> {
         self.retired.is_empty() && self.own.len() == self.entries.len() as u64
     }
 
+    /// Merges another delta into this one, which then has the effect of both. Returns whether it has changed.
     fn join(&mut self, other: &Self) -> bool {
         // An entry goes if the other side knows its dot and has no entry for it.
         let mut gone = self.entries.among(&other.retired);
@@ -181,8 +185,8 @@ impl<S: DotStore> Delta<S> {
         grew
     }
 
-    /// Takes in the entries of another delta whose dots are unknown here. True if an entry here gave way to another one
-    /// under the same dot.
+    /// Copies the entries of another delta whose dots are unknown here. Returns whether an entry here gave way to a
+    /// different one under the same dot.
     fn take_in(&mut self, other: &Self) -> bool {
         let seed = self.own.seed();
         if self.own.is_disjoint(&other.own) && self.retired.is_disjoint(&other.own) {
@@ -203,7 +207,7 @@ impl<S: DotStore> Delta<S> {
         is_replaced
     }
 
-    /// The entry of a delta that puts in just one and says nothing else. Most deltas are such.
+    /// Returns the entry of a delta that adds just that one, and retires nothing. Most deltas are such.
     #[inline]
     pub(crate) fn only_insertion(&self) -> Option<&(Dot, S::Entry)> {
         let Entries::Few(entries) = &self.entries else { return None };
@@ -211,7 +215,7 @@ impl<S: DotStore> Delta<S> {
         (self.retired.is_empty() && self.own.len() == 1).then_some(only)
     }
 
-    /// The one dot that a delta creates, with its entry if it has one, and the one dot that it retires.
+    /// Returns `(new dot, its entry if any, retired dot)` if the delta creates just one dot and retires just one.
     #[inline]
     pub(crate) fn only_replacement(&self) -> Option<(Dot, Option<&S::Entry>, Dot)> {
         let only = |dots: &DotSet| {

@@ -1,4 +1,7 @@
 //! The cursor that an edit writes through.
+//!
+//! A cursor stands at one store inside the state. It *lifts* each entry that it writes into one of the store above, by
+//! adding its key, until the entry reaches the [`Transaction`] at the root. To *retire* a dot is to remove its entry.
 
 pub(crate) mod checkpoint;
 pub(crate) mod draft;
@@ -57,6 +60,7 @@ impl<'a, S: DotStore> Edit<'a, S> {
         }
     }
 
+    /// Returns the scope that this cursor writes to, whether it borrows or owns that.
     pub(crate) fn scope_mut(&mut self) -> &mut dyn Scope<S> {
         match &mut self.reach {
             Reach::Root(scope) => *scope,
@@ -97,12 +101,15 @@ impl<'a, S: DotStore> Edit<'a, S> {
         self.retire_here(dot);
     }
 
-    /// The same for a dot that a data type has found in its own entries, without the cost of a look at the voters.
+    /// Like [`retire`](Self::retire), for a dot that a data type has found in its own entries. It saves the look at the
+    /// voters.
     pub(crate) fn retire_here(&mut self, dot: Dot) {
         self.scope_mut().retire(dot);
     }
 
-    /// Removes an entry of the register that the last `put` has written.
+    /// Removes an old entry of the register that the last `put` has written. This is cheaper than
+    /// [`retire_here`](Self::retire_here), as a change report knows the place already. Tests can turn that off to
+    /// compare both.
     pub(crate) fn retire_overwritten(&mut self, dot: Dot) {
         #[cfg(test)]
         if !crate::short_paths::ShortPath::KnownPlace.is_open() {
@@ -147,7 +154,8 @@ impl<'a, S: DotStore> Edit<'a, S> {
         }
     }
 
-    /// Removes those under some keys. It looks at all of this map, for a caller who has only borrowed its key.
+    /// Removes the values that do not fit this map, under the keys that `is_meant` accepts. It looks at all of this
+    /// map, for a caller who has only borrowed its key.
     #[inline]
     #[cfg_attr(crdt_small, allow(unused_variables, reason = "a page has no typed structs"))]
     pub(crate) fn retire_unfit_under(&mut self, is_meant: &dyn Fn(&crate::Step) -> bool) {
@@ -217,6 +225,7 @@ pub(crate) fn dots_of<S: DotStore>(store: &S) -> SmallVec<[DotRun; 4]> {
     dots
 }
 
+/// Returns the dots in the field `$voters` of a store, if that is a record.
 fn dots_of_voters<S: DotStore>(store: &S) -> DotSet {
     let mut dots = DotSet::new();
     let fields = store.untyped().filter(|fields| !fields.is_empty());
@@ -226,6 +235,7 @@ fn dots_of_voters<S: DotStore>(store: &S) -> DotSet {
     dots
 }
 
+/// The scope of the part of a store that `key` names; see [`Edit::inside`].
 struct Inside<'a, S: DotStore, K, F: DotStore> {
     up: &'a mut dyn Scope<S>,
     key: K,
@@ -274,6 +284,7 @@ impl<S: DotStore, K: 'static, F: DotStore> Scope<F> for Inside<'_, S, K, F> {
     }
 }
 
+/// The scope of the only part of a store, which has the same entries; see [`Edit::into_only`].
 struct Only<'a, S: DotStore, F> {
     whole: Edit<'a, S>,
     get: for<'s> fn(&'s S) -> &'s F,

@@ -1,4 +1,4 @@
-//! What a delta holds.
+//! The entries of a delta: a few in a sorted array, which is called a *row* here, or many in a store of their own.
 
 use alloc::boxed::Box;
 
@@ -87,6 +87,7 @@ impl<S: DotStore> Entries<S> {
         }
     }
 
+    /// Puts in an entry beside others: into the row while that has room, and otherwise into a store.
     fn put_more(&mut self, dot: Dot, entry: S::Entry, seed: u64) {
         match self {
             Entries::Few(row) if has_room::<S>(row, &entry) => match row.last() {
@@ -124,7 +125,7 @@ impl<S: DotStore> Entries<S> {
         }
     }
 
-    /// A store with all of them. None if there are none.
+    /// Converts the entries into an indexed store. Returns `None` for an empty row, which needs none.
     pub(crate) fn into_store(mut self, seed: u64) -> Option<Box<Indexed<S>>> {
         if matches!(&self, Entries::Few(row) if !row.is_empty()) {
             self.many(seed);
@@ -132,7 +133,7 @@ impl<S: DotStore> Entries<S> {
         if let Entries::Many(held) = self { Some(held) } else { None }
     }
 
-    /// The store that they lie in from now on.
+    /// Moves the entries into a store of their own, unless they are there already, and returns that store.
     pub(crate) fn many(&mut self, seed: u64) -> &mut Indexed<S> {
         if let Entries::Few(row) = self {
             let mut held = Indexed::with_seed(seed);
@@ -145,7 +146,7 @@ impl<S: DotStore> Entries<S> {
         }
     }
 
-    /// The dots that have an entry: those that were not seen by somebody, and those that were.
+    /// Splits the dots that have an entry into those outside `seen`, which come first, and those in it.
     pub(crate) fn by_seen(&self, seen: &DotSet) -> [SmallVec<[DotRun; 1]>; 2] {
         let mut fresh = SmallVec::<[DotRun; 1]>::new();
         let mut known = SmallVec::<[DotRun; 1]>::new();

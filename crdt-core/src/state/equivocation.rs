@@ -19,7 +19,8 @@ pub(crate) type Clash<S> = (Dot, <S as DotStore>::Entry, <S as DotStore>::Entry)
 /// Finds the entry that a dot has here.
 type Mine<'m, S> = &'m dyn Fn(Dot) -> Option<<S as DotStore>::Entry>;
 
-/// The clashes among these dots.
+/// Returns the dots among `dots` that have different entries here and in `theirs`. Stops once it has compared
+/// [`COMPARED_BYTES_MAX`].
 pub(crate) fn differing<S: DotStore>(dots: &[DotRun], mine: Mine<'_, S>, theirs: &Entries<S>) -> Vec<Clash<S>> {
     let mut room = COMPARED_BYTES_MAX;
     let mut clashes = Vec::new();
@@ -38,7 +39,7 @@ pub(crate) fn differing<S: DotStore>(dots: &[DotRun], mine: Mine<'_, S>, theirs:
     clashes
 }
 
-/// The clashes among these dots that the arriving entry wins.
+/// Returns the clashes among these dots that the arriving entry wins.
 pub(crate) fn outranked<S: DotStore>(dots: &[DotRun], mine: Mine<'_, S>, theirs: &Entries<S>) -> Vec<Clash<S>> {
     let mut clashes = differing(dots, mine, theirs);
     clashes.retain(|(dot, mine, theirs)| outranks::<S>(*dot, theirs, mine));

@@ -1,11 +1,11 @@
-//! A store, and where in it the entry of each dot lies.
+//! A store together with an index from each live dot to the *place* of its entry in that store.
 
 use alloc::vec::Vec;
 
 use crate::state::live::Live;
 use crate::{Dot, DotRun, DotSet, DotStore};
 
-/// What a state and a delta hold alike: entries in a store, and an index that finds them by their dots.
+/// Entries in a store, and an index that finds them by their dots. States and large deltas both hold one.
 #[derive(Clone)]
 pub(crate) struct Indexed<S: DotStore> {
     pub(crate) store: S,
@@ -130,14 +130,15 @@ impl<S: DotStore> PartialEq for Indexed<S> {
     }
 }
 
-/// Those of these dots that have an entry, ascending, in the longest runs that share a place.
+/// Returns the dots among `dots` that have an entry, ascending, in the longest runs that share a place.
 pub(crate) fn runs_among<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<DotRun> {
     let mut runs = Vec::<DotRun>::new();
     for (replica, first, last) in dots.runs() {
-        let mut before = None;
+        // The index may visit one run in several parts, so join those that follow each other at one place.
+        let mut last_place = None;
         held.live.among(&set_of(DotRun::known(Dot::known(replica, first), last - first + 1)), |dots, place| {
-            let is_there = before.replace(place.clone()).as_ref() == Some(place);
-            match runs.last_mut().filter(|run| is_there && run.last().counter() + 1 == dots.first().counter()) {
+            let is_same_place = last_place.replace(place.clone()).as_ref() == Some(place);
+            match runs.last_mut().filter(|run| is_same_place && run.last().counter() + 1 == dots.first().counter()) {
                 Some(run) => *run = DotRun::known(run.first(), run.len() + dots.len()),
                 None => runs.push(dots),
             }
@@ -152,6 +153,7 @@ pub(crate) fn set_of(dots: DotRun) -> DotSet {
     set
 }
 
+/// Copies out the entry of the first dot of a run, such as one from [`runs_among`]. That dot must be live.
 pub(crate) fn first_entry<S: DotStore>(held: &Indexed<S>, dots: DotRun) -> S::Entry {
     held.entry(dots.first()).expect("dots that were found have entries")
 }

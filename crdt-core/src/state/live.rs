@@ -1,4 +1,13 @@
-//! The dots that are still in the store, each with the place of its entry.
+//! The index from each live dot to the *place* of its entry in the store.
+//!
+//! The counters of each replica are cut into *pages* of 256. A page has one bit for each counter, which is set while
+//! that dot is live, and the places of those dots in one of three forms ([`Places`]):
+//!
+//! - a *line*, if they are all the same or follow each other along one [axis](Place);
+//! - *stretches*, if consecutive dots mostly share a place;
+//! - one place for each dot otherwise.
+//!
+//! Throughout, `number` is the number of a page, and `at` is a bit in it.
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
@@ -21,7 +30,7 @@ const SPARSE_PEAK_MIN: usize = 1_024;
 
 type Bits = [u64; WORDS];
 
-/// As `array::from_fn`, which takes more code in a page.
+/// Builds the bits of a page word by word. `array::from_fn` would do the same with more WebAssembly.
 #[inline]
 fn bits_of(word: impl Fn(usize) -> u64) -> Bits {
     [word(0), word(1), word(2), word(3)]
@@ -74,6 +83,7 @@ impl<P> Default for Pages<P> {
     }
 }
 
+/// Splits a counter into the number of its page and its bit there.
 fn split(counter: u64) -> (u64, usize) {
     (counter / PAGE, (counter % PAGE) as usize)
 }
@@ -116,7 +126,7 @@ impl Iterator for SetBits {
     }
 }
 
-/// Bits that are set beside each other: the first, and how many there are.
+/// Iterates over the runs of set bits, as the first bit and the length of each.
 fn bit_runs(mut bits: Bits) -> impl Iterator<Item = (usize, usize)> {
     core::iter::from_fn(move || {
         let word = bits.iter().position(|word| *word != 0)?;
@@ -138,7 +148,7 @@ fn bit_runs(mut bits: Bits) -> impl Iterator<Item = (usize, usize)> {
     })
 }
 
-/// The bits of a page whose counters are in `runs`.
+/// Returns the bits of page `number` whose counters are in `runs`.
 fn mask(runs: &Runs, number: u64) -> Bits {
     if let Some(run) = runs.only() {
         return mask_of(run, number);
@@ -150,7 +160,7 @@ fn mask(runs: &Runs, number: u64) -> Bits {
     bits
 }
 
-/// The bits of a page whose counters are in `run`.
+/// Returns the bits of page `number` whose counters are in `run`.
 fn mask_of(run: Run, number: u64) -> Bits {
     if run.first <= number * PAGE && run.last >= number * PAGE + (PAGE - 1) {
         return [u64::MAX; WORDS];
@@ -164,6 +174,7 @@ fn mask_of(run: Run, number: u64) -> Bits {
 }
 
 impl<P: Place> Places<P> {
+    /// Returns the place of the bit `at`, which must be set in `bits`.
     #[inline]
     fn get(&self, bits: &Bits, at: usize) -> Cow<'_, P> {
         match self {
@@ -177,7 +188,7 @@ impl<P: Place> Places<P> {
         }
     }
 
-    /// `bits` are those before the insert.
+    /// Adds the place of the bit `at`. `bits` are those before the insert.
     #[inline]
     fn insert(&mut self, bits: &Bits, at: usize, place: P) {
         match self {
@@ -186,27 +197,30 @@ impl<P: Place> Places<P> {
         }
     }
 
-    /// Apart, so that the common case above is a few instructions in its callers.
+    /// Adds a place that does not continue a line, and changes the form if another fits better. It is not inlined, so
+    /// that the common case is a few instructions in its callers.
     #[inline(never)]
     fn insert_off_line(&mut self, bits: &Bits, at: usize, place: P) {
         match self {
-            Places::Line { .. } => *self = self.bent(bits, at, place),
+            Places::Line { .. } => *self = self.leave_line(bits, at, place),
             Places::Stretches(all) if all.last().is_some_and(|last| usize::from(last.0) <= at && last.1 == place) => {}
-            Places::Stretches(_) => self.stretch(bits, at, at, place),
+            Places::Stretches(_) => self.insert_stretch(bits, at, at, place),
             Places::Each(places) => {
                 places.insert(rank(bits, at), place);
                 if places.len() == places.capacity() {
-                    self.gather(bits, at);
+                    self.try_stretches(bits, at);
                 }
             }
         }
     }
 
-    /// Adds `len` bits from `at` on, above all that are set, without a look at other places. Gives the place back if it cannot.
+    /// Adds one place for `len` bits from `at` on, which lie above all set `bits`. It compares no places. If the
+    /// present form cannot take it so, it gives the place back, and the caller inserts it in the general way.
     #[inline]
     fn push(&mut self, bits: &Bits, at: usize, len: u64, place: P) -> Result<(), P> {
         match self {
             Places::Each(places) if len == 1 => places.push(place),
+            // A long run is cheaper as one stretch, so each earlier place becomes a stretch, too.
             Places::Each(places) if len >= STRETCH as u64 => {
                 let mut stretches: Vec<_> = set_bits(*bits).map(|at| at as u8).zip(places.drain(..)).collect();
                 stretches.push((at as u8, place));
@@ -220,9 +234,11 @@ impl<P: Place> Places<P> {
         Ok(())
     }
 
-    /// The bits from `first` to `last` lie at one place from now on. None of them is set.
-    fn stretch(&mut self, bits: &Bits, first: usize, last: usize, place: P) {
+    /// Gives one place to the bits from `first` to `last`, none of which is set. The form must be stretches.
+    fn insert_stretch(&mut self, bits: &Bits, first: usize, last: usize, place: P) {
         let Places::Stretches(stretches) = self else { return };
+
+        // The stretches `from..to` begin within the new one, and are replaced.
         let begins_by = |at: usize| stretches.partition_point(|(first, _)| usize::from(*first) < at);
         let is_last = stretches.last().is_none_or(|(begin, _)| usize::from(*begin) < first);
         let (from, to) =
@@ -242,6 +258,7 @@ impl<P: Place> Places<P> {
             stretches.insert(from, stretch);
         }
 
+        // Too many short stretches take more room than one place for each dot.
         if stretches.len() * STRETCH / 2 > count(bits) + last - first + 1 {
             let mut all = *bits;
             (first..=last).for_each(|at| all[at / 64] |= 1 << (at % 64));
@@ -249,14 +266,16 @@ impl<P: Place> Places<P> {
         }
     }
 
+    /// Converts to the form with one place for each of these bits.
     #[cold]
     fn one_by_one(&self, bits: &Bits) -> Self {
         Places::Each(set_bits(*bits).map(|at| self.get(bits, at).into_owned()).collect())
     }
 
-    /// Looks whether places that were kept one by one form stretches by now. `at` was added to the bits.
+    /// Converts places that are kept one by one to stretches, if there would be few enough. They include the place of
+    /// `at`, which `bits` still lack.
     #[cold]
-    fn gather(&mut self, bits: &Bits, at: usize) {
+    fn try_stretches(&mut self, bits: &Bits, at: usize) {
         let Places::Each(places) = self else { return };
         let changes = places.windows(2).filter(|pair| pair[0] != pair[1]).count();
         if (changes + 1) * STRETCH > places.len() {
@@ -274,9 +293,10 @@ impl<P: Place> Places<P> {
         *self = Places::Stretches(stretches);
     }
 
-    /// What becomes of a line when a place is added that does not lie on it.
+    /// Returns the places of a line together with one that does not lie on it. A line of one dot may turn along another
+    /// axis. Any other takes another form.
     #[cold]
-    fn bent(&self, bits: &Bits, at: usize, place: P) -> Self {
+    fn leave_line(&self, bits: &Bits, at: usize, place: P) -> Self {
         let before = count(bits);
         if before == 1 {
             let only = set_bits(*bits).next().expect("one bit is set");
@@ -293,7 +313,7 @@ impl<P: Place> Places<P> {
         places.extend(set_bits(*bits).map(|at| self.get(bits, at).into_owned()));
         places.insert(rank(bits, at), place);
         let mut places = Places::Each(places);
-        places.gather(bits, at);
+        places.try_stretches(bits, at);
         places
     }
 
@@ -315,7 +335,7 @@ impl<P: Place> Places<P> {
 }
 
 impl<P: Place> Page<P> {
-    /// The place of all its dots, if it is full, they share one, and all are wanted.
+    /// Returns the place of all its dots, if the page is full, they share one place, and all are `wanted`.
     fn only_place(&self, wanted: Bits) -> Option<&P> {
         let Places::Line { origin, axis: 0 } = &self.places else { return None };
         (0..WORDS).all(|word| self.bits[word] & wanted[word] == u64::MAX).then_some(origin)
@@ -340,7 +360,7 @@ impl<P: Place> Page<P> {
 }
 
 impl<P: Place> Pages<P> {
-    /// `Ok` with the place of a page, `Err` with where it would go.
+    /// Finds a page by its number. Returns `Ok` with its position, or `Err` with where it would be inserted.
     #[inline]
     fn position(&self, number: u64) -> Result<At, At> {
         self.0.find_number(number, |page| page.number)
@@ -352,7 +372,7 @@ impl<P: Place> Pages<P> {
         page.has(at).then(|| page.places.get(&page.bits, at))
     }
 
-    /// False if the dot was there already.
+    /// Adds a counter with its place. Returns false if it was there already.
     #[inline]
     fn insert(&mut self, counter: u64, place: P) -> bool {
         let (number, at) = split(counter);
@@ -383,7 +403,8 @@ impl<P: Place> Pages<P> {
         page.number * PAGE + 64 * word as u64 + u64::from(page.bits[word].checked_ilog2().unwrap_or(0))
     }
 
-    /// Adds counters of one place that are above all others.
+    /// Adds a run of counters that share a place, and are above all others. If it lies in the last page, that needs no
+    /// search.
     #[inline]
     fn append(&mut self, run: Run, place: P) {
         let (number, at) = split(run.first);
@@ -407,7 +428,7 @@ impl<P: Place> Pages<P> {
         debug_assert!(is_new, "the dots of an edit are new");
     }
 
-    /// The same for counters of one place. False if one was there already, and then some may be missing.
+    /// Adds a run of counters that share a place. Returns false if one was there already, and then some may be missing.
     fn insert_run(&mut self, run: Run, place: &P) -> bool {
         for number in run.first / PAGE..=run.last / PAGE {
             let bits = mask_of(run, number);
@@ -425,6 +446,7 @@ impl<P: Place> Pages<P> {
                 return false;
             }
 
+            // A page with one place for all its dots gets a second one.
             if let Places::Line { origin, axis: 0 } = &page.places
                 && origin != place
             {
@@ -437,7 +459,7 @@ impl<P: Place> Pages<P> {
                 }
                 Places::Stretches(_) => {
                     let at = |counter: u64| (counter.clamp(number * PAGE, number * PAGE + (PAGE - 1)) % PAGE) as usize;
-                    page.places.stretch(&page.bits, at(run.first), at(run.last), place.clone());
+                    page.places.insert_stretch(&page.bits, at(run.first), at(run.last), place.clone());
                     page.bits.iter_mut().zip(bits).for_each(|(held, new)| *held |= new);
                 }
                 _ => set_bits(bits).for_each(|at| page.insert(at, place.clone())),
@@ -464,6 +486,7 @@ impl<P: Place> Pages<P> {
         let mut digest = 0u64;
         let mut number = run.first / PAGE;
         while number <= run.last / PAGE {
+            // Go to the next page that exists, as a long run may cover many that do not.
             let (Ok(position) | Err(position)) = self.position(number);
             let Some(page) = self.0.get_mut(position).filter(|page| page.number <= run.last / PAGE) else { break };
             let wanted = mask_of(run, page.number);
@@ -472,10 +495,11 @@ impl<P: Place> Pages<P> {
 
             for (first, count) in bit_runs(gone) {
                 let dots = DotRun::known(Dot::known(replica, page.number * PAGE + first as u64), count as u64);
-                len = len + count;
+                len += count;
                 digest = digest.wrapping_add(dots.digest());
             }
 
+            // Lines and stretches hold for any subset of their bits.
             match page.places {
                 Places::Each(_) => set_bits(gone).for_each(|at| drop(page.remove(at))),
                 _ => page.bits.iter_mut().zip(gone).for_each(|(held, gone)| *held &= !gone),
@@ -505,7 +529,8 @@ impl<P: Place> Pages<P> {
     }
 }
 
-/// Visits those of the wanted dots of a page that are here.
+/// Visits the live dots of a page whose bits are in `wanted`, in ascending order. Consecutive dots come as one run
+/// where the form of the places says that they share one.
 fn visit_bits<P: Place>(
     replica: ReplicaId,
     page: &Page<P>,
@@ -523,6 +548,7 @@ fn visit_bits<P: Place>(
             bit_runs(chosen).for_each(|(first, len)| visit(DotRun::known(dot(first), len as u64), origin));
         }
         Places::Stretches(stretches) => {
+            // Cut each run of bits where a stretch ends. `next` is the first stretch that begins after `first`.
             let mut next = 1;
             for (mut first, len) in bit_runs(chosen) {
                 let end = first + len;
@@ -584,7 +610,8 @@ impl<P: Place> Live<P> {
         new
     }
 
-    /// The same for dots whose entries lie at one place. If it answers false, some may be missing.
+    /// Adds a run of dots whose entries lie at one place. Returns false if one was live already, and then some may be
+    /// missing.
     #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn insert_run(&mut self, dots: DotRun, place: P) -> bool {
         if dots.len() == 1 { self.insert(dots.first(), place) } else { self.insert_several(dots, place) }
@@ -601,7 +628,8 @@ impl<P: Place> Live<P> {
         new
     }
 
-    /// Lets `add` insert new dots with their places: those from `first` on, without a gap.
+    /// Runs `add` with a function that inserts a run of dots with its place. All runs together must be the new dots
+    /// from `first` on, without a gap. So the replica is looked up once, and the count and the digest are updated once.
     pub(crate) fn insert_from<R>(&mut self, first: Dot, add: impl FnOnce(&mut dyn FnMut(DotRun, P)) -> R) -> R {
         let pages = self.rows.entry(first.replica());
         let mut len = 0;
@@ -654,6 +682,7 @@ impl<P: Place> Live<P> {
         })
     }
 
+    /// Returns the live dots without their places.
     pub(crate) fn to_dot_set(&self) -> DotSet {
         let mut set = DotSet::with_seed(self.rows.seed());
         for (replica, pages) in self.rows.iter() {
@@ -674,7 +703,7 @@ impl<P: Place> Live<P> {
         set
     }
 
-    /// How many runs there are.
+    /// Counts the runs of consecutive live dots.
     pub(crate) fn runs_len(&self) -> usize {
         let mut begun = 0;
         for (_, pages) in self.rows.iter() {
@@ -709,6 +738,8 @@ impl<P: Place> Live<P> {
         if cfg!(crdt_small) { self.unseen_by(seen, visit) } else { self.by_seen(seen, u64::MAX, &mut visit) }
     }
 
+    /// Visits the live dots that are in `seen` if `turned` is 0, and those outside it if all its bits are set. It is
+    /// the mask by which the seen bits are inverted.
     fn by_seen(&self, seen: &DotSet, turned: u64, visit: &mut (impl FnMut(DotRun, &P) + ?Sized)) {
         for (replica, pages) in self.rows.iter() {
             let seen = seen.row(replica);
@@ -737,7 +768,8 @@ impl<P: Place> Live<P> {
         }
     }
 
-    /// The dots that are live here, were seen there, and are no longer live there. The dots of a run may lie at several places.
+    /// Returns the dots that another state has removed: those that are live here and in its `seen` dots, but not in its
+    /// `live` ones. The dots of a run may lie at several places.
     pub(crate) fn retired_by(&self, seen: &DotSet, live: &Self) -> Vec<DotRun> {
         let mut retired = Vec::new();
         for (replica, pages, seen) in self.rows.common(seen.by_id()) {
@@ -745,7 +777,8 @@ impl<P: Place> Live<P> {
             for page in pages.0.iter() {
                 while theirs.next_if(|other| other.number < page.number).is_some() {}
                 let live = theirs.next_if(|other| other.number == page.number).map_or([0; WORDS], |other| other.bits);
-                // Equal stretches are skipped before anything is computed for them.
+
+                // Equal pages are skipped before anything is computed for them.
                 if live != page.bits {
                     let seen = mask(seen, page.number);
                     let gone = bits_of(|word| page.bits[word] & seen[word] & !live[word]);
@@ -757,7 +790,7 @@ impl<P: Place> Live<P> {
         retired
     }
 
-    /// The dots that are live here and in `dots`, with their places.
+    /// Visits the live dots that are in `dots`, with their places.
     pub(crate) fn among(&self, dots: &DotSet, mut visit: impl FnMut(DotRun, &P)) {
         for (replica, runs) in dots.rows() {
             let Some(pages) = self.rows.get(replica) else { continue };

@@ -1,4 +1,8 @@
-//! The planned edits. All decisions are made, so applying them only calls the cursors.
+//! A patch: the edits that the planner has chosen to turn stored data into some plain data.
+//!
+//! All decisions are made, so applying a patch only calls the cursors. Each edit is an [`Op`] with a path. A
+//! [`Writing`] carries it down from the root, and each store takes one step off the path. New items may come as
+//! [rows](crate::state::rows), which hold their data in one buffer.
 
 use alloc::vec::Vec;
 
@@ -6,7 +10,7 @@ use crate::data::shape::Shape;
 use crate::state::rows::{Rows, Times};
 use crate::{Dot, DotStore, Edit, EditError, Kind, Parent, Path, ReplicaId, Splice, Step, Timestamp, Value};
 
-/// The patch was planned for another store.
+/// The error for a patch that was planned for another type of store.
 pub(crate) const UNFIT: EditError = EditError::NoSuchNode;
 
 /// One edit of one place.
@@ -114,7 +118,8 @@ impl<'w> Writing<'w> {
         self.below().map(|(_, rest)| rest).filter(|rest| rest.shape.kind() == Some(kind))
     }
 
-    /// The next name or key, and the rest of the way.
+    /// Takes one step down. Returns the name or key of that step, and the edit for the store there. The data of an item
+    /// lies under the key null, which the path does not name.
     pub(crate) fn below(self) -> Option<(Value, Self)> {
         if self.is_at_item {
             return Some((Value::Null, Self { is_at_item: false, ..self }));
@@ -128,7 +133,8 @@ impl<'w> Writing<'w> {
         self.times.first
     }
 
-    /// Returns its rows, if they are keys of the map that it is at.
+    /// Returns the rows of the edit, if it has arrived at its map and adds them as keys. The data of an empty item
+    /// counts as such.
     pub(crate) fn new_keys(self) -> Option<&'w Rows> {
         match self.op {
             _ if !self.path.is_empty() => None,
@@ -140,6 +146,7 @@ impl<'w> Writing<'w> {
 
     /// Makes the edit in the store that it begins at, and adds the ids of the items that it makes to `created`.
     fn apply<S: DotStore>(self, edit: &mut Edit<'_, S>, created: &mut Vec<Dot>) -> Result<(), EditError> {
+        // Only the rows of a list or a tree may need several writes. An array of JSON makes room by itself.
         let (mut rows, parent, mut index) = match self.op {
             Op::Rows(parent, index, rows) if rows.tag().has_ids() && !rows.tag().is_json() => {
                 (rows.clone(), *parent, *index)
@@ -157,6 +164,7 @@ impl<'w> Writing<'w> {
                 break;
             }
 
+            // Create the first item empty, fill it, and try again with the others.
             let (content, rest) = rows.split_first().ok_or(UNFIT)?;
             let id = S::write_plain(edit, Writing { op: &Op::Create(parent, index, Value::Null), ..self })?;
             let id = id.ok_or(UNFIT)?;
@@ -172,6 +180,7 @@ impl<'w> Writing<'w> {
         Ok(())
     }
 
+    /// Takes the step into the item or node that the path begins with.
     pub(crate) fn in_item(self) -> Self {
         Self { shape: self.shape.item(), path: &self.path[1..], is_at_item: true, ..self }
     }

@@ -60,7 +60,8 @@ pub(crate) struct Context {
     pub(crate) tags: Vec<Tag>,
 }
 
-/// A write beside a JSON container on the path of an entry. A copy has the stamp of its original.
+/// A write into the register beside a JSON container on the path of an entry, which says that an object or an array
+/// stands there. A copy has the stamp of its original.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) struct Tag {
     pub(crate) depth: usize,
@@ -69,7 +70,8 @@ pub(crate) struct Tag {
 }
 
 impl Tag {
-    /// Whether an entry would still lie in the containers that it lay in, and whether nobody has written where those were removed.
+    /// Returns whether an entry would still lie in the containers that it lay in, and nobody has written where those
+    /// were removed. At each depth, either the tags are unchanged, or the tag that owns the container is still there.
     pub(crate) fn are_same(before: &[Self], now: &[Self]) -> bool {
         let stays = |depth| before.iter().any(|tag| tag.depth == depth && tag.is_owner && now.contains(tag));
         before.iter().chain(now).all(|tag| before.contains(tag) && now.contains(tag) || stays(tag.depth))
@@ -122,6 +124,7 @@ pub(crate) struct Removal {
 }
 
 impl Removal {
+    /// Makes the query for these dots, with an empty answer.
     pub(crate) fn of(dots: DotRun) -> Self {
         Self { dots, dependents: DotSet::new(), copies: DotSet::new(), staying: DotSet::new(), is_hidden: false }
     }
@@ -142,6 +145,7 @@ pub(crate) struct Copies {
 }
 
 impl Copies {
+    /// Makes the query for these dots, with an empty answer.
     pub(crate) fn of(dots: DotRun) -> Self {
         Self { dots, known: DotSet::new(), rivals: None, restorers: DotSet::new(), labelled: DotSet::new() }
     }
@@ -219,6 +223,7 @@ pub(crate) struct Visibility {
 }
 
 impl Visibility {
+    /// Makes the query with all options off. Its answer says that the entry shows, until a store says otherwise.
     pub(crate) fn of(dot: Dot, detail: Detail, json_depth: Option<usize>) -> Self {
         Self {
             dot,
@@ -240,6 +245,7 @@ impl Visibility {
         }
     }
 
+    /// Answers that the entry is hidden, as it has lost against the write of `winner`.
     pub(crate) fn overrule(&mut self, winner: Dot) {
         self.hidden = Some(Hidden::Overruled);
         self.winner = Some(winner);
@@ -336,7 +342,7 @@ impl Undoing {
         });
     }
 
-    /// Says that all entries of a store are rivals.
+    /// Calls [`rivals`](Self::rivals) with all dots of a store, for a type in which each write replaces all others.
     pub(crate) fn rivals_in<S: DotStore>(&mut self, store: Option<&S>) {
         self.rivals(|rivals| {
             if let Some(store) = store {
@@ -360,7 +366,7 @@ impl Undoing {
         if let Query::Reissue(reissue) = &self.query { Some((reissue.dot, &reissue.renaming)) } else { None }
     }
 
-    /// Gives a restored entry its new time.
+    /// Sets the timestamp of an entry to the new one, if the query restores it and asks for that.
     pub(crate) fn restamp(&self, stamp: &mut Timestamp) {
         if let Query::Restore(Restore { stamp: Some(new), .. }) = self.query {
             *stamp = new;

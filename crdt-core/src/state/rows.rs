@@ -123,12 +123,13 @@ impl Rows {
         &self.layout.items
     }
 
-    /// No entry of them weighs more than this below their container.
+    /// Returns an upper bound on the [weight](crate::DotStore::weigh) of their entries, without the path to their
+    /// container.
     pub(crate) fn heaviest(&self) -> usize {
         self.layout.heaviest
     }
 
-    /// No entry of them needs more levels than this, with their container.
+    /// Returns an upper bound on how deep their entries are nested, counted from their container.
     pub(crate) fn levels(&self) -> usize {
         self.layout.levels
     }
@@ -160,10 +161,12 @@ impl Rows {
         self.starts()[..self.count()].iter().filter_map(key).map(Step::Key).collect()
     }
 
+    /// Returns the counts before the first row. They are not 0 if rows were split off.
     fn start(&self) -> &RowStart {
         &self.starts()[0]
     }
 
+    /// Returns the counts after the last row.
     fn end(&self) -> &RowStart {
         &self.starts()[self.count()]
     }

@@ -1,7 +1,8 @@
-//! Wide structs as release `b7c24c6` spells them.
+//! Reads wide structs in the encoding of release `b7c24c6`.
 //!
-//! Of more than 256 structs with more than 256 fields, each field lists the structs that have it. That release writes a
-//! flag for each struct instead, under the same version. So bytes that fail are read once more in its way.
+//! Where more than 256 structs have more than 256 fields, the canonical encoding lists for each field the structs that
+//! have it. That release writes a flag for each struct instead, under the same version. So bytes that fail to decode
+//! are read once more in this *flagged* encoding.
 
 use alloc::vec::Vec;
 
@@ -10,16 +11,19 @@ use super::{read_root, write_root};
 use crate::DotStore;
 use crate::codec::{DecodeLimits, Decoder, Encoder};
 
-/// The flags alone take this much, so shorter bytes are read only once.
+/// The least size of such flags. Shorter bytes are read only once.
 pub(crate) const BYTES_MIN: usize = 257 * 257;
 
-/// Reads a root, if it is spelled exactly as that release would.
+/// Reads the outermost store in the flagged encoding. Returns `None` unless that release would have written exactly
+/// these bytes.
 pub(crate) fn root<S: DotStore>(from: &mut Decoder<'_>) -> Option<S> {
     let start = from.position();
     from.is_flagged = true;
     let store = read_root(from);
     from.is_flagged = false;
     let store: S = store.ok()?;
+
+    // Write it again with flags, and compare.
     let given = from.between(start, from.position());
     let mut again = Encoder::new(from.table());
     // Without a bound, structs that came one by one would take the square of their length.
@@ -29,23 +33,26 @@ pub(crate) fn root<S: DotStore>(from: &mut Decoder<'_>) -> Option<S> {
     (again.into_bytes() == given).then_some(store)
 }
 
-/// A state or delta of that release with its root in the canonical spelling.
-pub(crate) fn respell<S: DotStore>(bytes: &[u8], limits: DecodeLimits) -> Option<Vec<u8>> {
+/// Converts a state or a delta from the flagged encoding to the canonical one. Returns `None` if the bytes are not
+/// such.
+pub(crate) fn to_canonical<S: DotStore>(bytes: &[u8], limits: DecodeLimits) -> Option<Vec<u8>> {
     if bytes.len() < BYTES_MIN {
         return None;
     }
-    let respelled = super::read(bytes, limits, &[Form::State, Form::Delta, Form::Additions], |form, from| {
-        let sets = match form {
+
+    let converted = super::read(bytes, limits, &[Form::State, Form::Delta, Form::Additions], |form, from| {
+        // The header and the sets of dots are the same in both encodings, so they are copied.
+        let dot_sets = match form {
             Form::State => 1,
             Form::Delta => 2,
             _ => 0,
         };
-        (0..sets).try_for_each(|_| from.dot_set().map(drop))?;
+        (0..dot_sets).try_for_each(|_| from.dot_set().map(drop))?;
         let mut to = Encoder::append_to(bytes[..from.position()].to_vec(), from.table());
         Ok(root::<S>(from).map(|store| {
             write_root(&store, &mut to);
             to.into_bytes()
         }))
     });
-    respelled.ok().flatten()
+    converted.ok().flatten()
 }

@@ -1,4 +1,8 @@
-//! Deltas as a part of something larger, which has its own table of ids and names the dots that the delta creates.
+//! Encodes deltas as a part of a larger message, which has its own table of ids and names the dots that the delta
+//! creates.
+//!
+//! Entries are encoded as the store that holds them. A delta with at most one takes the short path in
+//! [`single`](super::single), which gives the same bytes. The bytes of an earlier release are read by [`flagged`].
 
 use alloc::boxed::Box;
 
@@ -61,11 +65,13 @@ impl<S: DotStore> Delta<S> {
     }
 }
 
+/// Returns the first dot that a delta creates. The dots of its entries are written relative to that.
 fn first_of(own: &DotSet) -> Option<Dot> {
     own.only_run().or_else(|| own.runs().next()).and_then(|(replica, first, _)| Dot::new(replica, first))
 }
 
 impl<S: DotStore> Entries<S> {
+    /// Writes the entries as a store. A few that lie in a row are put into a temporary one for that.
     pub(crate) fn write(&self, to: &mut Encoder<'_>) {
         if self.write_single(to) {
             return;
@@ -82,17 +88,20 @@ impl<S: DotStore> Entries<S> {
         }
     }
 
-    /// Reads entries, and says which dots they stand under.
+    /// Reads the entries of a whole buffer, and returns them with their dots. The caller checks that the buffer is
+    /// canonical.
     pub(crate) fn read(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
-        Self::read_single(from).map_or_else(|| Self::of(read_root(from)?, from), Ok)
+        Self::read_single(from).map_or_else(|| Self::from_store(read_root(from)?, from), Ok)
     }
 
-    /// The same inside something larger, in the spelling of any release.
+    /// Reads entries inside a larger message, and returns them with their dots. Accepts only the canonical encoding,
+    /// and that of an earlier release.
     fn read_part(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
         Self::read_single(from).map_or_else(|| Self::read_many(from), Ok)
     }
 
-    /// The same without a try of the short path.
+    /// Like [`read_part`](Self::read_part), without trying the short path for one entry. If the bytes are not
+    /// canonical, it reads them again in the [`flagged`] encoding.
     fn read_many(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
         if from.remaining() < flagged::BYTES_MIN {
             return Self::read_canonical(from);
@@ -100,25 +109,25 @@ impl<S: DotStore> Entries<S> {
         let start = from.fork();
         Self::read_canonical(from).or_else(|error| {
             *from = start;
-            Self::of(flagged::root(from).ok_or(error)?, from)
+            Self::from_store(flagged::root(from).ok_or(error)?, from)
         })
     }
 
-    /// That the spelling is the canonical one is checked by writing it again.
+    /// Reads entries with their dots, and checks that their encoding is canonical by writing them again.
     fn read_canonical(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
         let start = from.position();
         let store: S = read_root(from)?;
         let mut again = Encoder::new(from.table());
         again.origin = from.origin;
         write_root(&store, &mut again);
-        let read = Self::of(store, from)?;
+        let read = Self::from_store(store, from)?;
         check_spelling(&again.into_bytes(), from.between(start, from.position()))
             .map_err(|error| DecodeError { at: start + error.at, ..error })?;
         Ok(read)
     }
 
-    /// The entries of a store that was just read, and their dots.
-    fn of(store: S, from: &Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
+    /// Converts a store that was just read into entries, and returns them with their dots. Fails if it has a dot twice.
+    fn from_store(store: S, from: &Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
         let mut len = 0;
         let mut last = None;
         store.visit(&mut |dots, place| (len, last) = (len + dots.len(), Some((dots.first(), place))));

@@ -5,7 +5,8 @@ use crate::state::entries::Entries;
 use crate::{DotSet, DotStore};
 
 impl<S: DotStore> Entries<S> {
-    /// Returns whether it has written them.
+    /// Writes the entries if there is exactly one, and its store has the short path. Otherwise writes nothing, and
+    /// returns false.
     pub(crate) fn write_single(&self, to: &mut Encoder<'_>) -> bool {
         let Entries::Few(row) = self else { return false };
         let ([(dot, entry)], start) = (row.as_slice(), to.written()) else { return false };
@@ -15,7 +16,8 @@ impl<S: DotStore> Entries<S> {
         }
 
         to.kind(S::KIND);
-        // What it has noted of kinds and sequences is true of the general bytes, too.
+        // After a failure only the bytes are taken back. What the encoder has noted of kinds and sequences holds for
+        // the general path, too.
         let is_written = S::encode_one(*dot, entry, to).is_some();
         if !is_written {
             to.out.truncate(start);
@@ -26,12 +28,15 @@ impl<S: DotStore> Entries<S> {
         is_written
     }
 
-    /// Reads them with their dots, if their spelling is canonical. Otherwise it leaves the decoder as it was.
+    /// Reads no entry or one, and returns it with its dot. Returns `None`, and leaves the decoder as it was, if the
+    /// bytes need the general path or are not canonical.
     pub(crate) fn read_single(from: &mut Decoder<'_>) -> Option<(Self, DotSet)> {
         #[cfg(test)]
         crate::short_paths::ShortPath::Read.is_open().then_some(())?;
         let mut entries = Self::new();
         let mut dots = DotSet::with_seed(from.seed());
+
+        // A single 0 stands for no entries.
         let mut ahead = from.fork();
         if ahead.peek() == Some(0) {
             ahead.byte().ok()?;

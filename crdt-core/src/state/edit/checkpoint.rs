@@ -92,7 +92,7 @@ impl<S: DotStore> Checkpoint<S> {
         Self::among(self.totals.seen.clone(), self.last, state, writer)
     }
 
-    /// Looks for running totals under these dots, and under the writer's dots after `since`.
+    /// Sets a checkpoint. Looks for running totals under the dots in `own`, and under the writer's dots after `since`.
     fn among(mut own: DotSet, since: u64, state: &Causal<S>, writer: &Writer) -> Self {
         let replica = writer.id();
         let last = writer.last();
@@ -105,7 +105,7 @@ impl<S: DotStore> Checkpoint<S> {
         // This renames no dot that there is, and only asks what an entry is.
         let renaming = Renaming { first: Dot::known(replica, COUNTER_MAX), len: 0, to: replica, later: Vec::new() };
         held.live.among(&own, |dots, place| {
-            if rename::<S>(&mut held.store.entry(dots.first(), place), dots.first(), &renaming, [None; 2])
+            if rename::<S>(&mut held.store.entry(dots.first(), place), dots.first(), &renaming, None, None)
                 == Moves::InPart
             {
                 totals.held.copy_in(dots, &held.store, place);
@@ -143,7 +143,7 @@ impl<S: DotStore> Checkpoint<S> {
         Some(DotRun::known(Dot::known(self.replica, self.last + 1), len))
     }
 
-    /// These dots, and those of the later writers.
+    /// Returns the dots of the writer's edits since the checkpoint, and all those of the later writers.
     fn all_dots(&self, state: &Causal<S>) -> DotSet {
         let mut dots = DotSet::from_iter(self.dots(state));
         for (writer, first, last) in state.seen.runs().filter(|(writer, ..)| self.later.contains(writer)) {
@@ -167,7 +167,7 @@ impl<S: DotStore> Checkpoint<S> {
         let first = dots.first();
         let renaming = Renaming { first, len: dots.len(), to: fresh, later: self.later.clone() };
         for (dot, mut entry) in state.restrict(&old).entries() {
-            let moves = rename::<S>(&mut entry, dot, &renaming, [Some(&self.totals), Some(state)]);
+            let moves = rename::<S>(&mut entry, dot, &renaming, Some(&self.totals), Some(state));
             S::weigh(&entry, DEPTH_MAX).filter(|_| moves != Moves::Never)?;
             delta.entries.put(renaming.of(dot).unwrap_or(dot), entry, seed);
         }
@@ -195,7 +195,15 @@ impl<S: DotStore> Checkpoint<S> {
     }
 }
 
-fn rename<S: DotStore>(entry: &mut S::Entry, dot: Dot, renaming: &Renaming, [totals, state]: [Option<&S>; 2]) -> Moves {
+/// Rewrites the entry of `dot` for its new id, and returns how it moves there. `totals` has the running totals from
+/// before the renamed edits, and `state` has those edits.
+fn rename<S: DotStore>(
+    entry: &mut S::Entry,
+    dot: Dot,
+    renaming: &Renaming,
+    totals: Option<&S>,
+    state: Option<&S>,
+) -> Moves {
     Reissue { dot, renaming: renaming.clone(), moves: Moves::Whole }.ask(entry, totals, state).moves
 }
 

@@ -32,8 +32,10 @@ use crate::{Causal, Delta, DotStore, EditError, Writer};
 pub struct Draft<S: DotStore> {
     state: Causal<S>,
     writer: Writer,
+    /// The writer's last counter before the draft.
     started_at: u64,
     delta: Delta<S>,
+    /// The entries that the steps have removed, which the end puts back.
     taken: Entries<S>,
     refused: Option<EditError>,
 }
@@ -80,17 +82,22 @@ impl<S: DotStore> Draft<S> {
         Ok((answer, has_changed, reporter.map(|reporter| reporter.finish(&self.state)).unwrap_or_default()))
     }
 
+    /// Runs one closure in the open transaction, and suspends that again. Returns the result of the closure, and
+    /// whether it changed anything.
     fn step<R>(
         &mut self,
         observer: Option<&mut dyn Observer<S>>,
         f: impl FnOnce(&mut S::Cursor<'_>) -> R,
     ) -> Result<(R, bool), EditError> {
         // A write takes a dot, and a removal leaves fewer live ones.
-        let mark = |draft: &Self| (draft.writer.last(), draft.state.live_len());
-        let before = mark(self);
+        let progress = |draft: &Self| (draft.writer.last(), draft.state.live_len());
+        let before = progress(self);
+
         let mut transaction = self.resume();
         transaction.observer = observer.map(|observer| observer as &mut dyn Observer<S>);
         let answer = f(&mut transaction.cursor());
+
+        // Move what a rollback needs back into the draft.
         transaction.take_replaced();
         let taken = transaction.taken.take();
         let refused = transaction.refused;
@@ -98,7 +105,7 @@ impl<S: DotStore> Draft<S> {
         mem::forget(transaction);
         self.taken = taken.unwrap_or_else(Entries::new);
         self.refused = refused;
-        refused.map_or(Ok((answer, mark(self) != before)), Err)
+        refused.map_or(Ok((answer, progress(self) != before)), Err)
     }
 
     /// Undoes all steps. Returns the state, and the delta that makes them again.
@@ -109,6 +116,8 @@ impl<S: DotStore> Draft<S> {
         (self.state, delta)
     }
 
+    /// Rebuilds the transaction from the parts that the draft keeps between steps. A transaction borrows the state, so
+    /// the draft cannot hold one. Dropping it undoes all steps.
     fn resume(&mut self) -> Transaction<'_, S> {
         let Self { state, writer, started_at, delta, taken, refused } = self;
         let taken = Some(mem::replace(taken, Entries::new()));

@@ -16,6 +16,7 @@ impl<S: DotStore> Edit<'_, S> {
         keys_max - keys_left
     }
 
+    /// Removes the entries of a set of dots, run by run.
     pub(crate) fn retire_dots(&mut self, dots: &DotSet) {
         for (replica, first, last) in dots.runs() {
             self.retire_run(DotRun::known(Dot::known(replica, first), last - first + 1));

@@ -1,7 +1,9 @@
-//! Adds [rows](crate::state::rows) to the container at a cursor.
+//! Adds [rows](crate::state::rows) to the container at a cursor, in one step instead of one write for each entry.
 //!
-//! The entry of their first dot is their *way*. The cursors above lift it to the root like any entry, and each store on the way down
-//! passes the rows on to the part that it leads into. Where a store cannot do that, the entries are put one by one.
+//! Rows are the data of new items, nodes or keys, without paths. A [`Fill`] is rows with their dots and times. The
+//! entry of their first dot is their *way*: it has the path to their container. The cursors above lift it to the root
+//! like any entry, and each store on the way down passes the rows on to the part that it leads into. Where a store
+//! cannot do that, the entries are put one by one.
 
 use alloc::vec::Vec;
 
@@ -24,7 +26,8 @@ pub struct Built<'b> {
 }
 
 impl<S: DotStore> Edit<'_, S> {
-    /// Gives rows the next dots of this edit. Returns `None` if there are not so many, and refuses the edit then.
+    /// Assigns the next dots of this edit to some rows, without taking them yet. If the writer has too few left, it
+    /// refuses the edit and returns `None`.
     pub(crate) fn reserve_for(&mut self, rows: &Rows, times: Times) -> Option<Fill> {
         let Some(first) = self.next_dot(rows.dots()) else {
             self.refuse(EditError::Exhausted);
@@ -37,16 +40,18 @@ impl<S: DotStore> Edit<'_, S> {
     pub(crate) fn add_keys(&mut self, rows: &Rows, times: Times) -> Result<Option<Dot>, EditError> {
         let Some(fill) = (rows.dots() > 0).then(|| self.reserve_for(rows, times)).flatten() else { return Ok(None) };
 
+        // Build only the first entry, which leads the others to their place.
         let no_ids = Ids::default();
         let mut reader = RowReader::new(&fill, &no_ids);
         reader.stop_after_one_entry();
-        let way = entries_of::<S>(&mut reader, None).0.entry(fill.dots.first()).ok_or(UNFIT)?;
+        let way = entries_of::<S>(&mut reader, None).entries.entry(fill.dots.first()).ok_or(UNFIT)?;
 
         self.add_fill(&fill, way)?;
         Ok(Some(fill.dots.first()))
     }
 
-    /// Adds rows whose first dot has this entry.
+    /// Adds rows to the container at this cursor. `way` is the entry of their first dot. Fails if they were meant for
+    /// another type.
     pub(crate) fn add_fill(&mut self, fill: &Fill, way: S::Entry) -> Result<(), EditError> {
         let mut built = Built { fill, levels: levels_of::<S>(&way), taken: 0 };
 
@@ -57,14 +62,15 @@ impl<S: DotStore> Edit<'_, S> {
         if built.taken == fill.dots.len() { Ok(()) } else { Err(UNFIT) }
     }
 
+    /// Adds rows by the general path: builds their entries in a store of their own, and writes each like any other.
     #[cold]
     fn put_one_by_one(&mut self, fill: &Fill, way: &S::Entry) -> Result<(), EditError> {
         let no_ids = Ids::default();
-        let (held, done) = entries_of::<S>(&mut RowReader::new(fill, &no_ids), Some(way));
-        done.ok_or(UNFIT)?;
+        let RowEntries { entries, fits } = entries_of::<S>(&mut RowReader::new(fill, &no_ids), Some(way));
+        fits.ok_or(UNFIT)?;
 
-        for (dot, entry) in held.entries() {
-            // The entries name each other by their dots.
+        for (dot, entry) in entries.entries() {
+            // The entries name each other by their dots, so each must get the one that it was built with.
             if self.next_dot(1) != Some(dot) {
                 self.refuse(EditError::Exhausted);
                 break;
@@ -75,25 +81,33 @@ impl<S: DotStore> Edit<'_, S> {
     }
 }
 
-/// Builds a store of its own from rows. Also returns whether they fit it.
-fn entries_of<S: DotStore>(reader: &mut RowReader<'_>, first: Option<&S::Entry>) -> (Indexed<S>, Option<()>) {
-    let mut held = Indexed::<S>::with_seed(0);
-    let Indexed { store, live } = &mut held;
-    let done = store.add_row(reader, first, &mut |dots, place| _ = live.insert_run(dots, place));
-    (held, done)
+/// The entries that were built from rows.
+struct RowEntries<S: DotStore> {
+    entries: Indexed<S>,
+    /// The answer of [`DotStore::add_row`]. It is `None` if the rows were meant for another type.
+    fits: Option<()>,
 }
 
-/// Implements [`DotStore::add_row`] for a store that has the entries of another type, `Like`.
+/// Builds a store of its own from rows. `first` is the entry of their first dot, if that is known.
+fn entries_of<S: DotStore>(reader: &mut RowReader<'_>, first: Option<&S::Entry>) -> RowEntries<S> {
+    let mut entries = Indexed::<S>::with_seed(0);
+    let Indexed { store, live } = &mut entries;
+    let fits = store.add_row(reader, first, &mut |dots, place| _ = live.insert_run(dots, place));
+    RowEntries { entries, fits }
+}
+
+/// Implements [`DotStore::add_row`] for a store that has the entries of another type, `Like`. Builds the rows as that
+/// type, and grafts its entries one by one.
 pub(crate) fn add_row_like<Like: DotStore, S: DotStore<Entry = Like::Entry>>(
     store: &mut S,
     row: &mut RowReader<'_>,
     visit: &mut dyn FnMut(DotRun, S::Place),
 ) -> Option<()> {
-    let (held, done) = entries_of::<Like>(row, None);
-    for (dot, entry) in held.entries() {
+    let RowEntries { entries, fits } = entries_of::<Like>(row, None);
+    for (dot, entry) in entries.entries() {
         visit(dot.into(), store.graft(dot, entry));
     }
-    done
+    fits
 }
 
 /// Returns how many stores contain an entry.
@@ -104,7 +118,8 @@ fn levels_of<S: DotStore>(entry: &S::Entry) -> usize {
 }
 
 impl<'b> Built<'b> {
-    /// For rows whose depth is known already.
+    /// Wraps rows that are added once more, to another store. The caller knows their depth already, and must not ask
+    /// [`depth_on`](Self::depth_on).
     pub(crate) fn again(fill: &'b Fill) -> Self {
         Self { fill, levels: 0, taken: 0 }
     }
@@ -132,7 +147,7 @@ impl Built<'_> {
         true
     }
 
-    /// The same for the store that lies one level inside the caller.
+    /// Like [`graft`](Self::graft), for the store that lies one level inside the caller.
     pub fn graft_inside<S: DotStore>(
         &mut self,
         store: &mut S,
@@ -143,7 +158,8 @@ impl Built<'_> {
         depth > 0 && self.graft(store, way, depth - 1, visit)
     }
 
-    /// Returns how many stores lie around their container, or `None` if an entry might be too deep there.
+    /// Returns how many stores lie around the container of the rows, given their way from the root. Returns `None` if
+    /// an entry might be too deep there.
     pub(crate) fn depth_on<S: DotStore>(&self, way: &S::Entry) -> Option<usize> {
         let depth = levels_of::<S>(way) - self.levels;
 
@@ -151,7 +167,8 @@ impl Built<'_> {
         (self.fill.rows.levels().saturating_add(2 * depth) <= DEPTH_MAX).then_some(depth)
     }
 
-    /// Adds the rows to a whole store.
+    /// Adds the rows to a root store and to its index of live dots. Returns false if a store on the way cannot pass
+    /// them on.
     pub(crate) fn graft_into<S: DotStore>(&mut self, held: &mut Indexed<S>, way: &S::Entry, depth: usize) -> bool {
         let Indexed { store, live } = held;
         live.insert_from(self.fill.dots.first(), |visit| self.graft(store, way, depth, visit))

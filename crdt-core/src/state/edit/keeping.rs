@@ -1,4 +1,6 @@
-//! A cursor that has the last word when it ends.
+//! A cursor that may write one more entry when it is dropped.
+//!
+//! Lists use it for their items: after an edit inside an item, the list may need an entry that keeps that item in view.
 
 use alloc::boxed::Box;
 
@@ -19,6 +21,7 @@ impl<S: DotStore> Edit<'_, S> {
     }
 }
 
+/// A cursor inside a store, with the function that returns its closing entry.
 struct Keeping<'a, S: DotStore, K, F: DotStore> {
     inside: Inside<'a, S, K, F>,
     keep: fn(Option<&S>, &K) -> Option<S::Entry>,

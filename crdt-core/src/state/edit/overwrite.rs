@@ -34,7 +34,7 @@ impl<S: DotStore> Indexed<S> {
         before
     }
 
-    /// Copies the entry of a live dot.
+    /// Copies the entry of a live dot into `entries`.
     pub(crate) fn copy_to(&self, dot: Dot, entries: &mut Entries<S>) {
         let place = self.live.get(dot).expect("the dot is live");
         entries.copy(dot.into(), &self.store, &place, self.live.seed());
@@ -50,7 +50,8 @@ pub(super) struct Replaced<S: DotStore> {
 }
 
 impl<S: DotStore> Replaced<S> {
-    /// Makes its entry. Only a store can spell the way to a place, so the write goes back there for a moment.
+    /// Adds the entry of the replaced write to `entries`, for a rollback or a report. Only a store can build the path
+    /// of an entry, so the old write is swapped back into its place for a moment.
     pub(super) fn copy_to(self, held: &mut Indexed<S>, entries: &mut Entries<S>) {
         let newer = held.swap_write(self.new, self.old, self.write, self.swap);
         held.copy_to(self.old, entries);

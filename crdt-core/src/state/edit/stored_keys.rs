@@ -1,5 +1,8 @@
-//! An edit below a converted key takes the spelling of the key's writer. A page that wrote `12`, or a UUID as a string, would not
-//! see an edit below `12.0`, or below the bytes.
+//! Writes an entry below a key of a map in the form in which that key is stored.
+//!
+//! A struct shows a key that another program wrote as its own Rust type: `12` as the float `12.0`, or a UUID string as
+//! bytes. The struct keeps the *original* beside it. An edit below such a key must use the original, too. Otherwise a
+//! web page that wrote `12` would not see the edit, as it would lie below `12.0`.
 
 use core::any::TypeId;
 
@@ -9,17 +12,21 @@ use crate::types::record::FieldName;
 use crate::types::view::untyped;
 use crate::{Document, DotRun, DotSet, DotStore, Node};
 
-/// Writes an entry of a struct, if it lies below such a key. `K` is the key of the cursor that it comes from.
+/// Writes an entry of a struct with its keys in their stored form. Returns false, and writes nothing, if no key of it
+/// has another form. The caller then writes it as usual.
+///
+/// `K` is the key of the cursor that the entry comes from. Only the declared fields of a struct convert their keys.
 #[inline]
 pub(super) fn put<S: DotStore, K: 'static>(scope: &mut dyn Scope<S>, entry: &S::Entry) -> bool {
     TypeId::of::<K>() == TypeId::of::<FieldName>()
         && scope.store().and_then(S::untyped).is_some_and(Document::has_respelled_keys)
-        && put_respelled(scope, entry).is_some()
+        && put_with_stored_keys(scope, entry).is_some()
 }
 
-/// The entry goes through its bytes, as one of a page does, and so gets its originals.
+/// Replaces the keys of an entry by their stored forms, and writes it. Returns `None` if it has written nothing.
 #[cold]
-fn put_respelled<S: DotStore>(scope: &mut dyn Scope<S>, entry: &S::Entry) -> Option<()> {
+fn put_with_stored_keys<S: DotStore>(scope: &mut dyn Scope<S>, entry: &S::Entry) -> Option<()> {
+    // Put the entry into a store of its own, under the dots that it will get.
     let len = S::span(entry);
     let first = scope.ledger().next_dot(len)?;
     let mut new = S::default();
@@ -27,14 +34,17 @@ fn put_respelled<S: DotStore>(scope: &mut dyn Scope<S>, entry: &S::Entry) -> Opt
     S::weigh(entry, crate::codec::DEPTH_MAX)?;
     new.graft(first, entry.clone());
 
+    // Replace the keys in an untyped copy. Decoding that as `S` gives the entry its originals, as if a page had sent
+    // it.
     let stored = scope.store()?.untyped()?.with_stored_keys(&untyped(&new)?)?;
     let dots = DotSet::from_iter(dots_of(&new));
     let new = recode(&dots, S::KIND, &|to| Node::encode_many(S::KIND, &[&stored], to), |from| S::decode_many(1, from))?
         .pop()?;
+
+    // Write the result in the order of its dots, so that it takes the same ones.
     let mut runs = alloc::vec::Vec::<(DotRun, S::Place)>::new();
     new.visit(&mut |dots, place| runs.push((dots, place)));
     runs.sort_by_key(|(dots, _)| dots.first());
-
     for (dots, place) in runs {
         dots.iter().for_each(|dot| scope.put(new.entry(dot, &place)));
     }

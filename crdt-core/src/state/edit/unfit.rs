@@ -1,5 +1,8 @@
-//! An edit also removes the [values that its place skips](crate::Mismatch). The struct around the place keeps those, so the
-//! request goes up to that, and gathers its path only if there are any.
+//! Removes the unfit values at a place that an edit clears or overwrites.
+//!
+//! A value is *unfit* if another program wrote it into a field whose Rust type cannot hold it, such as a string in a
+//! register of numbers. The field [skips it](crate::Mismatch), and the struct around the field keeps it. So the request
+//! goes up from cursor to cursor until it reaches that struct, which builds the path only if it has any such values.
 
 use core::any::Any;
 
@@ -9,10 +12,10 @@ use crate::types::record::FieldName;
 use crate::types::sequence::Name;
 use crate::{Dot, DotStore, EditError, Kind, Path, Step};
 
-/// Appends the way from a cursor to the place.
+/// A function that appends the steps from a cursor down to the edited place.
 pub(super) type Below<'b> = &'b dyn Fn(&mut Path);
 
-/// Which of the values at and below a place are meant.
+/// The values at and below a place that are to be removed.
 #[derive(Clone, Copy)]
 pub(crate) enum Which<'w> {
     All,
@@ -23,6 +26,8 @@ pub(crate) enum Which<'w> {
 }
 
 impl<S: DotStore, K: 'static, F: DotStore> Inside<'_, S, K, F> {
+    /// Removes the unfit values at the edited place if this cursor is that of a struct's field. Otherwise passes the
+    /// request to the cursor above, with its own step before the path.
     pub(super) fn pass_up(&mut self, below: Below<'_>, which: Which<'_>) {
         let key: &dyn Any = &self.key;
         let Some(FieldName(field)) = key.downcast_ref() else {
@@ -40,6 +45,7 @@ impl<S: DotStore, K: 'static, F: DotStore> Inside<'_, S, K, F> {
         let mut path = Path::from([Step::Field((*field).into())]);
         below(&mut path);
         for dot in unknown.unfit_at(path, which) {
+            // A commit may have taken the place for a free one, as it could not see the value.
             if matches!(which, Which::Overwritten(_)) && self.up.ledger().is_in_order() {
                 return self.up.ledger().refuse(EditError::Mismatch);
             }
@@ -48,7 +54,8 @@ impl<S: DotStore, K: 'static, F: DotStore> Inside<'_, S, K, F> {
     }
 }
 
-/// The value of a whole map is an item without a step.
+/// Returns the step to the list item or tree node that the key of a cursor names. The value of a whole map is stored as
+/// an item, but has no step.
 fn item_of(key: &dyn Any) -> Option<Step> {
     let name = key.downcast_ref::<Name>().filter(|name| Rule::of(&name.branch) != Rule::Value);
     name.map(Name::id).or(key.downcast_ref::<Dot>().copied()).map(crate::types::view::item)

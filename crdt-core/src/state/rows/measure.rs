@@ -1,4 +1,10 @@
-//! Validates rows, and counts what they will take.
+//! Validates [rows](super) in one pass, and counts the dots and timestamps that they will take.
+//!
+//! Rows hold new items, nodes or keys as nested *bodies*, each after a [`Tag`] that says how to read it. The parent
+//! module has the grammar. Their entries are never checked one by one, so this pass also finds upper bounds on the
+//! *weight* of an entry, which estimates its bytes, and on its *levels*, the stores and values that it is nested in.
+//!
+//! A method that returns `None` has found the bytes invalid.
 
 use alloc::vec::Vec;
 
@@ -9,7 +15,7 @@ use crate::{Element as _, Kind, Value};
 /// No store adds more than this to the weight of a new entry, beside its key. Neither does a value, beside its bytes.
 const STORE_WEIGHT_MAX: usize = 80;
 
-/// So many dots fit one run of a text, and one branch of a list.
+/// The number of dots that fit one run of a text, and one branch of a list.
 const DOTS_MAX: u64 = 1 << 30;
 
 /// Rows that were found to be valid.
@@ -19,9 +25,12 @@ pub(super) struct Layout {
     pub(super) bytes: Vec<u8>,
     /// The start of each row, and the end of the last one.
     pub(super) starts: Vec<RowStart>,
+    /// The number of dots before the id of each item, node and value of a whole map, at any depth.
     pub(super) items: Vec<u64>,
+    /// An upper bound on the weight of an entry.
     pub(super) heaviest: usize,
-    /// `usize::MAX` if an entry may be refused for another reason than its depth.
+    /// An upper bound on the levels of an entry. It is `usize::MAX` if an entry may be refused for another reason than
+    /// its depth, so that the entries are put and checked one by one.
     pub(super) levels: usize,
 }
 
@@ -55,6 +64,7 @@ impl Around {
     }
 }
 
+/// A pass through rows, with the counts and bounds of [`Layout`] so far.
 struct Measure<'b> {
     from: Decoder<'b>,
     /// The counts so far.
@@ -65,6 +75,7 @@ struct Measure<'b> {
 }
 
 impl Layout {
+    /// Validates the body of a map, a list or a tree, and notes where each of its rows starts.
     pub(super) fn measure(tag: Tag, bytes: Vec<u8>) -> Option<Self> {
         let kind = tag.kind().filter(|kind| matches!(kind, Kind::OrMap | Kind::GMap | Kind::List | Kind::Tree))?;
         let no_ids = Ids::default();
@@ -87,10 +98,12 @@ impl Layout {
 }
 
 impl Measure<'_> {
+    /// Returns whether the body goes on. If not, it skips the byte that ends it.
     fn has_more(&mut self) -> bool {
         self.from.peek() != Some(END) || self.from.byte().is_err()
     }
 
+    /// Measures all children of a container, up to the end of its body.
     fn children(&mut self, tag: Tag, kind: Kind, around: Around) -> Option<()> {
         while self.has_more() {
             self.child(tag, kind, around)?;
@@ -98,42 +111,45 @@ impl Measure<'_> {
         Some(())
     }
 
-    /// Measures one element, entry, field, key, item or node.
+    /// Measures one child of a container: an element, an entry, a field, a key, an item or a node. Each begins with a
+    /// value, its label.
     fn child(&mut self, tag: Tag, kind: Kind, around: Around) -> Option<()> {
-        let label = self.label(around)?;
-        let inside = around.inside(label);
+        let label_weight = self.skip_value(around)?;
+        let inside = around.inside(label_weight);
         match kind {
-            Kind::OrSet => self.entry(inside, 1),
+            Kind::OrSet => self.count_entry(inside, 1),
             Kind::LwwMap => {
                 self.taken.stamps += 1;
-                self.leaf(around.inside(label))?;
+                self.leaf(around.inside(label_weight))?;
             }
             Kind::List | Kind::Tree => self.item(inside)?,
             Kind::OrMap if tag.is_whole() => self.item(inside.inside(0))?,
             _ => {
-                if kind == Kind::Record && label > NAME_BYTES_MAX {
+                // The check of each entry refuses a name that is too long.
+                if kind == Kind::Record && label_weight > NAME_BYTES_MAX {
                     self.levels = usize::MAX;
                 }
-                self.node(inside)?;
+                self.tagged_body(inside)?;
             }
         }
         Some(())
     }
 
+    /// Measures an item, a node or the value of a whole map: the entry that creates it, and then its content.
     fn item(&mut self, around: Around) -> Option<()> {
         self.items.push(self.taken.dots);
-        self.entry(around, 1);
+        self.count_entry(around, 1);
         self.children(Tag::MAP, Kind::OrMap, around)
     }
 
     /// Measures a tag and its body.
-    fn node(&mut self, around: Around) -> Option<()> {
+    fn tagged_body(&mut self, around: Around) -> Option<()> {
         // No document is this deep. The limit only protects the stack.
         let tag = Tag(self.from.byte().ok().filter(|_| around.levels <= 2 * DEPTH_MAX)?);
         match tag.kind()? {
             _ if tag.is_json_value() => self.json_value(tag, around),
             Kind::EwFlag => {
-                self.entry(around.inside(0), 1);
+                self.count_entry(around.inside(0), 1);
                 Some(())
             }
             Kind::Counter | Kind::MvRegister => self.leaf(around),
@@ -144,10 +160,11 @@ impl Measure<'_> {
             Kind::Text => {
                 let text = str::from_utf8(self.from.text_bytes()?).ok()?;
                 self.taken.text_bytes += text.len();
-                self.entry(around.inside(text.len()), text.chars().count() as u64);
+                self.count_entry(around.inside(text.len()), text.chars().count() as u64);
                 Some(())
             }
             kind => {
+                // Skip the number of fields.
                 if kind == Kind::Record {
                     self.from.byte().ok()?;
                 }
@@ -156,6 +173,8 @@ impl Measure<'_> {
         }
     }
 
+    /// Measures a value of JSON: the entry of its register, and the content of an object or an array if one follows.
+    /// All their dots count as lying in JSON.
     fn json_value(&mut self, tag: Tag, around: Around) -> Option<()> {
         let before = self.taken;
         self.taken.stamps += u64::from(tag.is_timed());
@@ -164,46 +183,50 @@ impl Measure<'_> {
         let around = if tag.has_content_id() { around.inside(0) } else { around };
         self.leaf(around)?;
         if self.has_more() {
-            self.node(around)?;
+            self.tagged_body(around)?;
         }
 
+        // Nested values have counted their dots already, so start from the count before.
         self.taken.json_dots = before.json_dots + self.taken.dots - before.dots;
         Some(())
     }
 
-    /// Measures the entry of one value.
+    /// Measures an entry that holds one value, such as the write of a register.
     fn leaf(&mut self, around: Around) -> Option<()> {
         let is_text = self.from.peek() == Some(TEXT);
-        let weight = self.label(around)?;
+        let weight = self.skip_value(around)?;
         self.taken.text_bytes += if is_text { weight } else { 0 };
-        self.entry(around.inside(weight), 1);
+        self.count_entry(around.inside(weight), 1);
         Some(())
     }
 
-    /// Skips a value in a store. Returns its weight, which for a string is its length.
+    /// Skips a name, a key or a value. Returns its weight, which for a string is its length.
     #[inline]
-    fn label(&mut self, around: Around) -> Option<usize> {
+    fn skip_value(&mut self, around: Around) -> Option<usize> {
         if self.from.peek()? == TEXT {
             return Some(self.from.text_bytes()?.len()).filter(|len| *len <= VALUE_BYTES_MAX);
         }
-        self.from.skip_small_scalar().or_else(|| self.other_value(around))
+        self.from.skip_small_scalar().or_else(|| self.decode_value(around))
     }
 
+    /// Decodes a value that is no string and no small scalar, to count its levels. Returns its weight.
     #[inline(never)]
-    fn other_value(&mut self, around: Around) -> Option<usize> {
+    fn decode_value(&mut self, around: Around) -> Option<usize> {
         let value = self.from.likely_short_value()?;
         self.levels = self.levels.max(around.levels + 1 + depth_of(&value));
         value.weigh(DEPTH_MAX)
     }
 
+    /// Counts an entry that takes so many dots, and raises the bounds to the stores around it.
     #[inline]
-    fn entry(&mut self, around: Around, dots: u64) {
+    fn count_entry(&mut self, around: Around, dots: u64) {
         self.taken.dots += dots;
         self.heaviest = self.heaviest.max(around.weight);
         self.levels = self.levels.max(around.levels);
     }
 }
 
+/// Returns how deep lists and records are nested in a value. That is 0 for a scalar.
 fn depth_of(value: &Value) -> usize {
     match value {
         Value::List(items) => 1 + items.iter().map(depth_of).max().unwrap_or(0),

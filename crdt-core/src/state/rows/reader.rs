@@ -1,4 +1,7 @@
-//! Reads rows for the stores that are built from them, and hands out their dots and times.
+//! Reads [rows](super) for the stores that are built from them, and hands out their dots and timestamps in order.
+//!
+//! Rows hold new items, nodes or keys as nested *bodies*, each after a [`Tag`] that says how to read it. Each store
+//! reads its own body, and passes the reader on to the stores inside it.
 
 use core::fmt;
 
@@ -26,6 +29,7 @@ pub struct RowReader<'b> {
 }
 
 impl<'b> RowReader<'b> {
+    /// Makes a reader at the first row. Rows have no ids, so `no_ids` is an empty table for the decoder to borrow.
     pub(crate) fn new(fill: &'b Fill, no_ids: &'b Ids) -> Self {
         let Fill { rows, dots, times } = fill;
         Self {
@@ -40,7 +44,7 @@ impl<'b> RowReader<'b> {
         }
     }
 
-    /// Ends all bodies after the next entry.
+    /// Makes [`has_more`](Self::has_more) end all bodies after the next entry, for a caller that needs only that.
     pub(crate) fn stop_after_one_entry(&mut self) {
         self.last = self.next;
     }
@@ -68,17 +72,19 @@ impl<'b> RowReader<'b> {
         self.tag
     }
 
+    /// Returns how many fields the struct has at whose start it stands. This is only a hint for making room.
     pub(crate) fn field_count(&self) -> usize {
         self.field_count.into()
     }
 
-    /// Goes on with the content of an item, which has no tag of its own.
+    /// Goes on with the content of an item. That has no tag of its own, and is always a map with one key.
     pub(crate) fn enter_item(&mut self) {
         self.tag = Tag::MAP;
         self.field_count = 1;
     }
 
-    /// Reads a name, a key, a label or a value.
+    /// Reads a name, a key, a label or a value as a `T`. Outside the small build it also converts other forms, such as
+    /// `12` to a float.
     pub(crate) fn element<T: Element>(&mut self) -> Option<T> {
         let value = self.from.likely_short_value()?;
         if cfg!(crdt_small) { T::from_value(value) } else { T::from_any_spelling(&value) }
@@ -105,12 +111,14 @@ impl<'b> RowReader<'b> {
         self.next
     }
 
+    /// Hands out the next `len` dots.
     pub(crate) fn take_dots(&mut self, len: u64) -> DotRun {
         let dots = DotRun::known(self.next_dot(), len);
         self.next += len;
         dots
     }
 
+    /// Hands out the timestamp of the next write.
     pub(crate) fn take_stamp(&mut self) -> Timestamp {
         self.stamp = self.times.first;
         self.times = self.times.after(1);

@@ -1,4 +1,4 @@
-//! Says how to read the body that follows.
+//! The byte before each body in [rows](super). It holds the [`Kind`] of the store, and flags for how to read the body.
 
 use crate::Kind;
 use crate::data::shape::Type;
@@ -51,6 +51,7 @@ impl Tag {
         tag.kind().map(|_| tag)
     }
 
+    /// Returns the tag of a value of JSON, with the flags [`TIMED`] and [`WITH_ID`] as given.
     pub(crate) fn of_json_value(is_timed: bool, with_id: bool) -> Self {
         Self(Kind::LwwRegister as u8 | JSON | if is_timed { TIMED } else { 0 } | if with_id { WITH_ID } else { 0 })
     }
@@ -90,14 +91,17 @@ impl Tag {
         self.0 & JSON != 0
     }
 
+    /// Returns whether it is a value of JSON: a register, which the content of an object or an array may follow.
     pub(crate) fn is_json_value(self) -> bool {
         self.0 & (KIND_BITS | JSON) == Kind::LwwRegister as u8 | JSON
     }
 
+    /// Returns whether a value of JSON takes a timestamp of its own. On other tags, this bit means something else.
     pub(crate) fn is_timed(self) -> bool {
         self.0 & TIMED != 0
     }
 
+    /// Returns whether the content of a value of JSON lies under an id, which keeps it apart from that of other values.
     pub(crate) fn has_content_id(self) -> bool {
         self.0 & WITH_ID != 0
     }

@@ -1,4 +1,6 @@
-//! Writes rows.
+//! Writes [rows](super): the data of new items, nodes or keys, as nested *bodies* that each follow a [`Tag`].
+//!
+//! The caller follows the grammar in the parent module. Nothing is validated before [`RowWriter::finish`].
 
 use core::mem;
 
@@ -33,16 +35,19 @@ impl RowWriter {
         self.bytes.push(count.try_into().unwrap_or(u8::MAX));
     }
 
+    /// Writes the value null, which is the label of a list item and the key of its content.
     pub(crate) fn null(&mut self) {
         self.bytes.push(NULL);
     }
 
+    /// Ends the body of the innermost container.
     pub(crate) fn end(&mut self) {
         self.bytes.push(END);
     }
 
     /// Writes a string as a value, without a copy.
     pub(crate) fn text(&mut self, text: &str) {
+        // A length below 128 is a varint of one byte, and needs no encoder.
         if text.len() >= 0x80 {
             return self.encode(|to| {
                 to.byte(TEXT);
@@ -61,6 +66,7 @@ impl RowWriter {
         }
     }
 
+    /// Lends the buffer to an encoder, so that `write` appends to it.
     fn encode(&mut self, write: impl FnOnce(&mut Encoder<'_>)) {
         let no_ids = Ids::default();
         let mut to = Encoder::append_to(mem::take(&mut self.bytes), &no_ids);
