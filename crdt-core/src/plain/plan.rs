@@ -1,6 +1,42 @@
-//! Which edits lead to some data. All of it is checked and planned before the first write, so refused data changes nothing.
+//! Plans an assignment: finds the edits that turn stored data into the caller's plain data.
 //!
-//! Each function takes what is there now, what the data was made from (`base`), and the data (`next`).
+//! The rule is a three-way merge. Most functions take three versions of one *place*, which is the root, a field, the
+//! value of a key, an item of a list or a node of a tree:
+//!
+//! - `now` is a view of what is stored at present;
+//! - `base` is the snapshot that the caller started from, or a snapshot of `now` if the caller gave none;
+//! - `next` is the caller's data.
+//!
+//! Only the differences between `base` and `next` are written, so other edits since the base stay:
+//!
+//! ```text
+//! base   { title: "Tea",    done: false }
+//! next   { title: "Coffee", done: false }     the caller has changed the title
+//! now    { title: "Tea",    done: true  }     somebody else has ticked it
+//! plan   write "Coffee" to title              `done` stays true
+//! ```
+//!
+//! All data is validated and planned before the first write, so refused data changes nothing.
+//!
+//! A *save* is an assignment from a form, which has a base. It also records *losses*: edits since the base that the
+//! plan overwrites, moves or removes. Data is *complete* if a field that it leaves out is meant to be empty, as in the
+//! items of a list. *Red* data may be edited only by a commit. A *whole* map, list or JSON removes a value together
+//! with all concurrent edits in it.
+//!
+//! This file dispatches by type, and plans structs and maps. The rest is in `plan/`:
+//!
+//! ```text
+//! leaves.rs      counters, flags, registers, sets and texts
+//! list.rs        lists and the arrays of JSON
+//! tree.rs        trees
+//! positions.rs   the index of each insertion and move, for both
+//! json.rs        the values of JSON
+//! fill.rs        a short path that plans a new item with all its data as one edit
+//! present.rs     finds the items of a base in the stored list; `creation.rs` tells similar ones apart
+//! losses.rs      records the losses of a save; `unseen.rs` finds the stored data that a base lacks
+//! rows.rs        keeps a serde type from losing fields that it does not know; `unknown.rs` finds those
+//! again.rs       writes a reported loss again
+//! ```
 
 mod again;
 mod creation;
@@ -8,6 +44,8 @@ mod fill;
 mod json;
 mod leaves;
 mod list;
+mod losses;
+mod positions;
 mod present;
 #[cfg(feature = "serde")]
 mod rows;
@@ -21,7 +59,7 @@ use alloc::vec::Vec;
 use self::fill::OpenRows;
 #[cfg(feature = "serde")]
 pub(super) use self::list::indexes_of;
-pub use self::unseen::Loss;
+pub use self::losses::Loss;
 use super::PlainErrorKind::{BadValue, Missing, OtherType, Schema, TooDeep};
 use super::{Op, Patch, PlainError, Snapshot, Stored, Type, View};
 use crate::codec::DEPTH_MAX;
@@ -29,34 +67,39 @@ use crate::data::snapshot::{ABSENT, name_of};
 use crate::types::view::item;
 use crate::{Dot, Kind, Parent, Path, ReplicaId, Step, Value};
 
+/// The result of a step of planning. After an error, the planner is in no defined state and must be dropped.
 type Planned<T = ()> = Result<T, PlainError>;
 
 /// Gathers the edits of a [`Patch`].
 #[derive(Default, Debug)]
 pub struct Planner {
-    /// The way to the place of the next edit.
+    /// The path to the place of the next edit.
     pub path: Path,
-    /// Whether the data tells an empty register from null. A [`Value`] does not.
+    /// True if the data tells an empty register from null. Data from the npm package does, and a [`Value`] does not.
+    /// Such a caller also writes its rich texts by itself.
     pub knows_absent: bool,
     /// The edits since the base that a [save](Self::save) takes away.
     pub losses: Vec<Loss>,
     /// The replica that saves, unless it writes for many users. A row that it has created is not somebody else's.
     pub writer: Option<ReplicaId>,
-    /// Whether an `MvRegister` takes several values, as siblings. A report may hold such data.
+    /// True if the data may give an `MvRegister` several values, which become siblings. A report may hold such data.
     takes_siblings: bool,
+    /// True while losses are recorded.
     is_save: bool,
     patch: Patch,
     /// The last edit, if that adds rows and may get more of them. The patch does not have it yet.
     open_rows: Option<OpenRows>,
+    /// The number of items and nodes that the patch creates so far. The nth has the provisional id `NEW:n`.
     created: u64,
+    /// True if the patch belongs to a commit, and so may edit red data.
     is_commit: bool,
-    /// Only while a value of a serde type is planned.
+    /// The rows that were removed and added so far. It is `Some` only while a value of a serde type is planned.
     #[cfg(feature = "serde")]
-    rows: Option<rows::Rows>,
+    serde_rows: Option<rows::RowMoves>,
 }
 
 impl Planner {
-    /// Only a commit changes red data.
+    /// Creates a planner without edits. It refuses to change red data unless it plans a commit.
     #[must_use]
     pub fn new(is_commit: bool) -> Self {
         Self { is_commit, ..Self::default() }
@@ -69,7 +112,7 @@ impl Planner {
         self.patch
     }
 
-    /// Returns the number of edits so far. No later row joins them.
+    /// Returns the number of edits so far. It closes the open rows first, so any later change raises that number.
     fn count_edits(&mut self) -> usize {
         self.close_rows();
         self.patch.writes.len()
@@ -105,9 +148,9 @@ impl Planner {
         let there = now.below(&step);
         let base = there.map(View::read);
         match step {
-            Step::Key(key) => self.key(now, &key, base.as_ref(), next),
+            Step::Key(key) => self.plan_key(now, &key, base.as_ref(), next),
             Step::Item { .. } if there.is_none() => Err(Missing.because("there is no such item")),
-            _ => self.below(now, step, there, &base.unwrap_or_default(), next),
+            _ => self.plan_child(now, step, there, &base.unwrap_or_default(), next),
         }
     }
 
@@ -137,20 +180,22 @@ impl Planner {
         } else {
             self.created += 1;
             self.push(now, Op::Create(parent, index, Value::Null))?;
-            self.below(now, item(id), None, &ABSENT, next)?;
+            self.plan_child(now, item(id), None, &ABSENT, next)?;
         }
         Ok(id)
     }
 
-    /// Rows of equal content may still be other items.
+    /// Returns true if the caller has not changed this data. Rows of a serde type must also have the same ids, because
+    /// rows of equal content may be other items.
     fn is_unchanged(&self, base: &Snapshot, next: &Snapshot) -> bool {
         #[cfg(feature = "serde")]
-        if self.rows.is_some() {
+        if self.serde_rows.is_some() {
             return base == next && !rows::ids_differ(base, next);
         }
         base == next
     }
 
+    /// Plans the edits of the place at `self.path`, according to its type.
     fn plan(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
         if self.is_unchanged(base, next) {
             return Ok(());
@@ -160,16 +205,17 @@ impl Planner {
         }
         match now.kind() {
             None => Err(Schema.because("its type is not known, so it cannot be assigned")),
-            Some(Kind::Record) => self.record(now, base, next),
-            Some(Kind::OrMap | Kind::GMap | Kind::LwwMap) => self.map(now, base, next),
-            Some(Kind::List) => self.list(now, base, next),
-            Some(Kind::Tree) => self.tree(now, base, next),
-            Some(kind) => self.leaf(now, kind, base, next),
+            Some(Kind::Record) => self.plan_record(now, base, next),
+            Some(Kind::OrMap | Kind::GMap | Kind::LwwMap) => self.plan_map(now, base, next),
+            Some(Kind::List) => self.plan_list(now, base, next),
+            Some(Kind::Tree) => self.plan_tree(now, base, next),
+            Some(kind) => self.plan_leaf(now, kind, base, next),
         }
     }
 
-    /// Plans what a step leads to. `there` is what shows there, if anything.
-    fn below(
+    /// Plans the child of `now` that `step` leads to. `there` is the stored child, or `None` if nothing shows there.
+    /// `base` and `next` are the child's data.
+    fn plan_child(
         &mut self,
         now: View<'_>,
         step: Step,
@@ -178,44 +224,58 @@ impl Planner {
         next: &Snapshot,
     ) -> Planned {
         if now.shape.is_json() {
-            return self.json(now, step, there, base, next);
+            return self.plan_json(now, step, there, base, next);
         }
-        // An empty item reads as null where its type is not known, and so does an empty register.
-        let is_empty =
-            |it: View<'_>| matches!(it.stored, Stored::Empty) || it.shape.is_json() && base.entries().is_empty();
-        if !self.knows_absent && matches!(next, Snapshot::Scalar(Value::Null)) && there.is_some_and(is_empty) {
+
+        // An empty item reads as null where its type is not known, and so does an empty register. Data that hands this
+        // null back asks for no change.
+        let is_empty = |child: View<'_>| {
+            matches!(child.stored, Stored::Empty) || child.shape.is_json() && base.entries().is_empty()
+        };
+        let may_mean_empty = !self.knows_absent && matches!(next, Snapshot::Scalar(Value::Null));
+        if may_mean_empty && there.is_some_and(is_empty) {
             return Ok(());
         }
+
         let inner = there.or_else(|| now.empty_below(&step)).ok_or(BadValue.because("the schema has no such field"))?;
-        self.enter(step, inner, base, next)
+        self.descend(step, inner, base, next)
     }
 
-    fn enter(&mut self, step: Step, inner: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
+    /// Plans the place `inner`, with `step` appended to the path meanwhile.
+    fn descend(&mut self, step: Step, inner: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
         self.path.push(step);
         self.plan(inner, base, next)?;
         self.path.pop();
         Ok(())
     }
 
-    /// Checks and reports the change of a place that somebody has removed since. The removal wins.
-    fn check(&mut self, now: View<'_>, step: Step, base: &Snapshot, next: &Snapshot) -> Planned {
-        let before = (self.count_edits(), self.created, self.losses.len());
-        self.below(now, step.clone(), None, base, next)?;
+    /// Plans a child that the base and the data have, but that somebody has removed since. The removal wins, so nothing
+    /// is written. If the caller has changed the child, an [`Op::Dropped`] reports that change.
+    fn plan_removed_child(&mut self, now: View<'_>, step: Step, base: &Snapshot, next: &Snapshot) -> Planned {
+        // Invalid data is refused even here. So the child is planned as if it were empty, and that plan is discarded.
+        let edits_before = self.count_edits();
+        let created_before = self.created;
+        let losses_before = self.losses.len();
+        self.plan_child(now, step.clone(), None, base, next)?;
         self.open_rows = None;
-        self.patch.writes.truncate(before.0);
-        self.created = before.1;
-        self.losses.truncate(before.2);
-        if differs(base, next, now.is_complete || now.shape.item().kind() != Some(Kind::Record)) {
+        self.patch.writes.truncate(edits_before);
+        self.created = created_before;
+        self.losses.truncate(losses_before);
+
+        // Only the data of a struct may leave out what it does not change.
+        let is_complete = now.is_complete || now.shape.item().kind() != Some(Kind::Record);
+        if differs(base, next, is_complete) {
             self.push(now, Op::Dropped(step, next.to_value()))?;
         }
         Ok(())
     }
 
-    fn record(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
+    /// Plans each field of a struct. A field that the data leaves out stays as it is, unless the data is complete.
+    fn plan_record(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
         let mut field = |name: &Value, data: &Snapshot| {
             let planned = now.step(name).ok_or(BadValue.because("the schema has no such field")).and_then(|step| {
                 let there = now.below(&step);
-                self.below(now, step, there, base.under(name).unwrap_or(&ABSENT), data)
+                self.plan_child(now, step, there, base.under(name).unwrap_or(&ABSENT), data)
             });
             planned.map_err(|error| error.under(name.clone()))
         };
@@ -230,20 +290,23 @@ impl Planner {
         Ok(())
     }
 
-    fn map(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
+    /// Plans a map or an object: removes the keys that the data has dropped from the base, and then plans each key of
+    /// the data. A key that others have added since is in neither, and stays.
+    fn plan_map(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
         let base = with_stored_keys(now, base)?;
         let next = with_stored_keys(now, next)?;
+
         for (key, data) in base.entries() {
             if !data.is_absent() && next.under(key).is_none_or(Snapshot::is_absent) {
                 #[cfg(feature = "serde")]
-                self.note_removed(now, &Step::Key(key.clone()), data);
-                self.note_removal(now, &Step::Key(key.clone()), data, false);
+                self.note_removed_row(now, &Step::Key(key.clone()), data);
+                self.note_loss_by_removal(now, &Step::Key(key.clone()), data, false);
                 self.remove(now, Step::Key(key.clone())).map_err(|error| error.under(key.clone()))?;
             }
         }
 
         for (key, data) in next.entries().iter().filter(|(_, data)| !data.is_absent()) {
-            self.key(now, key, base.under(key), data).map_err(|error| error.under(key.clone()))?;
+            self.plan_key(now, key, base.under(key), data).map_err(|error| error.under(key.clone()))?;
         }
         Ok(())
     }
@@ -257,14 +320,16 @@ impl Planner {
         }
     }
 
-    fn key(&mut self, now: View<'_>, key: &Value, base: Option<&Snapshot>, next: &Snapshot) -> Planned {
+    /// Plans the value under one key of the map `now`, and adds the key if necessary. `base` is `None` if the base
+    /// lacks the key.
+    fn plan_key(&mut self, now: View<'_>, key: &Value, base: Option<&Snapshot>, next: &Snapshot) -> Planned {
         if base.is_some_and(|base| self.is_unchanged(base, next)) {
             return Ok(());
         }
 
         #[cfg(feature = "serde")]
         if base.is_none() {
-            self.note_added(next, None);
+            self.note_added_row(next, None);
         }
         if !now.shape.shows_key(key) {
             return Err(BadValue.because("the keys of this map have another type"));
@@ -274,37 +339,46 @@ impl Planner {
         let step = Step::Key(key.clone());
         let is_whole = now.shape.of == Type::WholeMap;
         let there = now.below(&step);
-
-        // Whole maps and maps of lists both keep a list under the key.
-        if let (None, Stored::Map(map)) = (there, now.stored)
-            && let Some(list) = map.get(key.clone(), Kind::List)
-            && if is_whole { list.as_whole().is_none() } else { now.shape.item().kind() == Some(Kind::List) }
-        {
+        if there.is_none() && is_taken_by_other_type(now, key) {
             return Err(OtherType.because(OTHER_TYPE));
         }
 
         match (base, there) {
+            // The values of an `LwwMap` have no parts: each is replaced by one write.
             _ if now.kind() == Some(Kind::LwwMap) => {
                 if there.is_some_and(|there| there.read() == *now.shape.values.spelled(next)) {
                     return Ok(());
                 }
-                self.note_put(now, &step, base.unwrap_or(&ABSENT));
-                self.push(now, Op::Put(step, self.value(now, next)?))
+                self.note_loss_by_put(now, &step, base.unwrap_or(&ABSENT));
+                self.push(now, Op::Put(step, self.checked_value(now, next)?))
             }
-            (Some(base), None) if is_whole => self.check(now, step, base, next),
+            // Somebody has removed the key. In a whole map, that wins over changes of its value.
+            (Some(base), None) if is_whole => self.plan_removed_child(now, step, base, next),
+            // The key is new. If it cannot be planned as a row, a whole map needs an insertion before the value.
             (None, None) if self.add_key_row(now, key, next) => Ok(()),
             (None, None) if is_whole => {
                 self.push(now, Op::Insert(key.clone()))?;
-                self.below(now, step, None, &ABSENT, next)
+                self.plan_child(now, step, None, &ABSENT, next)
             }
             // A key that was added on both sides is overwritten. In JSON, both share the object.
             (None, Some(other)) if !now.shape.is_json() => self.overwrite(now, step, other, next),
-            _ => self.below(now, step, there, base.unwrap_or(&ABSENT), next),
+            _ => self.plan_child(now, step, there, base.unwrap_or(&ABSENT), next),
         }
     }
 }
 
-/// Data that is not complete may leave out fields.
+/// Returns true if a key that does not show in the map `now` holds a list that another type has written.
+///
+/// A whole map keeps each value in a whole list under its key, and a map of lists keeps an ordinary list there. After a
+/// change of schema from one to the other, a write would mix both in one list.
+fn is_taken_by_other_type(now: View<'_>, key: &Value) -> bool {
+    let Stored::Map(map) = now.stored else { return false };
+    let Some(list) = map.get(key.clone(), Kind::List) else { return false };
+    if now.shape.of == Type::WholeMap { list.as_whole().is_none() } else { now.shape.item().kind() == Some(Kind::List) }
+}
+
+/// Returns true if `next` changes something in `base`. A field that `next` leaves out is a change only if the data
+/// `is_complete`.
 fn differs(base: &Snapshot, next: &Snapshot, is_complete: bool) -> bool {
     let lacks = |all: &Snapshot, some: &Snapshot| {
         some.entries().iter().any(|(name, data)| all.under(name).unwrap_or(&ABSENT) != data)
@@ -317,6 +391,7 @@ fn differs(base: &Snapshot, next: &Snapshot, is_complete: bool) -> bool {
 
 const OTHER_TYPE: &str = "data of another type is stored under this key: give the field a new name";
 
+/// Returns the fields or keys of data that must be an object. Absent data has none.
 fn entries_of(data: &Snapshot) -> Planned<&[(Value, Snapshot)]> {
     match data {
         Snapshot::Absent | Snapshot::Map(_) => Ok(data.entries()),
@@ -324,6 +399,7 @@ fn entries_of(data: &Snapshot) -> Planned<&[(Value, Snapshot)]> {
     }
 }
 
+/// Returns the items of data that must be a list. Absent data has none.
 fn items_of(data: &Snapshot) -> Planned<&[Snapshot]> {
     match data {
         Snapshot::Absent => Ok(&[]),
@@ -332,23 +408,29 @@ fn items_of(data: &Snapshot) -> Planned<&[Snapshot]> {
     }
 }
 
-/// Takes back what [`Snapshot::to_value`] does to keys.
+/// Returns the data for the map `now` with its keys in their stored form, so that they compare equal to stored keys.
+///
+/// This reverses [`Snapshot::to_value`], which turns an integer key into a string, and a map with other keys into a
+/// list of `[key, value]`. It borrows the data if no key needs a conversion.
 fn with_stored_keys<'d>(now: View<'_>, data: &'d Snapshot) -> Planned<Cow<'d, Snapshot>> {
     if cfg!(crdt_small) {
         // JavaScript passes keys as they are stored.
         return entries_of(data).map(|_| Cow::Borrowed(data));
     }
 
+    // Returns the stored form of a key, or `None` if the key has that form already.
     let takes = |key: &Value| now.shape.shows_key(key);
-    let number = |key: &Value| {
-        // The Rust type of the keys spells it in another way.
-        if let Some(Cow::Owned(own)) = now.shape.key_type.convert(key).filter(|own| **own != *key) {
-            return Some(own);
+    let converted = |key: &Value| {
+        // The Rust type of the keys may have another form, as a UUID has for a string.
+        if let Some(Cow::Owned(typed)) = now.shape.key_type.convert(key).filter(|typed| **typed != *key) {
+            return Some(typed);
         }
+
+        // "7" stands for 7 if the map takes no such string, or has the key 7. "07" and "+7" stay strings.
         let Value::Text(name) = key else { return None };
         let number = Value::Int(name.parse().ok()?);
-        let is_meant = !takes(key) || takes(&number) && now.below(&Step::Key(number.clone())).is_some();
-        (is_meant && name_of(&number).as_ref() == Some(name)).then_some(number)
+        let means_number = !takes(key) || takes(&number) && now.below(&Step::Key(number.clone())).is_some();
+        (means_number && name_of(&number).as_ref() == Some(name)).then_some(number)
     };
 
     let mut entries = Vec::new();
@@ -356,14 +438,15 @@ fn with_stored_keys<'d>(now: View<'_>, data: &'d Snapshot) -> Planned<Cow<'d, Sn
         Snapshot::List(pairs, _) if !pairs.is_empty() && now.shape.keys == super::Keys::Any && !now.shape.is_json() => {
             for pair in pairs {
                 let Ok([key, data]) = items_of(pair) else { return Err(BadValue.because("expected an object")) };
-                entries.push((number(&key.to_value()).unwrap_or_else(|| key.to_value()), data.clone()));
+                entries.push((converted(&key.to_value()).unwrap_or_else(|| key.to_value()), data.clone()));
             }
         }
-        _ if entries_of(data)?.iter().all(|(key, _)| number(key).is_none()) => return Ok(Cow::Borrowed(data)),
-        _ => data
-            .entries()
-            .iter()
-            .for_each(|(key, data)| entries.push((number(key).unwrap_or(key.clone()), data.clone()))),
+        _ if entries_of(data)?.iter().all(|(key, _)| converted(key).is_none()) => return Ok(Cow::Borrowed(data)),
+        _ => {
+            for (key, data) in data.entries() {
+                entries.push((converted(key).unwrap_or(key.clone()), data.clone()));
+            }
+        }
     }
     Ok(Cow::Owned(Snapshot::map(entries)))
 }

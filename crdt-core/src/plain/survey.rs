@@ -111,7 +111,7 @@ impl<'a> View<'a> {
     }
 
     /// Whether an item holds data, all of which has another kind. A reader takes it for empty.
-    pub(super) fn is_foreign(self, id: crate::Dot) -> bool {
+    pub(super) fn has_item_of_other_kind(self, id: crate::Dot) -> bool {
         let step = item(id);
         let own = self.slot(&step).zip(self.shape.item().kind());
         own.is_some_and(|(slot, kind)| slot.get(kind).is_none() && slot.nodes().next().is_some())

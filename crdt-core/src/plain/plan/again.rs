@@ -1,4 +1,15 @@
-//! Writes what the conflict of a form reports.
+//! Plans `write_again` for a conflict that the save of a form has reported.
+//!
+//! Such a conflict has no stored edit that could be repeated. It has only a path and the plain data that was lost
+//! there. The rule: follow the path as far as it still exists, and assign the lost data at that point.
+//!
+//! ```text
+//! path         cards, item 7, title      lost data: "Tea"
+//! item 7 is there     write "Tea" to its title
+//! item 7 is gone      add the item { title: "Tea" } at the end of cards
+//! ```
+//!
+//! For a lost move, the data is the position that the item had.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -26,19 +37,23 @@ impl Planner {
         };
 
         let missing = Missing.because("the item was removed");
+        // The last step is planned from its parent, except that a rich text is entered, for the case above.
+        let descends_into = |inner: View<'_>| {
+            inner.kind() == Some(Kind::RichText) && !is_move || inner.kind().is_some() && !rest.is_empty()
+        };
         match (root.place(step), step) {
-            (Some(inner), _)
-                if inner.kind() == Some(Kind::RichText) && !is_move || inner.kind().is_some() && !rest.is_empty() =>
-            {
+            (Some(inner), _) if descends_into(inner) => {
                 self.path.push(step.clone());
                 self.write_again(inner, rest, is_move, [written, shown])
             }
             (Some(_), Step::Item { id, .. }) if is_move && rest.is_empty() => {
-                let (parent, index) = target(written).ok_or(missing)?;
+                let Position { parent, index } = parse_position(written).ok_or(missing)?;
+                // The list may have become shorter since the report.
                 let end = if root.kind() == Some(Kind::List) { root.count() - 1 } else { index };
                 self.push(root, Op::Move(*id, parent, index.min(end)))
             }
             _ if is_move => Err(missing),
+            // The lost edit was the deletion of a value, so the value is deleted again.
             (inner, _) if written.is_absent() && root.holds_values() => {
                 if inner.is_some() && rest.is_empty() {
                     self.remove(root, step.clone())
@@ -46,8 +61,9 @@ impl Planner {
                     Ok(())
                 }
             }
+            // The path ends here, or its rest is gone and has to be created around the data.
             _ => {
-                let data = nested(root.shape.below(step), rest, written).ok_or(missing)?;
+                let data = wrap_in_path(root.shape.below(step), rest, written).ok_or(missing)?;
                 self.set_or_add(root, step.clone(), &data)
             }
         }
@@ -55,21 +71,26 @@ impl Planner {
 }
 
 impl View<'_> {
-    /// Returns the place one step below, unless that is an item or a whole value that is gone. Other places are empty then.
+    /// Returns the place that a step leads to. If nothing is stored there, a field or a key of an ordinary map is an
+    /// empty place. An item, a node, and a value of a whole map, an `LwwMap` or JSON are gone instead, which gives
+    /// `None`.
     pub(in crate::plain) fn place(self, step: &Step) -> Option<Self> {
         let may_be_gone = self.holds_values() || self.shape.of == Type::WholeMap || matches!(step, Step::Item { .. });
         self.below(step).or_else(|| self.empty_below(step).filter(|_| !may_be_gone))
     }
 
+    /// Returns true for JSON and for an `LwwMap`, whose children are written and deleted as values, and cannot be
+    /// empty.
     fn holds_values(self) -> bool {
         self.shape.is_json() || self.kind() == Some(Kind::LwwMap)
     }
 }
 
-/// Returns the data of a shape that has nothing but some data at a path.
-fn nested(shape: Option<&Shape>, path: &[Step], data: &Snapshot) -> Option<Snapshot> {
+/// Wraps `data` in one container for each step of `path`, so that the result has this shape and holds nothing else.
+/// Returns `None` if the path does not fit the shape.
+fn wrap_in_path(shape: Option<&Shape>, path: &[Step], data: &Snapshot) -> Option<Snapshot> {
     let Some((step, rest)) = path.split_first() else { return Some(data.clone()) };
-    let inner = nested(shape?.below(step), rest, data)?;
+    let inner = wrap_in_path(shape?.below(step), rest, data)?;
     let under = |name: Value, data| Snapshot::Map(vec![(name, data)]);
     let list = |data| Snapshot::List(vec![data], Vec::new());
     Some(match step {
@@ -81,8 +102,15 @@ fn nested(shape: Option<&Shape>, path: &[Step], data: &Snapshot) -> Option<Snaps
     })
 }
 
-/// Reads the position that a move reports: `{ index }` or `{ parent, index }`.
-fn target(position: &Snapshot) -> Option<(Parent, usize)> {
+/// The position of an item in a list, or of a node in a tree.
+struct Position {
+    /// `Root` in a list.
+    parent: Parent,
+    index: usize,
+}
+
+/// Parses the position in the report of a move: `{ index }` or `{ parent, index }`. Returns `None` if it is malformed.
+fn parse_position(position: &Snapshot) -> Option<Position> {
     let Snapshot::Scalar(Value::Int(index)) = position.get("index")? else { return None };
     let parent = match position.get("parent") {
         Some(Snapshot::Scalar(Value::Text(name))) => {
@@ -90,5 +118,5 @@ fn target(position: &Snapshot) -> Option<(Parent, usize)> {
         }
         _ => Parent::Root,
     };
-    Some((parent, (*index).try_into().ok()?))
+    Some(Position { parent, index: (*index).try_into().ok()? })
 }

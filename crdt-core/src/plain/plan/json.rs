@@ -1,8 +1,20 @@
-//! The values of JSON. Objects and arrays that stay are planned as maps and lists are.
+//! Plans the values of JSON, whose kind can change with each write.
+//!
+//! The rule: an object or an array that stays one is edited in place, as a map or a list is, so concurrent edits in it
+//! survive. Any other value is replaced by one write.
+//!
+//! ```text
+//! base   { a: { x: 1 }, b: [1] }
+//! next   { a: { x: 2 }, b: "none" }
+//! plan   put 2 at a.x, put "none" at b
+//! ```
+//!
+//! A new value is validated here against the limits of depth and size. The *weight* of a path is the number of bytes in
+//! its keys, which are written with each value below them. *Levels* are the containers around a value in the encoding.
 
 use alloc::vec::Vec;
 
-use super::leaves::{TOO_LARGE, weight_of};
+use super::leaves::{TOO_LARGE, key_weight};
 use super::{OTHER_TYPE, Planned, Planner};
 use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
 use crate::data::snapshot::ABSENT;
@@ -12,7 +24,8 @@ use crate::types::json::array::PACKED_MAX;
 use crate::types::json::shown::{PIECE_BYTES, STRING_BYTES_MAX};
 use crate::{Kind, Parent, Step, Value};
 
-pub(super) fn container_of(data: &Snapshot) -> Option<Kind> {
+/// Returns the kind that stores this data in JSON: a map for an object, a list for an array, and `None` for a scalar.
+pub(super) fn container_kind(data: &Snapshot) -> Option<Kind> {
     match data {
         Snapshot::Map(_) => Some(Kind::OrMap),
         Snapshot::List(..) => Some(Kind::List),
@@ -21,7 +34,8 @@ pub(super) fn container_of(data: &Snapshot) -> Option<Kind> {
 }
 
 impl Planner {
-    pub(super) fn json(
+    /// Plans the value that `step` leads to in the object or array `now`. `there` is the stored value, if one shows.
+    pub(super) fn plan_json(
         &mut self,
         now: View<'_>,
         step: Step,
@@ -29,32 +43,38 @@ impl Planner {
         base: &Snapshot,
         next: &Snapshot,
     ) -> Planned {
-        let kind = container_of(next);
-        let stays = container_of(base) == container_of(next);
+        let kind = container_kind(next);
+        let keeps_kind = container_kind(base) == container_kind(next);
+
+        // The stored value counts here only if it has the kind of the data.
         match (kind, there.filter(|there| there.kind() == kind)) {
             _ if self.is_unchanged(base, next) => Ok(()),
-            // So JSON shows a large integer.
+            // JSON shows a large integer as `{"$int": …}`. Data that hands this object back has not changed it.
             #[cfg(feature = "json")]
             (Some(_), _) if matches!(base, Snapshot::Scalar(Value::Int(_))) && base.to_json() == next.to_json() => {
                 Ok(())
             }
             (None, Some(scalar)) if scalar.read() == *next => Ok(()),
-            (Some(_), Some(container)) if stays => self.enter(step, container, base, next),
-            (Some(Kind::OrMap), Some(object)) => self.enter(step, object, &ABSENT, next),
+            (Some(_), Some(container)) if keeps_kind => self.descend(step, container, base, next),
+            // Both sides have put an object here. They share it, so the keys of the other side stay.
+            (Some(Kind::OrMap), Some(object)) => self.descend(step, object, &ABSENT, next),
+            // Both sides have put an array here. The caller's items replace the others.
             (Some(_), Some(array)) => self.overwrite(now, step, array, next),
-            // Somebody has removed or replaced the container that this edits.
-            (Some(_), None) if stays => self.push(now, Op::Dropped(step, next.to_value())),
+            // Somebody has removed or replaced the container that the caller has edited. That wins, and is reported.
+            (Some(_), None) if keeps_kind => self.push(now, Op::Dropped(step, next.to_value())),
             (Some(kind), None) if now.container().is_some_and(|around| around.has_other_type(&step, kind)) => {
                 Err(OtherType.because(OTHER_TYPE))
             }
             _ => {
-                self.note_put(now, &step, base);
+                self.note_loss_by_put(now, &step, base);
                 self.put(now, step, next)
             }
         }
     }
 
+    /// Replaces the value that `step` leads to with new data.
     fn put(&mut self, now: View<'_>, step: Step, next: &Snapshot) -> Planned {
+        // A key under which nothing is stored can share one edit with its neighbours.
         if let Step::Key(key) = &step
             && self.add_json_key_row(now, key, next)
         {
@@ -62,7 +82,8 @@ impl Planner {
         }
 
         match self.json_value(now, &step, next)? {
-            // Each item of a long array is an insertion, with a timestamp of its own.
+            // Each item of a long array is an insertion, with a timestamp of its own. Its deltas can then be sent and
+            // freed on the way, which halves the peak of memory.
             Value::List(items) if items.len() > PACKED_MAX => {
                 self.push(now, Op::Put(step.clone(), Value::List(Vec::new())))?;
                 self.path.push(step);
@@ -78,35 +99,42 @@ impl Planner {
         }
     }
 
-    /// A new value for a place in an object or array.
+    /// Validates new data for the place that `step` leads to in the object or array `now`, and returns it as a value.
     pub(super) fn json_value(&self, now: View<'_>, step: &Step, data: &Snapshot) -> Planned<Value> {
         self.check_json(now, step, data)?;
         Ok(data.to_value())
     }
 
-    /// Validates such a value.
+    /// Validates new data for the place that `step` leads to in the object or array `now`.
     pub(super) fn check_json(&self, now: View<'_>, step: &Step, data: &Snapshot) -> Planned {
-        check_in(now, self.weight() + weight_of(step), data)
+        check_json_in(now, self.path_weight() + key_weight(step), data)
     }
 }
 
-/// Validates a new value in an object or array. `weight` is that of the keys that lead to the value.
-pub(super) fn check_in(now: View<'_>, weight: usize, data: &Snapshot) -> Planned {
-    let for_id = usize::from(now.shape.of == Type::WholeJson && container_of(data).is_some());
-    check(data, now.levels + now.container().map_or(0, |around| around.levels) + for_id, weight)
+/// Validates a new value in the object or array `now`. `weight` is that of the keys that lead to the value.
+pub(super) fn check_json_in(now: View<'_>, weight: usize, data: &Snapshot) -> Planned {
+    // `WholeJson` may keep the content of a container one level deeper, under the id of that container.
+    let levels_for_id = usize::from(now.shape.of == Type::WholeJson && container_kind(data).is_some());
+    check(data, now.levels + now.container().map_or(0, |around| around.levels) + levels_for_id, weight)
 }
 
+/// Validates that data is JSON, and that each value in it stays within the limits of depth and size. `levels` and
+/// `weight` are those of the path to the data.
 fn check(data: &Snapshot, levels: usize, weight: usize) -> Planned {
-    /// Room for the places of the items on the way.
+    /// The bytes reserved for the positions of the array items on the path, which are written with a value too.
     const PLACES_WEIGHT: usize = 8 << 10;
-    let (inside, own) = match data {
+
+    // A long string is stored in pieces, two levels down, and only one piece has to fit the limit of size.
+    let (own_levels, own_weight) = match data {
         Snapshot::Scalar(Value::Text(text)) if text.len() > STRING_BYTES_MAX => (2, PIECE_BYTES),
         Snapshot::Scalar(Value::Text(text)) => (0, text.len()),
-        _ => (usize::from(container_of(data).is_some()), 0),
+        _ => (usize::from(container_kind(data).is_some()), 0),
     };
+
+    // An item of an array lies two levels down, in the list and in the item. The value of a key lies one level down.
     match data {
-        _ if levels + inside >= DEPTH_MAX => Err(TooDeep.because("nested too deep")),
-        _ if weight + own + PLACES_WEIGHT > VALUE_BYTES_MAX => Err(TooLarge.because(TOO_LARGE)),
+        _ if levels + own_levels >= DEPTH_MAX => Err(TooDeep.because("nested too deep")),
+        _ if weight + own_weight + PLACES_WEIGHT > VALUE_BYTES_MAX => Err(TooLarge.because(TOO_LARGE)),
         Snapshot::List(items, _) => (items.iter().enumerate())
             .try_for_each(|(index, item)| check(item, levels + 2, weight).map_err(|error| error.under(index.into()))),
         Snapshot::Map(entries) => entries.iter().try_for_each(|(key, data)| {

@@ -1,8 +1,20 @@
-//! The types that hold no others.
+//! Plans the *leaves*, which are the types that hold no others: counters, flags, registers, sets and texts.
+//!
+//! The rule: counters, sets and texts get the difference between `base` and `next`, so it combines with the edits that
+//! others have made to `now`, the stored value. Flags and registers are overwritten.
+//!
+//! ```text
+//!            base   next    now       plan
+//! counter    10     12      15        add 2, which gives 17
+//! set        {a}    {b}     {a, c}    remove a, add b
+//! register   x      y       z         write y
+//! ```
+//!
+//! A save also records *losses*: the overwritten `z`, and the 17, which is a *blend* of two changes that nobody typed.
 
 use alloc::vec::Vec;
 
-use super::unseen::blends_words;
+use super::losses::blends_words;
 use super::{Planned, Planner, items_of};
 use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
 use crate::collections::sort::Sort as _;
@@ -14,8 +26,10 @@ use crate::value::convert::integer;
 use crate::{Element as _, Kind, Step, Value};
 
 impl Planner {
+    /// Plans a rich text whose shape shows it as a string. It parses both strings into blocks, and plans those.
+    /// Markdown is the only format that can be assigned.
     #[cfg(feature = "markdown")]
-    fn markdown(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
+    fn plan_markdown(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
         use crate::plain::{Format, Shape};
         let (Some(Format::Markdown), Snapshot::Scalar(Value::Text(base)), Snapshot::Scalar(Value::Text(next))) =
             (now.shape.format, base, next)
@@ -26,97 +40,120 @@ impl Planner {
         let text = if let Stored::Leaf(crate::Node::RichText(text)) = now.stored { text } else { &empty };
         let [base, next] = text.parsed([base, next])?;
         let shape = Shape { format: None, ..now.shape.clone() };
-        self.leaf(View { shape: &shape, ..now }, Kind::RichText, &base.into(), &next.into())
+        self.plan_leaf(View { shape: &shape, ..now }, Kind::RichText, &base.into(), &next.into())
     }
 
-    pub(super) fn leaf(&mut self, now: View<'_>, kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned {
+    /// Plans the edit of a leaf of this kind, and records a loss if a save overwrites or blends a later edit.
+    pub(super) fn plan_leaf(&mut self, now: View<'_>, kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned {
+        // Absent data stands for the empty value of the type. Both versions are converted to the form in which the Rust
+        // type stores its values, so that another form of the same value is no change.
         let empty = View { stored: Stored::Empty, ..now }.read();
         let [base, next] = [base, next].map(|data| if data.is_absent() { &empty } else { data });
-        let spelled = [base, next].map(|data| now.shape.values.spelled_in(kind, data));
-        let base = &*spelled[0];
-        let next = &*spelled[1];
+        let converted = [base, next].map(|data| now.shape.values.spelled_in(kind, data));
+        let base = &*converted[0];
+        let next = &*converted[1];
+
         let op = match (kind, base, next) {
             _ if base == next => return Ok(()),
             (Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter | Kind::Counter, ..) => {
                 if self.is_save && integer_of(&now.read()) != integer_of(base) {
-                    self.note_blend(now, base);
+                    self.note_loss_by_blend(now, base);
                 }
-                count(kind, base, next)?
+                counter_op(kind, base, next)?
             }
-            (Kind::GSet | Kind::OrSet | Kind::RwSet, ..) => return self.elements(now, kind, base, next),
+            (Kind::GSet | Kind::OrSet | Kind::RwSet, ..) => return self.plan_set(now, kind, base, next),
             (Kind::Text, Snapshot::Scalar(Value::Text(base_text)), Snapshot::Scalar(Value::Text(next))) => {
                 let Snapshot::Scalar(Value::Text(text)) = now.read() else { return Ok(()) };
-                let both = merged(base_text, &text, next);
-                if self.is_save && both.is_blend {
-                    self.note_blend(now, base);
+                let merge = merged(base_text, &text, next);
+                if self.is_save && merge.is_blend {
+                    self.note_loss_by_blend(now, base);
                 }
-                Op::Splice(splices_between(&text, &both.text))
+                Op::Splice(splices_between(&text, &merge.text))
             }
             (Kind::Text, ..) => return Err(BadValue.because("expected a string")),
             #[cfg(feature = "markdown")]
-            (Kind::RichText, ..) if now.shape.format.is_some() => return self.markdown(now, base, next),
+            (Kind::RichText, ..) if now.shape.format.is_some() => return self.plan_markdown(now, base, next),
+            // A page writes its rich texts by itself. The edit only tells it the numbers of the two versions.
             (Kind::RichText, ..) if self.knows_absent => {
                 if self.is_save && blends_words(now, base, next) {
-                    self.note_blend(now, base);
+                    self.note_loss_by_blend(now, base);
                 }
                 let [base, next] =
                     [base, next].map(|it| if let Snapshot::Foreign(number, _) = it { Some(*number) } else { None });
                 Op::Foreign(base, next)
             }
+            // For the remaining types, there is nothing to write if somebody has made the same change.
             _ if now.read() == *next => return Ok(()),
             #[cfg(not(crdt_small))]
-            (Kind::RichText, ..) => {
-                use crate::types::rich_text::blocks::{Parser, plain_blocks};
-                let stored = now.read();
-                if matches!(stored, Snapshot::Map(_)) {
-                    return Err(TooLarge.because("the rich text is too large to be read as blocks"));
-                }
-                match [Parser::STORED.blocks(&base.to_value())?, Parser::default().blocks(&next.to_value())?] {
-                    [base, next] if base == next || stored == plain_blocks(&next).into() => return Ok(()),
-                    both => {
-                        self.note_blocks(now, base, &both);
-                        Op::Blocks(both)
-                    }
-                }
-            }
+            (Kind::RichText, ..) => return self.plan_blocks(now, base, next),
             (Kind::LwwRegister, _, Snapshot::Absent) => Op::Write(None),
+            // Null clears a register whose type has no null.
             (Kind::LwwRegister, _, Snapshot::Scalar(null @ Value::Null)) if !now.shape.values.takes(null) => {
-                // A value that does not fit stays.
+                // A stored value that does not fit the type reads as absent. The caller has not seen it, so it stays.
                 if base.is_absent() {
                     return Ok(());
                 }
                 Op::Write(None)
             }
-            (Kind::LwwRegister, ..) => Op::Write(Some(self.value(now, next)?)),
+            (Kind::LwwRegister, ..) => Op::Write(Some(self.checked_value(now, next)?)),
             (Kind::MvRegister, ..) => match items_of(next) {
                 Ok([]) => Op::Write(None),
-                Ok([value]) => Op::Write(Some(self.value(now, value)?)),
-                Ok(siblings) if self.takes_siblings => {
-                    for (nth, sibling) in siblings.iter().enumerate() {
-                        let value = self.value(now, sibling)?;
-                        self.push(now, if nth == 0 { Op::Write(Some(value)) } else { Op::Insert(value) })?;
-                    }
-                    return Ok(());
-                }
+                Ok([value]) => Op::Write(Some(self.checked_value(now, value)?)),
+                Ok(siblings) if self.takes_siblings => return self.write_siblings(now, siblings),
                 _ => return Err(BadValue.because("expected [value] or []")),
             },
+            // Only the flags are left.
             (_, _, Snapshot::Scalar(Value::Bool(is_set))) => Op::Flag(*is_set),
             _ => return Err(BadValue.because("expected a boolean")),
         };
 
         if matches!(op, Op::Write(_)) {
-            self.note_write(now, base);
+            self.note_loss_by_write(now, base);
         }
         self.push(now, op)
     }
 
-    fn elements(&mut self, now: View<'_>, kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned {
+    /// Plans a rich text that is given as blocks. The edit holds both versions, and compares them when it is applied.
+    #[cfg(not(crdt_small))]
+    fn plan_blocks(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
+        use crate::types::rich_text::blocks::{Parser, plain_blocks};
+
+        // A text that is too large reads as `{ "$tooLarge": true }` instead of a list of blocks.
+        let stored = now.read();
+        if matches!(stored, Snapshot::Map(_)) {
+            return Err(TooLarge.because("the rich text is too large to be read as blocks"));
+        }
+
+        // Data may leave out what is empty, or be a string. So only the parsed blocks tell whether it is a change.
+        let base_blocks = Parser::STORED.blocks(&base.to_value())?;
+        let next_blocks = Parser::default().blocks(&next.to_value())?;
+        if base_blocks == next_blocks || stored == plain_blocks(&next_blocks).into() {
+            return Ok(());
+        }
+
+        self.note_loss_by_blocks(now, base, &base_blocks, &next_blocks);
+        self.push(now, Op::Blocks([base_blocks, next_blocks]))
+    }
+
+    /// Replaces the values of an `MvRegister` with several values, which then show as if they were concurrent.
+    fn write_siblings(&mut self, now: View<'_>, siblings: &[Snapshot]) -> Planned {
+        for (nth, sibling) in siblings.iter().enumerate() {
+            let value = self.checked_value(now, sibling)?;
+            self.push(now, if nth == 0 { Op::Write(Some(value)) } else { Op::Insert(value) })?;
+        }
+        Ok(())
+    }
+
+    /// Removes the elements that the data has dropped from the base, and adds those that it has added. It skips each
+    /// change that the stored set has already.
+    fn plan_set(&mut self, now: View<'_>, kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned {
         let stored = now.read();
         let base = items_of(base)?;
         let stored = items_of(&stored)?;
         let next = items_of(next)?;
-        let [were, are, wanted] = [base, stored, next].map(Members::new);
-        for gone in stored.iter().filter(|element| were.has(element) && !wanted.has(element)) {
+        let [in_base, in_store, in_next] = [base, stored, next].map(Members::new);
+
+        for gone in stored.iter().filter(|element| in_base.has(element) && !in_next.has(element)) {
             if kind == Kind::GSet {
                 return Err(BadValue.because("nothing can be removed from a gSet"));
             }
@@ -124,38 +161,44 @@ impl Planner {
         }
 
         let mut added = Vec::new();
-        for (index, new) in next.iter().enumerate().filter(|(_, element)| !were.has(element) && !are.has(element)) {
-            added.push(self.value(now, new).map_err(|error| error.under(index.into()))?);
+        for (index, new) in
+            next.iter().enumerate().filter(|(_, element)| !in_base.has(element) && !in_store.has(element))
+        {
+            added.push(self.checked_value(now, new).map_err(|error| error.under(index.into()))?);
         }
 
-        // In one order, so that equal data gives equal seeds.
+        // The elements are added in sorted order, so that equal data gives equal seeds.
         let mut added: Vec<_> = added.iter().collect();
         added.order();
         added.dedup();
         added.into_iter().try_for_each(|element| self.push(now, Op::Insert(element.clone())))
     }
 
-    /// Data that a register, a set or a map holds as one value.
-    pub(super) fn value(&self, now: View<'_>, data: &Snapshot) -> Planned<Value> {
+    /// Converts data to one value of the register, set or map `now`, and validates its size and type.
+    pub(super) fn checked_value(&self, now: View<'_>, data: &Snapshot) -> Planned<Value> {
         let value = data.to_value();
         self.check_size(now, &value)?;
         if now.shape.values.takes(&value) { Ok(value) } else { Err(BadValue.because("the value has another type")) }
     }
 
+    /// Validates the depth and the size of a key or a value at the current path.
     pub(super) fn check_size(&self, now: View<'_>, value: &Value) -> Planned {
-        check_size(now.levels, self.weight(), value)
+        check_size(now.levels, self.path_weight(), value)
     }
 
-    /// Each value is written with the keys above it.
-    pub(super) fn weight(&self) -> usize {
-        self.path.iter().map(weight_of).sum()
+    /// Returns the bytes of the keys on the current path. They count towards the size of each value below, which is
+    /// written together with them.
+    pub(super) fn path_weight(&self) -> usize {
+        self.path.iter().map(key_weight).sum()
     }
 }
 
-/// Validates a key or a value that lies in so many containers, below keys of this weight.
+/// Validates the depth and the size of a key or a value that lies in `levels` containers, below keys that take
+/// `keys_weight` bytes.
 pub(super) fn check_size(levels: usize, keys_weight: usize, value: &Value) -> Planned {
     match value.weigh(DEPTH_MAX.saturating_sub(levels + 1)) {
         Some(weight) if weight + keys_weight <= VALUE_BYTES_MAX => Ok(()),
+        // Weighing fails for depth or for size. A second try without a limit of depth tells which it was.
         None if value.weigh(usize::MAX).is_some() => Err(TooDeep.because("nested too deep")),
         _ => Err(TooLarge.because(TOO_LARGE)),
     }
@@ -163,7 +206,8 @@ pub(super) fn check_size(levels: usize, keys_weight: usize, value: &Value) -> Pl
 
 pub(super) const TOO_LARGE: &str = "too large: with its keys, the value takes more than 512 KiB";
 
-pub(super) fn weight_of(step: &Step) -> usize {
+/// Returns the bytes that a step adds to each value below it. Only keys that are strings are counted.
+pub(super) fn key_weight(step: &Step) -> usize {
     if let Step::Key(Value::Text(key)) = step { key.len() } else { 0 }
 }
 
@@ -171,7 +215,8 @@ pub(super) fn integer_of(data: &Snapshot) -> Option<i128> {
     if let Snapshot::Scalar(value) = data { integer(value) } else { None }
 }
 
-fn count(kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned<Op> {
+/// Returns the edit that adds the difference between `base` and `next` to a counter of this kind.
+fn counter_op(kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned<Op> {
     let (base, next) = integer_of(base).zip(integer_of(next)).ok_or(BadValue.because("expected an integer"))?;
     match (kind, next.saturating_sub(base).try_into()) {
         (Kind::BoundedCounter, _) => Err(Schema.because("a boundedCounter does not change by assignment")),

@@ -1,151 +1,200 @@
-//! Lists, and the arrays of JSON.
+//! Plans lists, and the arrays of JSON.
+//!
+//! The rule: an item that the data still has stays the same item, so concurrent edits in it survive. Each item of the
+//! data is matched with an item of the base, its *source*, and each item of the base is looked up in the stored list.
+//! An item of the base that is no source is removed, and an item of the data without a source is inserted. The longest
+//! subsequence that keeps its order stays in place, and the other items are moved.
+//!
+//! ```text
+//! base   gas  rent  water
+//! next   rent  water  phone           sources: 1, 2, none
+//! now    gas  rent  water  power      somebody has added "power"
+//! plan   remove gas, insert phone behind water
+//! ```
+//!
+//! A save also records *losses*: edits since the base that it takes away. If its base has no ids, the lookup in the
+//! stored list goes by content and may find somebody else's similar item. A change of such a *guess* is a loss too.
 
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::present::{displaced, present};
-use super::unknown::{has_unknown, read_all};
+use super::positions::Positions;
+use super::present::{displaced, stored_indexes};
+use super::unknown::{has_unknown_fields, read_all};
 use super::{Planned, Planner, items_of};
 use crate::collections::align::{Index, rising};
 use crate::collections::hash;
 use crate::data::matching::{Matching, Members};
-use crate::plain::{Op, Patch, Snapshot, View};
+use crate::plain::{Op, Patch, PlainError, Snapshot, View};
 use crate::types::view::item;
 use crate::{ConflictKind, Dot, Kind, Parent};
 
+/// The three versions of a list, and what has become of the items of the base.
+struct Versions<'a> {
+    now: View<'a>,
+    stored_items: &'a [(Dot, View<'a>)],
+    base: &'a Snapshot,
+    base_items: &'a [Snapshot],
+    #[cfg(feature = "serde")]
+    next: &'a Snapshot,
+    next_items: &'a [Snapshot],
+    /// For each item of the base, its index in `stored_items`, unless it is gone or was not recognised.
+    stored_indexes: &'a [Option<usize>],
+    /// For each item of the base, whether somebody may have moved it since. All are false unless this is a save.
+    was_moved: &'a [bool],
+    /// True if this is a save whose base has no ids, so that `stored_indexes` may hold guesses.
+    may_guess: bool,
+}
+
 impl Planner {
-    pub(super) fn list(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
+    /// Plans the removals, insertions and moves of a list or an array, and the edits within its items.
+    pub(super) fn plan_list(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
+        // Items are matched by guessing, so none may inherit a field that the data leaves out.
         let now = View { is_complete: true, ..now };
-        let old = items_of(base)?;
-        let new = items_of(next)?;
-        let items = now.items();
-        let id_key = now.shape.id_key.as_deref();
-        let has_parts =
-            |item: &Snapshot| !matches!(item, Snapshot::Scalar(_)) || now.shape.item().kind() == Some(Kind::Text);
-        let present = present(now, &items, base);
-        let is_moved = if self.is_save { displaced(&present) } else { vec![false; old.len()] };
-        let may_guess = self.is_save && !matches!(base, Snapshot::List(_, ids) if ids.len() == old.len());
-        let left_out = |was: usize| present[was].map(|is| items[is].1.read()).unwrap_or_default();
-        let is_at_stake =
-            |was: usize| present[was].is_some_and(|is| has_unknown(&read_all(items[is].1), &old[was], &mut Vec::new()));
-        let by_content = || Matching::by_content(old, new, id_key, &left_out).by_resemblance(&is_at_stake);
-        let by_position = |matching: Matching<'_>| matching.by_position(&has_parts, now.shape.is_json());
-        #[cfg(feature = "serde")]
-        let sources = if self.rows.is_some() {
-            super::rows::sources([base, next], &is_at_stake, &by_content, &by_position)?
-        } else {
-            by_position(by_content())
+        let base_items = items_of(base)?;
+        let next_items = items_of(next)?;
+
+        let stored_items = now.items();
+        let stored_indexes = stored_indexes(now, &stored_items, base);
+        let was_moved = if self.is_save { displaced(&stored_indexes) } else { vec![false; base_items.len()] };
+        let base_has_ids = matches!(base, Snapshot::List(_, ids) if ids.len() == base_items.len());
+        let list = Versions {
+            now,
+            stored_items: &stored_items,
+            base,
+            base_items,
+            #[cfg(feature = "serde")]
+            next,
+            next_items,
+            stored_indexes: &stored_indexes,
+            was_moved: &was_moved,
+            may_guess: self.is_save && !base_has_ids,
         };
-        #[cfg(not(feature = "serde"))]
-        let sources = by_position(by_content());
 
-        let mut row = Row::new(items.len());
-        let mut is_kept = vec![false; old.len()];
-        sources.iter().flatten().for_each(|was| is_kept[*was] = true);
-        for was in (0..old.len()).filter(|was| !is_kept[*was]) {
-            if let Some(is) = present[was].filter(|is| !now.is_foreign(items[*is].0)) {
-                row.take_out(is);
-                #[cfg(feature = "serde")]
-                self.note_removed(now, &item(items[is].0), &old[was]);
-                let is_lost = is_moved[was] || may_guess && self.is_guess(now, items[is], &old[was]);
-                self.note_removal(now, &item(items[is].0), &old[was], is_lost);
-                self.push(now, Op::Remove(item(items[is].0)))?;
-            }
+        let sources = self.match_items(&list)?;
+        let mut positions = Positions::new(stored_items.len());
+        self.remove_items(&list, &sources, &mut positions)?;
+        self.arrange_items(&list, &sources, &mut positions)
+    }
+
+    /// Returns the source of each item of the data: its index in the base, or `None` if it is new.
+    ///
+    /// It fails only for a serde type, if a wrong match could lose fields that the type does not know.
+    fn match_items(&self, list: &Versions<'_>) -> Planned<Vec<Option<usize>>> {
+        let shape = list.now.shape;
+        let stored = |base_index: usize| list.stored_indexes[base_index].map(|index| list.stored_items[index].1);
+
+        // The caller may leave out an unchanged item. The matching then reads it from the store.
+        let read_left_out = |base_index: usize| stored(base_index).map(View::read).unwrap_or_default();
+        let has_unknown = |base_index: usize| {
+            stored(base_index)
+                .is_some_and(|item| has_unknown_fields(&read_all(item), &list.base_items[base_index], &mut Vec::new()))
+        };
+        let by_content = || {
+            Matching::by_content(list.base_items, list.next_items, shape.id_key.as_deref(), &read_left_out)
+                .by_resemblance(&has_unknown)
+        };
+
+        // A string counts as having parts only in a text, where it can be edited in place.
+        let has_parts =
+            |item: &Snapshot| !matches!(item, Snapshot::Scalar(_)) || shape.item().kind() == Some(Kind::Text);
+        let by_position = |matching: Matching<'_>| matching.by_position(&has_parts, shape.is_json());
+
+        #[cfg(feature = "serde")]
+        if self.serde_rows.is_some() {
+            return super::rows::match_rows(list.base, list.next, &has_unknown, &by_content, &by_position);
         }
-        let takes_siblings = self.takes_siblings;
-        let mut members = None;
-        for (index, stays) in rising(&sources).into_iter().enumerate() {
-            let planned = match sources[index].map(|was| (was, &old[was], present[was])) {
-                None => {
-                    #[cfg(feature = "serde")]
-                    self.note_added(&new[index], next.ids().get(index).copied());
-                    self.insert(now, Parent::Root, row.put_in(), &new[index]).map(drop)
-                }
-                Some((was, data, None)) => {
-                    let id = if let Snapshot::List(_, ids) = base { ids.get(was).copied() } else { None };
-                    self.check(now, item(id.unwrap_or(Dot::known(Patch::NEW, 1))), data, &new[index])
-                }
-                Some((was, base, Some(is))) => {
-                    let (id, there) = items[is];
-                    let is_changed = may_guess && *base != new[index];
-                    let is_guess = (is_changed || may_guess && !stays) && self.is_guess(now, items[is], base);
-                    if stays {
-                        row.pass(is);
-                    } else {
-                        if is_moved[was] || is_guess {
-                            self.lose(ConflictKind::Moved, Some(&item(id)), None);
-                        }
-                        row.take_out(is);
-                        self.push(now, Op::Move(id, Parent::Root, row.put_in()))?;
-                    }
+        Ok(by_position(by_content()))
+    }
 
-                    // A moved item may be taken for an edit of another one. Its concurrent values are then written there.
-                    self.takes_siblings |= !now.shape.is_json()
-                        && *base != new[index]
-                        && members.get_or_insert_with(|| Members::new(old)).has(&new[index]);
-                    let planned = self.below(now, item(id), Some(there), base, &new[index]);
-                    self.takes_siblings = takes_siblings;
+    /// Removes the stored items that the base has, and that are the source of no item of the data.
+    fn remove_items(&mut self, list: &Versions<'_>, sources: &[Option<usize>], positions: &mut Positions) -> Planned {
+        let now = list.now;
+        let mut is_kept = vec![false; list.base_items.len()];
+        sources.iter().flatten().for_each(|base_index| is_kept[*base_index] = true);
 
-                    // After the losses within the row, so that writing all again in order adds nothing twice.
-                    if is_guess && is_changed {
-                        self.lose(ConflictKind::Overruled, Some(&item(id)), None);
-                    }
-                    planned
-                }
+        for (base_index, base) in list.base_items.iter().enumerate().filter(|(index, _)| !is_kept[*index]) {
+            let Some(stored_index) = list.stored_indexes[base_index] else { continue };
+            let (id, there) = list.stored_items[stored_index];
+            // An item of another type reads as empty, so the caller has not seen the data that it would remove.
+            if now.has_item_of_other_kind(id) {
+                continue;
+            }
+
+            positions.take_out(stored_index);
+            #[cfg(feature = "serde")]
+            self.note_removed_row(now, &item(id), base);
+            let is_loss = list.was_moved[base_index] || list.may_guess && self.is_guess(now, id, there, base);
+            self.note_loss_by_removal(now, &item(id), base, is_loss);
+            self.push(now, Op::Remove(item(id)))?;
+        }
+        Ok(())
+    }
+
+    /// Goes through the data in its order. Inserts each new item, and moves and edits each that has a source.
+    fn arrange_items(&mut self, list: &Versions<'_>, sources: &[Option<usize>], positions: &mut Positions) -> Planned {
+        let now = list.now;
+        let took_siblings = self.takes_siblings;
+        let mut base_members = None;
+
+        for (index, keeps_order) in rising(sources).into_iter().enumerate() {
+            let next = &list.next_items[index];
+            let in_item = |error: PlainError| error.under(index.into());
+
+            // An item without a source is new.
+            let Some(base_index) = sources[index] else {
+                #[cfg(feature = "serde")]
+                self.note_added_row(next, list.next.ids().get(index).copied());
+                self.insert(now, Parent::Root, positions.put_next(), next).map_err(in_item)?;
+                continue;
             };
-            planned.map_err(|error| error.under(index.into()))?;
+
+            // An item that somebody has removed stays removed. If the base has no id for it, it gets a placeholder.
+            let base = &list.base_items[base_index];
+            let Some(stored_index) = list.stored_indexes[base_index] else {
+                let id = if let Snapshot::List(_, ids) = list.base { ids.get(base_index).copied() } else { None };
+                let step = item(id.unwrap_or(Dot::known(Patch::NEW, 1)));
+                self.plan_removed_child(now, step, base, next).map_err(in_item)?;
+                continue;
+            };
+
+            // A guess matters only if the save changes or moves the item.
+            let (id, there) = list.stored_items[stored_index];
+            let is_changed = list.may_guess && base != next;
+            let is_guess = (is_changed || list.may_guess && !keeps_order) && self.is_guess(now, id, there, base);
+            if keeps_order {
+                positions.keep(stored_index);
+            } else {
+                if list.was_moved[base_index] || is_guess {
+                    self.add_loss(ConflictKind::Moved, Some(&item(id)), None);
+                }
+                positions.take_out(stored_index);
+                self.push(now, Op::Move(id, Parent::Root, positions.put_next()))?;
+            }
+
+            // Among equal neighbours, a moved item may be matched as an edit of another one. If it has a register with
+            // concurrent values, those must then be accepted there.
+            self.takes_siblings |= !now.shape.is_json()
+                && base != next
+                && base_members.get_or_insert_with(|| Members::new(list.base_items)).has(next);
+            let planned = self.plan_child(now, item(id), Some(there), base, next);
+            self.takes_siblings = took_siblings;
+
+            // This comes after the losses within the item, so that writing all again in order adds nothing twice.
+            if is_guess && is_changed {
+                self.add_loss(ConflictKind::Overruled, Some(&item(id)), None);
+            }
+            planned.map_err(in_item)?;
         }
         Ok(())
     }
 }
 
-/// Where each of some ids stands among others.
+/// Returns the index in `among` of each of `ids`, or `None` for an id that is missing there.
 pub(in crate::plain) fn indexes_of(ids: &[Dot], among: &[Dot]) -> Vec<Option<usize>> {
     if ids == among {
         return (0..ids.len()).map(Some).collect();
     }
     let index = Index::new(among.iter().map(|id| hash::of(0, id)).zip(0..).collect());
     ids.iter().map(|id| index.get(hash::of(0, id)).iter().map(|(_, at)| *at).find(|at| among[*at] == *id)).collect()
-}
-
-/// Counts the items of a row while they are arranged, each behind the one before. Items go by their first indexes.
-pub(super) struct Row {
-    /// A Fenwick tree of how many items were put in or taken out at the start, and at each first index.
-    changes: Vec<usize>,
-    /// How many of the first items stand before the next one.
-    passed: usize,
-}
-
-impl Row {
-    pub(super) fn new(len: usize) -> Self {
-        Self { changes: vec![0; len + 2], passed: 0 }
-    }
-
-    /// The next item goes behind this one.
-    pub(super) fn pass(&mut self, item: usize) {
-        self.passed = item + 1;
-    }
-
-    pub(super) fn take_out(&mut self, item: usize) {
-        self.add(item + 2, -1);
-    }
-
-    /// Returns the index of the item.
-    pub(super) fn put_in(&mut self) -> usize {
-        let mut index = self.passed;
-        let mut at = self.passed + 1;
-        while at > 0 {
-            index = index.wrapping_add(self.changes[at]);
-            at &= at - 1;
-        }
-        self.add(self.passed + 1, 1);
-        index
-    }
-
-    fn add(&mut self, mut at: usize, items: isize) {
-        while let Some(sum) = self.changes.get_mut(at) {
-            *sum = sum.wrapping_add_signed(items);
-            at += at & at.wrapping_neg();
-        }
-    }
 }

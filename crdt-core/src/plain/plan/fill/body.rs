@@ -1,4 +1,15 @@
-//! Writes plain data as the body of a row. It mirrors what the planner would write into an empty place, in the same order.
+//! Encodes plain data as the *body* of a row, which is the content of a new place in the format of
+//! [`rows`](crate::state::rows).
+//!
+//! The rule: a body holds exactly what the planner would write into an empty place with single edits, in the same
+//! order. So a value that leaves its place empty is left out, together with its name. Data that the planner would
+//! refuse, or that rows cannot express, is *declined*: the method returns `None`, and the caller discards the whole
+//! row.
+//!
+//! ```text
+//! data   { done: false, name: "gas" }
+//! body   2 · "name" · tag of a text · "gas" · END      2 fields were given, and `done` writes nothing
+//! ```
 
 use alloc::borrow::Cow;
 use alloc::vec;
@@ -6,9 +17,9 @@ use alloc::vec::Vec;
 
 use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
 use crate::collections::sort::Sort as _;
-use crate::plain::plan::json::check_in;
+use crate::plain::plan::json::check_json_in;
 use crate::plain::plan::leaves::{check_size, integer_of};
-use crate::plain::plan::tree::listed;
+use crate::plain::plan::tree::parse_outlines;
 use crate::plain::plan::{Planner, entries_of, items_of, with_stored_keys};
 use crate::plain::{Shape, Snapshot, Stored, TOPS, Type, View};
 use crate::state::rows::{RowWriter, Tag, label};
@@ -19,13 +30,13 @@ use crate::{Kind, Parent, Value};
 /// JavaScript refuses to count further than this at once, so a larger amount has to stay an edit of its own.
 const AMOUNT_MAX: u128 = (1 << 53) - 1;
 
-/// An empty place.
+/// An empty place, with what is needed to validate the depth and the size of its data.
 #[derive(Clone, Copy)]
 pub(super) struct Place<'s> {
     shape: &'s Shape,
-    /// How many containers are around it in the bytes.
+    /// The number of containers around it in the encoding.
     levels: usize,
-    /// The weight of the keys that lead to it.
+    /// The bytes of the keys that lead to it, which count towards the size of each value.
     weight: usize,
 }
 
@@ -39,7 +50,8 @@ impl<'s> Place<'s> {
         Self { shape, levels: self.levels + self.shape.levels(), weight: self.weight + key_weight }
     }
 
-    /// Returns whether a value is flat, and so far below the limit of size that it need not be weighed.
+    /// Returns true if a value is valid here without further checks: it has no parts, is far below the limit of size,
+    /// and the place takes values of any type.
     fn takes_for_certain(self, value: &Value) -> bool {
         let len = match value {
             Value::Text(text) => text.len(),
@@ -49,12 +61,14 @@ impl<'s> Place<'s> {
         self.weight + len <= VALUE_BYTES_MAX / 2 && self.shape.values.is_any()
     }
 
+    /// Returns a view of this place, for the checks that are shared with the planner.
     fn view(self) -> View<'s> {
         View { levels: self.levels, ..View::new(self.shape, Stored::Empty) }
     }
 }
 
-/// Its methods return `None` to decline the whole row. They write nothing for data that leaves a place empty.
+/// A writer of bodies. Its methods return `None` to decline the whole row. Those that return `Some(bool)` say whether
+/// the body holds anything, and their caller takes back an empty one.
 pub(super) struct Body<'b> {
     #[cfg_attr(not(feature = "serde"), expect(dead_code, reason = "only the rows of serde types are noted"))]
     pub(super) planner: &'b mut Planner,
@@ -69,14 +83,14 @@ impl Body<'_> {
         Some(())
     }
 
-    /// The same without its end.
+    /// Writes the body of an item without its end. An item is a map that has its data under the key null.
     pub(super) fn content(&mut self, place: Place<'_>, data: &Snapshot) -> Option<()> {
         let start = self.to.len();
         self.to.null();
-        self.node(start, place, data)
+        self.tagged_body(start, place, data)
     }
 
-    /// Writes a key of a map, with its data.
+    /// Writes one key of a map and its value, in the form that this type of map stores.
     pub(super) fn entry(&mut self, map: Place<'_>, key: &Value, data: &Snapshot) -> Option<()> {
         check_size(map.levels, map.weight, key).ok().filter(|()| map.shape.shows_key(key))?;
         let start = self.to.len();
@@ -87,15 +101,16 @@ impl Body<'_> {
             Type::WholeMap => self.item(place, data),
             Type::Of(Kind::LwwMap) => self.value(map, data),
             Type::Json | Type::WholeJson => {
-                check_in(map.view(), place.weight, data).ok()?;
+                check_json_in(map.view(), place.weight, data).ok()?;
                 JsonRows { to: self.to, is_whole: map.shape.of == Type::WholeJson }.new_key(data)
             }
-            _ => self.node(start, place, data),
+            _ => self.tagged_body(start, place, data),
         }
     }
 
-    /// Writes the tag and the body of a place. If that stays empty, it takes back its name too, which begins at `start`.
-    fn node(&mut self, start: usize, place: Place<'_>, data: &Snapshot) -> Option<()> {
+    /// Writes the tag and the body of a place, behind its name or key, which the caller has written at the offset
+    /// `start`. If the place stays empty, it takes back all from that offset on.
+    fn tagged_body(&mut self, start: usize, place: Place<'_>, data: &Snapshot) -> Option<()> {
         if !data.is_absent() {
             let shape = place.shape;
             let tag = Tag::of(shape.of).filter(|_| !shape.is_red && place.levels + shape.levels() <= DEPTH_MAX)?;
@@ -108,7 +123,7 @@ impl Body<'_> {
         Some(())
     }
 
-    /// Returns whether the body holds anything.
+    /// Writes the body of a place of this kind. Returns whether it holds anything.
     fn body(&mut self, kind: Kind, place: Place<'_>, data: &Snapshot) -> Option<bool> {
         match kind {
             Kind::Record => self.fields(place, entries_of(data).ok()?),
@@ -127,6 +142,7 @@ impl Body<'_> {
         Some(has_children)
     }
 
+    /// Writes the body of a struct. Declines a field that the shape lacks. Returns whether any field holds something.
     fn fields(&mut self, place: Place<'_>, given: &[(Value, Snapshot)]) -> Option<bool> {
         self.to.field_count(given.len());
         let start = self.to.len();
@@ -138,15 +154,18 @@ impl Body<'_> {
             let (_, shape) = known.find(|(other, _)| other == name)?;
             let field_start = self.to.len();
             self.to.text(name);
-            self.node(field_start, place.inside(shape, 0), data)?;
+            self.tagged_body(field_start, place.inside(shape, 0), data)?;
         }
         self.end(start)
     }
 
+    /// Writes the body of a map or an object. Declines keys that repeat or are out of order. Returns whether any key
+    /// was written.
     fn entries(&mut self, map: Place<'_>, data: &Snapshot) -> Option<bool> {
         let data = with_stored_keys(map.view(), data).ok()?;
         data.entries().is_sorted_by(|one, other| one.0 < other.0).then_some(())?;
 
+        // `WholeJson` keeps its keys in an inner map, under a marker key.
         let is_marked = map.shape.of == Type::WholeJson;
         if is_marked {
             self.to.value(&marker());
@@ -155,7 +174,7 @@ impl Body<'_> {
         let start = self.to.len();
         for (key, data) in data.entries().iter().filter(|(_, data)| !data.is_absent()) {
             #[cfg(feature = "serde")]
-            self.planner.note_added(data, None);
+            self.planner.note_added_row(data, None);
             self.entry(map, key, data)?;
         }
 
@@ -166,6 +185,7 @@ impl Body<'_> {
         has_entries
     }
 
+    /// Writes the body of a list: the label null and the body of each item. Returns whether it has any.
     fn items(&mut self, list: Place<'_>, items: &[Snapshot]) -> Option<bool> {
         let start = self.to.len();
         let place = list.inside(list.shape.item(), 0);
@@ -176,12 +196,15 @@ impl Body<'_> {
         self.end(start)
     }
 
-    /// Writes the children of each top and node together, as the planner creates them.
+    /// Writes the body of a tree. The children of each top and node come together, in the order in which the planner
+    /// creates them. Returns whether it has any nodes.
     fn nodes(&mut self, tree: Place<'_>, data: &Snapshot) -> Option<bool> {
         let start = self.to.len();
         let place = tree.inside(tree.shape.item(), 0);
-        let outline = listed(data).ok()?;
+        let outline = parse_outlines(data).ok()?;
 
+        // A label is the number by which a row names its parent. The strays have none, so a tree with strays is
+        // declined.
         let mut labels = vec![None; outline.len()];
         for (at, (_, top)) in TOPS.iter().enumerate() {
             labels[at] = match top {
@@ -191,6 +214,7 @@ impl Body<'_> {
             };
         }
 
+        // Only a first child names its parent. Null stands for the parent of the node before.
         let mut next_label = label::FIRST_NODE;
         for (at, parent) in outline.iter().enumerate() {
             for (nth, child) in parent.children.iter().enumerate() {
@@ -203,6 +227,8 @@ impl Body<'_> {
         self.end(start)
     }
 
+    /// Writes the body of a type that holds no others. Returns whether it differs from the empty value. Declines the
+    /// kinds that have no rows, and data of the wrong type.
     fn leaf(&mut self, kind: Kind, place: Place<'_>, data: &Snapshot) -> Option<bool> {
         match (kind, data) {
             (Kind::LwwRegister, _) => self.value(place, data).map(|()| true),
@@ -226,6 +252,7 @@ impl Body<'_> {
         }
     }
 
+    /// Writes the body of a set, sorted and without duplicates, as the planner adds them. Returns whether it has any.
     fn elements(&mut self, set: Place<'_>, given: &[Snapshot]) -> Option<bool> {
         let given: Vec<_> = given.iter().map(|element| checked(set, element)).collect::<Option<_>>()?;
         let mut elements: Vec<&Value> = given.iter().map(|element| &**element).collect();
@@ -237,6 +264,7 @@ impl Body<'_> {
         self.end(start)
     }
 
+    /// Validates and writes one value of a register or of an `LwwMap`.
     fn value(&mut self, place: Place<'_>, data: &Snapshot) -> Option<()> {
         match data {
             Snapshot::Scalar(value) if place.takes_for_certain(value) => self.to.value(value),
@@ -246,7 +274,8 @@ impl Body<'_> {
     }
 }
 
-/// Returns the value of a register, an element or an entry, if the place takes it.
+/// Returns data as the value of a register, an element or an entry, or `None` if its size or type does not fit the
+/// place.
 fn checked<'d>(place: Place<'_>, data: &'d Snapshot) -> Option<Cow<'d, Value>> {
     let value = if let Snapshot::Scalar(value) = data { Cow::Borrowed(value) } else { Cow::Owned(data.to_value()) };
     check_size(place.levels, place.weight, &value).ok()?;
