@@ -32,11 +32,11 @@
 //! | rich text | its [blocks](crate::RichText::to_value). What is empty may be left out, and a string stands for plain text |
 //!
 //! ```text
-//! survey.rs      whether a store holds other types than its shape
-//! plan.rs        which edits lead to some data
-//! report.rs      what a form has dropped or taken away; `parts.rs` for rich text
+//! survey.rs      detects stored data of other types than the shape has
+//! plan.rs        finds the edits that turn stored data into the caller's data
+//! report.rs      reports the edits that a form has dropped or overwritten; `parts.rs` for rich text
 //! structs.rs     serde types; `json.rs` for JSON
-//! base.rs        what a serde type shows of a snapshot
+//! base.rs        reduces a snapshot to what a serde type shows of it
 //! item_ids.rs    the ids of items in the rows of a serde type
 //! text.rs        whole texts, and UTF-16
 //! ```
@@ -184,30 +184,35 @@ impl Shape {
         })
     }
 
+    /// Plans edits by calling `plan`, applies them, and returns the conflicts with edits since the base, if it had one.
     fn write<S: DotStore>(
         &self,
         edit: &mut Edit<'_, S>,
         stamp: Timestamp,
         plan: &dyn Fn(&mut Planner, View<'_>) -> Result<(), PlainError>,
     ) -> Result<Vec<Conflict>, PlainError> {
-        let mut planner = self.planner(edit, plan)?;
+        let mut planner = self.run_planner(edit, plan)?;
         let losses = core::mem::take(&mut planner.losses);
         Ok(planner.finish().apply_reporting(losses, edit, self, stamp, Sweep::Witnessed)?)
     }
 
+    /// Plans edits by calling `plan`, and returns them without writing anything.
     pub(crate) fn plan<S: DotStore>(
         &self,
         edit: &mut Edit<'_, S>,
         plan: &dyn Fn(&mut Planner, View<'_>) -> Result<(), PlainError>,
     ) -> Result<Patch, PlainError> {
-        self.planner(edit, plan).map(Planner::finish)
+        self.run_planner(edit, plan).map(Planner::finish)
     }
 
-    fn planner<S: DotStore>(
+    /// Calls `plan` with a new planner and a view of the cursor's store in this shape, and returns the planner. Fails
+    /// if `plan` does, or if the store cannot be viewed as plain data.
+    fn run_planner<S: DotStore>(
         &self,
         edit: &mut Edit<'_, S>,
         plan: &dyn Fn(&mut Planner, View<'_>) -> Result<(), PlainError>,
     ) -> Result<Planner, PlainError> {
+        // Only a commit, which is applied in order, may edit red data. The next dot names the replica that writes.
         let mut planner = Planner::new(edit.is_in_order());
         planner.writer = edit.next_dot(1).map(crate::Dot::replica);
         let planned = view::with(self, edit.view(), |view| plan(&mut planner, view));

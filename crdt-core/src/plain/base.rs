@@ -1,4 +1,7 @@
-//! What a type of the user's shows of a snapshot (feature `serde`). With that as the base, a value of the type leaves the rest alone.
+//! Reduces a snapshot to what a serde type of the user's shows of it (feature `serde`).
+//!
+//! An assignment writes only the differences between its *base* and its data. With the reduced snapshot as the base,
+//! fields that the type does not know are in neither, so a value of the type leaves them alone.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -22,19 +25,22 @@ impl Snapshot {
     /// # Errors
     /// Those of its `Serialize`, and if its rows have an [`$itemId`](super::assign_serde) that serde cannot fill.
     pub fn base_for<T: Serialize + DeserializeOwned>(&self, data: &T) -> Result<Self, ConvertError> {
+        // A round trip through the type drops all that it does not know, but also the ids of items.
         if let Ok(read) = self.deserialize::<T>() {
             let mut seen = Self::of(&read)?;
-            seen.take_ids(self)?;
+            seen.copy_ids_from(self)?;
             return Ok(seen);
         }
-        let mut known = Known::default();
+
+        // The snapshot does not fit the type, so the caller's value has to tell which fields the type has.
+        let mut known = KnownFields::default();
         let mut seen = self.clone();
         known.add(&data.serialize(Spell { marks_structs: true, ..Spell::default() })?);
         known.trim(&mut seen);
         Ok(seen.with_nulls())
     }
 
-    /// JSON and serde have null for an empty register.
+    /// Replaces each empty register by null, which is how JSON and serde show it.
     pub(super) fn with_nulls(mut self) -> Self {
         fn fill(data: &mut Snapshot) {
             match data {
@@ -48,19 +54,25 @@ impl Snapshot {
         self
     }
 
-    fn take_ids(&mut self, from: &Self) -> Result<(), ConvertError> {
+    /// Gives each list in this data the item ids that it has in `from`, the snapshot that the data was read from
+    /// through a serde type. It also drops the containers that only the type's defaults have added.
+    ///
+    /// Fails if rows have an `$itemId` that is not among the stored ids, which means that serde could not fill it.
+    fn copy_ids_from(&mut self, from: &Self) -> Result<(), ConvertError> {
         match (self, from) {
-            (Self::List(items, ids), Self::List(others, theirs)) if !ids.is_empty() && !theirs.is_empty() => {
-                for (index, (item, at)) in items.iter_mut().zip(indexes_of(ids, theirs)).enumerate() {
-                    let taken = at.and_then(|at| others.get(at)).ok_or_else(|| ConvertError::custom(NO_ID));
-                    taken.and_then(|other| item.take_ids(other)).map_err(|error| error.under(index.into()))?;
+            // The rows have an `$itemId`, so they have their ids already. Only the lists within them may need some.
+            (Self::List(items, ids), Self::List(stored, stored_ids)) if !ids.is_empty() && !stored_ids.is_empty() => {
+                for (index, (item, at)) in items.iter_mut().zip(indexes_of(ids, stored_ids)).enumerate() {
+                    let taken = at.and_then(|at| stored.get(at)).ok_or_else(|| ConvertError::custom(NO_ID));
+                    taken.and_then(|other| item.copy_ids_from(other)).map_err(|error| error.under(index.into()))?;
                 }
             }
-            (Self::List(items, ids), Self::List(others, theirs)) if items.len() == others.len() => {
-                let order = order_of(items, others);
-                *ids = order.iter().filter_map(|at| theirs.get(*at).copied()).collect();
+            // The rows have no ids. Each gets that of the stored item that it was read from.
+            (Self::List(items, ids), Self::List(stored, stored_ids)) if items.len() == stored.len() => {
+                let order = order_of(items, stored);
+                *ids = order.iter().filter_map(|at| stored_ids.get(*at).copied()).collect();
                 for (index, (item, at)) in items.iter_mut().zip(order).enumerate() {
-                    item.take_ids(&others[at]).map_err(|error| error.under(index.into()))?;
+                    item.copy_ids_from(&stored[at]).map_err(|error| error.under(index.into()))?;
                 }
             }
             // A map whose keys are no strings is a list of pairs.
@@ -69,10 +81,11 @@ impl Snapshot {
                     let Self::List(pair, _) = pair else { continue };
                     let [key, data] = &mut pair[..] else { continue };
                     let Some(other) = from.under(&key.to_value()) else { continue };
-                    data.take_ids(other).map_err(|error| error.under(key.to_value()))?;
+                    data.copy_ids_from(other).map_err(|error| error.under(key.to_value()))?;
                 }
             }
             (Self::Map(entries), _) => {
+                // An integer key has become a string on the way through serde.
                 let stored = |key: &Value| {
                     let as_number =
                         || if let Value::Text(name) = key { from.under(&Value::Int(name.parse().ok()?)) } else { None };
@@ -82,7 +95,7 @@ impl Snapshot {
                 entries.retain(|(key, data)| stored(key).is_some() || matches!(data, Self::Scalar(_)));
                 for (key, data) in entries {
                     let Some(other) = stored(key) else { continue };
-                    data.take_ids(other).map_err(|error| error.under(key.clone()))?;
+                    data.copy_ids_from(other).map_err(|error| error.under(key.clone()))?;
                 }
             }
             _ => {}
@@ -90,7 +103,8 @@ impl Snapshot {
         Ok(())
     }
 
-    /// Whether both have the same, apart from fields that one of them lacks.
+    /// Returns true if both have the same data, apart from fields that one of them lacks and registers that are empty
+    /// in `other`.
     fn agrees_with(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::List(items, _), Self::List(others, _)) => {
@@ -104,7 +118,8 @@ impl Snapshot {
     }
 }
 
-/// For each item that was read, its stored index. A type such as `BTreeSet` has an order of its own.
+/// Returns the stored index of each item that was read. A type such as `BTreeSet` has an order of its own, so if the
+/// items do not agree by position, they are matched by content. If that fails too, the positions count.
 fn order_of(read: &[Snapshot], stored: &[Snapshot]) -> Vec<usize> {
     let fits = |order: &Vec<usize>| read.iter().zip(order).all(|(item, at)| item.agrees_with(&stored[*at]));
     let same = Vec::from_iter(0..read.len());
@@ -116,13 +131,14 @@ fn order_of(read: &[Snapshot], stored: &[Snapshot]) -> Vec<usize> {
 
 /// The fields of the structs in a value, for all items and keys at one place together.
 #[derive(Default)]
-struct Known {
-    fields: BTreeMap<Value, Known>,
-    items: Option<Box<Known>>,
-    values: Option<Box<Known>>,
+struct KnownFields {
+    fields: BTreeMap<Value, KnownFields>,
+    items: Option<Box<KnownFields>>,
+    values: Option<Box<KnownFields>>,
 }
 
-impl Known {
+impl KnownFields {
+    /// Records the fields of all structs in a value, which was serialised with a [`STRUCT`] marker in each struct.
     fn add(&mut self, marked: &Value) {
         match marked {
             Value::Record(fields) if fields.get(STRUCT).is_some() => {

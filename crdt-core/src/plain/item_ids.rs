@@ -1,4 +1,8 @@
-//! The ids of items in the rows of a serde type (feature `serde`). A snapshot has them beside its items, and a row has a field.
+//! Carries the ids of list items through a serde type (feature `serde`).
+//!
+//! A snapshot has the ids beside the items of a list, while a *row*, which is the user's struct for one item, has its
+//! id in the field `$itemId`. Before deserialising, each id is *offered* as an extra field of its row. After
+//! serialising, the ids are *lifted* out of the rows again.
 
 use alloc::vec::Vec;
 
@@ -6,18 +10,20 @@ use super::{Patch, Snapshot, spell_id};
 use crate::data::custom::{ITEM_ID, OFFERED_ID};
 use crate::{Dot, Value};
 
-/// The id of each row that is no item yet.
+/// Returns the placeholder id of a row that is not a stored item yet.
 pub(super) fn new_row() -> Dot {
     Dot::known(Patch::NEW, 1)
 }
 
 impl Snapshot {
+    /// Returns the ids of the items, or none if this is not a list with ids.
     pub(super) fn ids(&self) -> &[Dot] {
         if let Self::List(_, ids) = self { ids } else { &[] }
     }
 
-    /// Adds [`OFFERED_ID`] to each item that is a record.
+    /// Adds the field [`OFFERED_ID`] with its id to each item that is a record, at any depth, for the deserialiser.
     pub(super) fn with_offered_ids(mut self) -> Self {
+        /// Offers the ids within `data`, and then `id`, which it has if it is an item of a list.
         fn offer(data: &mut Snapshot, id: Option<Dot>) {
             match data {
                 Snapshot::List(items, ids) => {
@@ -25,6 +31,8 @@ impl Snapshot {
                 }
                 Snapshot::Map(entries) => {
                     entries.iter_mut().for_each(|(_, data)| offer(data, None));
+
+                    // A map with other keys than strings cannot be a struct.
                     let Some(id) = id.filter(|_| entries.iter().all(|(key, _)| matches!(key, Value::Text(_)))) else {
                         return;
                     };
@@ -39,11 +47,14 @@ impl Snapshot {
         self
     }
 
-    /// Moves each [`ITEM_ID`] out of its row, and into the ids of its list. Returns that of this record.
+    /// Moves the field [`ITEM_ID`] out of each row, at any depth, and into the ids of its list. If this data is itself
+    /// a record with that field, it returns the id, for the list around it.
     pub(super) fn lift_ids(&mut self) -> Option<Dot> {
         match self {
             Self::List(items, ids) => {
                 let lifted = Vec::from_iter(items.iter_mut().map(Self::lift_ids));
+
+                // A list has ids for all of its items or for none.
                 if lifted.iter().any(Option::is_some) {
                     *ids = lifted.into_iter().map(|id| id.unwrap_or_else(new_row)).collect();
                 }
@@ -51,6 +62,8 @@ impl Snapshot {
             }
             Self::Map(entries) => {
                 entries.iter_mut().for_each(|(_, data)| _ = data.lift_ids());
+
+                // A field that holds no valid id stays as ordinary data.
                 let at = entries.iter().position(|(key, _)| matches!(key, Value::Text(name) if name == ITEM_ID))?;
                 let id = entries[at].1.deserialize::<Option<Dot>>().ok()?;
                 entries.remove(at);

@@ -89,7 +89,8 @@ pub struct Planner {
     patch: Patch,
     /// The last edit, if that adds rows and may get more of them. The patch does not have it yet.
     open_rows: Option<OpenRows>,
-    /// The number of items and nodes that the patch creates so far. The nth has the provisional id `NEW:n`.
+    /// The number of items and nodes outside of JSON that the patch creates so far. The nth has the provisional id
+    /// `NEW:n`.
     created: u64,
     /// True if the patch belongs to a commit, and so may edit red data.
     is_commit: bool,

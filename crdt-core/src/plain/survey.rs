@@ -1,4 +1,8 @@
-//! Whether a store holds other types than its shape. It looks at samples, so the cost does not grow with the data.
+//! Detects stored data of another type than its shape expects, as after a change of schema. A reader would take such
+//! data for empty.
+//!
+//! A *survey* looks only at samples of the keys and items, so its cost does not grow with the data. It notes two
+//! things: whether any sample has another type, and whether any sample fits.
 
 use alloc::vec::Vec;
 
@@ -32,6 +36,7 @@ impl Survey {
         Self { other: Some(kind), fits: false }
     }
 
+    /// Combines the findings of two samples. The first kind that did not fit is kept.
     fn or(self, other: Self) -> Self {
         Self { other: self.other.or(other.other), fits: self.fits || other.fits }
     }
@@ -45,6 +50,7 @@ impl<'a> View<'a> {
         self.survey_slot(shape, slot, samples)
     }
 
+    /// Surveys the data of each kind that is stored under one name, key or item.
     fn survey_slot(self, shape: &'a Shape, slot: Slot<'a, '_>, samples: usize) -> Survey {
         slot.nodes().fold(Survey::default(), |all, node| all.or(self.survey_node(shape, node, samples)))
     }
@@ -62,6 +68,8 @@ impl<'a> View<'a> {
                 for (name, node) in record.samples(usize::MAX) {
                     let Some(field) = shape.below(&Step::Field(name.clone())) else { continue };
                     let found = view.survey_node(field, node, samples);
+
+                    // A field that has data of another kind still fits if it has data of the expected kind beside that.
                     let own = field.kind().filter(|kind| *kind != node.kind());
                     all.fits &=
                         found.mismatch().is_none() || own.is_some_and(|kind| record.get(name.as_str(), kind).is_some());
@@ -81,6 +89,9 @@ impl<'a> View<'a> {
         all
     }
 
+    /// Surveys the map that this view shows. Ordinary maps, whole maps and both types of JSON are all stored as maps,
+    /// so it tells them apart by their layout: the marker key of `WholeJson`, the *tag* that JSON writes in a register
+    /// beside each container, and the whole list under each key of a whole map.
     fn survey_map(self, map: &'a DocumentMap, samples: usize) -> Survey {
         let shape = self.shape;
         let other = Survey::of_other(Kind::OrMap);
@@ -110,7 +121,8 @@ impl<'a> View<'a> {
         if is_untagged { other.or(Survey::FITS) } else { all }
     }
 
-    /// Whether an item holds data, all of which has another kind. A reader takes it for empty.
+    /// Returns true if the item `id` holds data, but none of the kind that the shape expects. A reader takes it for
+    /// empty.
     pub(super) fn has_item_of_other_kind(self, id: crate::Dot) -> bool {
         let step = item(id);
         let own = self.slot(&step).zip(self.shape.item().kind());
@@ -131,6 +143,7 @@ impl<'a> View<'a> {
     }
 }
 
+/// Returns the number of samples for the next level down. It shrinks by a constant factor, which bounds the total cost.
 fn fewer(samples: usize) -> usize {
     samples.div_ceil(8)
 }

@@ -69,6 +69,8 @@ impl FlowEdit<'_, '_> {
 }
 
 impl Expand {
+    /// Returns how the npm package expands a mark. Links, and keys with a colon such as `comment:7`, do not expand. All
+    /// other marks do, and so does the removal of any mark.
     pub(crate) fn of_page(key: &str, value: &Value) -> Self {
         if *value == Value::Null || key != "link" && !key.contains(':') { Self::After } else { Self::None }
     }

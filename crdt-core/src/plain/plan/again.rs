@@ -37,6 +37,7 @@ impl Planner {
         };
 
         let missing = Missing.because("the item was removed");
+
         // The last step is planned from its parent, except that a rich text is entered, for the case above.
         let descends_into = |inner: View<'_>| {
             inner.kind() == Some(Kind::RichText) && !is_move || inner.kind().is_some() && !rest.is_empty()

@@ -24,8 +24,8 @@ use crate::data::snapshot::ABSENT;
 use crate::plain::{Snapshot, Stored, View};
 use crate::{ConflictKind, Dot, Kind, Node, Path, Step, Value};
 
-/// A place where a patch takes away an edit that came after the base. Whoever applies the patch reads that place before and
-/// after, and reports it.
+/// A place where a patch takes away an edit that came after the base. Whoever applies the patch reads that place before
+/// and after, and reports it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Loss {
@@ -37,8 +37,8 @@ pub struct Loss {
     pub dot: Option<Dot>,
     /// What to report as written, if not all that is there: one of a register's concurrent values.
     pub written: Option<Snapshot>,
-    /// Rich texts that only the caller can compare, with their [numbers](Snapshot::Foreign) in the base. If there are any, it is
-    /// a loss only if somebody has written in one.
+    /// Rich texts that only the caller can compare, with their [numbers](Snapshot::Foreign) in the base. If there are
+    /// any, it is a loss only if somebody has written in one.
     pub rich_texts: Vec<(Path, Option<usize>)>,
     /// The parts that an edited rich text must keep. If there are any, it is a loss only if the patch removes one.
     #[cfg(not(crdt_small))]

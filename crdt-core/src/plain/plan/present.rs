@@ -40,8 +40,8 @@ pub(super) fn stored_indexes(now: View<'_>, items: &[(Dot, View<'_>)], base: &Sn
 
 /// Returns for each item of a base whether it may have been moved, given the index that each has now.
 ///
-/// The longest subsequence that has kept its order counts as unmoved. Of two neighbours that have changed places, either
-/// may be the moved one, so both count.
+/// The longest subsequence that has kept its order counts as unmoved. Of two neighbours that have changed places,
+/// either may be the moved one, so both count.
 pub(super) fn displaced(stored_indexes: &[Option<usize>]) -> Vec<bool> {
     // Each entry first says whether the item has kept its order, and is overwritten with the result in turn.
     let mut is_moved = rising(stored_indexes);
@@ -60,8 +60,8 @@ pub(super) fn displaced(stored_indexes: &[Option<usize>]) -> Vec<bool> {
 }
 
 impl Planner {
-    /// Returns true if the item `id`, which was paired with `base` by its content `row`, may be somebody else's new item
-    /// instead. A save reports what it does to such an item.
+    /// Returns true if the item `id`, which was paired with `base` by its content `row`, may be somebody else's new
+    /// item instead. A save reports what it does to such an item.
     ///
     /// The stored data cannot always tell: an item that was edited, and a similar one that took its place and was then
     /// edited, can leave the same entries.

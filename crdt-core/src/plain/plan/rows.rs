@@ -99,7 +99,8 @@ impl Planner {
 }
 
 /// Matches the rows of the list `next` with those of `base`: by their ids if both have some, and else `by_content` and
-/// then `by_position`, as for any list. `has_unknown` tells whether the item at an index of the base has unknown fields.
+/// then `by_position`, as for any list. `has_unknown` tells whether the item at an index of the base has unknown
+/// fields.
 ///
 /// Fails if only a guess would decide which row gets such fields, or whether they are lost.
 pub(super) fn match_rows<'m>(

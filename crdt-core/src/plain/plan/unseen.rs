@@ -29,7 +29,8 @@ use crate::types::record::{NodeEntry, Slot};
 use crate::types::view::item;
 use crate::{Dot, DotSet, Kind, Node, Path, Step, Value};
 
-/// A search for unseen data. Each `in_` method returns true if it finds some. They visit all of it, to note each writer.
+/// A search for unseen data. Each `in_` method returns true if it finds some. They visit all of it, to note each
+/// writer.
 pub(super) struct Search {
     /// The path of the place that is being visited.
     path: Path,
@@ -178,7 +179,7 @@ impl Search {
                 }
                 sole_writer(there, &|value| !in_base.has(value))
             }
-            // A `GCounter` only grows, so a smaller count means that some of it was removed.
+            // A `GCounter` only grows, so a count below the base is no sign of an increment since.
             (Kind::GCounter, Snapshot::Scalar(count), Snapshot::Scalar(base)) if count < base => return false,
             _ => sole_writer(there, &|_| true),
         };
