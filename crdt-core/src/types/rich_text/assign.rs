@@ -1,4 +1,13 @@
-//! Writes what differs between two lists of blocks. What others have changed since the first one stays.
+//! Assigns blocks to a rich text: writes the differences between two lists of blocks, and keeps what others have
+//! changed.
+//!
+//! Most functions take three *sides*: `now` is what is stored, `base` is what the caller started from, and `next` is
+//! the caller's data. Each side becomes a list of *tokens*, one for each character and embed, and a `\n` for the start
+//! of each block. Two diffs link the tokens: `present` gives the stored token of each in the base, and `kept` gives the
+//! token in the base of each in the data. The text is written first, then the marks, and then attributes and tables.
+//!
+//! A *flow* is the main text or a cell, and a *track* is a row or a column of a table. A line is *gone* if an editor
+//! has deleted its block but had to leave the empty line; see `first.rs`.
 //!
 //! Pages do this in `fields/rich`, with the code that their editors need anyway. `http-rich.test.mjs` compares both.
 
@@ -21,29 +30,58 @@ use crate::data::matching::sources;
 use crate::data::snapshot::Snapshot;
 use crate::{Edit, EditError, Value};
 
-/// What is there, what the data was made from, and the data.
+/// The stored version, the base and the caller's data, in this order.
 type Sides<'a, T> = [&'a [T]; 3];
 
-/// A token of the data once the text is written.
-struct Placed<'a> {
-    /// Its index, and the position behind it.
-    at: usize,
-    end: usize,
-    next: Token<'a>,
-    /// What it goes on from, in the store and in the base.
-    from: Option<[Token<'a>; 2]>,
+/// The counterparts of a token or a track of the data that is not new.
+#[derive(Clone, Copy)]
+struct Origin<T> {
+    stored: T,
+    base: T,
 }
 
+/// A token of the data, after the text is written.
+struct Placed<'a> {
+    /// Its index among the tokens of the data.
+    at: usize,
+    /// The position behind it in the flow.
+    end: usize,
+    next: Token<'a>,
+    /// `None` if it was inserted just now.
+    from: Option<Origin<Token<'a>>>,
+}
+
+/// A row or a column of the data, after it was found or inserted in the table.
+struct Track {
+    id: String,
+    /// Its indexes in the stored table and in the base. `None` if it was inserted just now.
+    from: Option<Origin<usize>>,
+}
+
+/// A mark to write. A null value removes the mark.
+struct NewMark<'a> {
+    range: Range<usize>,
+    key: &'a str,
+    value: Value,
+}
+
+/// The span of a cell that is not merged: one row and one column.
+const UNMERGED: [usize; 2] = [1, 1];
+
 impl Edit<'_, RichText> {
+    /// Makes the edits that turn `base` into `next` in the stored text, which others may have changed since `base`.
+    /// Fails if the stored text is too large to be read as blocks.
     pub(crate) fn assign_blocks(&mut self, base: &[Block], next: &[Block]) -> Result<(), EditError> {
         let stored = self.view().and_then(|all| all.export(usize::MAX, &[])).unwrap_or(Value::Null);
         let now = Parser::STORED.blocks(&stored).map_err(|_| EditError::TooLarge)?;
+
+        // A table whose embed is gone reads as an extra block behind the lines of the main text. Each gets a real line
+        // and embed first, so that the stored blocks and the lines correspond.
         let mut main = self.main();
         let passage = main.view().passage(..);
         let lines = passage.blocks.iter().zip(passage.text.split('\n'));
-        let count = lines.filter(|((_, attributes), line)| !is_gone(attributes, line)).count();
-        // The further blocks show tables whose embeds are gone.
-        for stray in now.iter().skip(count).flat_map(|block| &block.content) {
+        let block_count = lines.filter(|((_, attributes), line)| !is_gone(attributes, line)).count();
+        for stray in now.iter().skip(block_count).flat_map(|block| &block.content) {
             let end = main.view().text.len();
             main.insert(end, "\n\u{fffc}");
             stray.embed.iter().for_each(|(key, value)| main.set_embed(end + 1, key, value.clone()));
@@ -56,34 +94,49 @@ impl Edit<'_, RichText> {
         } else {
             main.assign([&now, base, next]);
         }
+
         if is_blank(next) {
             main.restore_first_line();
         }
         Ok(())
     }
 
+    /// Assigns the rows of the table `id`: first its tracks, and then the attributes, spans and blocks of their cells.
     fn assign_table(&mut self, id: &str, sides @ [now, base, next]: Sides<'_, Row>) {
-        // Columns that go make room for rows.
+        // A table has a limit of cells. So columns are removed before rows are added, but added after rows are removed.
         let narrows = base.first().is_some_and(|row| row.cells.len() > next[0].cells.len());
-        let fewer = narrows.then(|| self.assign_tracks(id, Axis::Columns, sides));
+        let narrowed = narrows.then(|| self.assign_tracks(id, Axis::Columns, sides));
         let rows = self.assign_tracks(id, Axis::Rows, sides);
-        let columns = fewer.unwrap_or_else(|| self.assign_tracks(id, Axis::Columns, sides));
+        let columns = narrowed.unwrap_or_else(|| self.assign_tracks(id, Axis::Columns, sides));
+
+        // Tracks that others have removed are skipped, with their cells.
         let empty = Cell::default();
-        for (y, (row, from_row)) in rows.iter().enumerate().filter_map(|(y, row)| Some((y, row.as_ref()?))) {
-            let had = from_row.map_or(&empty.attrs, |[_, was]| &base[was].attrs);
-            changes(had, &next[y].attrs)
-                .for_each(|(key, value)| self.flow(FlowId::of(id, row, "")).set_attribute(key, value));
-            for (x, (column, from_column)) in columns.iter().enumerate().filter_map(|(x, it)| Some((x, it.as_ref()?))) {
-                let old = |side: usize| [now, base][side][(*from_row)?[side]].cells[(*from_column)?[side]].as_ref();
-                let cells @ [_, was, wanted] =
-                    [old(0), old(1), next[y].cells[x].as_ref()].map(|cell| cell.unwrap_or(&empty));
-                let mut flow = self.flow(FlowId::of(id, row, column));
-                if was.span != wanted.span || wanted.span != [1, 1] || cells[0].span == [1, 1] {
-                    let last = |tracks: &[Option<Track>]| {
-                        tracks.iter().flatten().next_back().map(|(id, _)| id.as_str().into())
+        for (y, row) in rows.iter().enumerate() {
+            let Some(row) = row else { continue };
+            let base_attrs = row.from.map_or(&empty.attrs, |from| &base[from.base].attrs);
+            changes(base_attrs, &next[y].attrs)
+                .for_each(|(key, value)| self.flow(FlowId::of(id, &row.id, "")).set_attribute(key, value));
+
+            for (x, column) in columns.iter().enumerate() {
+                let Some(column) = column else { continue };
+
+                // A cell that is new, or that a merged cell covers, counts as empty.
+                let from = row.from.zip(column.from);
+                let stored = from.and_then(|(y, x)| now[y.stored].cells[x.stored].as_ref()).unwrap_or(&empty);
+                let seen = from.and_then(|(y, x)| base[y.base].cells[x.base].as_ref()).unwrap_or(&empty);
+                let wanted = next[y].cells[x].as_ref().unwrap_or(&empty);
+                let mut flow = self.flow(FlowId::of(id, &row.id, &column.id));
+
+                // A span is stored as the ids of its last row and column, which may change while its size does not.
+                // So it is always written, unless only others have merged the cell.
+                let is_merged_by_others = seen.span == UNMERGED && wanted.span == UNMERGED && stored.span != UNMERGED;
+                if !is_merged_by_others {
+                    let last_id = |tracks: &[Option<Track>]| {
+                        tracks.iter().flatten().next_back().map(|track| track.id.as_str().into())
                     };
-                    let ends = [last(&rows[..y + wanted.span[0]]), last(&columns[..x + wanted.span[1]])];
-                    let span = if wanted.span == [1, 1] {
+                    let [height, width] = wanted.span;
+                    let ends = [last_id(&rows[..y + height]), last_id(&columns[..x + width])];
+                    let span = if wanted.span == UNMERGED {
                         Value::Null
                     } else {
                         Value::List(ends.into_iter().flatten().collect())
@@ -91,8 +144,9 @@ impl Edit<'_, RichText> {
                     flow.set_attribute(SPAN, span);
                 }
 
-                changes(&was.attrs, &wanted.attrs).for_each(|(key, value)| flow.set_attribute(key, value));
-                flow.assign(cells.map(|cell| &cell.blocks[..]));
+                changes(&seen.attrs, &wanted.attrs).for_each(|(key, value)| flow.set_attribute(key, value));
+                flow.assign([&stored.blocks, &seen.blocks, &wanted.blocks]);
+
                 // Any character in a covered cell would split the merged one.
                 if next[y].cells[x].is_none() {
                     flow.restore_first_line();
@@ -101,37 +155,44 @@ impl Edit<'_, RichText> {
         }
     }
 
-    /// Removes and inserts rows or columns. Returns those of the data, unless others have removed them.
+    /// Removes and inserts the rows or the columns of the table `id`. Returns each track of the data, or `None` for one
+    /// that others have removed.
     fn assign_tracks(&mut self, id: &str, axis: Axis, sides: Sides<'_, Row>) -> Vec<Option<Track>> {
         let [now, base, next] = sides.map(|rows| tracks_of(rows, axis));
         let present = kept_tracks(&now, &base);
         let kept = kept_tracks(&base, &next);
         let ids = self.table(id).tracks(axis).to_vec();
+
+        // Neighbours are removed together, and from the end, so that the other indexes stay valid.
         let staying = BTreeSet::from_iter(kept.iter().flatten());
         let gone = Vec::from_iter((0..base.len()).filter(|was| !staying.contains(was)).filter_map(|was| present[was]));
         for run in gone.chunk_by(|one, other| one + 1 == *other).rev() {
             self.remove_tracks(id, axis, run[0]..run[0] + run.len());
         }
 
+        // Each chunk is one track that stays, or a run of new ones, which go behind the previous track.
         let mut tracks = Vec::<Option<Track>>::new();
         for run in kept.chunk_by(|one, other| one.or(*other).is_none()) {
             if let Some(was) = run[0] {
-                tracks.push(present[was].and_then(|is| Some((ids.get(is)?.clone(), Some([is, was])))));
+                let track = |stored: usize| {
+                    Some(Track { id: ids.get(stored)?.clone(), from: Some(Origin { stored, base: was }) })
+                };
+                tracks.push(present[was].and_then(track));
                 continue;
             }
-            let before = tracks.iter().flatten().next_back().map(|(id, _)| id);
+            let before = tracks.iter().flatten().next_back().map(|track| &track.id);
             let at = self.table(id).tracks(axis).partition_point(|track| Some(track) <= before);
             self.insert_tracks(id, axis, at, run.len());
             let table = self.table(id);
-            tracks.extend((at..at + run.len()).map(|at| Some((table.tracks(axis).get(at)?.clone(), None))));
+            tracks.extend(
+                (at..at + run.len()).map(|at| Some(Track { id: table.tracks(axis).get(at)?.clone(), from: None })),
+            );
         }
         tracks
     }
 }
 
-/// The id of a row or column, and its indexes in the store and in the base.
-type Track = (String, Option<[usize; 2]>);
-
+/// Returns each row or column as a plain list of its cells, so that tracks can be matched by their content.
 fn tracks_of(rows: &[Row], axis: Axis) -> Vec<Snapshot> {
     let row = |row: &Row| Value::List(row.cells.iter().map(plain_cell).collect()).into();
     let column = |x: usize| Value::List(rows.iter().map(|row| plain_cell(&row.cells[x])).collect()).into();
@@ -141,7 +202,9 @@ fn tracks_of(rows: &[Row], axis: Axis) -> Vec<Snapshot> {
     }
 }
 
-/// Tracks keep their order. Between those that are recognised, old ones are used before new ones are made.
+/// Returns for each new track the index of the old one that it continues, or `None` if it must be inserted. Tracks
+/// cannot move, so only matches that keep their order count. Between those, old tracks are reused before new ones are
+/// made.
 fn kept_tracks(old: &[Snapshot], new: &[Snapshot]) -> Vec<Option<usize>> {
     let found = sources(old, new);
     let mut kept = Vec::from_iter(found.iter().zip(rising(&found)).map(|(was, stays)| was.filter(|_| stays)));
@@ -155,12 +218,15 @@ fn kept_tracks(old: &[Snapshot], new: &[Snapshot]) -> Vec<Option<usize>> {
 }
 
 impl FlowEdit<'_, '_> {
+    /// Assigns the blocks of this flow: its text, its marks, the attributes of blocks and embeds, and its tables.
     fn assign(&mut self, sides @ [now, base, next]: Sides<'_, Block>) {
         if base == next {
             return;
         }
 
         let skipped = self.drop_gone_lines();
+
+        // Blocks at the start and the end that are equal on all three sides are left out of the diff.
         let least = now.len().min(base.len()).min(next.len());
         let is_shared = |[is, was, wanted]: [usize; 3]| {
             base[was] == next[wanted]
@@ -170,10 +236,14 @@ impl FlowEdit<'_, '_> {
 
         // Nothing can be put before the start of the first block, so that takes part.
         let tail = (1..=least - head.max(1)).take_while(|back| is_shared(sides.map(|side| side.len() - back))).count();
+
         let [now, base, next] = sides.map(|side| tokens(&side[head..side.len() - tail]));
         let mut present = linked(&now, &base);
         let mut kept = linked(&base, &next);
         let mut blocks = block_attributes([&now, &base, &next], &present, &kept);
+
+        // No character starts the first line, so it can be neither inserted nor removed. Its tokens are linked on all
+        // sides.
         if head == 0 && (skipped == 0 || present[0].is_none()) {
             if present[0].is_none() {
                 // Others have removed the first block of the base.
@@ -184,27 +254,35 @@ impl FlowEdit<'_, '_> {
         }
 
         let placed = self.write_text(skipped + head, [&now, &base, &next], [&present, &kept]);
+
+        // The keys of marks that are stored, but occur nowhere in the base, are unknown to the caller.
         let [shown, known] = [sides[0], sides[1]].map(|blocks| {
             let inlines = blocks.iter().flat_map(|block| &block.content);
             BTreeSet::from_iter(inlines.flat_map(|inline| inline.marks.keys()).map(String::as_str))
         });
         self.write_marks(&placed, &(&shown - &known));
 
+        // The start of a block gets all its attributes. An embed gets those that the caller has changed, and its table.
         for Placed { at, end, next, from } in placed {
-            let [has, had] = from.map_or([&NO_INLINE.embed; 2], |from| from.map(|token| token.attrs));
+            let stored_attrs = from.map_or(&NO_INLINE.embed, |from| from.stored.attrs);
+            let base_attrs = from.map_or(&NO_INLINE.embed, |from| from.base.attrs);
             match blocks.get(&at) {
-                Some(wanted) => changes(has, wanted).for_each(|(key, value)| self.set_block(end, key, value)),
-                None => changes(had, next.attrs).for_each(|(key, value)| self.set_embed(end - 1, key, value)),
+                Some(wanted) => changes(stored_attrs, wanted).for_each(|(key, value)| self.set_block(end, key, value)),
+                None => changes(base_attrs, next.attrs).for_each(|(key, value)| self.set_embed(end - 1, key, value)),
             }
-            let [now, base] = from.map_or([&NO_INLINE; 2], |from| from.map(|token| token.inline));
+
+            let now = from.map_or(&NO_INLINE, |from| from.stored.inline);
+            let base = from.map_or(&NO_INLINE, |from| from.base.inline);
             if base.rows != next.inline.rows {
-                let id = from.and_then(|[now, _]| now.table()).map_or_else(|| self.name_table(end - 1), String::from);
+                let id =
+                    from.and_then(|from| from.stored.table()).map_or_else(|| self.name_table(end - 1), String::from);
                 self.edit.assign_table(&id, [&now.rows, &base.rows, &next.inline.rows]);
             }
         }
     }
 
-    /// Leaves no character in a flow that has only an empty block behind a first line that is gone.
+    /// If the flow is only a first line that is gone and one empty block, replaces both by an ordinary empty first
+    /// line. It reads the same, but has no character, so the flow counts as empty.
     fn restore_first_line(&mut self) {
         let text = &self.view().text;
         if text.len() == 1 && text.slice(..) == "\n" && is_gone(&self.view().passage(..).blocks[0].1, "") {
@@ -213,7 +291,8 @@ impl FlowEdit<'_, '_> {
         }
     }
 
-    /// Makes each line a block, except for a first one that is gone. Returns how many lines stand before the first block.
+    /// Makes each line a block, by removing the lines that are gone and clearing stale marks of that. Only a first line
+    /// cannot be removed. Returns how many lines stand before the first block then: 1 if that one is gone, and else 0.
     fn drop_gone_lines(&mut self) -> usize {
         let Passage { blocks, text, .. } = self.view().passage(..);
         let mut skipped = 0;
@@ -233,19 +312,24 @@ impl FlowEdit<'_, '_> {
         skipped
     }
 
-    /// The tokens begin with the block at the index `head`.
+    /// Deletes the characters that the data has dropped from the base, and inserts its new ones. The tokens begin with
+    /// the block on the line `head`. Returns the tokens of the data with their positions, without those that others
+    /// have deleted.
     fn write_text<'a>(
         &mut self,
         head: usize,
         [now, base, next]: Sides<'_, Token<'a>>,
         [present, kept]: [&Links; 2],
     ) -> Vec<Placed<'a>> {
+        // Positions in `behind` and `ends` are those before any edit. `added` and `removed` count the shift since.
         let (mut behind, ends) = ends_of(self.view(), head, now);
         let mut placed = Vec::new();
         let mut first_gone = 0;
         let mut first_new = 0;
         let mut added = 0;
         let mut removed = 0;
+
+        // Each step handles the gap before one token that the data has kept, and a last step the gap at the end.
         let pairs = kept.iter().enumerate().filter_map(|(at, was)| Some(((*was)?, at)));
         for (was, at) in pairs.chain([(base.len(), next.len())]) {
             let gone = Vec::from_iter(present[first_gone..was].iter().flatten().map(|is| ends[*is]));
@@ -256,6 +340,8 @@ impl FlowEdit<'_, '_> {
                 ranges.push(behind..behind);
             }
 
+            // Text that others have typed in the gap splits it into ranges, and stays. The new text replaces the first
+            // range.
             for range in ranges {
                 let start = range.start + added - removed;
                 let new = core::mem::take(&mut new);
@@ -277,7 +363,7 @@ impl FlowEdit<'_, '_> {
                     at,
                     end: behind + added - removed,
                     next: next[at],
-                    from: Some([now[is], base[was]]),
+                    from: Some(Origin { stored: now[is], base: base[was] }),
                 });
             }
 
@@ -287,33 +373,34 @@ impl FlowEdit<'_, '_> {
         placed
     }
 
-    /// New text has got marks from its neighbours. It keeps those that the base does not know.
+    /// Writes the marks that the data has changed, for the tokens that [`write_text`](Self::write_text) has placed.
+    ///
+    /// A kept letter is compared with the base. A new letter is compared with the marks that it has inherited from its
+    /// neighbours, but it keeps those whose keys are `unknown`, as the caller could not have asked for them.
     fn write_marks(&mut self, placed: &[Placed<'_>], unknown: &BTreeSet<&str>) {
         let Some((first, last)) = placed.first().zip(placed.last()) else { return };
-        let new = Vec::from_iter(placed.iter().filter(|token| token.from.is_none()).map(|token| token.end));
+
+        // The inherited marks of each new token, by the position behind it.
+        let new_ends = Vec::from_iter(placed.iter().filter(|token| token.from.is_none()).map(|token| token.end));
         let mut inherited = BTreeMap::<usize, Attrs>::new();
-        for mark in self
-            .view()
-            .passage(first.end.saturating_sub(1)..last.end)
-            .marks
-            .iter()
-            .filter(|mark| !unknown.contains(mark.key))
-        {
-            let [from, to] = [mark.range.start, mark.range.end].map(|at| new.partition_point(|end| *end <= at));
-            new[from..to]
-                .iter()
-                .for_each(|end| _ = inherited.entry(*end).or_default().insert(mark.key.into(), mark.value.clone()));
+        let passage = self.view().passage(first.end.saturating_sub(1)..last.end);
+        for mark in passage.marks.iter().filter(|mark| !unknown.contains(mark.key)) {
+            let [from, to] = [mark.range.start, mark.range.end].map(|at| new_ends.partition_point(|end| *end <= at));
+            for end in &new_ends[from..to] {
+                inherited.entry(*end).or_default().insert(mark.key.into(), mark.value.clone());
+            }
         }
         let completions = completed_marks(placed);
 
-        // For each key, its last stroke and the number of the letter that would continue it.
-        let mut strokes = Vec::<(Range<usize>, &str, Value)>::new();
+        // Equal changes of consecutive letters become one mark. For each key, `open` has the index of its last mark and
+        // the number of the letter that would continue it.
+        let mut marks = Vec::<NewMark<'_>>::new();
         let mut open = BTreeMap::<&str, (usize, usize)>::new();
-        for (nth, Placed { end, next, from, .. }) in
-            placed.iter().filter(|token| token.next.character != '\n').enumerate()
-        {
-            let had = from.map(|[_, base]| &base.inline.marks).or(inherited.get(end)).unwrap_or(&NO_INLINE.marks);
+        let letters = placed.iter().filter(|token| token.next.character != '\n');
+        for (nth, Placed { end, next, from, .. }) in letters.enumerate() {
+            let had = from.map(|from| &from.base.inline.marks).or(inherited.get(end)).unwrap_or(&NO_INLINE.marks);
             for (key, mut value) in changes(had, &next.inline.marks) {
+                // If the caller knows only part of a mark's value, a new letter gets the whole stored value.
                 let wanted = next.inline.marks.get(key).filter(|_| from.is_none());
                 if let Some(stored) = wanted.and_then(|wanted| completions.get(&(key, wanted))) {
                     if had.get(key).is_some_and(|inherited| stored.contains(inherited)) {
@@ -322,35 +409,41 @@ impl FlowEdit<'_, '_> {
                     value = stored.first().map_or(value, |stored| Value::clone(stored));
                 }
 
-                let going_on = open.get(key).filter(|(stroke, letter)| *letter == nth && strokes[*stroke].2 == value);
-                let stroke = going_on.map_or(strokes.len(), |(stroke, _)| *stroke);
-                match strokes.get_mut(stroke) {
-                    Some((range, ..)) => range.end = *end,
-                    None => strokes.push((end - 1..*end, key, value)),
+                let continued = open.get(key).filter(|(index, letter)| *letter == nth && marks[*index].value == value);
+                let index = continued.map_or(marks.len(), |(index, _)| *index);
+                match marks.get_mut(index) {
+                    Some(mark) => mark.range.end = *end,
+                    None => marks.push(NewMark { range: end - 1..*end, key, value }),
                 }
-                open.insert(key, (stroke, nth + 1));
+                open.insert(key, (index, nth + 1));
             }
         }
-        let mut rest = &strokes[..];
-        while let Some((first, ..)) = rest.first() {
-            let end = self.view().blocks_around(first.clone()).end;
-            let count = rest.iter().take_while(|(range, ..)| range.end <= end).count();
+
+        // The marks are written in batches that end in the same block, so that each block is read about once.
+        let mut rest = &marks[..];
+        while let Some(first) = rest.first() {
+            let end = self.view().blocks_around(first.range.clone()).end;
+            let count = rest.iter().take_while(|mark| mark.range.end <= end).count();
             self.format_all(rest.split_off(..count.max(1)).unwrap_or_default());
         }
     }
 
-    /// Like [`format`](Self::format) for each stroke, but it reads their blocks only once. They ascend, and those of one key
-    /// do not overlap.
-    fn format_all(&mut self, strokes: &[(Range<usize>, &str, Value)]) {
-        let all = strokes[0].0.start..strokes.iter().map(|(range, ..)| range.end).max().unwrap_or(0);
+    /// Like [`format`](Self::format) for each mark, but it reads their blocks only once. The marks must ascend, and
+    /// those of one key must not overlap.
+    fn format_all(&mut self, marks: &[NewMark<'_>]) {
+        let all = marks[0].range.start..marks.iter().map(|mark| mark.range.end).max().unwrap_or(0);
         let window = Window::new(self.view(), all, WHOLE);
         let all = window.range.clone();
-        // Of rivals, the winner comes last.
+
+        // For each key, the rank that beats all its marks here, or `None` if that overflows. Of the marks with one key,
+        // the winner comes last, so its entry stays in the map.
         let ranks = window.marks.iter().map(|mark| (mark.held.style.key.clone(), mark.held.style.rank.checked_add(1)));
         let mut ranks = BTreeMap::from_iter(ranks);
+
+        // Marks that show already are not written again.
         let shown = window.shown_marks();
         let mut new = Vec::new();
-        for (range, key, value) in strokes {
+        for NewMark { range, key, value } in marks {
             let range = window.trimmed(range.clone());
             let next = shown.partition_point(|mark| (mark.key, mark.range.end) <= (key, range.start));
             if !range.is_empty() && !is_shown(shown.get(next), &range, key, value) {
@@ -380,7 +473,7 @@ impl FlowEdit<'_, '_> {
 fn completed_marks<'a>(placed: &[Placed<'a>]) -> BTreeMap<(&'a str, &'a Value), BTreeSet<&'a Value>> {
     let mut completions = BTreeMap::<_, BTreeSet<_>>::new();
     for token in placed {
-        let Some([now, base]) = token.from else { continue };
+        let Some(Origin { stored: now, base }) = token.from else { continue };
         for (key, known) in &base.inline.marks {
             if let (Value::Record(some), Some(stored @ Value::Record(all))) = (known, now.inline.marks.get(key))
                 && some != all
@@ -393,7 +486,8 @@ fn completed_marks<'a>(placed: &[Placed<'a>]) -> BTreeMap<(&'a str, &'a Value), 
     completions
 }
 
-/// The position before the block at an index, and that behind each token from there. Embeds of tables that do not show have no token.
+/// Returns the position before the `\n` of the block on the line `block`, and the position behind each of the stored
+/// `tokens`, which begin there. The embed of a table that does not show has no token, so it is skipped.
 fn ends_of(flow: &Flow, block: usize, tokens: &[Token<'_>]) -> (usize, Vec<usize>) {
     let passage = flow.passage(..);
     let tables = passage.embeds.iter().filter_map(|(at, embed)| match embed.get(TABLE) {

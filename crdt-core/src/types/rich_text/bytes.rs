@@ -34,14 +34,19 @@ pub(super) const ONLY_MAIN_TEXT: [u8; 4] = [1, 0, 0, TEXT];
 const STYLE_BYTES_MIN: usize = 4;
 const FLOW_BYTES_MIN: usize = 7;
 
-/// The styles of one flow by dot, and the places that they name, in that order.
+/// The styles of one flow, prepared for encoding.
 struct Listed<'s> {
+    /// The styles, by dot.
     styles: Vec<&'s Held>,
+    /// A sequence with one element for each place that they name. A style is written with indexes into it.
     places: Sequence,
+    /// The places of all styles, in the order of `styles`.
     named: Vec<Point>,
 }
 
 impl<'s> Listed<'s> {
+    /// Sorts the styles of a flow, and collects their places in a new sequence. The characters at those places may be
+    /// gone, so the sequence of the text cannot serve.
     fn of(flow: &'s Flow, seed: u64) -> Self {
         let mut styles: Vec<_> = flow.styles.iter().map(|(_, held)| held).collect();
         styles.order_by_key(|held| held.dot);
@@ -71,6 +76,8 @@ impl<'s> Listed<'s> {
     }
 }
 
+/// Encodes rich texts in the format that this module describes. The texts, places and styles of all flows are each
+/// written together.
 pub(super) fn write(stores: &[&RichText], to: &mut Encoder<'_>) {
     let mut texts = Vec::new();
     let mut styled = Vec::new();
@@ -78,11 +85,14 @@ pub(super) fn write(stores: &[&RichText], to: &mut Encoder<'_>) {
         to.varint(store.flows().count() as u64);
         let mut before = "";
         for (_, flow) in store.flows() {
+            // The ids ascend, and those of one table share a long prefix.
             let id = flow.id.as_str();
             let shared = id.bytes().zip(before.bytes()).take_while(|(one, other)| one == other).count();
             to.varint(shared as u64);
             to.bytes(&id.as_bytes()[shared..]);
             before = id;
+
+            // One byte says which parts the flow has. The parts themselves follow below.
             let text = Some(&flow.text).filter(|text| !text.is_empty());
             let listed = (!flow.styles.is_empty()).then(|| Listed::of(flow, store.seed));
             let styles =

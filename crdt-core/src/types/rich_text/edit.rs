@@ -1,4 +1,12 @@
-//! The edits of a flow.
+//! The edits of a *flow*, which is the main text or one cell.
+//!
+//! Marks and attributes are both *styles*: a value under a key, tied to characters. Styles with the same key at one
+//! place are *rivals*, and the highest *rank* wins. So an edit writes a style that outranks its rivals, and then
+//! *retires* (removes) or *sweeps* those that no longer show. A `Window` gives the styles of a range, and a *stroke* is
+//! a range on which one mark wins.
+//!
+//! An editor may copy the attributes of a block to another line, where readers see the *originals* in place of the
+//! copies; see `first.rs`.
 
 use core::ops::{Range, RangeBounds};
 
@@ -6,7 +14,7 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::paint::{Stroke, fields, is_shown, style_at};
+use super::paint::{Correction, Stroke, is_shown, style_at, winning_attributes};
 use super::parts::split;
 use super::store::{Part, RichTextEntry};
 use super::style::{Held, Shape, Style};
@@ -14,6 +22,7 @@ use super::window::{WHOLE, Window};
 use super::{EMBED, Expand, Flow, FlowId, Rewrite, RichText};
 use crate::collections::nested::Nested as _;
 use crate::collections::sort::Sort as _;
+use crate::types::sequence::Name;
 use crate::types::text::bounds;
 use crate::{Dot, DotSet, Edit, EditError, Text, Value};
 
@@ -42,6 +51,16 @@ pub struct FlowEdit<'e, 'a> {
     id: FlowId,
     empty: Flow,
     pub(crate) counts_utf16: bool,
+}
+
+/// The line that a copied attribute comes from, where a change of the attribute is written too.
+#[derive(Clone)]
+struct Home {
+    /// The name of the line's `\n`. The first line has none.
+    names: Vec<Name>,
+    shape: Shape,
+    /// The least rank that wins there.
+    rank_min: u64,
 }
 
 impl FlowEdit<'_, '_> {
@@ -111,6 +130,8 @@ impl FlowEdit<'_, '_> {
         self.set(None, key, value.into(), None);
     }
 
+    /// Converts a range in the caller's unit to one of characters. If it is out of bounds, refuses the edit and returns
+    /// `None`.
     fn checked(&mut self, range: &impl RangeBounds<usize>) -> Option<Range<usize>> {
         let text = &self.view().text;
         let counts_utf16 = self.counts_utf16 && !cfg!(crdt_small);
@@ -123,6 +144,7 @@ impl FlowEdit<'_, '_> {
         Some(if counts_utf16 { text.range_at_utf16(start..end) } else { start..end })
     }
 
+    /// Returns a cursor for the flow's characters alone, which leaves its styles as they are.
     fn text(&mut self) -> Edit<'_, Text> {
         self.edit.inside(
             self.id.clone(),
@@ -131,25 +153,33 @@ impl FlowEdit<'_, '_> {
         )
     }
 
-    /// New text can fall on either side of a mark's end whose character is gone. A `\n` stops a mark that expands. And very deep
-    /// text is replaced by a copy. So this notes how its surroundings should look, edits the text, and then corrects what differs.
+    /// Replaces a range by text, so that the new text gets the marks of typing and all other text keeps its styles.
+    ///
+    /// Editing the characters is not enough for that. New text can fall on either side of a mark's end whose character
+    /// is gone, a `\n` stops a mark that expands, and text whose positions are nested too deeply is replaced by a copy.
+    /// So this notes how the surroundings should look, edits the text, and then corrects what differs.
     fn replace(&mut self, old: Range<usize>, text: &str) {
         if self.view().styles.is_empty() {
             return self.replace_text(old, text);
         }
+
+        // The window covers the range and all text that will be copied. If blocks are split or joined, it grows to
+        // where marks would expand, and to whole blocks if the edit leaves stale markers of originals.
         let len = text.chars().count();
         let moved = |at: usize| at + len - old.len();
         let copied = self.text().copied_by(old.start, len);
         let end = copied.end.max(old.end);
         let mut before = Window::new(self.view(), copied.start..end, 1);
         let splits = text.contains('\n');
-        let strays = before.strays(&old);
+        let stale_markers = before.stale_markers(&old);
         let overhang = if splits || !before.breaks.is_empty() { before.overhang } else { 0 };
-        let margin = if strays.is_empty() { 1 + overhang } else { WHOLE };
+        let margin = if stale_markers.is_empty() { 1 + overhang } else { WHOLE };
         if margin > 1 {
             before = Window::new(self.view(), copied.start..end, margin);
         }
-        let wanted = wanted(&before, &old, text);
+        let wanted = wanted_strokes(&before, &old, text);
+
+        // Tables in the range go with their embeds. Attributes of copied characters are carried over to the copies.
         let mut tables = Vec::<String>::new();
         let mut carried = Vec::new();
         for &(behind, held) in &before.attributes {
@@ -159,22 +189,25 @@ impl FlowEdit<'_, '_> {
                 carried.push((if behind > old.start { moved(behind) } else { behind } - 1, held.style.clone()));
             }
         }
+
         let start = before.blocks.start;
         let affected = before.affected_by(&old);
         let has_embeds = before.attributes.last().is_some_and(|(behind, _)| *behind > start);
         let is_plain = before.marks.is_empty() && before.loose.is_empty() && before.breaks.is_empty() && !has_embeds;
 
-        let adopted = if splits { before.adopted() } else { Vec::new() };
+        let shown_originals = if splits { before.shown_originals() } else { Vec::new() };
         self.replace_text(old.clone(), text);
-        self.retire(strays);
-        adopted.into_iter().for_each(|(name, value)| self.set(Some(start), &name, value, None));
+        self.retire(stale_markers);
+        shown_originals.into_iter().for_each(|(name, value)| self.set(Some(start), &name, value, None));
+
+        // Without styles around, there is nothing to correct. Without a next dot, nothing more can be written.
         if is_plain || self.edit.next_dot(1).is_none() {
             return;
         }
+
         carried.into_iter().for_each(|(at, style)| self.put(style, &[at]));
-        for ((range, style), is_wanted) in
-            Window::new(self.view(), copied.start..moved(end), margin).corrections(&wanted)
-        {
+        let corrections = Window::new(self.view(), copied.start..moved(end), margin).corrections(&wanted);
+        for Correction { range, style, is_wanted } in corrections {
             let (value, expand) =
                 if is_wanted { (style.value.clone(), style.shape.expand()) } else { (Value::Null, Expand::After) };
             self.put_mark(range, &style.key, value, expand);
@@ -183,12 +216,15 @@ impl FlowEdit<'_, '_> {
         self.edit.remove_tables(tables);
     }
 
+    /// Replaces characters, and leaves the styles alone. Text that starts a block is put behind all that others type
+    /// there at the same time, if possible, so that their text stays in its own block.
     fn replace_text(&mut self, old: Range<usize>, text: &str) {
         let mut cursor = self.text();
         let is_in = text.starts_with('\n') && cursor.insert_late(old.end, text);
         cursor.splice(old, if is_in { "" } else { text });
     }
 
+    /// Writes a mark unless the range shows that value already, and sweeps the marks that it hides.
     fn paint(&mut self, range: Range<usize>, key: &str, value: Value, expand: Expand) {
         let window = Window::new(self.view(), range.clone(), 1);
         let range = window.trimmed(range);
@@ -201,16 +237,21 @@ impl FlowEdit<'_, '_> {
         }
     }
 
+    /// Writes a mark that outranks all marks with this key at or next to its range.
     fn put_mark(&mut self, range: Range<usize>, key: &str, value: Value, expand: Expand) {
         let window = Window::new(self.view(), range.clone(), 1);
         let rivals: Vec<_> = window.marks.iter().map(|mark| mark.held).filter(|held| held.style.key == key).collect();
         let rank = rank_above(&rivals);
-        // A peer may claim the highest rank. That must not freeze the text.
+
+        // A peer may claim the highest rank, which cannot be beaten. Such rivals are retired, or they would freeze the
+        // text.
         let unbeaten: Vec<_> = rivals.iter().filter(|held| held.style.rank == rank).map(|held| held.dot).collect();
         self.put_ranked(range, key, value, expand, rank);
         self.retire(unbeaten);
     }
 
+    /// Writes a mark with this rank. One that expands also names the character behind it, if there is one, to stop
+    /// there.
     pub(super) fn put_ranked(&mut self, range: Range<usize>, key: &str, value: Value, expand: Expand, rank: u64) {
         let shape = match expand {
             Expand::None => Shape::Fixed,
@@ -220,8 +261,13 @@ impl FlowEdit<'_, '_> {
         self.put(Arc::new(Style { key: key.into(), rank, value, shape }), &[range.start, range.end - 1, range.end]);
     }
 
-    /// Sets an attribute of what ends at a position, or of the flow.
+    /// Sets an attribute of the block or embed whose character ends at the position `behind`, and retires its old
+    /// values. The first block has the position 0, and `None` stands for the whole flow.
+    ///
+    /// `how` is given by the bindings of editors, and says why they write. With it, even a null value is stored, so
+    /// that it beats concurrent writes.
     pub(super) fn set(&mut self, behind: Option<usize>, key: &str, value: Value, how: Option<Rewrite>) {
+        // Finds the styles of this attribute: those stored here, those that show, and the originals elsewhere.
         let flow = self.view();
         let (mut rivals, mut shown, mut originals) = match behind.map(|at| (at, Window::new(flow, at..at, 0))) {
             Some((at, window)) => (window.attributes_at(at).collect(), window.shown_at(at), window.originals_at(at)),
@@ -231,36 +277,48 @@ impl FlowEdit<'_, '_> {
         rivals.retain(|held| held.style.name() == key);
         shown.retain(|style| style.name() == key);
 
+        // An ordinary write of the value that shows changes nothing.
         let why = how.unwrap_or(Rewrite::Changed);
-        if why == Rewrite::Changed && *fields(shown).get(key).unwrap_or(&Value::Null) == value {
+        if why == Rewrite::Changed && *winning_attributes(shown).get(key).unwrap_or(&Value::Null) == value {
             return;
         }
 
-        // Those of an earlier epoch belong to another block.
+        // An epoch counts the blocks that a line has held. Rivals of an earlier one belong to another block and stay,
+        // so a null has to be stored to hide them. An original stays too if another line shows it as well.
         let epoch = rivals.iter().map(|held| held.style.epoch()).max().unwrap_or(0);
         let mut old: Vec<_> = rivals.iter().filter(|held| held.style.epoch() == epoch).map(|held| held.dot).collect();
         let is_stored = value != Value::Null || how.is_some() || old.len() < rivals.len();
         originals.iter().filter(|held| flow.copies_of(&held.style) < 2).for_each(|held| old.push(held.dot));
 
-        // An undo may bring the block's own line back, or a concurrent edit may have given it another. So a change is made
-        // there, too, and the copy stays a copy.
+        // An undo may bring the block's own line back, or a concurrent edit may have given it another. So a change is
+        // also written at that *home* line, and the copy here stays a copy.
         let home = match originals.first().filter(|held| held.first().is_some()) {
             _ if how != Some(Rewrite::Changed) => None,
-            Some(held) => Some((flow.names(held), Shape::Element, 0)),
-            None => flow.rank_at_first(&rivals, key).map(|rank| (Vec::new(), Shape::FirstBlock, rank)),
+            Some(held) => Some(Home { names: flow.names(held), shape: Shape::Element, rank_min: 0 }),
+            None => flow.rank_at_first(&rivals, key).map(|rank_min| Home {
+                names: Vec::new(),
+                shape: Shape::FirstBlock,
+                rank_min,
+            }),
         };
-        let above = rank_above(&originals);
+        let above_originals = rank_above(&originals);
         let rank = self.rank_for(if home.is_some() { Rewrite::Original } else { why }, &rivals, key);
         let (shape, at) = match behind {
             None => (Shape::Flow, 0),
             Some(0) => (Shape::FirstBlock, 0),
             Some(behind) => (Shape::Element, behind - 1),
         };
+
+        // A very long value is stored in parts, under several keys.
         if is_stored {
             for (key, value) in split(key, value) {
-                if let Some((names, shape, least)) = home.clone() {
-                    let style =
-                        Arc::new(Style { key: key.clone(), rank: above.max(least), value: value.clone(), shape });
+                if let Some(Home { names, shape, rank_min }) = home.clone() {
+                    let style = Arc::new(Style {
+                        key: key.clone(),
+                        rank: above_originals.max(rank_min),
+                        value: value.clone(),
+                        shape,
+                    });
                     self.edit.put(RichTextEntry { flow: self.id.clone(), part: Part::Style(style, names) });
                 }
                 self.put(Arc::new(Style { key, rank, value, shape }), &[at]);
@@ -277,6 +335,7 @@ impl FlowEdit<'_, '_> {
         self.edit.put(RichTextEntry { flow: self.id.clone(), part: Part::Style(style, names) });
     }
 
+    /// Removes the styles with these dots, in the order of the dots.
     fn retire(&mut self, mut dots: Vec<Dot>) {
         dots.order();
         dots.into_iter().for_each(|dot| self.edit.retire_here(dot));
@@ -291,6 +350,7 @@ impl FlowEdit<'_, '_> {
             return;
         }
 
+        // A style shows nowhere, too, while its characters have not arrived. Such a style is waiting, and must stay.
         let all = window.marks.iter().map(|mark| mark.held).chain(window.loose.iter().copied());
         let ends: Vec<_> = all
             .through(|held| held.places[..2].iter().flatten().map(|end| (held.dot, flow.order().dot(*end))))
@@ -309,12 +369,14 @@ impl FlowEdit<'_, '_> {
     }
 }
 
+/// Returns the least rank that beats all rivals. It saturates, so a rival with the highest rank is only equalled.
 fn rank_above(rivals: &[&Held]) -> u64 {
     rivals.iter().map(|held| held.style.rank.saturating_add(1)).max().unwrap_or(0)
 }
 
-/// The strokes that some blocks should have once a range in them is replaced.
-fn wanted(window: &Window<'_>, old: &Range<usize>, text: &str) -> Vec<Stroke> {
+/// Returns the strokes that the window should have after `old` is replaced by `text`, at their new positions. The first
+/// line of the new text gets the marks that typing would get, and all other letters keep theirs.
+fn wanted_strokes(window: &Window<'_>, old: &Range<usize>, text: &str) -> Vec<Stroke> {
     let strokes = window.strokes();
     let at = old.start;
     let len = text.chars().count();
@@ -326,6 +388,9 @@ fn wanted(window: &Window<'_>, old: &Range<usize>, text: &str) -> Vec<Stroke> {
     for strokes in strokes.chunk_by(|one, other| one.1.key == other.1.key) {
         let [left, right] = [before, after].map(|at| style_at(strokes, &strokes[0].1.key, at?));
         let expands = |style: &&Arc<Style>| style.shape.expand() == Expand::After;
+
+        // A replacement takes the mark of its first letter. An insertion takes that of the letter before it, if that
+        // expands or goes on behind it. At the start of a block, it takes an expanding mark of the next letter.
         let typed = match (before, after) {
             (_, Some(_)) if !old.is_empty() => right,
             (Some(_), _) => left.filter(|left| expands(left) || right.is_some_and(|right| right.value == left.value)),

@@ -7,6 +7,10 @@
 //! two cases, an editor copies attributes from one line to another.
 //! The rank of a copy says where it comes from, and until it is overwritten, readers show what is at that place. So a concurrent
 //! change stays with its block. Releases that do not know this show the copies.
+//!
+//! The attributes at that place are the *originals*. Those of a removed `\n` are *loose*, as their character is gone. A
+//! loose attribute with the empty key is a *marker*: it says that the block around it takes its originals from that
+//! place.
 
 use core::ops::Range;
 
@@ -59,15 +63,18 @@ pub(super) fn is_gone(attributes: &Fields, line: &str) -> bool {
     line.is_empty() && attributes.get(GONE).is_some()
 }
 
+/// Returns true if a rank marks its attribute as a copy from another line.
 fn is_copy(rank: u64) -> bool {
     matches!(rank % EPOCH, FROM_NEXT | FROM_FIRST)
 }
 
+/// Returns the highest rank among the styles of the attribute `name`, if there are any.
 fn top_rank(styles: &[&Held], name: &str) -> Option<u64> {
     styles.iter().filter(|held| held.style.name() == name).map(|held| held.style.rank).max()
 }
 
 impl FlowEdit<'_, '_> {
+    /// Returns the rank for a write of the attribute `name`, which encodes its epoch and why it was written.
     pub(super) fn rank_for(&self, how: Rewrite, rivals: &[&Held], name: &str) -> u64 {
         let top = top_rank(rivals, name);
         let in_epoch = |rank: Option<u64>, low: u64| (rank.unwrap_or(0) / EPOCH * EPOCH).saturating_add(low);
@@ -89,12 +96,16 @@ impl FlowEdit<'_, '_> {
 }
 
 impl<'a> Window<'a> {
+    /// Finds the originals that show in place of the copied attributes of each block in the window, and records them in
+    /// `originals`. They no longer count as loose then, so no sweep removes them.
     pub(super) fn find_originals(&mut self, flow: &'a Flow) {
         for block in self.attributes.chunk_by(|one, other| one.0 == other.0) {
             if block.len() > ATTRIBUTES_MAX || !block.iter().any(|(_, held)| is_copy(held.style.rank)) {
                 continue;
             }
 
+            // The last marker within the block names the place of its originals. Without one, they are on the first
+            // line.
             let order = flow.order();
             let start = block[0].0;
             let own = block.iter().map(|(_, held)| *held).collect::<Vec<_>>();
@@ -103,6 +114,8 @@ impl<'a> Window<'a> {
             let markers = markers.filter(|place| range.contains(&order.index_of(*place)));
             let place = markers.max_by(|one, other| compare(order, Some(*one), Some(*other)));
             let sources = if place.is_some() { self.loose.clone() } else { flow.styles_of(Shape::FirstBlock) };
+
+            // An original counts only while the winner on the block is still its copy. The marker itself always does.
             for held in sources.iter().filter(|held| held.first() == place).take(ATTRIBUTES_MAX) {
                 let name = held.style.name();
                 let copy = top_rank(&own, name).unwrap_or(0);
@@ -113,30 +126,35 @@ impl<'a> Window<'a> {
                 self.originals.extend(is_original.then_some((start, *held)));
             }
         }
+
         let originals = &self.originals;
         self.loose.retain(|held| originals.iter().all(|(_, other)| other.dot != held.dot));
     }
 
-    /// The empty keys that no block needs once a range is removed. Another block would take their originals for its own.
-    pub(super) fn strays(&self, removed: &Range<usize>) -> Vec<Dot> {
+    /// Returns the dots of the markers that no block needs once a range is removed. They have to go, or another block
+    /// would take their originals for its own.
+    pub(super) fn stale_markers(&self, removed: &Range<usize>) -> Vec<Dot> {
         let freed = self.originals.iter().filter(|(at, _)| removed.start < *at && *at <= removed.end);
         let all = freed.map(|(_, held)| held).chain(&self.loose);
         all.filter(|held| held.style.key.is_empty()).map(|held| held.dot).collect()
     }
 
-    /// What the first block here shows of originals. A new `\n` may come between it and them.
-    pub(super) fn adopted(&self) -> Vec<(String, Value)> {
-        let shown = super::paint::fields(self.shown_at(self.blocks.start));
+    /// Returns, for the name of each original in the window, the value that the window's first block shows. An edit
+    /// that splits the block writes these on it, as the new `\n` may come between the block and its originals.
+    pub(super) fn shown_originals(&self) -> Vec<(String, Value)> {
+        let shown = super::paint::winning_attributes(self.shown_at(self.blocks.start));
         let names = self.originals.iter().map(|(_, held)| held.style.name());
         names.map(|name| (name.into(), shown.get(name).cloned().unwrap_or(Value::Null))).collect()
     }
 
+    /// Returns the originals that show for the block whose text begins at the position `behind`.
     pub(super) fn originals_at(&self, behind: usize) -> Vec<&'a Held> {
         let originals = &self.originals[self.originals.partition_point(|(at, _)| *at < behind)..];
         originals.iter().take_while(|(at, _)| *at == behind).map(|(_, held)| *held).collect()
     }
 
-    /// The styles among which those of a block or embed are chosen.
+    /// Returns the candidates for the attributes of the block or embed whose character ends at `behind`: its originals,
+    /// and its own styles for the attributes that have no original.
     pub(super) fn shown_at(&self, behind: usize) -> Vec<&'a Style> {
         let originals = self.originals_at(behind);
         let own = self.attributes_at(behind).filter(|held| top_rank(&originals, held.style.name()).is_none());
@@ -144,7 +162,8 @@ impl<'a> Window<'a> {
     }
 }
 
-/// Whether a style of the first line was written for the block that has a copy with this rank.
+/// Returns true if a style of the first line was written for the block that now stands on another line, with a copy of
+/// the rank `copy`. That needs the first line to have been renewed since.
 fn is_moved(style: &Style, copy: u64, of_first: &[&Held]) -> bool {
     copy == (style.epoch() + 1).wrapping_mul(EPOCH) + FROM_FIRST
         && top_rank(of_first, style.name()) > Some(copy - FROM_FIRST)

@@ -1,4 +1,8 @@
-//! One text with its styles.
+//! A *flow*: one text with its *styles*, which are marks and attributes.
+//!
+//! A style is tied to up to three *places*, which are positions of characters that stay valid after the character is
+//! deleted. In memory a place is a `Point` in this flow's sequence, and in an entry it is a `Name`, which any replica
+//! can resolve. A `Held` is a style together with its dot and its places.
 
 use core::fmt;
 use core::ops::{Range, RangeBounds};
@@ -68,7 +72,7 @@ impl Flow {
     /// Returns the attributes of the whole flow, such as the colour of a cell.
     #[must_use]
     pub fn attributes(&self) -> Fields {
-        super::paint::fields(self.own_styles().iter().map(|held| &*held.style).collect())
+        super::paint::winning_attributes(self.own_styles().iter().map(|held| &*held.style).collect())
     }
 
     /// Returns the blocks that a range touches: at least one. A position beyond the end counts as the end.
@@ -147,11 +151,14 @@ impl Flow {
         self.text.places().expect("a flow with entries has a sequence")
     }
 
+    /// Returns the names of a style's places, as its entry has them.
     pub(super) fn names(&self, held: &Held) -> Vec<Name> {
         held.places.iter().flatten().map(|place| self.order().name(*place)).collect()
     }
 
+    /// Stores a style at the places with these names, indexes it, and returns its slot.
     pub(super) fn put_style(&mut self, dot: Dot, style: Arc<Style>, names: &[Name]) -> u32 {
+        // Each place holds its branch in the sequence, so that it can be compared even without a character there.
         let order = self.text.places_mut();
         let mut places = [None; 3];
         for (place, name) in places.iter_mut().zip(names) {
@@ -160,6 +167,7 @@ impl Flow {
             *place = Some(Point { branch, index: name.index });
         }
 
+        // The index finds a style by the furthest place that it can reach.
         let last = places[1].or(places[0]);
         let bound = if compare(order, last, places[2]).is_lt() { places[2] } else { last };
         let class = style.class();
@@ -171,6 +179,7 @@ impl Flow {
         slot
     }
 
+    /// Removes the style in a slot from the flow and its indexes, releases its places, and returns it.
     pub(super) fn remove_style(&mut self, slot: u32) -> Arc<Style> {
         let order = self.text.places_mut();
         let class = self.styles.get(slot).style.class();

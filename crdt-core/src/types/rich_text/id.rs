@@ -34,7 +34,7 @@ impl FlowId {
         Self([table, "/", row, "/", column].concat().into())
     }
 
-    /// The table, the row and the column.
+    /// Splits the id into those of its table, its row and its column. A part that it lacks is empty.
     pub(super) fn parts(&self) -> [&str; 3] {
         let mut parts = self.0.splitn(3, '/');
         [(); 3].map(|()| parts.next().unwrap_or_default())

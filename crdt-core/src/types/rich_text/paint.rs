@@ -1,4 +1,8 @@
-//! Which styles a reader sees.
+//! Decides which styles a reader sees.
+//!
+//! A *style* is a mark or an attribute: a value under a key. Where several have the same key, the greatest wins. A null
+//! value can win too, and then nothing shows, which is how a mark is removed. A *stroke* is a range of characters on
+//! which one mark wins. The methods here work on a `Window`, which has the styles of one range of a text.
 
 use core::ops::Range;
 
@@ -15,6 +19,14 @@ use crate::{Dot, Fields, Text, Value};
 
 /// Characters on which a mark wins. Lists of strokes go by key, then by position.
 pub(super) type Stroke = (Range<usize>, Arc<Style>);
+
+/// A range on which a mark has to be written or removed.
+pub(super) struct Correction {
+    pub(super) range: Range<usize>,
+    pub(super) style: Arc<Style>,
+    /// True if the style should show there and does not, and false if it shows and should not.
+    pub(super) is_wanted: bool,
+}
 
 /// The stroke with this key that covers a position, or else the next one with it.
 fn stroke_from<'s>(strokes: &'s [Stroke], key: &str, at: usize) -> Option<&'s Stroke> {
@@ -34,8 +46,9 @@ pub(super) fn is_shown(next: Option<&Mark<'_>>, range: &Range<usize>, key: &str,
     }
 }
 
-/// The winners among the attributes of one thing.
-pub(super) fn fields(mut styles: Vec<&Style>) -> Fields {
+/// Returns the attributes that show for one block, embed or flow, given all its styles: the greatest for each key,
+/// without nulls. A long value that was stored in parts is joined again.
+pub(super) fn winning_attributes(mut styles: Vec<&Style>) -> Fields {
     styles.order();
     let winners: Vec<_> =
         styles.chunk_by(|one, other| one.key == other.key).map(|rivals| rivals[rivals.len() - 1]).collect();
@@ -45,17 +58,20 @@ pub(super) fn fields(mut styles: Vec<&Style>) -> Fields {
 }
 
 impl<'a> Window<'a> {
-    /// Where each of the chosen marks wins among them, with its index.
+    /// Returns the ranges on which each mark wins, by key and then by position, each with the index of its mark. Only
+    /// the marks whose index `is_chosen` take part. Null marks are included.
     pub(super) fn winners(&self, is_chosen: &dyn Fn(usize) -> bool) -> Vec<(Range<usize>, usize)> {
+        // A sweep line passes the starts and ends of the marks, one key after the other.
         let mut ends = Vec::new();
         for (index, mark) in
             self.marks.iter().enumerate().filter(|(index, mark)| is_chosen(*index) && !mark.range.is_empty())
         {
             ends.extend([mark.range.start, mark.range.end].map(|at| (mark.held.style.key.as_str(), at, index)));
         }
-
         ends.order();
-        // Inverted, so that the winner comes first.
+
+        // `open` has the marks that cover the current position. The one with the greatest index wins, so the indexes
+        // are inverted to make it come first. The first end of a mark opens it, and the second closes it.
         let mut open = BTreeSet::<u32>::new();
         let mut winners = Vec::new();
         let mut from = 0;
@@ -70,6 +86,7 @@ impl<'a> Window<'a> {
         winners
     }
 
+    /// Returns the strokes that a reader would see if there were only the marks whose index `is_chosen`.
     fn strokes_among(&self, is_chosen: &dyn Fn(usize) -> bool) -> Vec<Stroke> {
         let shown = self.winners(is_chosen).into_iter().filter(|(_, index)| !self.is_null(*index));
         shown.map(|(range, index)| (range, self.marks[index].held.style.clone())).collect()
@@ -83,16 +100,17 @@ impl<'a> Window<'a> {
         self.marks[mark].held.style.value == Value::Null
     }
 
-    /// The marks to write so that a reader sees these strokes. Each has a style that is wanted there, or one that is not.
-    pub(super) fn corrections(&self, wanted: &[Stroke]) -> Vec<(Stroke, bool)> {
+    /// Returns the marks to write or to remove, so that a reader sees exactly the `wanted` strokes.
+    pub(super) fn corrections(&self, wanted: &[Stroke]) -> Vec<Correction> {
         let shown = self.strokes();
         let mut cuts = Vec::new();
         for (range, style) in shown.iter().chain(wanted) {
             cuts.extend([range.start, range.end].map(|at| (style.key.as_str(), at)));
         }
-
         cuts.order();
-        let mut corrections = Vec::<(Stroke, bool)>::new();
+
+        // Between two cuts, neither side changes. Neighbours that need the same correction share one.
+        let mut corrections = Vec::<Correction>::new();
         for (&(key, from), &(_, to)) in cuts.iter().zip(cuts.iter().skip(1)) {
             let has = style_at(&shown, key, from);
             let wants = style_at(wanted, key, from);
@@ -100,12 +118,12 @@ impl<'a> Window<'a> {
             let differs = !range.is_empty() && has.map(|style| &style.value) != wants.map(|style| &style.value);
             let Some(style) = wants.or(has).filter(|_| differs) else { continue };
             match corrections.last_mut() {
-                Some(((last, other), is_wanted))
-                    if (&*other, *is_wanted) == (style, wants.is_some()) && self.touch(last, &range) =>
+                Some(last)
+                    if last.style == *style && last.is_wanted == wants.is_some() && self.touch(&last.range, &range) =>
                 {
-                    last.end = range.end;
+                    last.range.end = range.end;
                 }
-                _ => corrections.push(((range, style.clone()), wants.is_some())),
+                _ => corrections.push(Correction { range, style: style.clone(), is_wanted: wants.is_some() }),
             }
         }
         corrections
@@ -129,11 +147,15 @@ impl<'a> Window<'a> {
         all
     }
 
-    /// The styles without which a reader sees the same. Those that `wait` stay, as their characters may still arrive.
+    /// Returns the dots of the styles that can be removed without a change for any reader: hidden marks, and attributes
+    /// whose character is gone. A style stays if it `waits` for characters that may still arrive.
     pub(super) fn unseen(&self, waits: &dyn Fn(&Held) -> bool) -> Vec<Dot> {
+        // A mark stays if it reaches beyond the window, waits, or shows a value somewhere.
         let winners = self.winners(&|_| true);
         let mut stays: Vec<_> = self.marks.iter().map(|mark| !mark.is_inside || waits(mark.held)).collect();
         winners.iter().for_each(|(_, index)| stays[*index] |= !self.is_null(*index));
+
+        // A null mark stays only where it hides a mark that stays.
         let below = self.strokes_among(&|index| stays[index] && !self.is_null(index));
         for (range, index) in winners {
             let next = stroke_from(&below, &self.marks[index].held.style.key, range.start);
@@ -143,6 +165,8 @@ impl<'a> Window<'a> {
         marks.chain(self.loose.iter().copied().filter(|held| !waits(held))).map(|held| held.dot).collect()
     }
 
+    /// Returns the marks that a reader sees. Neighbouring strokes with equal keys and values are joined, also across
+    /// blocks.
     pub(super) fn shown_marks(&self) -> Vec<Mark<'a>> {
         let mut marks = Vec::<Mark<'a>>::new();
         for (range, index) in self.winners(&|_| true).into_iter().filter(|(_, index)| !self.is_null(*index)) {
@@ -157,20 +181,24 @@ impl<'a> Window<'a> {
         marks
     }
 
+    /// Converts the window to what a reader sees of it: its text, its marks, and the attributes of its blocks and
+    /// embeds. `text` is the text of the whole flow.
     pub(super) fn into_passage(self, text: &Text) -> Passage<'a> {
-        let at = |behind: usize| fields(self.shown_at(behind));
+        let at = |behind: usize| winning_attributes(self.shown_at(behind));
         let starts = core::iter::once(self.blocks.start).chain(self.breaks.iter().map(|at| at + 1));
         let blocks: Vec<_> = starts.map(|start| (start, at(start))).collect();
+
+        // The attributes are sorted by position, and one embed may have several, so each position is visited once.
         let mut embeds = Vec::new();
-        let mut done = self.range.start;
+        let mut visited_end = self.range.start;
         for &(behind, _) in &self.attributes {
-            if done < behind && behind <= self.range.end && text.slice(behind - 1..behind).starts_with(EMBED) {
+            if visited_end < behind && behind <= self.range.end && text.slice(behind - 1..behind).starts_with(EMBED) {
                 let fields = at(behind);
                 if !fields.is_empty() {
                     embeds.push((behind - 1, fields));
                 }
             }
-            done = done.max(behind);
+            visited_end = visited_end.max(behind);
         }
         Passage { marks: self.shown_marks(), range: self.blocks, text: self.text, blocks, embeds }
     }

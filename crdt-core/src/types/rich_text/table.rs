@@ -35,8 +35,9 @@ pub enum Axis {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Table {
     id: String,
+    /// The ids of the rows and of the columns, each ascending.
     tracks: [Vec<String>; 2],
-    /// For each cell, row by row.
+    /// For each cell, row by row: how many rows and columns it spans, or `None` if a merged cell covers it.
     spans: Vec<Option<(u32, u32)>>,
 }
 
@@ -83,6 +84,8 @@ impl Table {
         find(0).zip(find(1))
     }
 
+    /// Computes `spans` from the attribute [`SPAN`] of the cells among `flows`. A span takes effect only if each cell
+    /// that it covers has no text and is not covered already. So a merged cell never hides text.
     fn merge_cells(&mut self, flows: &[&Flow]) {
         let width = self.tracks[1].len();
         self.spans = alloc::vec![Some((1, 1)); self.tracks[0].len() * width];
@@ -97,10 +100,13 @@ impl Table {
         // Spans that fail may overlap. Without a limit, a peer could make each cell search the whole table.
         let mut steps_left = 8 * self.spans.len();
         for ((row, column), flow) in cells {
+            // A cell that is covered itself spans nothing.
             let attributes = flow.attributes();
             let first = row * width + column;
             let (Some(Value::List(span)), Some(_)) = (attributes.get(SPAN), self.spans[first]) else { continue };
             let [Value::Text(last_row), Value::Text(last_column)] = span.as_slice() else { continue };
+
+            // The last row or column may have been removed. The span then ends at the one before it.
             let count = |axis: usize, from: usize, last| {
                 self.tracks[axis][from..].partition_point(|track| track <= last).max(1)
             };
@@ -159,6 +165,8 @@ impl RichText {
         tables
     }
 
+    /// Returns the flows of all rows, columns and cells of a table. Their ids begin with that of the table, so they are
+    /// neighbours.
     fn flows_of(&self, table: &str) -> Vec<&Flow> {
         let flows = self.slots.range(FlowId::of(table, "", "")..).take_while(|(id, _)| id.parts()[0] == table);
         flows.map(|(_, slot)| self.at(*slot)).collect()

@@ -141,7 +141,10 @@ pub(super) fn image_of(embed: &Attrs) -> Option<&str> {
     safe_url(as_text(embed.get("src").or(embed.get("url"))), true).filter(|_| kind_of(embed) == "image")
 }
 
+/// Returns the URL if it cannot run a script: it is relative, has a harmless scheme, or is the data of an image where
+/// `is_image` allows that.
 fn safe_url(url: &str, is_image: bool) -> Option<&str> {
+    // The URL has a scheme if a colon comes before any path, query or fragment.
     let start = url.split_inclusive([':', '/', '?', '#']).next()?.to_ascii_lowercase();
     let is_raster =
         ["png", "gif", "jpeg", "webp", "avif"].iter().any(|it| url.starts_with(&format!("data:image/{it};")));

@@ -1,4 +1,7 @@
 //! Reads Markdown as the blocks that an editor would store.
+//!
+//! Markdown nests, while stored blocks are flat: each has a path of *wrappers*, which are the lists, items and quotes
+//! around it. The `Reader` consumes the events of the Markdown parser, and keeps the open wrappers and marks.
 
 use alloc::format;
 use alloc::string::String;
@@ -20,6 +23,8 @@ use crate::{Element as _, Value};
 /// Each piece of text repeats its link, and each block its path. Beyond a first MiB, they may take so many times the Markdown.
 const GROWTH_MAX: usize = 64;
 
+/// Parses Markdown into blocks, with the `names` that the editor uses for types and marks. Fails if it nests too
+/// deeply, or if the blocks would be far larger than the text.
 pub(super) fn blocks(markdown: &str, names: &Names) -> Result<Vec<Block>, PlainError> {
     let options = Options::ENABLE_TABLES | Options::ENABLE_TASKLISTS | Options::ENABLE_STRIKETHROUGH;
     // Without this one, a footnote of one word would be the definition of a link.
@@ -28,15 +33,17 @@ pub(super) fn blocks(markdown: &str, names: &Names) -> Result<Vec<Block>, PlainE
     let text = markdown.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
     let mut reader = Reader { names, state: State::default() };
     let mut rest = text.as_str();
-    if let Some((language, code, after)) = front_matter(rest) {
+
+    // Front matter becomes a block of code.
+    if let Some(FrontMatter { language, code, after }) = front_matter(rest) {
         reader.start(Tag::CodeBlock(CodeBlockKind::Fenced(language.into())));
-        reader.take(Event::Text(code.into()));
+        reader.handle(Event::Text(code.into()));
         reader.end(TagEnd::CodeBlock);
         rest = after;
     }
 
     for event in Parser::new_ext(rest, options) {
-        reader.take(event);
+        reader.handle(event);
         if reader.state.wrappers.len() > WRAPPERS_MAX {
             return Err(TooDeep.because("lists nest at most 50 deep, and quotes 100"));
         }
@@ -47,11 +54,20 @@ pub(super) fn blocks(markdown: &str, names: &Names) -> Result<Vec<Block>, PlainE
     Ok(reader.state.blocks)
 }
 
-/// Splits off YAML or TOML at the very start: its language, its lines, and the rest. The parser's own option would also take a heading
-/// below a rule, anywhere in the text.
-fn front_matter(text: &str) -> Option<(&'static str, &str, &str)> {
+/// Metadata between two delimiter lines at the start of Markdown.
+struct FrontMatter<'t> {
+    language: &'static str,
+    /// The lines between the delimiters.
+    code: &'t str,
+    /// The Markdown behind them.
+    after: &'t str,
+}
+
+/// Splits off YAML or TOML at the very start of a text. It must have a key and a closing line. The parser's own option
+/// would also take a heading below a rule, anywhere in the text.
+fn front_matter(text: &str) -> Option<FrontMatter<'_>> {
     let (first, body) = text.split_once('\n')?;
-    let (language, sign, ends) = match first.trim_end() {
+    let (language, key_separator, closers) = match first.trim_end() {
         "---" => ("yaml", ':', ["---", "..."]),
         "+++" => ("toml", '=', ["+++"; 2]),
         _ => return None,
@@ -59,11 +75,15 @@ fn front_matter(text: &str) -> Option<(&'static str, &str, &str)> {
     let mut length = 0;
     let mut has_key = false;
     for line in body.split_inclusive('\n') {
-        if ends.contains(&line.trim_end()) {
-            return has_key.then(|| (language, &body[..length], &body[length + line.len()..]));
+        if closers.contains(&line.trim_end()) {
+            return has_key.then(|| FrontMatter {
+                language,
+                code: &body[..length],
+                after: &body[length + line.len()..],
+            });
         }
         // Only comments and the head of a table may precede the first key.
-        has_key = has_key || line.contains(sign);
+        has_key = has_key || line.contains(key_separator);
         if !has_key && !line.starts_with(['#', '[']) {
             return None;
         }
@@ -106,11 +126,14 @@ struct Reader<'n> {
 }
 
 impl Reader<'_> {
-    fn take(&mut self, event: Event<'_>) {
+    /// Handles one event of the Markdown parser. Syntax that blocks cannot express, such as a footnote, stays as text.
+    fn handle(&mut self, event: Event<'_>) {
         match (event, &mut self.state.raw, &mut self.state.embed) {
+            // An image within the label of an embed is only counted, so that its end does not end the embed.
             (Event::Start(Tag::Image { .. }), _, Some((_, inner))) => *inner += 1,
             (Event::End(TagEnd::Image), _, Some((_, inner @ 1..))) => *inner -= 1,
             (Event::InlineHtml(tag), _, Some(_)) if &*tag == "</span>" => self.end_embed(false),
+            // Within a label, or a block of code or HTML, all text is collected as it is.
             (Event::Text(text) | Event::Code(text) | Event::Html(text) | Event::InlineHtml(text), Some(raw), _) => {
                 raw.push_str(&text);
             }
@@ -123,8 +146,8 @@ impl Reader<'_> {
                 self.mark("code", None);
             }
             (Event::InlineHtml(tag), ..) => self.html(&tag),
-            (Event::FootnoteReference(label), ..) => self.take(Event::Text(format!("[^{label}]").into())),
-            (Event::SoftBreak, ..) => self.take(Event::Text(" ".into())),
+            (Event::FootnoteReference(label), ..) => self.handle(Event::Text(format!("[^{label}]").into())),
+            (Event::SoftBreak, ..) => self.handle(Event::Text(" ".into())),
             (Event::HardBreak, ..) => self.html("<br>"),
             (Event::Rule, ..) => self.block_embed("horizontalRule", Vec::new()),
             (Event::TaskListMarker(is_done), ..) => self.task(is_done),
@@ -132,6 +155,8 @@ impl Reader<'_> {
         }
     }
 
+    /// Handles the start of an element: opens a block, a wrapper, a mark, an embed or a part of a table. Default
+    /// values, such as level 1 of a heading, are left out, as an editor does.
     fn start(&mut self, tag: Tag<'_>) {
         let given = |key: &'static str, text: &str| (!text.is_empty()).then(|| (key, Value::from(text)));
         match tag {
@@ -157,6 +182,7 @@ impl Reader<'_> {
             Tag::List(None) => self.wrap("bulletList", None),
             Tag::List(Some(start)) => self.wrap("orderedList", (start != 1).then(|| ("start", start.into()))),
             Tag::Item => self.wrap("listItem", None),
+            // The cells collect blocks of their own, so those outside are set aside until the table ends.
             Tag::Table(_) => {
                 self.close();
                 self.state.outside = (take(&mut self.state.blocks), take(&mut self.state.wrappers));
@@ -170,6 +196,7 @@ impl Reader<'_> {
                 let href = String::from(if link_type == LinkType::Email { "mailto:" } else { "" }) + &dest_url;
                 self.mark("a", Some(record([("href", href.into())].into_iter().chain(given("title", &title)))));
             }
+            // The embed is added at its end, when its label has been collected.
             Tag::Image { dest_url, title, .. } => {
                 let embed = self.typed("image", given("src", &dest_url).into_iter().chain(given("title", &title)));
                 self.state.embed = Some((embed, 0));
@@ -290,7 +317,8 @@ impl Reader<'_> {
         state.weight = state.weight + 16 * (1 + path.len());
     }
 
-    /// The label of an embed whose tag never ends stays text.
+    /// Ends the open block and its marks, so that further text begins a new block. Collected raw text is added first:
+    /// that of a block of code or HTML, or the label of an embed whose tag never ended.
     fn close(&mut self) {
         self.state.embed = None;
         self.state.has_only_label = false;
