@@ -1,4 +1,8 @@
 //! The cursor of a list: everything but what is inside the items.
+//!
+//! An item is *named* by the place in a *branch* of the sequence where it was inserted, and a move gives it another
+//! place. The *rule* of a branch says whether its items are *whole*, so that a removal beats concurrent edits in them.
+//! Such edits are then *remains*, which the next writer removes; see `rule.rs`.
 
 use core::ops::{Range, RangeBounds};
 
@@ -103,7 +107,8 @@ impl<M: Removable> Edit<'_, Items<M>> {
         })
     }
 
-    /// Puts an item before the one at `index`: a new one of this rule, or a known one that moves there. Returns its name.
+    /// Puts an item before the one at `index`, and returns its name. It moves the item `known` there, or inserts a new
+    /// item with this `rule` if that is `None`.
     fn put_before(&mut self, index: usize, known: Option<Name>, rule: Rule) -> Name {
         self.retire_lone_moves();
         let Some(next) = self.next_dot(1) else { return self.exhausted() };
@@ -111,11 +116,12 @@ impl<M: Removable> Edit<'_, Items<M>> {
         let empty = Items::default();
         let list = self.view().unwrap_or(&empty);
 
-        // Where no room is left, the items around move along to a new branch. Nothing is lost of what others write in them.
-        let before = index - misplaced.start;
-        let along: Vec<Name> =
+        // If the sequence is nested too deeply here, the branch lies elsewhere, and the `misplaced` neighbours move to
+        // it as well, in order. Moves lose nothing of what others write in them.
+        let count_before = index - misplaced.start;
+        let neighbours: Vec<Name> =
             list.slots_from(misplaced.start).take(misplaced.len()).map(|slot| list.name_of(slot)).collect();
-        let (before, after) = along.split_at(before.min(along.len()));
+        let (before, after) = neighbours.split_at(count_before.min(neighbours.len()));
         let others = |name: &&Name| Some(*name) != known.as_ref();
         before.iter().filter(others).for_each(|name| self.move_into(&branch, name));
 
@@ -131,15 +137,15 @@ impl<M: Removable> Edit<'_, Items<M>> {
         name
     }
 
-    /// Chooses the branch for an item at `index` whose entry takes the dot `next`. Also returns the indexes of the items that have
-    /// to move along.
+    /// Chooses the branch for an item at `index` whose entry takes the dot `next`. Also returns the indexes of the
+    /// items that have to move to that branch too, which is mostly an empty range.
     pub(super) fn branch_for(&self, index: usize, next: Dot, rule: Rule) -> (Branch, Range<usize>) {
         let (branch, misplaced) = match self.view().and_then(|list| list.sequence.as_deref()) {
             Some(sequence) => sequence.branch_at(index, next, 1),
             None => Sequence::with_seed(0).branch_at(0, next, 1),
         };
 
-        // The first item brings the rule in. Those that hang on it inherit that.
+        // The first item of a whole list needs a branch with its rule. Later items hang on that, and inherit the rule.
         let is_first = rule.is_whole() && self.is_empty() && Rule::of(&branch) != rule;
         (if is_first { rule.branch(next) } else { branch }, misplaced)
     }
@@ -162,7 +168,8 @@ impl<M: Removable> Edit<'_, Items<M>> {
         old.into_iter().for_each(|dot| self.retire_here(dot));
     }
 
-    /// Removes moves and remains of items that are gone. Whoever removed the items had not seen them.
+    /// Removes the moves and remains of items that are gone. They are left over because whoever removed the items had
+    /// not seen them. Each edit of the list cleans them up.
     pub(super) fn retire_lone_moves(&mut self) {
         self.sweep(Items::add_remains);
         for (id, dot) in self.view().map(Items::lone_moves).unwrap_or_default() {
@@ -195,6 +202,7 @@ impl<M: Removable> Items<M> {
         dots
     }
 
+    /// Returns the dots of all moves of an item.
     pub(super) fn moves_of(&self, item: &Name) -> Vec<Dot> {
         self.find(item).map(|slot| self.moves.of(slot).map(|(dot, _)| dot).collect()).unwrap_or_default()
     }

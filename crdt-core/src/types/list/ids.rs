@@ -1,4 +1,7 @@
 //! Finds the items of a list by their ids.
+//!
+//! The items are stored by the place where they were inserted, each in a *slot*. Short lists are scanned. Longer ones
+//! have a hash table from ids to slots.
 
 use core::cell::Cell;
 
@@ -17,18 +20,20 @@ const SCANNED_MAX: usize = 4;
 #[derive(Clone, Default)]
 pub(super) struct SlotsById(HashTable<Found>);
 
-fn found(id: Dot, slot: u32, seed: u64) -> Found {
+/// Returns the entry of the table for an item: its slot, and the low half of the hash of its id.
+fn table_entry(id: Dot, slot: u32, seed: u64) -> Found {
     Found { half: hash::of(by_id::hash(id.replica(), seed), &id.counter()) as u32, slot }
 }
 
 impl SlotsById {
     fn insert(&mut self, id: Dot, slot: u32, seed: u64) {
-        let found = found(id, slot, seed);
-        self.0.insert_unique(found.hash(), found, Found::hash);
+        let entry = table_entry(id, slot, seed);
+        self.0.insert_unique(entry.hash(), entry, Found::hash);
     }
 
+    /// Removes the entry of an item, if there is one, and frees the table once it is empty.
     pub(super) fn remove(&mut self, id: Dot, slot: u32, seed: u64) {
-        if let Ok(entry) = self.0.find_entry(found(id, slot, seed).hash(), |other| other.slot == slot) {
+        if let Ok(entry) = self.0.find_entry(table_entry(id, slot, seed).hash(), |other| other.slot == slot) {
             entry.remove();
         }
         if self.0.is_empty() {
@@ -36,6 +41,7 @@ impl SlotsById {
         }
     }
 
+    /// Returns true if the table has the right size for a list of so many items.
     #[cfg(test)]
     pub(super) fn is_index_of(&self, items: usize) -> bool {
         self.0.len() == items || self.0.is_empty() && items <= SCANNED_MAX
@@ -47,7 +53,7 @@ impl SlotsById {
 }
 
 impl<M: Removable> Items<M> {
-    /// Returns the slot of the item with this id, if that is there.
+    /// Returns the slot of the item with this id, or `None` if the list does not show such an item.
     pub(super) fn slot_by_id(&self, id: Dot) -> Option<u32> {
         // Two items have one id only if two replicas write under one id. Then the first in the list counts.
         let first = Cell::new(None::<(u32, Point)>);
@@ -63,8 +69,8 @@ impl<M: Removable> Items<M> {
         if table.is_empty() {
             self.items.slots().for_each(|(slot, _)| consider(slot));
         } else {
-            // A search that finds nothing passes all items with this hash.
-            let wanted = found(id, 0, self.items.seed());
+            // The predicate always returns false, so that the search visits every item with this hash.
+            let wanted = table_entry(id, 0, self.items.seed());
             table.find(wanted.hash(), |other| {
                 (other.half == wanted.half).then(|| consider(other.slot));
                 false

@@ -1,4 +1,8 @@
-//! Adds new items from [rows](crate::state::rows). They follow each other in one branch, as single inserts would put them.
+//! Adds new items from [rows](crate::state::rows), which encode the data of many items as one edit.
+//!
+//! The items follow each other in one *branch* of the sequence, as single inserts would put them. The *rule* of a
+//! branch says whether its items are whole; see `rule.rs`. The functions that read rows call `visit` with the dots and
+//! the place of each entry that they add, and return `None` if the rows do not fit the type.
 
 use alloc::boxed::Box;
 
@@ -15,6 +19,7 @@ type Visit<'v, M> = &'v mut dyn FnMut(DotRun, <Items<M> as DotStore>::Place);
 /// Goes to the content of the next item. Returns false if there is none.
 type NextItem<'n> = &'n mut dyn FnMut(&mut RowReader<'_>) -> bool;
 
+/// Returns the rule for the items of a list whose rows have this tag.
 fn rule_of(tag: Tag) -> Rule {
     if tag.is_whole() { Rule::Whole } else { Rule::EditWins }
 }
@@ -28,9 +33,11 @@ impl<M: Removable> Edit<'_, Items<M>> {
         let first = fill.dots.first();
         let rule = rule_of(rows.tag());
 
+        // The caller falls back to single inserts, which can change the branch or move neighbours.
         let (branch, misplaced) = self.branch_for(index, first, rule);
         let has_rule = !rule.is_whole() || Rule::of(&branch) == rule;
-        if !misplaced.is_empty() || !has_rule || rows.count() > 1 && !Sequence::has_room(&branch, fill.dots.last()) {
+        let lacks_room = || rows.count() > 1 && !Sequence::has_room(&branch, fill.dots.last());
+        if !misplaced.is_empty() || !has_rule || lacks_room() {
             return Ok(None);
         }
 
@@ -58,6 +65,8 @@ impl<M: Removable> Items<M> {
         self.add_items(Rule::Value.branch(row.next_dot()), row, &mut |_| core::mem::take(&mut is_first), visit)
     }
 
+    /// Adds an item to `branch` for as long as `next_item` finds another in the rows. The number of an item in the
+    /// branch follows from its dot.
     fn add_items(
         &mut self,
         branch: Branch,
@@ -73,6 +82,8 @@ impl<M: Removable> Items<M> {
         while next_item(row) {
             name.index = name.branch.index_of(row.next_dot())?;
             let slot = self.enter(&name);
+
+            // The item is settled even if its data does not fit, so that the list stays valid.
             let done = self.fill_item(slot, row, visit);
             self.settle(slot, true);
             done?;
@@ -80,7 +91,8 @@ impl<M: Removable> Items<M> {
         Some(())
     }
 
-    /// Adds the items of a list that has never had any. Their order and their index are made at the end, in one go.
+    /// Does the work of [`add_items`](Self::add_items) for a list that has never had items, and a branch at the root.
+    /// The sequence and the index of ids are built once at the end, which saves a search for each item.
     fn add_first_items(
         &mut self,
         branch: Branch,
@@ -107,7 +119,7 @@ impl<M: Removable> Items<M> {
         done
     }
 
-    /// Gives the item in a slot its insertion and its data.
+    /// Marks the item in a slot as inserted, which takes one dot, and reads its data from the rows.
     fn fill_item(&mut self, slot: u32, row: &mut RowReader<'_>, visit: Visit<'_, M>) -> Option<()> {
         let item = self.items.at_mut(slot);
         item.is_inserted = true;

@@ -99,16 +99,21 @@ impl<M: Removable> Items<M> {
         !Rule::of(&item.branch).is_whole() && self.find(item).is_some_and(|slot| !self.items.at(slot).1.is_inserted)
     }
 
-    /// Whether an item is a whole one whose insertion is gone, so that only a copy of that can keep it there.
+    /// Returns true for a whole item whose insertion is gone, so that only the copy that an undo writes can keep it
+    /// there.
     pub(super) fn is_restored(&self, item: &Name) -> bool {
         Rule::of(&item.branch).is_whole() && self.find(item).is_some_and(|slot| !self.items.at(slot).1.is_inserted)
     }
 
-    /// Adds the dots that a reader sees or does not see together with a whole item.
+    /// Answers a query about an entry that keeps a whole item there: adds the dots that come into view, or go out of
+    /// it, together with that item. Other queries are left as they are.
     pub(super) fn add_dependents(&self, item: &Name, query: &mut Query) {
+        // The keepers are the insertion and its copies. Nothing changes for a reader while one of them stays.
         let keepers = self.find(item).map(|slot| self.items.at(slot).1);
         let keepers = keepers
             .map_or(0, |item| usize::from(item.is_inserted) + item.kept.as_ref().map_or(0, |kept| kept.enables()));
+
+        // The values under a key of a whole map hide each other, so there all items are affected.
         let (found, is_all_items) = match (query, Rule::of(&item.branch)) {
             (Query::Reveal(reveal), _) if keepers > reveal.going => return,
             (Query::Reveal(Reveal { found, .. }) | Query::Near(Near { found, .. }), Rule::Value) => (found, true),

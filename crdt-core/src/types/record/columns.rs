@@ -45,6 +45,8 @@ impl<'s> Columns<'s> {
         self.push(name.into(), F::KIND, present, move |to| F::encode_many(&fields, to));
     }
 
+    /// Adds the column of one field, unless no struct has it. `present` has the indexes of the structs that do, and
+    /// `write` encodes their stores later, when the columns are in order.
     pub(super) fn push(
         &mut self,
         name: Cow<'s, str>,

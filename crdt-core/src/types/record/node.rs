@@ -312,7 +312,11 @@ common_kinds! {
 }
 
 impl Node {
-    /// Passes rows on. Returns false unless this node is a container.
+    /// Passes the rows in `built`, which are the data of new items or keys, down to the container that they are for.
+    /// `way` is an entry whose path leads there, and `depth` is the number of levels that are left. `visit` gets the
+    /// dots and places of the added entries.
+    ///
+    /// Returns false, and changes nothing, unless this node is a container of the kind that `way` expects.
     pub(super) fn graft_store(
         &mut self,
         way: &NodeEntry,

@@ -7,7 +7,9 @@ use crate::types::list::ItemPlace;
 use crate::types::tree::TreePlace;
 use crate::{Dot, Edit, Timestamp, Value};
 
-/// Follows a place down to its register. See [`Swap`](crate::state::edit::overwrite::Swap).
+/// Replaces one write of a register by `write` with the new `dot`, and returns the old write. The place of that write
+/// has the slot at each level, so no key is looked up on the way down. See
+/// [`Swap`](crate::state::edit::overwrite::Swap).
 pub(crate) fn swap<K: Name>(nodes: &mut Nodes<K>, (slot, place): &(u32, NodePlace), dot: Dot, write: Write) -> Write {
     match (nodes.node_in_slot(*slot), place) {
         (Node::LwwRegister(register), NodePlace::LwwRegister(slot)) => register.swap(*slot, dot, write),

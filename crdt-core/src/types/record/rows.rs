@@ -1,4 +1,7 @@
 //! Builds the fields of a struct and the keys of a map from [rows](crate::state::rows).
+//!
+//! A *node* is the store of one kind under one name. Each function calls `visit` with the dots and the place of each
+//! entry that it adds, and returns `None` if the rows do not fit.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -20,6 +23,7 @@ impl Document {
 }
 
 impl<K: Name> Nodes<K> {
+    /// Reads the body of a struct or a map, and adds each field or key with its data.
     pub(super) fn add_children(&mut self, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
         let is_whole_map = row.tag().is_whole();
         self.reserve_fields(row.field_count());
@@ -41,10 +45,12 @@ impl<K: Name> Nodes<K> {
         Some(())
     }
 
+    /// Reads the body of a node of this kind, and adds it under a name.
     fn add_node(&mut self, name: K, kind: Kind, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
         self.add_under(name, kind, |slot, node| node.add_row(row, &mut |dots, place| visit(dots, (slot, place))))
     }
 
+    /// Reads the value for a key of a whole map. That is stored as the only item of a list under the key.
     fn add_whole_value(&mut self, key: K, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
         self.add_under(key, Kind::List, |slot, node| {
             let Node::List(values) = node else { return None };
@@ -52,11 +58,14 @@ impl<K: Name> Nodes<K> {
         })
     }
 
-    /// Adds the register of a value of JSON, and beside that its content; see `json/shown.rs`.
+    /// Reads a value of JSON, and adds it under a key. A register gets the scalar, or the tag that marks a container.
+    /// The content of a container lies beside that register; see `json/shown.rs`.
     fn add_json_value(&mut self, key: K, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
         let tag = row.tag();
         let stamp = if tag.is_timed() { row.take_stamp() } else { row.stamp() };
         let value: Value = row.element()?;
+
+        // A container may get an id, which keeps its content apart from that of others under the same key.
         let id = tag.has_content_id().then(|| content_id(row.next_dot(), stamp));
         let value = match &id {
             Some(id) => Value::List([id.clone(), value].into()),
@@ -68,6 +77,7 @@ impl<K: Name> Nodes<K> {
             return Some(());
         }
 
+        // The content lies right under the key, or else under its id in a map there.
         let kind = row.read_tag()?;
         let Some(id) = id else { return self.add_node(key, kind, row, visit) };
         self.add_under(key, Kind::OrMap, |slot, node| {

@@ -26,6 +26,7 @@ impl<'a, 'name> Slot<'a, 'name> {
         }
     }
 
+    /// Returns the data of this kind, if there is any.
     pub(crate) fn get(self, kind: Kind) -> Option<&'a Node> {
         match self {
             Self::Empty => None,

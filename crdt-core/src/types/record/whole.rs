@@ -38,7 +38,8 @@ impl Edit<'_, DocumentMap> {
         self.value(key, name)
     }
 
-    /// Inserts values under keys that hold nothing.
+    /// Inserts the keys and values of some rows. The keys must hold nothing. Like any edit of the map, it first removes
+    /// the hidden edits of removed values.
     pub(crate) fn insert_whole_rows(&mut self, rows: &Rows, times: Times) -> Written {
         self.sweep(DocumentMap::add_remains);
         self.add_keys(rows, times)

@@ -74,7 +74,7 @@ impl Branch {
         Self::below(above.cloned(), hook, head)
     }
 
-    /// The same without a copy of the branch above.
+    /// Like [`new`](Self::new), but takes the branch above by value, which saves a change of its reference count.
     pub(crate) fn below(above: Option<Self>, hook: Hook, head: Dot) -> Self {
         let (depth, root) = above.as_ref().map_or((1, hook.index), |above| (above.depth() + 1, above.root()));
         Self(Arc::new(Node { above, hook, head, depth, root }))
@@ -160,7 +160,8 @@ impl Branch {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
-    /// A hash of where it lies in memory.
+    /// Returns a hash of the branch's address in memory. Clones share it, while an equal branch that was built apart
+    /// does not.
     pub(crate) fn address_hash(&self) -> u64 {
         crate::collections::hash::of(0, &Arc::as_ptr(&self.0).addr())
     }

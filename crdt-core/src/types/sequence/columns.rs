@@ -109,7 +109,8 @@ impl<'s> Listed<'s> {
     }
 }
 
-/// Writes sequences, none of which is empty, without what their elements are.
+/// Writes the branches and the positions of the elements of some sequences, none of which is empty. The caller writes
+/// the content of the elements.
 pub(crate) fn write(sequences: &[&Sequence], to: &mut Encoder<'_>) {
     to.has_sequence = true;
     let listed: Vec<Listed<'_>> = sequences.iter().map(|sequence| Listed::of(sequence)).collect();
@@ -122,6 +123,8 @@ pub(crate) fn write(sequences: &[&Sequence], to: &mut Encoder<'_>) {
     listed.iter().for_each(|listed| listed.write(&replicas, to));
 }
 
+/// Writes a hook, which says where a branch hangs on the one above it: the index of an element, a side, and a rank
+/// among the branches there. The usual rank 0 takes no bytes.
 pub(super) fn write_hook(hook: &Hook, to: &mut Encoder<'_>) {
     let is_ranked = hook.rank != 0 || hook.side == Side::Same;
     let flags = u64::from(hook.side != Side::Left) << 1 | u64::from(is_ranked);
@@ -137,6 +140,7 @@ pub(super) fn write_hook(hook: &Hook, to: &mut Encoder<'_>) {
     }
 }
 
+/// Reads what [`write_hook`] wrote. Fails if the index or the rank is out of range.
 pub(super) fn read_hook(from: &mut Decoder<'_>) -> Result<Hook, DecodeError> {
     let head = from.varint()?;
     let index = u32::try_from(head >> 2).ok().filter(|index| *index < u32::MAX);
@@ -149,6 +153,7 @@ pub(super) fn read_hook(from: &mut Decoder<'_>) -> Result<Hook, DecodeError> {
         rank = whole.ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?;
     }
 
+    // A right hook that spells out the rank 0 stands for restored text.
     let side = match head & 3 {
         3 if rank == 0 => Side::Same,
         2 | 3 => Side::Right,

@@ -1,5 +1,9 @@
-//! Remembers the way to the last element that a link has carried. The next keystroke mostly goes on in the same branch, and has
-//! the same bytes but for its number there. `single.rs` spells a way anew.
+//! Caches the encoding of the last element that a connection has sent or received.
+//!
+//! An element is named by its index in a *branch*, which is a run by one writer, and by the *way* to that branch: the
+//! path of branches from the root. The next keystroke mostly goes on in the same branch, and then has the same bytes
+//! except for its index. On a miss, `single.rs` encodes or decodes the way in full. The cache lives in the *memo* of
+//! the encoder or decoder.
 
 use alloc::vec::Vec;
 
@@ -8,7 +12,8 @@ use super::branch::Branch;
 use super::single::{self, Layout, Replicas};
 use crate::codec::{Decoder, Encoder};
 
-/// The entry of a letter in a list has the ways of both.
+/// The kind of sequence that an element belongs to. Each has its own cache, because the entry of a letter in a list
+/// item has one way of each kind.
 #[derive(Clone, Copy)]
 pub(crate) enum Of {
     Letter,
@@ -19,23 +24,24 @@ pub(crate) enum Of {
 #[derive(Default)]
 struct LastWays([Option<Way>; 2]);
 
-/// The way to a branch, in its canonical spelling.
+/// The way to a branch, with its canonical bytes.
 struct Way {
     branch: Branch,
     replicas: Replicas,
     /// All that follows the replicas, apart from the element.
     bytes: Vec<u8>,
-    /// Where the element goes in.
+    /// The offset in `bytes` at which the element belongs.
     gap: usize,
 }
 
 impl Way {
-    /// Takes a way that was written or read. It ends where `buffer` ends.
+    /// Copies the bytes of a way that was just written or read, without its element. They end where `buffer` ends.
     fn new(branch: &Branch, replicas: Replicas, Layout { start, element }: Layout, buffer: &[u8]) -> Self {
         let bytes = [&buffer[start..element.start], &buffer[element.end..]].concat();
         Self { branch: branch.clone(), replicas, bytes, gap: element.start - start }
     }
 
+    /// Writes the sequence whose only element is at `index` in this branch.
     fn write(&self, index: u32, to: &mut Encoder<'_>) {
         let (before, after) = self.bytes.split_at(self.gap);
         single::write_replicas(&self.replicas, to);
@@ -44,7 +50,8 @@ impl Way {
         to.raw(after);
     }
 
-    /// Reads an element of this branch, behind the replicas. For other bytes, it leaves the decoder as it was.
+    /// Reads an element, behind the replicas, if the bytes are those of this way. Otherwise it returns `None`, and
+    /// leaves the decoder as it was.
     fn read(&self, from: &mut Decoder<'_>) -> Option<Name> {
         let (before, after) = self.bytes.split_at(self.gap);
         let mut ahead = from.fork();
@@ -56,7 +63,8 @@ impl Way {
     }
 }
 
-/// Skips the next bytes if they are these. It compares words, as `memcmp` goes byte by byte in WebAssembly.
+/// Consumes as many bytes as `expected` has, and returns `None` if they differ. It compares words, as `memcmp` goes
+/// byte by byte in WebAssembly.
 fn skip(expected: &[u8], from: &mut Decoder<'_>) -> Option<()> {
     let (words, rest) = from.raw(expected.len()).ok()?.as_chunks();
     let (expected_words, expected_rest) = expected.as_chunks();
@@ -64,7 +72,8 @@ fn skip(expected: &[u8], from: &mut Decoder<'_>) -> Option<()> {
     (words.iter().zip(expected_words).all(is_same) && rest == expected_rest).then_some(())
 }
 
-/// Writes a sequence with one element, or returns `None` if only the general writer can.
+/// Writes the sequence whose only element is at `index` in `branch`, from the cache if that has the branch. Returns
+/// `None` if only the general writer can write it.
 pub(crate) fn write(of: Of, branch: &Branch, index: u32, to: &mut Encoder<'_>) -> Option<()> {
     let Some(memo) = to.memo else { return single::write(branch, index, to).map(drop) };
     memo.with(|LastWays(ways): &mut LastWays| {
@@ -81,7 +90,8 @@ pub(crate) fn write(of: Of, branch: &Branch, index: u32, to: &mut Encoder<'_>) -
     })
 }
 
-/// Reads a sequence with one element, or returns `None` and leaves the verdict to the general reader.
+/// Reads a sequence with one element, and returns the name of that. It tries the cache first. Returns `None` for other
+/// bytes, on which the general reader then decides.
 pub(crate) fn read(of: Of, from: &mut Decoder<'_>) -> Option<Name> {
     let replicas = single::read_replicas(from)?;
     let Some(memo) = from.memo else { return single::read(&replicas, None, from).map(|(name, _)| name) };

@@ -1,4 +1,9 @@
 //! Puts many elements in order at once, by one walk through the tree of their branches.
+//!
+//! A sequence is a tree of *branches*. A branch is a run of elements by one writer, its *head* is the dot of its first
+//! element, and its *hook* says where it hangs on the branch above. A *span* is a run of consecutive elements of one
+//! branch. The walk is in order: it emits the elements of a branch up to the hook of its next child, then all of that
+//! child, and so on. That avoids one search for each span.
 
 use alloc::vec::Vec;
 
@@ -11,6 +16,15 @@ use crate::collections::sort::Sort as _;
 /// So many elements fill several leaves of the rope.
 const LONG: u32 = 1_024;
 
+/// How far the walk has got in one branch.
+#[derive(Clone, Copy)]
+struct Progress {
+    /// The index of the next child among those of the branch.
+    next_child: usize,
+    /// The index of the branch's next span among all spans. It is out of range if the branch has none.
+    next_span: usize,
+}
+
 impl Sequence {
     /// Puts elements without text into a sequence that has branches and no elements yet. The spans of a branch must stand
     /// beside each other, ascending.
@@ -22,13 +36,19 @@ impl Sequence {
             spans.retain(|span| !is_restored(span));
             self.walk(core::mem::replace(&mut spans, restored));
         }
+
+        // Restored text shares its places with other elements, so it is always put in one span at a time.
         spans.into_iter().for_each(|span| self.put(self.placed(span), ""));
     }
 
+    /// Builds the rope from spans, none of which is restored text, by an in-order walk through all branches. It needs
+    /// no stack, as each branch knows its parent and how far it has got.
     fn walk(&mut self, mut spans: Vec<Span>) {
         spans.iter().for_each(|span| self.order.hold(span.branch, span.len));
         let order = &self.order;
-        // Each child with how many elements of the branch above stand before it.
+
+        // Lists the slot of each branch, after the number of elements of its parent that stand before it. They are then
+        // grouped by parent, and sorted within each group.
         let children: Vec<(u32, u32)> = (1..order.slots() as u32)
             .filter(|slot| !order.known(*slot).is_restored())
             .map(|slot| (order.hook(slot).1.after(), slot))
@@ -42,12 +62,13 @@ impl Sequence {
                 .order_by(|one, other| one.0.cmp(&other.0).then_with(|| place(one.1).cmp(&place(other.1))));
         }
 
-        // For each branch, which of its children is next, and which of all spans.
-        let mut next = alloc::vec![(0, usize::MAX); order.slots()];
-        spans.iter().enumerate().rev().for_each(|(at, span)| next[span.branch as usize].1 = at);
+        let mut progress = alloc::vec![Progress { next_child: 0, next_span: usize::MAX }; order.slots()];
+        spans.iter().enumerate().rev().for_each(|(at, span)| progress[span.branch as usize].next_span = at);
+
         let mut branch = ROOT;
         loop {
-            let (next_child, next_span) = &mut next[branch as usize];
+            // Emits the elements of this branch that stand before its next child.
+            let Progress { next_child, next_span } = &mut progress[branch as usize];
             let child = children.of(branch).get(*next_child);
             let end = child.map_or(u32::MAX, |(after, _)| *after);
             while let Some(span) = spans.get_mut(*next_span).filter(|span| span.branch == branch && span.index < end) {
@@ -57,6 +78,7 @@ impl Sequence {
                 *next_span += usize::from(span.len == 0);
             }
 
+            // Descends into that child, or returns to the parent after the last one.
             match child {
                 Some((.., child)) => (*next_child, branch) = (*next_child + 1, *child),
                 None if branch == ROOT => break,

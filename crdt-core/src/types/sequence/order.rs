@@ -1,4 +1,8 @@
 //! The order of all elements of a sequence, known from their names alone.
+//!
+//! A sequence is a tree of *branches*. A branch is a run of elements by one writer, its *head* is the dot of its first
+//! element, and its *hook* says where it hangs on the branch above. Each known branch has a *slot* here. A *landmark*
+//! caches the slot of a deep branch, so that a lookup need not walk up to the root.
 
 use core::cmp::Ordering;
 
@@ -38,37 +42,49 @@ pub(crate) struct Order {
     table: HashTable<u32>,
     /// The branch that was looked up last. Most edits go on there.
     recent: u32,
-    /// Some deep branches that were looked up: the caller's copy, the copy here, and its slot. A lookup walks up only to the
-    /// nearest of them. Otherwise each new branch, which takes a peer four bytes, could cost a thousand steps.
+    /// Some deep branches that were looked up. A lookup walks up only to the nearest of them. Otherwise each new
+    /// branch, which takes a peer four bytes, could cost a thousand steps.
     landmarks: Option<Box<Landmarks>>,
     seed: u64,
 }
 
+/// A deep branch that was looked up.
+#[derive(Clone)]
+struct Landmark {
+    /// The caller's copy of the branch. Holding it keeps its address from being used again.
+    theirs: Branch,
+    /// The copy that the slot had then.
+    ours: Branch,
+    slot: u32,
+}
+
 #[derive(Clone, Default)]
 struct Landmarks {
-    all: Vec<(Branch, Branch, u32)>,
+    all: Vec<Landmark>,
     /// Finds them by the address of the caller's copy.
     table: HashTable<u32>,
 }
 
 impl Landmarks {
+    /// Returns the index in `all` of the landmark for this very copy of a branch.
     fn position(&self, theirs: &Branch) -> Option<usize> {
-        self.table.find(theirs.address_hash(), |at| self.all[*at as usize].0.is(theirs)).map(|at| *at as usize)
+        self.table.find(theirs.address_hash(), |at| self.all[*at as usize].theirs.is(theirs)).map(|at| *at as usize)
     }
 
-    fn insert(&mut self, landmark: (Branch, Branch, u32)) {
-        if let Some(at) = self.position(&landmark.0) {
+    /// Adds a landmark, or replaces the one for the same copy of its branch.
+    fn insert(&mut self, landmark: Landmark) {
+        if let Some(at) = self.position(&landmark.theirs) {
             self.all[at] = landmark;
             return;
         }
         let at = self.all.len() as u32;
         self.all.push(landmark);
-        let hash_of = |at: &u32| self.all[*at as usize].0.address_hash();
+        let hash_of = |at: &u32| self.all[*at as usize].theirs.address_hash();
         self.table.insert_unique(hash_of(&at), at, hash_of);
     }
 
     fn heap_bytes(&self) -> usize {
-        size_of::<Self>() + self.all.capacity() * size_of::<(Branch, Branch, u32)>() + self.table.allocation_size()
+        size_of::<Self>() + self.all.capacity() * size_of::<Landmark>() + self.table.allocation_size()
     }
 }
 
@@ -84,8 +100,9 @@ struct Node {
     uses: u32,
 }
 
-/// A branch is found by what it hangs on and how. Replicas may write under one id by mistake, so its head alone is not
-/// enough. The id in it is hashed on its own, as somebody may have chosen it; see `by_id.rs`.
+/// Hashes a branch for the table of slots, by the slot `above` it, its hook and its head. Replicas may write under one
+/// id by mistake, so the head alone is not enough. The id in it is hashed on its own, as somebody may have chosen it;
+/// see `by_id.rs`.
 fn hash(seed: u64, above: u32, branch: &Branch) -> u64 {
     let hook = branch.hook();
     let head = branch.head();
@@ -111,7 +128,7 @@ impl Order {
         Self { nodes: Vec::from([root]), free, table, recent: ROOT, landmarks: None, seed }
     }
 
-    /// Makes the order of one branch at the root, which so many elements need.
+    /// Makes an order with one branch, which hangs at the root and begins with this number of `uses`.
     pub(super) fn of_one(branch: Branch, uses: u32, seed: u64) -> Self {
         let root = Node { branch: None, above: ROOT, jump: ROOT, depth: 0, uses: 1 };
         let only = Node { branch: Some(branch), above: ROOT, jump: ROOT, depth: 1, uses };
@@ -190,17 +207,19 @@ impl Order {
         slot
     }
 
-    /// The slot of the nearest landmark on the way up from a branch, or the root.
+    /// Returns the slot of the nearest valid landmark on the path from a branch up to the root, or else the root.
     fn landmark_above(&self, branch: &Branch) -> u32 {
         let slot_of = |step: &Branch| {
             let landmarks = self.landmarks.as_ref()?;
-            let (_, ours, slot) = &landmarks.all[landmarks.position(step)?];
+            let Landmark { ours, slot, .. } = &landmarks.all[landmarks.position(step)?];
             // The slot may have been freed since.
             self.branch(*slot)?.is(ours).then_some(*slot)
         };
         branch.way_up().filter(|step| step.depth().is_multiple_of(LANDMARKS_APART)).find_map(slot_of).unwrap_or(ROOT)
     }
 
+    /// Records that the caller's branch `theirs` lies in `slot`. It records the copy in that slot too, as names that
+    /// are read from this sequence have that one.
     fn note_landmark(&mut self, theirs: &Branch, slot: u32) {
         // A landmark keeps the caller's branches in memory, so their number has a limit.
         if self.landmarks.as_ref().is_some_and(|it| it.all.len() > 4 * self.len() / LANDMARKS_APART as usize) {
@@ -208,7 +227,7 @@ impl Order {
         }
         let ours = self.known(slot).clone();
         for copy in [theirs, &ours] {
-            self.landmarks.get_or_insert_default().insert((copy.clone(), ours.clone(), slot));
+            self.landmarks.get_or_insert_default().insert(Landmark { theirs: copy.clone(), ours: ours.clone(), slot });
         }
     }
 
@@ -422,7 +441,7 @@ impl Order {
     }
 
     pub(crate) fn heap_bytes(&self) -> usize {
-        // A branch lies apart, with two counts.
+        // Each branch is an allocation of its own, with two reference counts.
         const BRANCH_BYTES: usize = 80;
         self.nodes.capacity() * size_of::<Node>()
             + self.free.capacity() * size_of::<u32>()

@@ -114,7 +114,8 @@ impl Sequence {
         is_single(branch) && branches_for(elements, branch.depth()) > 1
     }
 
-    /// Whether the elements that a writer inserts right behind a new one of this branch go on there, up to the dot `last`.
+    /// Returns true if a writer can append elements to a new one of this branch, up to the dot `last`, without starting
+    /// another branch.
     pub(crate) fn has_room(branch: &Branch, last: Dot) -> bool {
         may_go_on(branch, last)
     }
@@ -257,9 +258,12 @@ fn is_between(order: &Order, place: &Place, head: Dot, before: Point, after: Opt
         && after.is_none_or(|after| order.compare_new(place.0, &place.1, head, after) == Ordering::Less)
 }
 
-/// A place further up: beside a branch on the way to the root. Of those that lie between the neighbours, the topmost is best.
+/// Returns a place nearer to the root than `place` that also lies between the neighbours `before` and `after`, or
+/// `place` itself if there is none. It tries the places beside each branch on the path to the root, and the topmost one
+/// wins.
 ///
-/// This keeps names short. Others can go there, too, so it is only for the first element of a passage.
+/// This keeps names short. Others can go there, too, so it is only for the first element of a passage, whose dot is
+/// `head`.
 fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head: Dot, middle: Option<Middle>) -> Place {
     let is_too_deep = order.depth(place.0) >= 2 * DEEP;
     let mut found = None;
@@ -270,6 +274,8 @@ fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head:
     };
     while branch != ROOT && !holds_both(branch) {
         let (above, hook) = order.hook(branch);
+
+        // Only a place in the upper half of the usual depths is worth it. From a very deep place, any first gain is.
         if order.depth(above) < DEEP / 2 || (is_too_deep && found.is_none()) {
             let child = |point: Point| order.towards(above, point.branch).map(|child| *order.hook(child).1);
             let (left, right) = (child(before), after.and_then(child));
@@ -278,6 +284,9 @@ fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head:
                 let is_free = left != Some(place.1) && right != Some(place.1);
                 is_free && !place.1.is_reserved() && is_between(order, place, head, before, after)
             };
+
+            // The candidates are one step of rank to either side of this branch, and halfway between the branches that
+            // hold the two neighbours.
             let between = left.zip(right).and_then(|(left, right)| halfway(&left, &right, middle));
             let beside = [-STEP, STEP].map(|step| Some(Hook { rank: hook.rank.checked_add(step)?, ..*hook }));
             let mut places = beside.into_iter().chain([between]).flatten().map(|hook| (above, hook));

@@ -38,7 +38,8 @@ impl Name {
 }
 
 impl Branch {
-    /// Adds the writers of the characters that this branch restores, or hangs on.
+    /// Adds the writer of each branch above this one to `basis`, which lists whose edits an entry rests on. Restored
+    /// text keeps the characters of the branch right above it. All other branches are only referred to.
     pub(crate) fn add_basis(&self, basis: &mut Basis) {
         let mut branch = self;
         let mut bond = if self.hook().side == Side::Same { Bond::Keeps } else { Bond::Refers };
@@ -73,7 +74,8 @@ impl Sequence {
         Span::new(Point { branch: span.owner(), index: span.index - shift }, span.len)
     }
 
-    /// All elements as their branches number them: first those that a reader sees, in order.
+    /// Returns all elements that have a live dot, as spans in the branches that own those dots. First come those that a
+    /// reader sees, in order, and then the covered ones.
     pub(super) fn all_owned(&self) -> Vec<Span> {
         let mut spans: Vec<_> = self.live().map(|span| self.owned(&span)).collect();
         for ((place, _), &(restored, _)) in self.covered.iter() {

@@ -1,4 +1,11 @@
-//! What a sequence holds, in order.
+//! The elements of a sequence in their order, with their text.
+//!
+//! A *span* is a run of neighbouring elements with consecutive numbers in one *branch*, which is a run by one writer. A
+//! span of removed elements is a *grave*: a tombstone that has no text and is kept only for a while. Spans lie in
+//! *leaves*, and leaves in *blocks*. A *gap* is a position between two elements. Indexes and lengths count only the
+//! elements that a reader sees.
+//!
+//! Two caches make edits near the last one cheap: the `Finger` for searches by name, and `Recent` for those by index.
 
 mod leaf;
 mod lines;
@@ -246,7 +253,8 @@ impl Rope {
         (gap.offset > 0).then(|| (Gap { offset: 0, ..gap }, span.take(gap.offset)))
     }
 
-    /// What follows a gap, with the gap right before it: the rest of a span, or the next one.
+    /// Returns the elements that follow a gap, up to the end of their span, with the gap right before them. At the end
+    /// of a span, that is the whole next span. Returns `None` at the end of the rope.
     #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn after(&self, gap: Gap) -> Option<(Gap, Span)> {
         #[cfg(test)]
@@ -325,7 +333,7 @@ impl Rope {
         self.blocks.iter().through(|block| &block.leaves).through(|leaf| &leaf.spans).copied()
     }
 
-    /// All texts, in order.
+    /// Iterates over the text of each leaf, in order.
     pub(crate) fn texts(&self) -> impl Iterator<Item = &str> + Clone {
         self.blocks.iter().through(|block| block.leaves.iter().map(|leaf| &*leaf.text))
     }
@@ -391,7 +399,8 @@ impl Rope {
         self.recent.tail.filter(|tail| tail.elements == elements).map(|tail| tail.branch)
     }
 
-    /// Appends a span to the last insert. Returns false if it does not go on there, or if the leaf has no room.
+    /// Appends a span to the last insert without a search, which is the short path for typing. Returns false, and
+    /// changes nothing, if the span does not continue that insert, or if the leaf has no room.
     #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn type_on(&mut self, span: Span, text: &str) -> bool {
         let Recent { block, leaf, tail: Some(tail), .. } = &mut self.recent else {
@@ -422,10 +431,13 @@ impl Rope {
         true
     }
 
-    /// Puts a span into a gap. `is_last` says that nothing of its branch, and nothing that hangs on that, stands behind the gap.
+    /// Inserts a span with its text at a gap. `is_last` says that nothing of its branch, and nothing that hangs on
+    /// that, stands behind the gap. Then [`type_on`](Self::type_on) may continue it.
     pub(crate) fn insert(&mut self, gap: Gap, span: Span, text: &str, is_last: bool) {
         let len = extent(span.shown(), text);
         let has_break = has_break(text);
+
+        // An empty rope needs a first leaf. Behind a shared leaf, a new one saves copying the shared text.
         if self.leaf(gap).is_none_or(Leaf::is_shared) && self.is_end_of_leaf(gap) {
             let gap =
                 self.add_leaf(gap, Leaf { spans: Vec::from([span]), text: Letters::Own(text.into()), len, has_break });
@@ -445,6 +457,7 @@ impl Rope {
         block.has_break |= has_break;
         leaf.len += len;
 
+        // The span extends the one before it, or else becomes a new one. In the middle of a span, it splits that.
         let whole = leaf.spans[gap.span];
         let mut at = gap.span;
         if gap.offset == whole.len && whole.goes_on_in(&span) {
@@ -462,6 +475,8 @@ impl Rope {
 
         leaf.join(at);
         self.finger.set(Gap { span: at, ..gap });
+
+        // Remembers the end of this insert for the next keystroke.
         let elements = self.recent.before_leaf + before + len.len;
         self.recent.tail = (is_last && span.restored == ROOT).then_some(Tail {
             span: at,
@@ -472,12 +487,13 @@ impl Rope {
         self.settle(gap);
     }
 
-    /// Whether nothing of its leaf follows a gap. That holds in an empty rope, too.
+    /// Returns true if nothing of its leaf follows a gap, or if the rope is empty.
     pub(crate) fn is_end_of_leaf(&self, gap: Gap) -> bool {
         self.leaf(gap).is_none_or(|leaf| gap.span + 1 == leaf.spans.len() && gap.offset == leaf.spans[gap.span].len)
     }
 
-    /// Returns the leaf whose shared text is exactly the elements that follow a gap.
+    /// Returns the leaf of a gap if its text is shared and has exactly `elements` elements. A run of that length behind
+    /// the gap is then the whole leaf.
     pub(crate) fn shared_leaf(&self, gap: Gap, elements: u32) -> Option<&Leaf> {
         self.leaf(gap).filter(|leaf| leaf.is_shared() && leaf.len.len == elements as usize)
     }
@@ -489,6 +505,7 @@ impl Rope {
         self.len += len;
         self.recent = Recent::default();
 
+        // Only an empty rope has no block at the gap.
         let Some(block) = self.blocks.get_mut(gap.block) else {
             self.blocks = Vec::from([Block { leaves: Vec::from([leaf]), len, has_break }]);
             return Gap::default();
@@ -499,6 +516,7 @@ impl Rope {
         block.has_break |= has_break;
         self.sums.change(gap.block, |sum| *sum += len);
 
+        // If the block has to be split, the new leaf may end up in its second part.
         let mut start = Gap { block: gap.block, leaf: gap.leaf + 1, span: 0, offset: 0 };
         if block.leaves.len() > LEAVES_MAX {
             self.split_block(gap.block);
@@ -511,13 +529,15 @@ impl Rope {
         start
     }
 
-    /// Takes out elements that follow a gap in its span. If `remember` is set, their place stays. Returns whether that
-    /// makes a new grave: whoever deletes letter by letter leaves only one.
+    /// Removes elements that follow a gap in its span. With `remember`, a grave takes their place. Returns true if that
+    /// is a new grave, and not joined with a neighbour: deleting letter by letter leaves only one.
     pub(crate) fn remove(&mut self, gap: Gap, elements: u32, remember: bool) -> bool {
         let first = self.approach(gap);
         let block = &mut self.blocks[gap.block];
         let leaf = &mut block.leaves[gap.leaf];
         let whole = leaf.spans[gap.span];
+
+        // A grave has no text, and counts in no length.
         if !whole.is_dead() {
             let start = leaf.byte_at(first);
             let end = leaf.byte_at(first + elements as usize);
@@ -533,6 +553,7 @@ impl Rope {
             self.sums.change(gap.block, |sum| *sum -= len);
         }
 
+        // The span falls into up to three parts.
         let gone = Span { age: 1, restored: ROOT, ..whole.skip(gap.offset).take(elements) };
         let before = whole.take(gap.offset);
         let after = whole.skip(gap.offset + elements);
@@ -540,10 +561,11 @@ impl Rope {
         let at = gap.span;
         let mut is_new = false;
         if remember && before.len > 0 && after.len == 0 && spans.get(at + 1).is_some_and(|next| gone.goes_on_in(next)) {
-            // The backspace key.
+            // The end of a span joins the grave behind it, as with the backspace key. No span has to be shifted.
             spans[at] = before;
             spans[at + 1] = gone.take(elements + spans[at + 1].len);
         } else {
+            // The parts are listed backwards, because each is inserted before the previous one.
             let parts = [(after, after.len > 0), (gone, remember), (before, before.len > 0)];
             let mut parts = parts.iter().filter(|(_, stays)| *stays).map(|(part, _)| *part);
             match parts.next() {
@@ -561,7 +583,8 @@ impl Rope {
         is_new
     }
 
-    /// Gives each element its character, where they were put in without. There must be as many.
+    /// Distributes a text over a rope whose spans were inserted without one, and recomputes all lengths. The text must
+    /// have one character for each element that a reader sees.
     pub(crate) fn fill(&mut self, mut text: &str) {
         let mut left = self.len.len;
         // What is remembered of the last change counts bytes, too.
@@ -571,6 +594,8 @@ impl Rope {
             let mut at = 0;
             while let Some(leaf) = block.leaves.get_mut(at) {
                 let (here, rest) = text.split_at(byte_at(text, left, leaf.len.len));
+
+                // A large leaf whose text would be slow to search is replaced by ordinary ones, which are filled next.
                 if leaf.len.len == LARGE && !may_stay_large(here) {
                     let mut short = Self::of(&mut leaf.spans);
                     let mut after = block.leaves.split_off(at + 1);
@@ -599,6 +624,8 @@ impl Rope {
         }
 
         self.sums = Sums::of(&self.blocks);
+
+        // Cutting up large leaves may have overfilled their blocks.
         for at in (0..self.blocks.len()).rev() {
             if self.blocks[at].leaves.len() > LEAVES_MAX {
                 self.split_block(at);

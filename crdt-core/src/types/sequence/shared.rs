@@ -1,4 +1,8 @@
-//! Copies a run of text from one sequence to another. Large leaves are shared, so the parts of a sync stay where they were decoded.
+//! Copies a run of text from one sequence to another.
+//!
+//! The text of a sequence lies in the *leaves* of a rope. A large leaf keeps its text behind a reference count, so a
+//! copy can share it. Then the parts of a sync stay in memory where they were decoded. A *span* is a run of consecutive
+//! elements in one branch.
 
 use alloc::string::String;
 
@@ -8,7 +12,8 @@ use super::{Meeting, Sequence};
 use crate::DotRun;
 
 impl Sequence {
-    /// Puts elements into a branch. Their text lies in the branch `theirs` of another sequence.
+    /// Inserts the characters with these dots into the branch in `slot`. Their text lies in the branch `theirs` of
+    /// `source`. Only a long run without restored text can share leaves.
     #[inline]
     pub(crate) fn copy(&mut self, dots: DotRun, slot: u32, source: &Self, theirs: u32) {
         let span = self.span(dots, slot);
@@ -18,9 +23,11 @@ impl Sequence {
         self.copy_long(span, source, source.span(dots, theirs));
     }
 
+    /// Inserts the span `rest` with the text of the span `theirs` of `source`. It shares each large leaf that lies
+    /// wholly in that span, where it can, and copies the text between those.
     #[inline(never)]
     fn copy_long(&mut self, mut rest: Span, source: &Self, theirs: Span) {
-        // The text since the last shared leaf, and its elements.
+        // The text since the last shared leaf that is not inserted yet, and its number of elements.
         let mut text = String::new();
         let mut len = 0;
         source.visit_pieces(theirs, &mut |piece, meeting| {
@@ -45,10 +52,13 @@ impl Sequence {
         }
     }
 
-    /// Puts in a span with the text of a leaf, if its place is new and lies between two leaves. Returns whether it has.
+    /// Inserts a span as a new leaf that shares the text of `leaf`. Returns false, and inserts nothing, unless all its
+    /// elements are new and belong in one gap at the end of a leaf.
     fn share(&mut self, span: Span, leaf: &Leaf) -> bool {
         let Meeting { gap, len, known, .. } = self.meet(&span);
         let fits = known.is_none() && len == span.len && self.rope.is_end_of_leaf(gap);
+
+        // Forgetting a tombstone changes the rope, so the gap is no longer valid then.
         if !fits || self.forget_taken_back(gap, span.first()) {
             return false;
         }

@@ -27,10 +27,11 @@ const MOVE: u64 = 1 << 2;
 const OWN_DOT: u64 = 1 << 3;
 
 impl<M: Removable> Forest<M> {
+    /// Encodes trees in the format that this module describes. The data of all nodes follows at the end, as one column.
     pub(super) fn write(trees: &[&Self], to: &mut Encoder<'_>) {
         to.has_sequence = true;
         let mut writing = Writing(Ids::with_seed(trees.first().map_or(0, |tree| tree.graph.nodes.seed())));
-        let mut full = Vec::new();
+        let mut node_data = Vec::new();
         let mut before = None;
         for Self { graph, data, .. } in trees {
             let mut nodes: Vec<_> = graph.nodes.slots().map(|(node, _)| node).collect();
@@ -42,25 +43,26 @@ impl<M: Removable> Forest<M> {
                 writing.dot(id, before.replace(id), to);
                 to.varint((graph.edges_of(node).count() as u64) << 1 | u64::from(data.is_some()));
                 graph.edges_of(node).for_each(|edge| writing.edge(id, graph.dot(edge), graph.edge(edge), to));
-                full.extend(data);
+                node_data.extend(data);
             }
         }
 
-        if !full.is_empty() {
-            M::encode_many(&full, to);
+        if !node_data.is_empty() {
+            M::encode_many(&node_data, to);
         }
     }
 
     pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let mut reading = Reading::default();
         let mut trees = Vec::new();
-        let mut full = Vec::new();
+        let mut node_data = Vec::new();
         for at in 0..count {
-            trees.push(Self::read_nodes(&mut reading, from, &mut |node| full.push((at, node)))?);
+            trees.push(Self::read_nodes(&mut reading, from, &mut |node| node_data.push((at, node)))?);
         }
 
-        let data = if full.is_empty() { Vec::new() } else { from.deeper(|from| M::decode_many(full.len(), from))? };
-        for ((at, node), data) in full.into_iter().zip(data) {
+        let data =
+            if node_data.is_empty() { Vec::new() } else { from.deeper(|from| M::decode_many(node_data.len(), from))? };
+        for ((at, node), data) in node_data.into_iter().zip(data) {
             // Nothing in a node is written as nothing.
             if data.is_bottom() {
                 return Err(from.error(DecodeErrorKind::NotCanonical));

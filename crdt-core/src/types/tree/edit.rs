@@ -1,4 +1,10 @@
 //! The cursor of a tree: everything but what is inside the nodes.
+//!
+//! An *edge* gives a node a parent and a position among its siblings. The first edge of a node is its *birth*, which
+//! has the rank 0, and each move is an edge of a higher rank. The greatest edge that has a parent and makes no cycle is
+//! *in force*; see `shape.rs`. *Remains* are entries that no reader sees, and that the next writer removes.
+
+use core::ops::Range;
 
 use alloc::vec::Vec;
 
@@ -122,6 +128,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         self.remove_nodes(self.view().map(|tree| tree.ids().collect()).unwrap_or_default());
     }
 
+    /// Removes all entries of these nodes, which are listed with parents before their children.
     fn remove_nodes(&mut self, outline: Vec<Dot>) {
         self.sweep(Forest::add_remains);
         // Children go first, so that none of them looks for another parent.
@@ -139,6 +146,8 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         self.view().and_then(|tree| Some((tree, tree.graph.find(node)?))).ok_or(EditError::NoSuchNode)
     }
 
+    /// Validates that a node can be put at the index `at` below `parent`. `leaving` is 1 if the node is a child of that
+    /// parent already, and so does not count, and else 0.
     pub(super) fn check_place(&self, parent: Parent, at: usize, leaving: usize) -> Result<(), EditError> {
         match parent {
             Parent::Strays => return Err(EditError::NoSuchNode),
@@ -149,7 +158,8 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         if at > len { Err(EditError::OutOfBounds { at, len }) } else { Ok(()) }
     }
 
-    /// Writes a move, and retires the node's other moves. Those that `stays` names are kept, if their rank is lower.
+    /// Writes a move, and retires the node's other moves. A move for whose slot `stays` returns true is kept as a
+    /// fallback, if its rank is below the new one. The birth always stays.
     fn put_move(&mut self, node: Dot, new: Edge, stays: &dyn Fn(u32) -> bool) -> Result<(), EditError> {
         let (Forest { graph, .. }, slot) = self.find(node)?;
         let stays = |edge: u32| graph.edge(edge).is_birth() || stays(edge) && graph.edge(edge).rank < new.rank;
@@ -159,36 +169,43 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         Ok(())
     }
 
-    /// A position for the next dot, behind the children before `start` and before those from `end` on.
-    pub(super) fn position(&mut self, parent: Parent, [start, end]: [usize; 2], digits_max: usize) -> Option<Position> {
+    /// Returns a position for the next dot that lies behind the children before `start`, and before those from `end`
+    /// on. Returns `None` if that would take more than `digits_max` digits, or if no dot is left.
+    pub(super) fn position(
+        &mut self,
+        parent: Parent,
+        Range { start, end }: Range<usize>,
+        digits_max: usize,
+    ) -> Option<Position> {
         let dot = self.next_dot(1)?;
         let tree = self.view();
         let at = |index| Some(&tree?.edge_of(tree?.child_slot(parent, index)?)?.position);
         Position::between(start.checked_sub(1).and_then(at), at(end), dot, digits_max)
     }
 
-    /// A position for the next dot, before the child at `index`. Where no room is left, the children around get new ones.
+    /// Returns a position for the next dot, before the child at `index`. If the neighbours leave no room there, it
+    /// first moves some children around that index to new positions, in the same order.
     fn make_room(&mut self, parent: Parent, index: usize) -> Result<Position, EditError> {
-        if let Some(position) = self.position(parent, [index, index], DIGITS_MAX) {
+        if let Some(position) = self.position(parent, index..index, DIGITS_MAX) {
             return Ok(position);
         }
 
+        // The range of children doubles until a short position fits in its place. There is always room in place of all.
         let len = self.view().map_or(0, |tree| tree.child_count(parent));
-        let around = |bit: u32| [index.saturating_sub(1usize << bit), len.min(index + (1usize << bit))];
-        // There is always room in place of all children.
-        let room = (0..31).map(around).find_map(|it| Some((it, self.position(parent, it, DIGITS_MAX / 4)?)));
-        let (([start, end], stem), tree) = room.zip(self.view()).ok_or(EditError::Exhausted)?;
+        let around = |bit: u32| index.saturating_sub(1usize << bit)..len.min(index + (1usize << bit));
+        let room = (0..31).find_map(|bit| Some((around(bit), self.position(parent, around(bit), DIGITS_MAX / 4)?)));
+        let ((crowded, stem), tree) = room.zip(self.view()).ok_or(EditError::Exhausted)?;
 
-        // Each keeps its rank, so that any concurrent move of it wins.
+        // Each child gets an extension of that position. It keeps its rank, so that any concurrent move of it wins.
         let rank = |node| tree.edge_of(node).map_or(0, |edge| edge.rank).max(RANK_OF_SHIFT);
-        let children = (start..end).filter_map(|index| tree.child_slot(parent, index));
+        let children = crowded.filter_map(|index| tree.child_slot(parent, index));
         for (nth, (node, rank)) in
             children.map(|it| (tree.graph.id(it), rank(it))).collect::<Vec<_>>().into_iter().enumerate()
         {
             let position = stem.extended(nth, self.next_dot(1).ok_or(EditError::Exhausted)?);
             self.put_move(node, Edge { parent, position, rank }, &|_| true)?;
         }
-        self.position(parent, [index, index], DIGITS_MAX).ok_or(EditError::Exhausted)
+        self.position(parent, index..index, DIGITS_MAX).ok_or(EditError::Exhausted)
     }
 }
 
@@ -215,8 +232,10 @@ impl<M: Removable> Forest<M> {
         earlier.find(|edge| edge.parent != Parent::Bin).filter(|edge| !is_away(edge))
     }
 
-    /// What is left of removed nodes, and the moves that are passed over. Those would come into force when the shape changes,
-    /// and make a node jump that the writer has not touched.
+    /// Adds the entries that the next edit should remove, each with the id of a node that the writer must have seen.
+    ///
+    /// Those are the entries of removed nodes, and the moves that rank above the edge in force. Such a move would come
+    /// into force when the shape changes, and make a node jump that the writer has not touched.
     pub(super) fn add_remains(&self, remains: &mut Remains) {
         let graph = &self.graph;
         let shape = self.shape();

@@ -54,7 +54,8 @@ impl<M: Removable> Forest<M> {
         self.graph.find(node).map(|node| &self.data[node as usize])
     }
 
-    /// The data in a slot, for a change that keeps the number of its entries.
+    /// Returns the data of the node in a slot, for an overwrite in place. The caller must keep the number of its
+    /// entries.
     pub(crate) fn data_in_slot(&mut self, slot: u32) -> &mut M {
         &mut self.data[slot as usize]
     }
@@ -121,7 +122,7 @@ impl<M: Removable> Forest<M> {
         self.graph.find(node).map_or(Observed::Absent, |node| self.edge_of(node).map_or(stray, Edge::observed))
     }
 
-    /// The data of some nodes, without working out the shape.
+    /// Returns the data in the last `count` slots, without computing the shape. Some may belong to no visible node.
     pub(crate) fn samples(&self, count: usize) -> Vec<&M> {
         self.data.iter().rev().take(count).collect()
     }

@@ -73,7 +73,8 @@ impl Position {
         None
     }
 
-    /// The position that a writer mostly gets right behind its own new one. It differs only by its dot.
+    /// Returns the position that a writer mostly gets for a node with this dot, right behind the node that it has just
+    /// created here. Only the last digit differs, and it has the same number.
     pub(super) fn followed_by(&self, dot: Dot) -> Self {
         let mut digits = self.0.clone();
         if let Some(last) = digits.last_mut() {

@@ -1,4 +1,7 @@
 //! Adds new nodes from [rows](crate::state::rows). Siblings follow each other as single creations would put them.
+//!
+//! The *birth* of a node is the edge that gives it its first parent and position. In rows, a *label* before each node
+//! names its parent, and null stands for the parent of the node before.
 
 use alloc::vec::Vec;
 
@@ -17,9 +20,11 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         self.check_place(parent, index, 0)?;
         let Some(fill) = self.reserve_for(rows, times) else { return Ok(None) };
         let node = fill.dots.first();
-        let position = self.position(parent, [index, index], DIGITS_MAX).filter(|position| position.origin() == node);
+        let position = self.position(parent, index..index, DIGITS_MAX).filter(|position| position.origin() == node);
         let Some(position) = position else { return Ok(None) };
 
+        // Each further node gets the position of the first with another dot. That must be what a single creation would
+        // choose, which is checked for the last dot.
         let next_sibling = self.view().and_then(|tree| tree.edge_of(tree.child_slot(parent, index)?));
         let last = fill.dots.last();
         let behind = Position::between(Some(&position), next_sibling.map(|edge| &edge.position), last, DIGITS_MAX);
@@ -34,7 +39,9 @@ impl<M: Removable> Edit<'_, Forest<M>> {
 }
 
 impl<M: Removable> Forest<M> {
-    /// Adds the nodes of a tree's body. If the `first` one is given, they are siblings and begin with that birth.
+    /// Reads the body of a tree, and adds its nodes with their data. If the `first` entry is given, the nodes are
+    /// siblings, and the first has that birth. Calls `visit` with the dots and the place of each entry. Returns `None`
+    /// if the rows do not fit.
     pub(super) fn add_rows(
         &mut self,
         row: &mut RowReader<'_>,
@@ -62,6 +69,7 @@ impl<M: Removable> Forest<M> {
             last_birth = Some(edge);
             visit(row.take_dots(1), (node, TreePlace::Birth(edge)));
 
+            // The node is settled even if its data does not fit, so that the tree stays valid.
             row.enter_item();
             let visit_data = &mut |dots, place| visit(dots, (node, TreePlace::Data(place)));
             let done = self.data[node as usize].add_row(row, None, visit_data);

@@ -5,6 +5,10 @@
 //! 3. If a node of the cycle was in [`CYCLES_MAX`] others before, the node with that edge becomes a stray instead.
 //!
 //! Cycles share no nodes, so the order in which they are broken does not matter.
+//!
+//! An *edge* gives a node a parent and a position among its siblings. The first edge of a node is its *birth*, which
+//! has the rank 0, and each move is an edge of a higher rank. A node is *seated* by choosing its edge and listing it
+//! among the children of that parent. It is *loose* while that remains to be done.
 
 use core::panic::AssertUnwindSafe;
 use core::sync::atomic::AtomicUsize;
@@ -34,6 +38,8 @@ pub(super) struct LazyShape {
 }
 
 impl LazyShape {
+    /// Returns the shape, and computes it if this is the first read since it was dropped. A read resets the upkeep, so
+    /// a shape that is in use is kept up to date.
     pub(super) fn get(&self, graph: &Graph) -> &Shape {
         if self.upkeep.load(Relaxed) > 0 {
             self.upkeep.store(0, Relaxed);
@@ -157,7 +163,8 @@ impl Shape {
         self.seats[row(self.seats[row(node)].parent)].children.chunks().map(count).take_while(|count| *count > 0).sum()
     }
 
-    /// The nodes that may take another edge when the one with this id comes or goes.
+    /// Returns the nodes that may take another edge when the node with this id comes or goes: those that wait for it as
+    /// their parent, and its children.
     pub(super) fn dependents(&self, graph: &Graph, id: Dot) -> Vec<u32> {
         let mut nodes: Vec<_> = self.waiting.range((id, 0)..=(id, u32::MAX)).map(|(_, node)| *node).collect();
         if let Some(children) = graph.find(id).and_then(|node| self.children(node)) {
@@ -243,43 +250,54 @@ impl Shape {
         }
     }
 
-    /// Rules 2 and 3, on the way up from a node. The walks after `start` have left no cycle above the nodes that they passed.
-    /// No walk has that number: it marks the nodes that have to be passed again.
+    /// Walks from a node towards the root, and breaks each cycle on the way by rules 2 and 3. It adds each node whose
+    /// edge it overrules to `loose`.
+    ///
+    /// Each walk has a number, and stamps the nodes that it passes. The walks after `start` belong to the current
+    /// change, and have left no cycle above their nodes. No walk has the number `start` itself: it marks the nodes that
+    /// have to be passed again.
     fn break_cycles(&mut self, graph: &Graph, mut node: u32, start: u64, loose: &mut Vec<u32>) {
         self.walks += 1;
-        let mut way = Vec::new();
+        let mut path = Vec::new();
         while node < STRAYS {
             self.steps += 1;
             let seat = &mut self.seats[row(node)];
+
+            // A node that no walk of this change has cleared is stamped and passed. On a first visit, its count
+            // restarts.
             if seat.walk < start {
                 seat.cycles = 0;
             }
             if seat.walk <= start {
                 seat.walk = self.walks;
-                way.push(core::mem::replace(&mut node, seat.parent));
+                path.push(core::mem::replace(&mut node, seat.parent));
                 continue;
             }
 
+            // An earlier walk has reached the top from here.
             if seat.walk < self.walks {
                 return;
             }
 
-            let cycle = way.iter().rposition(|passed| *passed == node).expect("this walk came by")..way.len();
+            // This walk has come back to one of its own nodes, so the rest of its path is a cycle.
+            let cycle = path.iter().rposition(|passed| *passed == node).expect("this walk came by")..path.len();
             self.steps += cycle.len();
-            let mut is_worn = false;
-            for passed in &way[cycle.clone()] {
+            let mut exceeds_limit = false;
+            for passed in &path[cycle.clone()] {
                 let cycles = &mut self.seats[row(*passed)].cycles;
                 *cycles += 1;
-                is_worn |= *cycles > CYCLES_MAX;
+                exceeds_limit |= *cycles > CYCLES_MAX;
             }
 
-            let weight = |at: &usize| self.edge_of(way[*at]).map(|edge| graph.weight(edge));
+            // The node with the greatest edge leaves the cycle, and the walk goes on from it.
+            let weight = |at: &usize| self.edge_of(path[*at]).map(|edge| graph.weight(edge));
             let loser = cycle.max_by_key(weight).expect("a cycle has a node");
-            node = way[loser];
-            way.drain(loser..).for_each(|passed| self.seats[row(passed)].walk = start);
+            node = path[loser];
+            path.drain(loser..).for_each(|passed| self.seats[row(passed)].walk = start);
             self.set_listed(graph, node, false);
 
-            let overruled = if is_worn { graph.edges_of(node).next() } else { self.edge_of(node) };
+            // No edge is below the least one, so overruling that makes the node a stray.
+            let overruled = if exceeds_limit { graph.edges_of(node).next() } else { self.edge_of(node) };
             self.choose(graph, node, overruled);
             self.overruled.insert(node);
             loose.push(node);

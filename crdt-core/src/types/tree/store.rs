@@ -1,4 +1,8 @@
 //! Adds and removes entries of nodes.
+//!
+//! An *edge* gives a node a parent and a position among its siblings. The first edge of a node is its *birth*, which
+//! has the rank 0, and each move is an edge of a higher rank. A node exists while it has a birth, or the copy of one
+//! that an undo has written.
 
 use alloc::vec::Vec;
 
@@ -83,12 +87,15 @@ impl<M: Removable> Forest<M> {
         self.settle(*node);
     }
 
-    /// Answers a query for an edge of a node.
+    /// Answers a query about an edge of the node `id`, by adding the dots that the query asks for. See [`Query`] for
+    /// the meaning of each.
     fn answer(&self, id: Dot, edge: &Edge, query: &mut Query) {
         let graph = &self.graph;
         let is_birth = edge.is_birth();
         let node = graph.nodes.slot(&id);
         let edges = |node: u32| graph.edges_of(node).map(|edge| graph.dot(edge));
+
+        // Births sort first, so this tells whether the node has more than `nth` of them.
         let has_birth =
             |nth| node.and_then(|node| graph.edges_of(node).nth(nth)).is_some_and(|it| graph.edge(it).is_birth());
         let add_entries = |found: &mut DotSet| {
@@ -97,7 +104,9 @@ impl<M: Removable> Forest<M> {
             }
         };
         match query {
+            // Undoing a birth takes all entries of its node along.
             Query::Removal(removal) if is_birth => add_entries(&mut removal.dependents),
+            // The last birth shows or hides the whole node, and may change the parent of its children.
             Query::Reveal(Reveal { going, found }) if is_birth && !has_birth(*going) => {
                 add_entries(found);
                 for node in self.shape().dependents(graph, id) {
@@ -108,12 +117,14 @@ impl<M: Removable> Forest<M> {
                 node.into_iter().for_each(|node| self.judge(node, edge, visibility))
             }
             Query::Copies(copies) => copies.rivals = node.map(|node| edges(node).collect()),
+            // Any change of an edge may hide the data of its node, or put a move of any node out of force.
             Query::Near(Near { found, .. }) => {
                 if node.is_some_and(|node| !graph.exists(node)) {
                     add_entries(found);
                 }
                 node.iter().chain(self.shape().unswept.iter()).for_each(|node| found.extend(edges(*node)));
             }
+            // A node in a broken cycle would have taken its greatest edge whose parent exists.
             Query::Overruled(Overruled(found)) => {
                 for node in self.shape().overruled.iter() {
                     let first = graph.edges_of(*node).rfind(|edge| slot_of(graph, graph.edge(*edge).parent).is_some());

@@ -1,4 +1,8 @@
-//! A few spans with their text.
+//! A leaf of the rope: a few *spans*, which are runs of consecutive elements, with the text of those that a reader
+//! sees.
+//!
+//! An ordinary leaf is small, so that an edit can search and shift its content one by one. A *large* leaf holds part of
+//! one long loaded run, and shares its text with its copies until it is edited.
 
 use core::ops::Deref;
 
@@ -29,6 +33,7 @@ pub(super) enum Letters {
 }
 
 impl Letters {
+    /// Returns the text for editing. Shared text is copied first.
     #[inline]
     pub(super) fn to_mut(&mut self) -> &mut String {
         if let Self::Shared(_) = self {
@@ -43,6 +48,7 @@ impl Letters {
         *self = Self::Own(String::from(&**self));
     }
 
+    /// Returns the bytes that the text takes on the heap. Shared text counts in full for each leaf that has it.
     pub(super) fn capacity(&self) -> usize {
         if let Self::Own(text) = self { text.capacity() } else { self.len() }
     }
@@ -77,9 +83,10 @@ pub(crate) struct Leaf {
 }
 
 impl Leaf {
-    /// Takes spans off the front until a leaf is full enough. The leaf has no text yet.
+    /// Takes spans off the front of `rest`, which must not be empty, and returns them as a leaf without text. That is a
+    /// large leaf if the first span is long enough, and else an ordinary one with a quarter left free for edits.
     pub(super) fn take_from(rest: &mut &mut [Span]) -> Self {
-        // The end of the run goes into a usual leaf, as somebody may type there.
+        // The end of the run goes into an ordinary leaf, as somebody may type there.
         let is_long = rest[0].shown() >= LARGE + LOADED_MAX;
         #[cfg(test)]
         let is_long = is_long && crate::short_paths::ShortPath::LargeLeaf.is_open();
@@ -101,6 +108,7 @@ impl Leaf {
             count += 1;
         }
 
+        // The last span may not fit. Its excess stays in `rest`, for the next leaf.
         let mut spans = rest[..count].to_vec();
         let last = count - 1;
         let over = len.saturating_sub(LOADED_MAX);
@@ -110,7 +118,7 @@ impl Leaf {
         Self { spans, text: Letters::default(), len: Extent { len: len - over, utf16: len - over }, has_break: false }
     }
 
-    /// A leaf with the same text for another span.
+    /// Returns a leaf with the same text for another span of the same length. Shared text is not copied.
     pub(crate) fn with_span(&self, span: Span) -> Self {
         Self { spans: Vec::from([span]), text: self.text.clone(), len: self.len, has_break: self.has_break }
     }
@@ -141,17 +149,18 @@ impl Leaf {
         }
     }
 
-    /// Appends all of the next leaf.
+    /// Appends the spans and the text of the next leaf, and joins the two spans that meet if they belong together.
     pub(super) fn absorb(&mut self, next: &Self) {
-        let seam = self.spans.len().saturating_sub(1);
+        let last_own = self.spans.len().saturating_sub(1);
         self.spans.extend_from_slice(&next.spans);
         self.text.to_mut().push_str(&next.text);
         self.len += next.len;
         self.has_break |= next.has_break;
-        self.join(seam);
+        self.join(last_own);
     }
 
-    /// Takes out the second half.
+    /// Splits an overfull leaf, and returns its second half. It halves the spans if there are too many of those, and
+    /// else the elements, which may cut a span in two.
     pub(super) fn halve(&mut self) -> Self {
         let at = if self.spans.len() > SPANS_MAX {
             self.spans.len() / 2
@@ -192,19 +201,23 @@ impl Leaf {
     }
 }
 
+/// Returns true if a text contains `\n`.
 #[inline]
 pub(super) fn has_break(text: &str) -> bool {
     if !cfg!(crdt_small) {
         return text.as_bytes().contains(&b'\n');
     }
-    // The standard library goes by four bytes in WebAssembly.
+
+    // The standard library goes by four bytes in WebAssembly, so this tests eight at a time. The XOR turns each `\n`
+    // into a zero byte, which `has_zero` detects.
     const ONES: u64 = u64::MAX / 0xff;
     let (words, rest) = text.as_bytes().as_chunks::<8>();
     let has_zero = |word: u64| word.wrapping_sub(ONES) & !word & ONES << 7 != 0;
     words.iter().any(|word| has_zero(u64::from_le_bytes(*word) ^ (ONES * 0x0a))) || rest.contains(&b'\n')
 }
 
-/// Whether no look into a large leaf with this text takes a long scan: it is ASCII, and has no line breaks or has them all along.
+/// Returns true if a large leaf with this text can be searched without long scans. The text must be ASCII, so that an
+/// index is a byte offset, and have line breaks either nowhere or in each stretch of [`ELEMENTS_MAX`] bytes.
 pub(super) fn may_stay_large(text: &str) -> bool {
     let mut breaks = (0..LARGE).step_by(ELEMENTS_MAX).map(|at| has_break(&text[at..at + ELEMENTS_MAX]));
     text.len() == LARGE && breaks.next().is_some_and(|first| breaks.all(|other| other == first))
