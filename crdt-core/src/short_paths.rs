@@ -1,4 +1,7 @@
-//! Holds each short path to the general one. A test can close a path, and count how often it was taken.
+//! Tests that each *short path*, an optimisation for a common case, does exactly what the general code does.
+//!
+//! A test can close a short path on its thread, run the same steps again, and compare. It can also count how often the
+//! path was taken, to prove that the steps reached it.
 
 use core::cell::Cell;
 
@@ -34,22 +37,27 @@ std::thread_local! {
 }
 
 impl ShortPath {
+    /// Calls `f` with the counter of this path on this thread.
     fn with<R>(self, f: impl FnOnce(&Cell<Option<u64>>) -> R) -> R {
         TAKEN.with(|all| f(&all[self as usize]))
     }
 
+    /// Returns true unless a test has closed this path. The optimised code asks before it takes the path.
     pub(crate) fn is_open(self) -> bool {
         self.with(Cell::get).is_some()
     }
 
+    /// Records that the path was taken, unless it is closed.
     pub(crate) fn count(self) {
         self.with(|taken| taken.set(taken.get().map(|taken| taken + 1)));
     }
 
+    /// Returns how often this thread has taken the path.
     fn taken(self) -> u64 {
         self.with(Cell::get).unwrap_or(0)
     }
 
+    /// Runs `f` with this path closed, so that the general code does the work.
     fn without<R>(self, f: impl FnOnce() -> R) -> R {
         let taken = self.with(Cell::take);
         let result = f();

@@ -160,8 +160,9 @@ impl DotRun {
         (1..=COUNTER_MAX - first.counter() + 1).contains(&len).then(|| Self::known(first, len))
     }
 
-    /// The sum of the hashes of its dots. The hash of a dot is `H(counter) − H(counter − 1)`. All terms but two cancel out,
-    /// so a run of any length costs as much as one dot.
+    /// Returns the sum of the hashes of its dots, so that a set of dots has one digest however it is split into runs.
+    /// The hash of a dot is `H(counter) − H(counter − 1)`. All terms but two cancel out, so a run of any length costs
+    /// as much as one dot.
     #[inline]
     pub(crate) fn digest(self) -> u64 {
         let hash = |counter: u64| {

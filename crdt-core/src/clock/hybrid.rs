@@ -33,12 +33,12 @@ impl Timestamp {
         self.0 as u16
     }
 
-    /// The next one; the last of all stays where it is.
+    /// Returns the next timestamp. The greatest one stays as it is.
     const fn next(self) -> Self {
         self.after(1)
     }
 
-    /// The one that a clock reaches with so many ticks, while the wall clock stands still.
+    /// Returns the timestamp that a clock reaches after so many ticks while the wall clock stands still. It saturates.
     pub(crate) const fn after(self, ticks: u64) -> Self {
         Self(self.0.saturating_add(ticks))
     }

@@ -16,7 +16,8 @@ pub struct Memo {
 }
 
 impl Memo {
-    /// Calls `f` with what was kept. Returns `None` if the memo is in use, or keeps another type.
+    /// Calls `f` with the cached state, which is created on first use. Returns `None` if the memo is in use, if it
+    /// holds another type, or if `f` returns `None`.
     pub(crate) fn with<T: Default + Send + 'static, R>(&self, f: impl FnOnce(&mut T) -> Option<R>) -> Option<R> {
         let mut kept = self.kept.try_lock()?;
         f(kept.get_or_insert_with(|| Box::<T>::default()).downcast_mut()?)

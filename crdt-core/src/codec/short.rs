@@ -33,7 +33,8 @@ pub fn short_value(bytes: &[u8]) -> Option<(Value, usize)> {
     })
 }
 
-/// Returns the length of null, a boolean or a small integer from 0 up.
+/// Returns the length of the encoded value at the start of `bytes`, if that is null, a boolean or a small integer from
+/// 0 up.
 #[inline]
 fn small_scalar_len(bytes: &[u8]) -> Option<usize> {
     match bytes {
@@ -50,7 +51,8 @@ fn short_text(bytes: &[u8]) -> Option<&[u8]> {
     rest.get(..usize::from(*len))
 }
 
-/// Reads a varint of up to three bytes in its shortest spelling.
+/// Reads a varint of up to three bytes, and returns its value and its length. Returns `None` if it is longer, or not in
+/// its shortest form.
 #[inline]
 fn small_int(bytes: &[u8]) -> Option<(u32, usize)> {
     let bits = |byte: u8| u32::from(byte & 0x7f);

@@ -29,7 +29,7 @@ pub fn rising(numbers: &[Option<usize>]) -> Vec<bool> {
     found
 }
 
-/// Tokens by their hashes.
+/// A multimap from hashes to indexes, as a sorted list of tokens.
 pub(crate) struct Index(Vec<Token>);
 
 impl Index {
@@ -38,11 +38,12 @@ impl Index {
         Self(tokens)
     }
 
-    /// The tokens of each hash, ascending.
+    /// Iterates over the groups of tokens that have the same hash, in ascending order.
     pub(crate) fn groups(&self) -> impl Iterator<Item = &[Token]> {
         self.0.chunk_by(|one, other| one.0 == other.0)
     }
 
+    /// Returns the tokens with this hash, ascending by index.
     pub(crate) fn get(&self, hash: u64) -> &[Token] {
         &self.0[self.0.partition_point(|token| token.0 < hash)..self.0.partition_point(|token| token.0 <= hash)]
     }
@@ -53,6 +54,7 @@ impl Index {
 /// With few differences, this is a longest common subsequence (Myers 1986). With more, the tokens that each side has once hold
 /// the sides together, as in patience diff.
 pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
+    // A token that the other side lacks cannot be paired, so it is dropped before the search.
     let [olds, news] = [old, new].map(|side| Index::new(side.to_vec()));
     let shared = |side: &[Token], other: &Index| {
         side.iter().copied().filter(|it| !other.get(it.0).is_empty()).collect::<Vec<_>>()
@@ -64,6 +66,7 @@ pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
         return pairs;
     }
 
+    // The search has given up. Tokens that each side has once, and that keep their order, become anchors.
     pairs.clear();
     let only = |(hash, _): &Token| match (olds.get(*hash), news.get(*hash)) {
         ([(_, was)], [_]) => Some(old.partition_point(|token| token.1 < *was)),
@@ -72,6 +75,7 @@ pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
     let mut anchors: Vec<_> = new.iter().map(only).collect();
     anchors.push(Some(old.len()));
 
+    // Each stretch between two anchors is searched apart, in as many bounded searches as it takes.
     let (mut x, mut y) = (0, 0);
     for (is, holds) in rising(&anchors).into_iter().enumerate() {
         let Some(was) = anchors[is].filter(|_| holds) else { continue };

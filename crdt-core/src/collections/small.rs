@@ -38,6 +38,7 @@ pub(crate) type Large<T> = alloc::boxed::Box<T>;
 #[cfg(not(crdt_small))]
 pub(crate) type Large<T> = T;
 
+/// Wraps a value as a [`Large`]: the small build moves it to the heap, and other builds keep it inline.
 #[inline]
 pub(crate) fn large<T>(part: T) -> Large<T> {
     #[cfg(crdt_small)]

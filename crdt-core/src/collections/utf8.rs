@@ -1,6 +1,7 @@
 //! Offsets in UTF-8.
 
-/// Where an element begins in the text of `all` elements.
+/// Returns the byte offset of the character with the index `element`, in a text of `all` characters. An ASCII text
+/// needs no scan.
 #[inline]
 pub(crate) fn byte_at(text: &str, all: usize, element: usize) -> usize {
     if text.len() == all {

@@ -135,8 +135,8 @@ pub fn search_reporting<T: Subject>(plan: &Plan) -> Result<Report, Box<Counterex
     Ok(report)
 }
 
-/// Two of three histories are narrow, so that edits meet. The others have many values, and some of those are long enough to fill
-/// a bounded type.
+/// Generates the random history of a seed. Two of three histories are narrow, so that edits meet. The others have many
+/// values, and one in 17 of those is long enough to fill a bounded type.
 fn history_of<Op: Operation>(seed: u64, steps: usize) -> History<Op> {
     let g = &mut Gen::from_size_and_seed(steps, seed);
     if seed % 3 != 2 {
@@ -166,8 +166,10 @@ pub fn attempt<T: Subject>(history: &History<OpOf<T>>) -> Result<Tally, Broken> 
     })
 }
 
+/// Shrinks a history that breaks a law, until no smaller candidate breaks it or the attempts are used up. Returns the
+/// smallest one with its failure.
 pub(super) fn shrink<T: Subject>(mut history: History<OpOf<T>>, mut broken: Broken) -> (History<OpOf<T>>, Broken) {
-    // A smaller history must break the same law: another one would be another story.
+    // A smaller history must break the same law: another law would point to another bug.
     let mut attempts = 20_000;
     'smaller: loop {
         for candidate in history.shrink() {

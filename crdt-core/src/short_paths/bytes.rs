@@ -8,13 +8,15 @@ use crate::codec::{Decoder, Encoder, Ids, Memo};
 use crate::types::sequence::tests::{Chance, seeds};
 use crate::{Causal, Delta, Document, DotStore, ReplicaId, Writer};
 
-/// As a connection's table: not ascending, and without one of the writers.
+/// Returns a table of replica ids like that of a connection: not ascending, and without one of the writers.
 fn table() -> Ids {
     let mut ids = Ids::with_seed(7);
     [9, 3, 1].into_iter().for_each(|id| _ = ids.insert(ReplicaId::from_u128(id)));
     ids
 }
 
+/// Asserts that the short paths and the general code write the same bytes for a delta, and read them alike. That
+/// includes damaged bytes: each byte is dropped, changed or lengthened in turn, and the input is cut off there.
 fn assert_alike<S: DotStore>(delta: &Delta<S>, seed: u64) {
     let mut ids = table();
     delta.own().runs().chain(delta.retired().runs()).for_each(|(id, ..)| _ = ids.insert(id));
@@ -60,7 +62,8 @@ fn a_single_entry_has_the_bytes_and_the_refusals_of_the_general_codec() {
     assert!(taken.iter().all(|taken| *taken > floor), "{taken:?} written and read");
 }
 
-/// Two writers type into a text and into the items of a list. They mostly go on where they were.
+/// Returns the deltas of random keystrokes. Two writers type into a text and into the items of a list, and mostly go on
+/// where they were.
 fn keystrokes(seed: u64) -> Vec<Delta<Document>> {
     let chance = &mut Chance::new(seed);
     let mut writers = [1, 2].map(|id| Writer::new(ReplicaId::from_u128(id)));

@@ -33,11 +33,12 @@ pub(super) const CONTAINERS: [Type; 5] =
 const NAMES: [&str; 4] = ["a", "b", "c", "d"];
 
 impl Schema {
-    /// A struct with so many levels below it at most.
+    /// Draws a struct of up to three fields, with at most `levels` containers below it.
     pub(super) fn random(levels: usize, chance: &mut Chance) -> Self {
         Self::Struct(NAMES[..=chance.below(3)].iter().map(|name| (*name, Self::field(levels, chance))).collect())
     }
 
+    /// Draws the type of a field: a leaf, or a container of a struct or of another such type.
     fn field(levels: usize, chance: &mut Chance) -> Self {
         match chance.below(2 * levels + 1) {
             0 => Self::Leaf(LEAVES[chance.below(LEAVES.len())]),
@@ -59,7 +60,7 @@ impl Schema {
         }
     }
 
-    /// New data, or data that differs from the old one in one place.
+    /// Draws data for this schema: new data without `old`, and else data that differs from `old` in at most one place.
     pub(super) fn data(&self, old: Option<&Value>, chance: &mut Chance) -> Value {
         match self {
             Self::Struct(fields) => {
@@ -113,6 +114,7 @@ fn scalar(chance: &mut Chance) -> Value {
     }
 }
 
+/// Draws a text by inserting or removing one letter in the old one, or in "tea". Some letters take several bytes.
 fn text(old: Option<&Value>, chance: &mut Chance) -> Value {
     let mut letters: Vec<char> =
         if let Some(Value::Text(old)) = old { old.chars().collect() } else { "tea".chars().collect() };
@@ -123,6 +125,8 @@ fn text(old: Option<&Value>, chance: &mut Chance) -> Value {
     letters.into_iter().collect::<String>().as_str().into()
 }
 
+/// Draws a short new list, or changes the old one by one insertion, removal, move or edit. `item` draws the data of an
+/// item.
 fn list(old: Option<&Value>, chance: &mut Chance, item: Make<'_>) -> Value {
     let Some(Value::List(mut items)) = old.cloned() else {
         return Value::List((0..chance.below(4)).map(|_| item(None, chance)).collect());
@@ -137,6 +141,7 @@ fn list(old: Option<&Value>, chance: &mut Chance, item: Make<'_>) -> Value {
     Value::List(items)
 }
 
+/// Draws a new map, or adds, edits or removes one key of the old one. `item` draws the data of a key.
 fn map(old: Option<&Value>, chance: &mut Chance, item: Make<'_>) -> Value {
     let changed = NAMES[chance.below(NAMES.len())];
     record(NAMES.into_iter().filter_map(|name| {
@@ -148,7 +153,8 @@ fn map(old: Option<&Value>, chance: &mut Chance, item: Make<'_>) -> Value {
     }))
 }
 
-/// The nodes of a tree, each behind its parent.
+/// Draws the outline of a tree as a list of `{ data, depth }`. Each depth is then limited to one more than that of the
+/// node before, so that every node has a parent.
 fn nodes(item: &Schema, old: Option<&Value>, chance: &mut Chance) -> Value {
     let node = |depth, data| record([("data", data), ("depth", Value::Int(depth))]);
     let depth_of =
@@ -165,6 +171,7 @@ fn nodes(item: &Schema, old: Option<&Value>, chance: &mut Chance) -> Value {
     Value::List(fitted.collect())
 }
 
+/// Draws a value of JSON with at most `levels` levels of containers. An old container is mostly edited, not replaced.
 fn json(old: Option<&Value>, levels: usize, chance: &mut Chance) -> Value {
     let inner = |old: Option<&Value>, chance: &mut Chance| json(old, levels.saturating_sub(1), chance);
     match (old, if levels == 0 { 2 } else { chance.below(3) }) {

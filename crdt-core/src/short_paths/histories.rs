@@ -23,6 +23,7 @@ crate::fields! {
     pub struct Board { a: List<Card>, b: OrMap<String, Card>, c: WholeMap<String, Card>, d: Tree<Card> }
 }
 
+/// Returns a fixed schema with the same card in a list, a map, a whole map and a tree.
 pub(super) fn board() -> Schema {
     let leaf = |kind| Schema::Leaf(Type::Of(kind));
     let around = |of, item| Schema::Around(of, Box::new(item));
@@ -55,6 +56,8 @@ impl<S: DotStore> Person<S>
 where
     for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
 {
+    /// Runs `f` as one edit, and returns all that can be observed of it. Asserts that merging its delta into a copy of
+    /// the earlier state gives the same bytes.
     fn edit(&mut self, shape: &Shape, f: &dyn Fn(&mut History<S>, &mut S::Cursor<'_>)) -> Edited<S> {
         let reporting = Some(Reporting { outline: Outline::Nothing, is_in_order: false, has_paths: false });
         let options = EditOptions { reporting, has_entries: true, has_removed: false, unchecked_max: usize::MAX };
@@ -72,7 +75,8 @@ where
     }
 }
 
-/// A revision says only that a rich text differs, and each replica has its own numbers for that.
+/// Sets all revisions in some changes to 0, so that the changes can be compared. A revision says only that a rich text
+/// differs, and each replica has its own numbers for that.
 fn without_revisions(mut changes: Vec<Change>) -> Vec<Change> {
     for seen in changes.iter_mut().flat_map(|change| [&mut change.before, &mut change.after]) {
         if let crate::Observed::Revision(revision) = seen {
@@ -82,7 +86,8 @@ fn without_revisions(mut changes: Vec<Change>) -> Vec<Change> {
     changes
 }
 
-/// Only the first `writers` of three edit.
+/// Plays the random history of a seed, in which the first `writers` of three people edit, undo and merge. Returns each
+/// edit.
 pub(super) fn play<S: DotStore>(schema: &Schema, seed: u64, writers: usize) -> Vec<Edited<S>>
 where
     for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
@@ -90,7 +95,8 @@ where
     play_with(schema, seed, writers, writers)
 }
 
-/// Only the first `undoers` of those undo and redo.
+/// Plays 40 random steps among `writers` people: merges, assignments, and undos and redos by the first `undoers` of
+/// them. The first person then undoes all. Returns each edit.
 fn play_with<S: DotStore>(schema: &Schema, seed: u64, writers: usize, undoers: usize) -> Vec<Edited<S>>
 where
     for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
@@ -122,6 +128,8 @@ where
                 let data = schema.data(person.data.as_ref(), chance);
                 edits.push(person.edit(&shape, &|history, root| {
                     let noted = history.record(root, |root| shape.assign(root, Timestamp::new(time, 0), None, &data));
+
+                    // Some assignments are an undo step of their own, and the others join the previous step.
                     if kind == 4 { noted.keep() } else { noted.join() }.unwrap();
                 }));
                 person.data = Some(data);
@@ -136,10 +144,13 @@ where
     edits
 }
 
+/// Returns the random schema of a seed, with one to three levels.
 pub(super) fn schema_of(seed: u64) -> Schema {
     Schema::random(1 + seed as usize % 3, &mut Chance::new(!seed))
 }
 
+/// Plays one history with a short path open and again with it closed, and asserts that each edit has the same value,
+/// report and bytes.
 fn assert_is_general<S: DotStore>(path: ShortPath, schema: &Schema, seed: u64)
 where
     for<'a> S::Cursor<'a>: AsMut<crate::Edit<'a, S>>,
@@ -169,7 +180,7 @@ fn so_do_those_of_a_struct() {
     assert!(ShortPath::Rows.taken() > 10 * seeds.count() as u64, "{} edits of rows", ShortPath::Rows.taken());
 }
 
-/// Registers of both kinds, alone and in each container. Random schemas overwrite too seldom.
+/// Returns a schema with registers of both kinds, alone and in containers. Random schemas overwrite too seldom.
 fn registers(seed: u64) -> Schema {
     let [lww, mv] = [Kind::LwwRegister, Kind::MvRegister].map(|kind| Schema::Leaf(Type::Of(kind)));
     let point = Schema::Struct(Vec::from([("a", lww), ("b", mv)]));
@@ -268,7 +279,8 @@ fn dropped_overwrites_change_nothing_for_writers_who_overwrite_each_other() {
     assert!(ShortPath::Overwrite.taken() > 2 * seeds.count() as u64, "{} dropped", ShortPath::Overwrite.taken());
 }
 
-/// The nodes of trees show their ids.
+/// Removes the ids of items and nodes from a snapshot, so that only content is compared. The nodes of a tree have
+/// theirs in a field `id`.
 fn without_ids(snapshot: &Snapshot) -> Snapshot {
     match snapshot {
         Snapshot::List(items, _) => Snapshot::List(items.iter().map(without_ids).collect(), Vec::new()),

@@ -9,7 +9,7 @@ use crate::{Causal, Change, Delta, History, Merge, ReplicaId, Side, Text, Writer
 /// What a replica showed after a step: its text, the changes, the bytes of the delta, and three answers about one place.
 type Seen = (String, Vec<Change>, Vec<u8>, [usize; 3]);
 
-/// Long stretches without line breaks, with them, and beyond ASCII.
+/// Draws a text of three long stretches. Each is ASCII without line breaks, ASCII with them, or not ASCII.
 fn long_text(chance: &mut Chance) -> String {
     let words = ["plain words ", "a short line\n", "plain words ", "wörter 😀 "];
     (0..3).map(|_| words[chance.below(words.len())].repeat(1_000 + chance.below(1_500))).collect()
@@ -32,6 +32,8 @@ fn synced(state: &Causal<Text>, chance: &mut Chance) -> Causal<Text> {
     copy
 }
 
+/// Plays 16 random edits, undos and merges of two writers on a long text, which they also reload and sync in between.
+/// Returns what each step showed, and the final bytes of the first writer.
 fn play(seed: u64) -> (Vec<Seen>, Vec<u8>) {
     let chance = &mut Chance::new(seed);
     let mut first = Causal::<Text>::new();

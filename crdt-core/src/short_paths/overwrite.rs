@@ -21,6 +21,8 @@ struct Outcome {
     last_issued: u64,
 }
 
+/// Replaces the value of a register in a list item, by an overwrite in place or by an ordinary write, and continues the
+/// same edit as `then` says. Returns all that can be observed afterwards.
 fn outcome(is_in_place: bool, then: Then) -> Outcome {
     let mut writer = Writer::new(ReplicaId::from_u128(1));
     let mut state = Causal::<Document>::new();

@@ -1,4 +1,7 @@
-//! Each type's shape, and its part in a patch.
+//! Gives each type its shape as plain data, and applies the edits of a patch to it.
+//!
+//! A `Writing` is one planned edit with the rest of its path. A container passes it on to the child that the path
+//! names, and the type at the end performs it. [`UNFIT`] means that the patch was planned for another store.
 
 use alloc::boxed::Box;
 
@@ -40,6 +43,7 @@ macro_rules! plain_methods {
 }
 pub(crate) use plain_methods;
 
+/// Converts a value in a patch to a key or an element of the Rust type, or fails if it does not fit.
 pub(crate) fn element<T: Element>(value: &Value) -> Result<T, EditError> {
     crate::value::convert::element(value).ok_or(UNFIT)
 }
@@ -186,6 +190,8 @@ impl<K: Element, V: Removable> Plain for WholeMap<K, V> {
     }
 }
 
+/// Passes an edit on to the value that shows under a key of a whole map. `values` is the list of the concurrent values
+/// under that key.
 fn in_value<M: Removable>(values: &mut Edit<'_, Items<M>>, at: Writing<'_>) -> Written {
     let name = values.view().and_then(Items::name_of_value).ok_or(UNFIT)?;
     M::write_plain(&mut values.inside(name, |list, name| list.named(name), ItemEntry::inside), at.in_item())
@@ -322,6 +328,8 @@ impl<K: Name> Plain for Nodes<K> {
     }
 }
 
+/// Applies an edit to a whole map whose types are known only at run time: passes it on to a value, or inserts or
+/// removes keys.
 fn whole_map(map: &mut Edit<'_, DocumentMap>, at: Writing<'_>) -> Written {
     match (at.path, at.op) {
         ([Step::Key(key), ..], _) => return in_value(&mut map.list(key.clone()), at),

@@ -1,4 +1,6 @@
-//! What the Rust type of some values makes of the stored ones.
+//! Converts stored values to the form that a Rust type gives them, and hides those that do not fit it.
+//!
+//! One value can have several *spellings*, such as `2` and `2.0`, because JavaScript and Rust write it differently.
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
@@ -8,13 +10,15 @@ use crate::data::snapshot::Snapshot;
 use crate::{Node, OrSet, Value};
 
 impl Elements {
-    /// Takes the values that a [`Merged`](crate::Merged) can read, as they are spelled.
+    /// Returns the conversion for a [`Merged`](crate::Merged): it accepts the values that `T` can read, and leaves them
+    /// as they are.
     #[cfg(feature = "serde")]
     pub(crate) fn merged<T: serde::de::DeserializeOwned>() -> Self {
         Self::by(|value| crate::types::register::merged::decode::<T>(value).map(|_| value.clone()))
     }
 
-    /// What the type shows of a register or a set that has this data.
+    /// Returns what the Rust type shows of a register or a set, whose unconverted content is `all`. A register shows
+    /// its greatest write that fits. A set shows the elements that fit, converted, sorted and without duplicates.
     pub(crate) fn read(self, node: &Node, all: Snapshot) -> Snapshot {
         let fitting = |value: &Value| self.convert(value).map(Cow::into_owned);
         match (node, all) {
@@ -36,6 +40,7 @@ impl Elements {
     }
 }
 
+/// Returns true if two values differ, but are equal as plain data, as `2` and `2.0` are.
 fn is_respelling(stored: &Value, value: &Value) -> bool {
     stored != value && Snapshot::from(stored) == Snapshot::from(value)
 }

@@ -41,12 +41,12 @@ impl<T> Siblings<T> {
         &self.entries.get(slot).1
     }
 
-    /// In any order: only where order cannot be seen.
     /// Puts another entry into a slot, and returns the one that was there.
     pub(crate) fn swap(&mut self, slot: u32, dot: Dot, entry: T) -> T {
         core::mem::replace(self.entries.get_mut(slot), (dot, entry)).1
     }
 
+    /// Iterates over the entries in any order. Use it only where the order cannot be seen.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &(Dot, T)> + Clone {
         self.entries.iter().map(|(_, entry)| entry)
     }
@@ -55,7 +55,7 @@ impl<T> Siblings<T> {
         self.entries.iter().for_each(|(slot, (dot, _))| visit((*dot).into(), slot));
     }
 
-    /// By dot.
+    /// Returns the entries in the order of their dots.
     pub(crate) fn sorted(&self) -> Vec<&(Dot, T)> {
         let mut entries: Vec<_> = self.iter().collect();
         entries.order_by_key(|(dot, _)| *dot);

@@ -28,11 +28,12 @@ impl Twins {
         self.0[slot as usize] = Some(mark);
     }
 
+    /// Returns true if a key is long enough to be tracked here instead of being hashed for each entry.
     pub(crate) fn is_long(key: &impl Element) -> bool {
         key.weigh(DEPTH_MAX) > Some(LONG_BYTES)
     }
 
-    /// A new long key lies in this slot.
+    /// Registers a new long key in this slot, with a mark that no other slot has yet.
     pub(crate) fn insert(&mut self, slot: u32) {
         self.set(slot, Arc::default());
     }

@@ -1,4 +1,8 @@
-//! What a shape shows of a store.
+//! Views a store through a shape, which is its schema at run time.
+//!
+//! A *place* is the root, a field, the value of a key, or an item. Replicas that disagree about its type may have
+//! stored several kinds of data there, which together are its *slot*. A view shows only the kind that the shape
+//! expects.
 
 use core::any::Any;
 
@@ -102,6 +106,8 @@ impl<'a> View<'a> {
         Self { shape, stored, levels: 0, is_red: shape.is_red, is_complete: false }
     }
 
+    /// Returns the view of a child with this shape and content. The child lies deeper by the levels of this place, and
+    /// inherits whether it is red and complete.
     pub(crate) fn inner(self, shape: &'a Shape, stored: Stored<'a>) -> Self {
         // JSON counts its own levels.
         let levels = self.levels + if self.shape.is_json() { 0 } else { self.shape.levels() };
@@ -124,11 +130,14 @@ impl<'a> View<'a> {
         }
     }
 
-    /// All kinds that are stored one step below. None for an item, a node or a key of a whole map that is not there.
+    /// Returns the data of all kinds that is stored one step below. Returns `None` if the step does not fit this place,
+    /// or leads to an item, a node or a key of a whole map that is not there.
     pub(crate) fn slot<'s>(self, step: &'s Step) -> Option<Slot<'a, 's>> {
         Some(match (self.stored, step) {
             (Stored::Record(record), Step::Field(name)) => Slot::Field(record, name),
             (Stored::Map(map), Step::Key(key)) if self.shape.shows_key(key) => {
+                // A whole map keeps its value as the item of a special list. Other shapes must not take that for a
+                // list.
                 match (self.shape.of, map.get(key.clone(), Kind::List).and_then(Node::as_whole)) {
                     (Type::WholeMap | Type::Any, Some(value)) => Slot::Item(value?),
                     (Type::WholeMap, None) => return None,
@@ -142,7 +151,8 @@ impl<'a> View<'a> {
         })
     }
 
-    /// Without a type, a register comes before other kinds, as it may hide them.
+    /// Returns the view of a child, which shows the kind in `slot` that `shape` expects. If the shape has no type, it
+    /// guesses: JSON first, then a register, as that may hide other kinds, and then any kind.
     pub(crate) fn in_slot(self, shape: &'a Shape, slot: Slot<'a, '_>) -> Self {
         let stored = match shape.kind() {
             Some(kind) => slot.get(kind).into(),
@@ -353,6 +363,7 @@ impl Step {
     }
 }
 
+/// Reads a type that holds no others as plain data. The elements of a set are sorted, so equal sets read alike.
 fn leaf(node: &Node) -> Snapshot {
     let list = |values: Vec<&Value>| Snapshot::List(values.into_iter().map(Snapshot::from).collect(), Vec::new());
     let sorted = |mut values: Vec<&Value>| {

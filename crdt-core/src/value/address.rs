@@ -20,7 +20,8 @@ fn from_text<T: FromStr>(value: &Value) -> Option<T> {
     text.parse().ok()
 }
 
-/// The text lacks the flow information of IPv6, which `Eq` compares. Without it, two elements could have one value.
+/// Converts a socket address to its text, or to `[text, flow]` if it has the flow information of IPv6. The text lacks
+/// that, while `Eq` compares it, so two elements could otherwise have one value.
 fn socket_to_value(address: &(impl Copy + Into<SocketAddr>)) -> Value {
     let address: SocketAddr = (*address).into();
     match address {
@@ -29,6 +30,7 @@ fn socket_to_value(address: &(impl Copy + Into<SocketAddr>)) -> Value {
     }
 }
 
+/// Parses an IPv6 socket address from either form that [`socket_to_value`] writes.
 fn socket_v6_from_value(value: &Value) -> Option<SocketAddrV6> {
     let Value::List(parts) = value else { return from_text(value) };
     let [text, flow] = parts.as_slice() else { return None };

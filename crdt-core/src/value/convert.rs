@@ -2,12 +2,14 @@
 
 use crate::{Element, Float, Value};
 
-/// The element that a value stands for.
+/// Converts a value to a Rust type, from any of its spellings, such as `2.0` for `2`. The small build saves the code
+/// for other spellings.
 pub(crate) fn element<T: Element>(value: &Value) -> Option<T> {
     if cfg!(crdt_small) { T::from_value(value.clone()) } else { T::from_any_spelling(value) }
 }
 
-/// Another spelling that serde would take for a value: of a number, or of bytes.
+/// Returns the other form of a value that serde would accept for it: an integer as a float, a whole float as an
+/// integer, a list of bytes as bytes, or the text of a UUID as a UUID.
 pub(crate) fn respelled(value: &Value) -> Option<Value> {
     match value {
         Value::Int(int) => Float::new(*int as f64).map(Value::Float),
@@ -20,7 +22,8 @@ pub(crate) fn respelled(value: &Value) -> Option<Value> {
     }
 }
 
-/// JSON and JavaScript cannot tell a whole float from an integer.
+/// Returns a value as an integer, if it is one or a whole float below 2⁵³. JSON and JavaScript cannot tell the two
+/// apart.
 pub(crate) fn integer(value: &Value) -> Option<i128> {
     match value {
         Value::Int(int) => Some(*int),

@@ -45,10 +45,13 @@ struct Buckets {
 }
 
 impl Buckets {
+    /// Returns how many entries fit before the table grows: three quarters of the buckets.
     fn capacity(&self) -> usize {
         self.all.len() / 4 * 3
     }
 
+    /// Returns the index of the bucket that has this half of a hash and satisfies `is_it`. The search ends at the first
+    /// empty bucket.
     fn position(&self, half: u32, is_it: &dyn Fn(&Found) -> bool) -> Option<usize> {
         let mut at = half as usize;
         loop {
@@ -70,6 +73,7 @@ impl Buckets {
         }
     }
 
+    /// Moves all entries to a new array with room for `capacity` of them. Its length is 0 or a power of two.
     fn resize(&mut self, capacity: usize) {
         let count = if capacity == 0 { 0 } else { (capacity.div_ceil(3) * 4).next_power_of_two() };
         for bucket in &core::mem::replace(&mut self.all, vec![EMPTY; count].into()) {
@@ -79,6 +83,7 @@ impl Buckets {
         }
     }
 
+    /// Puts an entry into the first empty bucket from its hash on. There must be one. It does not count the entry.
     fn place(&mut self, bucket: Found) {
         let mask = self.all.len() - 1;
         let mut at = bucket.half as usize & mask;
@@ -94,7 +99,7 @@ impl Buckets {
         self.len += 1;
     }
 
-    /// Places the buckets behind the gap again, as a search stops at the first empty one.
+    /// Empties a bucket. The entries behind it are placed again, as a search stops at the first empty bucket.
     fn remove(&mut self, mut at: usize) {
         self.all[at] = EMPTY;
         self.len -= 1;

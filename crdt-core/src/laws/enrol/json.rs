@@ -147,6 +147,7 @@ mod swept {
         nested: Store<Nested>;
     }
 
+    /// Returns the operation that writes a value at this path, with the timestamp 0.
     fn set(way: &[u8], value: JsonValue) -> JsonOp {
         JsonOp { way: way.to_vec(), write: Some((0, value)) }
     }
@@ -170,6 +171,7 @@ mod swept {
         steps.extend([Step::Edit(2, set(&[0, 0], JsonValue::Object)), meet(2, 0)]);
         replay_subject::<Store<S>>(&History { replicas: 3, causes_first: true, steps: steps.clone() });
 
+        // The history has passed the laws. It is run again on plain states, to read the result.
         let mut replicas = [1, 2, 3].map(|id| (Causal::<S>::new(), Writer::new(ReplicaId::from_u128(id))));
         for step in steps {
             match step {

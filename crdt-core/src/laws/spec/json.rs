@@ -1,6 +1,9 @@
 //! JSON. An item has the writer and the number of the event that inserted it.
 //!
 //! As for whole lists, this does not cover JSON inside an `OrMap` or a `List`.
+//!
+//! An *effect* is an event with its path resolved to a *place*, as its writer saw the data. *Remains* are the keys or
+//! items of a removed container that the removal had not seen. A later edit nearby may *sweep* them away.
 
 use super::Specification;
 use crate::laws::execution::{EventId, Occurrence, View};
@@ -55,6 +58,8 @@ struct Effect<'a> {
 }
 
 impl<'a> Effect<'a> {
+    /// Resolves the path of an event against the effects that it has `seen`, and records what its writer saw at that
+    /// place. An index beyond the end of an array stands for a new item, and a scalar ends the path.
     fn of(event: Occurrence<'a, JsonOp>, seen: &[&Self], is_whole: bool, sweeps: Option<Sweeps<'a>>) -> Self {
         let mut place = Vec::new();
         let mut before = Some(ROOT);
@@ -75,6 +80,7 @@ impl<'a> Effect<'a> {
         Self { maker: is_whole.then_some(event.id), event, sweeps, place, before, content }
     }
 
+    /// Returns true if this effect has removed `other`, as part of some remains that it saw and swept.
     fn has_swept(&self, other: &Self) -> bool {
         let Some((remains, sweeps)) = &self.sweeps else { return false };
         let holds = |(key, kind): &&Remains| other.place.starts_with(key) && kind_below(other, key) == Some(*kind);
@@ -92,14 +98,17 @@ impl<'a> Effect<'a> {
     }
 }
 
-/// The kind of container that an effect takes to be at a place above its own.
+/// Returns the kind of container that an effect expects at a place above its own: an object if its next step is a key,
+/// and else an array. Returns `None` if its place is no deeper.
 fn kind_below(effect: &Effect<'_>, above: &Place) -> Option<JsonValue> {
     let (_, step) = effect.place.get(above.len())?;
     Some(if let Step::Key(_) = step { JsonValue::Object } else { JsonValue::Array })
 }
 
-/// The remains under the keys of all objects on the way to a place, and at it. The content of a write that has only lost is none.
+/// Returns the remains under the keys of each object on the path to a place, and at that place. The content of a
+/// container whose write has only lost to a concurrent one does not count.
 fn remains_on_way(way: &Place, seen: &[&Effect<'_>]) -> Vec<Remains> {
+    // Collects each key below which an effect has written, with the kind of container that it expected there.
     let mut remains = Vec::new();
     for len in 0..=way.len() {
         let object = way[..len].to_vec();
@@ -114,12 +123,14 @@ fn remains_on_way(way: &Place, seen: &[&Effect<'_>]) -> Vec<Remains> {
         }
     }
 
+    // Those are remains only if no write of such a container is left under the key.
     let is_kind = |write: &&Effect<'_>, kind| write.event.op.write.is_some_and(|(_, value)| value == kind);
     remains.retain(|(key, kind)| !writes_at(key, seen).iter().any(|write| is_kind(write, *kind)));
     remains
 }
 
-/// The writes at a place that nobody has replaced.
+/// Returns the writes at a place that nobody has replaced or swept. An item has none once its insertion is gone, even
+/// if others have written to it concurrently.
 fn writes_at<'e, 'a>(place: &Place, effects: &[&'e Effect<'a>]) -> Vec<&'e Effect<'a>> {
     let is_swept = |write: &Effect<'a>| effects.iter().any(|other| other.has_swept(write));
     let mut writes = effects.iter().copied().filter(|effect| effect.place == *place && effect.is_change()).peekable();
@@ -132,6 +143,7 @@ fn writes_at<'e, 'a>(place: &Place, effects: &[&'e Effect<'a>]) -> Vec<&'e Effec
     writes.filter(|write| !effects.iter().any(|other| other.replaces(write)) && !is_swept(write)).collect()
 }
 
+/// Returns the value that shows at a place: that of the greatest write by timestamp and writer.
 fn value_at(place: &Place, effects: &[&Effect<'_>]) -> Option<Made> {
     let ranked = writes_at(place, effects).into_iter().filter_map(|Effect { event, maker, .. }| {
         event.op.write.map(|(stamp, value)| (stamp, event.writer, (value, *maker)))
@@ -149,6 +161,7 @@ fn steps_below(place: &Place, container: Made, effects: &[&Effect<'_>]) -> Place
     Vec::from_iter(effects.iter().filter_map(step).collect::<BTreeSet<_>>())
 }
 
+/// Computes all values that a replica with this view should show, each under its path of keys and indexes.
 fn value<'a>(view: &View<'a, JsonOp>, is_whole: bool, sweeps: Option<Sweeps<'a>>) -> BTreeMap<Vec<u8>, JsonValue> {
     let mut effects = Vec::<Effect<'_>>::new();
     for event in view.iter() {
@@ -156,6 +169,7 @@ fn value<'a>(view: &View<'a, JsonOp>, is_whole: bool, sweeps: Option<Sweeps<'a>>
         effects.push(Effect::of(event, &seen, is_whole, sweeps));
     }
 
+    // Walks down from the root through all that shows.
     let effects: Vec<_> = effects.iter().collect();
     let mut shown = BTreeMap::new();
     let mut open = Vec::from([(Vec::new(), Vec::new())]);

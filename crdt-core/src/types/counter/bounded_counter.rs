@@ -259,7 +259,8 @@ impl BoundedCounter {
             .filter(|(_, amount)| *amount > 0)
     }
 
-    /// The rights or debts of the ids that count, by id. With `like`, only its lineage is looked at.
+    /// Returns the balance of rights of each id for which `counts` returns true, sorted by id. A debt is negative. With
+    /// `like`, it looks only at the ids in the lineage of that one.
     fn accounts(&self, like: Option<ReplicaId>, counts: &dyn Fn(ReplicaId) -> bool) -> Vec<(ReplicaId, i128)> {
         let Some(books) = self.totals.sum() else { return Vec::new() };
         let mut accounts: Vec<_> = books.accounts(like).filter(|(id, _)| counts(*id)).collect();
@@ -305,6 +306,8 @@ impl BoundedCounter {
         Err(EditError::InsufficientRights { here, elsewhere: all.saturating_sub(here) })
     }
 
+    /// Applies a change of this replica's row to a counter outside a `Causal`, and returns the delta. That is empty if
+    /// the row raises no amount.
     fn set_alone(&mut self, me: ReplicaId, mut row: Rights) -> Self {
         if self.complete(me, &mut row).is_none() {
             return Self::new();

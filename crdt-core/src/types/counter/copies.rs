@@ -71,7 +71,9 @@ impl Counter {
         }
     }
 
-    /// See [`DotStore::undo`](crate::DotStore::undo).
+    /// Answers a query of an undo or a restore about an entry of a counter, so that copies keep their labels and count
+    /// once. `now` is the present counter, and `removed` has the entries that the undone edit has removed. See
+    /// [`DotStore::undo`](crate::DotStore::undo).
     pub(super) fn answer(entry: &mut i64, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
         let old_label = |dot: Dot| Some(removed?.copies_among(dot.into()).pop()?.0);
         match (&mut undoing.query, now.and_then(|now| now.copies.as_deref())) {
@@ -95,6 +97,7 @@ impl Counter {
                     removal.copies.insert_dots(DotRun::known(first, LABEL_LEN + 1));
                 }
             }
+            // Copies are looked for only within an item or a node that was brought back.
             (Query::Copies(query), _) if query.restorers.is_empty() => {}
             (Query::Copies(query), Some(copies)) => {
                 for dot in query.dots.iter() {

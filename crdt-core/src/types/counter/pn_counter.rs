@@ -130,6 +130,8 @@ impl PnCounter {
         self.add_alone(replica, 0, amount)
     }
 
+    /// Raises a replica's totals of increments and decrements in a counter outside a `Causal`, and returns the delta.
+    /// Fails, and changes nothing, if a total overflows.
     #[inline]
     fn add_alone(&mut self, replica: ReplicaId, up: u64, down: u64) -> Result<Self, EditError> {
         if (up, down) == (0, 0) {

@@ -169,7 +169,8 @@ impl<T: Total> Totals<T> {
         self.rows_of(replica).map(|row| &row.total)
     }
 
-    /// The amount that counts, and the counter of the newest row that has it. Both are 0 without a row.
+    /// Returns the greatest amount of one part among a replica's rows, which is the one that counts, and the counter of
+    /// the newest row that has it. Both are 0 without a row.
     pub(super) fn greatest(&self, replica: ReplicaId, part: Part) -> (u64, u64) {
         match self.parts.as_ref().filter(|parts| parts.has(replica)) {
             Some(parts) => parts.greatest(replica, part),
@@ -266,7 +267,9 @@ impl<T: Total> Totals<T> {
         total
     }
 
-    /// Takes what stays with the old id out of a total that is issued again. Returns its old dot if it does.
+    /// Answers the query for a total whose edit moves to another replica id. It subtracts the amounts in `before`,
+    /// which stay with the old id, and returns the old dot. Returns `None`, and changes nothing, for another query or
+    /// the total of another replica.
     pub(super) fn reissue(total: &mut T, before: Option<&Self>, undoing: &mut Undoing) -> Option<Dot> {
         let Query::Reissue(Reissue { dot, renaming, moves }) = &mut undoing.query else { return None };
         let dot = Some(*dot).filter(|dot| dot.replica() == renaming.first.replica())?;
@@ -372,6 +375,7 @@ impl<T: Total> Totals<T> {
         self.rows.heap_bytes() + parts + T::heap_bytes(&mut self.rows.iter().map(|row| &row.total), &self.sum)
     }
 
+    /// Encodes several stores: the dots of all rows, and then their totals as one column.
     pub(super) fn encode_many<'s>(stores: impl Iterator<Item = &'s Self> + Clone, to: &mut Encoder<'_>)
     where
         T: 's,
@@ -382,6 +386,7 @@ impl<T: Total> Totals<T> {
         T::write_column(&totals, to);
     }
 
+    /// Decodes `count` stores that [`encode_many`](Self::encode_many) wrote.
     pub(super) fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let dots = from.dots(count, ENTRIES_PER_BYTE, 1)?;
         let total = dots.iter().map(|dots| dots.len()).sum();
@@ -396,7 +401,8 @@ impl<T: Total> Totals<T> {
         Ok(dots.into_iter().map(store).collect())
     }
 
-    /// The bytes where it stands alone: a row per id of the table.
+    /// Encodes a counter that stands outside a `Causal`. It needs no dots: the table of ids lists the replicas, and one
+    /// total follows for each.
     pub(super) fn encode_alone(&self, kind: Kind) -> Vec<u8> {
         write(Form::Plain, self.rows.iter().map(|row| row.replica), |to| {
             if self.rows.is_empty() {

@@ -1,4 +1,8 @@
 //! The map whose keys expire.
+//!
+//! Each entry is written with a deadline, and a key expires at the latest deadline of its entries. Expired keys stay
+//! stored until an edit removes them. `by_deadline` indexes the slot of each key by its deadline, and has to follow
+//! each *graft*, which adds entries, and each *prune*, which removes some.
 
 mod dated;
 mod touch;
@@ -175,6 +179,7 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
         self.iter(now).map(|(key, _)| key)
     }
 
+    /// Returns the stored key and its value, unless the key is missing or its deadline is at or before `now`.
     fn unexpired<Q>(&self, key: &Q, now: Timestamp) -> Option<(&K, &Dated<V>)>
     where
         K: Borrow<Q>,
@@ -184,6 +189,7 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
         (now.ms() < dated.deadline_ms()).then_some((key, dated))
     }
 
+    /// Iterates over the slots of the keys that have expired at `now`, earliest deadline first.
     fn expired_slots(&self, now: Timestamp) -> impl Iterator<Item = u32> {
         self.by_deadline.range(..=(now.ms(), u32::MAX)).map(|(_, slot)| *slot)
     }
@@ -192,12 +198,14 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
         self.values.values.at(slot).1
     }
 
+    /// Makes a map of these values, and builds its index of deadlines.
     fn indexed(values: GMap<K, Dated<V>>) -> Self {
         let by_deadline = values.values.slots().map(|(slot, (_, dated))| (dated.deadline_ms(), slot)).collect();
         Self { values, by_deadline }
     }
 
-    /// Updates the index after a graft. If that has moved the key's deadline, the former one goes.
+    /// Updates the index after entries were added to the key in a slot. If its deadline has changed, the former one is
+    /// removed. That one is not recorded, so each candidate for it is tried.
     fn index_graft(&mut self, slot: u32) {
         let dated = self.values.values.at(slot).1;
         let latest = dated.deadline_ms();
@@ -215,6 +223,8 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
         let len = self.values.len();
         let before = self.at(slot).deadline_ms();
         prune(&mut self.values);
+
+        // If the map has shrunk, the key is gone and its slot is free.
         let after = (self.values.len() == len).then(|| self.at(slot).deadline_ms());
         if after != Some(before) {
             self.by_deadline.remove(&(before, slot));
@@ -223,6 +233,7 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
     }
 }
 
+/// Returns the time in milliseconds at which `ttl` has passed since `now`, but at most the latest timestamp.
 fn deadline_after(now: Timestamp, ttl: Duration) -> u64 {
     let ttl_ms = u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX);
     now.ms().saturating_add(ttl_ms).min(Timestamp::MAX.ms())
@@ -335,11 +346,12 @@ impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
         self.view()?.get(key, now)
     }
 
+    /// Returns a cursor for all entries under a key, with their deadlines.
     fn dated(&mut self, key: K) -> Edit<'_, Dated<V>> {
         self.inside(key, |map, key| map.values.get(key), |key, entry| (key.clone(), entry))
     }
 
-    /// A cursor that sees the whole value, and writes with this deadline.
+    /// Returns a cursor for the value under a key. It reads entries of any deadline, and writes new ones with this one.
     fn value_until(&mut self, key: K, deadline_ms: u64) -> Edit<'_, V> {
         self.inside(
             (key, deadline_ms),

@@ -102,6 +102,8 @@ impl<K: Element, V: DotStore> GMap<K, V> {
         self.iter().map(|(key, _)| key)
     }
 
+    /// Returns the slot of a key, and inserts the value that `make` returns if the key is new. A new long key is
+    /// registered with [`Twins`], so that copies can find it without hashing it again.
     #[inline]
     fn slot_or(&mut self, key: K, make: impl FnOnce() -> V) -> u32 {
         let before = self.len();
@@ -112,7 +114,8 @@ impl<K: Element, V: DotStore> GMap<K, V> {
         slot
     }
 
-    /// Adds entries to the value under a key. `add` gets its slot.
+    /// Calls `add` with the slot and the value under a key, so that it adds entries. The key is created if necessary,
+    /// and dropped again if its value stays empty.
     pub(super) fn add_under<R>(&mut self, key: K, add: impl FnOnce(u32, &mut V) -> R) -> R {
         let seed = self.values.seed();
         let slot = self.slot_or(key, || V::with_seed(seed));

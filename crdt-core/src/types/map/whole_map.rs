@@ -107,6 +107,7 @@ impl<K: Element, V: Removable> WholeMap<K, V> {
         self.iter().map(|(key, _)| key)
     }
 
+    /// Makes a map of these keys, and builds its indexes of the vacant and the unswept ones.
     fn of(keys: Keys<K, V>) -> Self {
         let slots: Vec<_> = keys.values.slots().map(|(slot, _)| slot).collect();
         let mut map = Self { keys, vacant: BTreeSet::new(), unswept: BTreeSet::new() };
@@ -165,7 +166,8 @@ impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
         }
     }
 
-    /// Inserts values under keys that hold nothing.
+    /// Inserts the keys and values of some rows. The keys must hold nothing. Like any edit of the map, it first removes
+    /// the hidden edits of removed values.
     pub(crate) fn insert_rows(&mut self, rows: &Rows, times: Times) -> Written {
         self.sweep(WholeMap::add_remains);
         self.add_keys(rows, times)

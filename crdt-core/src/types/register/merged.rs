@@ -89,7 +89,8 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> Merged<T> {
         })
     }
 
-    /// Returns the dots of the values that `T` reads without dropping a field.
+    /// Returns the dots of the stored values that a write may replace: those that `T` reads without dropping a field.
+    /// Other values stay, or an older version of the type would erase the data of a newer one.
     fn replaceable(&self) -> Vec<Dot> {
         let siblings = self.register.siblings();
         let is_read_whole = |stored: &Value| {
@@ -158,16 +159,19 @@ impl<T: Merge + Serialize + DeserializeOwned + 'static> Edit<'_, Merged<T>> {
     }
 }
 
+/// Converts a value of the user to its stored form. Panics if its `Serialize` fails.
 fn encode<T: Serialize>(value: &T) -> Value {
     value.serialize(Spell::default()).expect("the type in a `Merged` can be serialized")
 }
 
+/// Converts a stored value to the type of the user, or returns `None` if it does not fit.
 pub(crate) fn decode<T: DeserializeOwned>(stored: &Value) -> Option<T> {
     T::deserialize(Read(stored.clone())).ok()
 }
 
 /// Collects the names that lead to each field that is not null. Positions in lists do not count, as a hash set has no order.
 fn field_paths(value: &Value) -> BTreeSet<Vec<&str>> {
+    /// Adds the path of each field within `value` to `paths`. `path` leads to `value`.
     fn collect<'v>(value: &'v Value, path: &mut Vec<&'v str>, paths: &mut BTreeSet<Vec<&'v str>>) {
         match value {
             Value::List(items) => items.iter().for_each(|item| collect(item, path, paths)),

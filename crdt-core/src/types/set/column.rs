@@ -1,4 +1,7 @@
 //! How sets are written: the elements by dot, and one that stands under several dots only once.
+//!
+//! Concurrent additions give one element several dots. Each further entry of it is a *repeat*, which is written as a
+//! reference to the first. Entries are numbered through all sets that are written together.
 
 use alloc::vec::{self, Vec};
 use core::iter::Peekable;
@@ -82,7 +85,8 @@ impl<'s, T> Entries<'s, T> {
     }
 }
 
-/// Writes the entries of several sets. `several` says whether some element may stand under several dots.
+/// Writes the entries of several sets: their dots, the repeats if there are any, and then the other elements. If
+/// `several` is false, no element has several dots, so the search for repeats is skipped.
 pub(super) fn write<T: Element>(stores: &[Entries<'_, T>], several: bool, to: &mut Encoder<'_>) {
     if let [only] = stores {
         to.dots_of_one(only.dots(), ENTRIES_PER_BYTE);
@@ -90,6 +94,7 @@ pub(super) fn write<T: Element>(stores: &[Entries<'_, T>], several: bool, to: &m
         to.dots(stores.iter().map(Entries::dots), ENTRIES_PER_BYTE);
     }
 
+    // Each repeat is written as its number and the distance back to the first entry of its element.
     let repeats = if several { repeats(stores) } else { Vec::new() };
     if repeats.is_empty() {
         if let [only] = stores {
@@ -195,7 +200,9 @@ pub(super) fn read<T: Element>(
     let mut repeats: Vec<(usize, usize)> = Vec::new();
     if from.peek() == Some(REPEATS) {
         from.byte()?;
-        // The set that a repeat stands in: the places of its first entry and of the next set's.
+
+        // The repeats must ascend, and each must refer to an earlier entry of its own set. `start..end` are the numbers
+        // of the entries of that set.
         let mut sizes = dots.iter().map(|dots| dots.len());
         let mut start = 0;
         let mut end = 0;

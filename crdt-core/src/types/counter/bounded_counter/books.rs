@@ -34,6 +34,8 @@ impl Books {
         }
     }
 
+    /// Adds an amount to the account of a replica, and to the sum for its lineage. An account that reaches 0 is
+    /// removed.
     fn credit(&mut self, replica: ReplicaId, change: i128) {
         for account in [None, Some(replica)].map(|id| (lineage_of(replica), id)) {
             let at = self.accounts.find(|(other, _)| *other < account);

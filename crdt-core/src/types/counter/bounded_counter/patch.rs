@@ -11,7 +11,8 @@ use crate::{Dot, EditError, ReplicaId, Undoing};
 const REPEATED_TRANSFERS_MAX: usize = 32;
 
 impl BoundedCounter {
-    /// The patch that adds these amounts, each to another part.
+    /// Returns the patch that raises some totals of the replica `me` by these amounts. Each part may be listed only
+    /// once. Fails if a total overflows.
     pub(super) fn patch(&self, me: ReplicaId, more: &[(Part, u64)]) -> Result<Rights, EditError> {
         let [minted, spent] = [Part::Up, Part::Down].map(|part| self.totals.amount(me, part));
         let mut patch = Rights { minted, spent, ..Rights::default() };
@@ -43,14 +44,16 @@ impl BoundedCounter {
         Some(holders.to_dots().into_iter().filter(|dot| self.totals.at(*dot).is_some_and(is_covered)).collect())
     }
 
-    /// Moves a row to another id. `before` has the rows from before the edits that move, and `after` those with them.
+    /// Rewrites a row for edits that move to another replica id, so that it holds only their amounts. If they have used
+    /// rights of the old id, it reclaims those. `before` has the rows from before the edits that move, and `after`
+    /// those with them.
     pub(super) fn reissue(row: &mut Rights, before: Option<&Self>, after: Option<&Self>, undoing: &mut Undoing) {
         let before = before.map(|counter| -> &Totals<_> { &counter.totals });
         let Some(dot) = Totals::reissue(row, before, undoing) else { return };
         let writer = dot.replica();
         let mut all = row.clone();
         if let Some(Self { totals }) = after {
-            // The newest row settles for all of them.
+            // The rights that all rows have used together are reclaimed once, in the newest row.
             if totals.greatest(writer, Part::Up).1 != dot.counter() {
                 return;
             }
@@ -58,6 +61,7 @@ impl BoundedCounter {
             Totals::reissue(&mut all, before, undoing);
         }
 
+        // Sums what was spent or given away, less what was minted or reclaimed.
         let mut lacking = 0;
         all.each_part(|part, amount| {
             lacking += i128::from(amount) * if matches!(part, Part::Down | Part::Granted(_)) { 1 } else { -1 };

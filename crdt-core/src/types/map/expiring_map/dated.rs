@@ -2,6 +2,9 @@
 //!
 //! Its entries and bytes are those of an `OrMap<u64, V>` from deadlines to parts of the value. In memory the parts are one `V`,
 //! so that reads and edits need not merge them. Touches lie apart from the value; see `touch.rs`.
+//!
+//! A *touch* is an entry that only extends the deadline. The *inner key* of an entry is its key in that `OrMap`: a
+//! deadline, or the marked deadline of a touch.
 
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
@@ -67,7 +70,8 @@ impl<V: Removable> Dated<V> {
         self.touches.as_deref()
     }
 
-    /// The deadlines that the key may have had before its newest entry was grafted.
+    /// Returns each deadline that the key may have had before its newest entry was added: one of the last two of the
+    /// value or of the touches, or 0.
     pub(super) fn former_deadlines_ms(&self) -> impl Iterator<Item = u64> {
         let stores = core::iter::once(self).chain(self.touches());
         stores.flat_map(|store| store.deadlines_ms().rev().take(2)).chain([0])
@@ -78,12 +82,14 @@ impl<V: Removable> Dated<V> {
         self.parts.iter().map(|part| part.deadline_ms)
     }
 
+    /// Adds the dots of all entries, including the touches.
     pub(super) fn add_dots_to(&self, dots: &mut DotSet) {
         self.parts.iter().for_each(|part| _ = dots.union_with(&part.dots));
         self.touches().inspect(|touches| touches.add_dots_to(dots));
     }
 
-    /// The store that holds the entries with this inner key, and their deadline.
+    /// Returns the store for the entries with this inner key, which is this one or that of the touches, and their
+    /// deadline. The store is `None` for a touch if there are no touches.
     fn store_of(&self, key: u64) -> (Option<&Self>, u64) {
         touch::deadline_of(key).map_or((Some(self), key), |deadline_ms| (self.touches(), deadline_ms))
     }
@@ -93,7 +99,8 @@ impl<V: Removable> Dated<V> {
         self.store_of(key).0.map(|store| &store.value)
     }
 
-    /// Runs `change` on the store for this inner key, with the deadline that the key stands for.
+    /// Runs `change` on the store for this inner key, with the deadline that the key stands for. The store of the
+    /// touches is created if necessary, and dropped if it ends up empty.
     fn change<R>(&mut self, key: u64, change: impl FnOnce(&mut Self, u64) -> R) -> R {
         let Some(deadline_ms) = touch::deadline_of(key) else { return change(self, key) };
         let result = change(self.touches.get_or_insert_default(), deadline_ms);
@@ -101,11 +108,13 @@ impl<V: Removable> Dated<V> {
         result
     }
 
+    /// Searches `parts` for a deadline, as `binary_search` does.
     fn position(&self, deadline_ms: u64) -> Result<usize, usize> {
         self.parts.binary_search_by_key(&deadline_ms, |part| part.deadline_ms)
     }
 
-    fn note(&mut self, dots: DotRun, deadline_ms: u64) {
+    /// Records that these dots have this deadline, and creates its part if necessary.
+    fn add_to_part(&mut self, dots: DotRun, deadline_ms: u64) {
         let at = self.position(deadline_ms).unwrap_or_else(|at| {
             self.parts.insert(at, Part { deadline_ms, dots: DotSet::new() });
             at
@@ -113,7 +122,8 @@ impl<V: Removable> Dated<V> {
         self.parts[at].dots.insert_dots(dots);
     }
 
-    fn forget(&mut self, dots: DotRun, deadline_ms: u64) {
+    /// Removes these dots from the part with this deadline, and drops the part if it is empty then.
+    fn remove_from_part(&mut self, dots: DotRun, deadline_ms: u64) {
         let at = self.position(deadline_ms).expect("a place names the deadline of a live entry");
         self.parts[at].dots.subtract(&DotSet::from_iter([dots]));
         if self.parts[at].dots.is_empty() {
@@ -127,6 +137,8 @@ impl<V: Removable> Dated<V> {
             return self.value.visit(&mut |dots, place| visit(dots, 0, place));
         }
 
+        // Lists the last dot of each run of each part. In sorted order, the first end at or after a dot names that
+        // dot's part.
         let mut ends = Vec::new();
         for (at, part) in self.parts.iter().enumerate() {
             ends.extend(part.dots.runs().map(|(replica, _, last)| (Dot::known(replica, last), at)));
@@ -146,7 +158,8 @@ impl<V: Removable> Dated<V> {
         });
     }
 
-    /// Appends one value for each deadline.
+    /// Splits the value by deadline for encoding, and appends one value for each part. With a single part, it borrows
+    /// the value.
     fn split_into<'s>(&'s self, values: &mut Vec<Cow<'s, V>>) {
         if self.parts.len() == 1 {
             return values.push(Cow::Borrowed(&self.value));
@@ -156,7 +169,8 @@ impl<V: Removable> Dated<V> {
         self.visit_parts(&mut |dots, at, place| _ = values[start + at].to_mut().graft_from(dots, &self.value, &place));
     }
 
-    /// The reverse of [`split_into`](Self::split_into).
+    /// Joins decoded parts, which are given by their stored inner keys, into one value with its touches. This reverses
+    /// [`split_into`](Self::split_into). Fails if a key is no deadline, or if two parts have the same dot.
     fn joined(mut parts: GMap<i128, V>) -> Result<Self, DecodeErrorKind> {
         let keys = parts.values.slots().map(|(slot, (stored, _))| Some((touch::from_stored(*stored)?, slot)));
         let mut keys: Vec<_> = keys.collect::<Option<_>>().ok_or(DecodeErrorKind::OtherType)?;
@@ -173,14 +187,15 @@ impl<V: Removable> Dated<V> {
         Ok(whole)
     }
 
-    /// Adds the part of one deadline. Returns false if it has a dot that was `seen`.
+    /// Merges the decoded part of one deadline into the value, and adds its dots to `seen`. Returns false if one of
+    /// them was there already. The first part becomes the value as it is, without a copy.
     fn join(&mut self, part: V, deadline_ms: u64, seen: &mut DotSet) -> bool {
         let is_first = self.parts.is_empty();
         let mut are_distinct = true;
         part.visit(&mut |dots, place| {
             are_distinct &= seen.is_disjoint(&DotSet::from_iter([dots]));
             seen.insert_dots(dots);
-            self.note(dots, deadline_ms);
+            self.add_to_part(dots, deadline_ms);
             if !is_first && are_distinct {
                 self.value.graft_from(dots, &part, &place);
             }
@@ -247,7 +262,7 @@ impl<V: Removable> DotStore for Dated<V> {
 
     fn graft(&mut self, dot: Dot, (key, entry): Self::Entry) -> Self::Place {
         self.change(key, |store, deadline_ms| {
-            store.note(DotRun::known(dot, V::span(&entry)), deadline_ms);
+            store.add_to_part(DotRun::known(dot, V::span(&entry)), deadline_ms);
             DatedPlace { key, inner: store.value.graft(dot, entry) }
         })
     }
@@ -255,7 +270,7 @@ impl<V: Removable> DotStore for Dated<V> {
     fn graft_from(&mut self, dots: DotRun, from: &Self, place: &Self::Place) -> Self::Place {
         let from = from.value_of(place.key).expect("a place names a live entry");
         self.change(place.key, |store, deadline_ms| {
-            store.note(dots, deadline_ms);
+            store.add_to_part(dots, deadline_ms);
             DatedPlace { key: place.key, inner: store.value.graft_from(dots, from, &place.inner) }
         })
     }
@@ -279,14 +294,14 @@ impl<V: Removable> DotStore for Dated<V> {
     fn prune_run(&mut self, dots: DotRun, place: &Self::Place) {
         self.change(place.key, |store, deadline_ms| {
             store.value.prune_run(dots, &place.inner);
-            store.forget(dots, deadline_ms);
+            store.remove_from_part(dots, deadline_ms);
         });
     }
 
     fn take_back(&mut self, dots: DotRun, place: &Self::Place) {
         self.change(place.key, |store, deadline_ms| {
             store.value.take_back(dots, &place.inner);
-            store.forget(dots, deadline_ms);
+            store.remove_from_part(dots, deadline_ms);
         });
     }
 

@@ -8,6 +8,7 @@ use crate::{DotStore, Timestamp};
 /// Marks the inner key of a touch in an entry, where keys are unsigned. No timestamp has these bits, and no round number either.
 const MARK: u64 = 0xa5a5 << 48;
 
+/// Returns the inner key of a touch with this deadline.
 pub(super) fn key_for(deadline_ms: u64) -> u64 {
     MARK | deadline_ms
 }
@@ -17,6 +18,7 @@ pub(super) fn deadline_of(key: u64) -> Option<u64> {
     Some(key ^ MARK).filter(|deadline_ms| (1..=Timestamp::MAX.ms()).contains(deadline_ms))
 }
 
+/// Converts an inner key to its form in the bytes: the negated deadline for a touch, and else the key itself.
 pub(super) fn to_stored(key: u64) -> i128 {
     deadline_of(key).map_or(key.into(), |deadline_ms| -i128::from(deadline_ms))
 }
@@ -28,7 +30,8 @@ pub(super) fn from_stored(stored: i128) -> Option<u64> {
     (to_stored(key) == stored).then_some(key)
 }
 
-/// Copies the first entry of a value in dot order, or `None` if it is empty. The choice does not depend on the layout in memory.
+/// Returns the entry that a touch carries: a copy of the first entry of the value in dot order, or `None` if the value
+/// is empty. The choice does not depend on the layout in memory.
 pub(super) fn filler<V: DotStore>(value: &V) -> Option<V::Entry> {
     let mut first = None;
     value.visit(&mut |dots, place| {
