@@ -6,8 +6,9 @@ use std::path::Path;
 use serde::Deserialize as _;
 use toml::{Table, Value};
 
+use super::error::without_value;
 use super::spelling::AnySpelling;
-use super::{RelayConfig, RelayConfigError, without_value};
+use super::{RelayConfig, RelayConfigError};
 
 /// With two underscores, as Kubernetes sets `CRDT_RELAY_PORT` and others for a service of that name.
 const PREFIX: &str = "CRDT_RELAY__";

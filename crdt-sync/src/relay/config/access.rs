@@ -1,0 +1,93 @@
+//! The settings that decide who may access a document: the tables `[documents.NAME]`, `[signed_tokens]` and `[hook]`.
+
+use std::path::PathBuf;
+
+use serde::Deserialize;
+
+use super::cluster::relays;
+use super::{RelayConfig, Tokens};
+use crate::types::Voters;
+
+/// The tokens that permit access to a document. If neither list is set, everybody who knows the name of the document may
+/// read and write. An empty list admits nobody by itself, but signed tokens and the hook still may.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct DocumentAccess {
+    /// Tokens that permit reading and writing.
+    pub tokens: Tokens,
+    /// Tokens that permit reading only.
+    pub readers: Tokens,
+    /// The voters of this document, if they are others than those of all documents.
+    #[serde(deserialize_with = "relays")]
+    pub voters: Option<Voters>,
+}
+
+/// How to verify signed tokens (JSON Web Tokens).
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct SignedTokens {
+    /// The signature algorithm.
+    pub algorithm: TokenAlgorithm,
+    /// The file with the secret (for HS256), with public keys in PEM format, or with a JWK or JWK Set.
+    #[serde(default)]
+    pub key: PathBuf,
+    /// In place of `key`: what that file would hold, for hosts that have only environment variables.
+    #[serde(default)]
+    pub secret: Tokens,
+    /// Only tokens for this audience (`aud`) are valid. If it is not set, only tokens without an audience are.
+    pub audience: Option<String>,
+    /// If this is set, only tokens of this issuer (`iss`) are valid.
+    pub issuer: Option<String>,
+}
+
+/// A signature algorithm for JSON Web Tokens.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[non_exhaustive]
+pub enum TokenAlgorithm {
+    /// HMAC with a shared secret of at least 32 bytes.
+    HS256,
+    /// An Ed25519 key.
+    EdDSA,
+    /// An ECDSA key on the curve P-256.
+    ES256,
+    /// An RSA key of at least 2048 bits.
+    RS256,
+}
+
+/// An HTTP endpoint that the relay asks what a client may do.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct RelayHook {
+    /// The URL, which begins with `http://` or `https://`.
+    pub url: String,
+    /// A PEM file with the certificates of the authority that signed the server's certificate. Default: those of the
+    /// system, and the usual public ones.
+    pub authority: Option<PathBuf>,
+    /// After how many seconds the relay asks about an open connection again. With 0, it asks only after a reload, or if an admin
+    /// wants that. Default: 300.
+    pub recheck_seconds: Option<u32>,
+}
+
+impl RelayConfig {
+    /// The tables of `documents` that stand for a prefix.
+    pub(crate) fn prefixes(&self) -> impl Iterator<Item = (&str, &DocumentAccess)> {
+        self.documents
+            .iter()
+            .filter(|_| self.wildcards)
+            .filter_map(|(name, access)| Some((name.strip_suffix('*')?, access)))
+    }
+
+    pub(super) fn has_access_rules(&self) -> bool {
+        let has_tokens = self.servers.is_set() || self.api.as_ref().is_some_and(|api| api.admins.is_set());
+        has_tokens || !self.documents.is_empty() || self.signed_tokens.is_some() || self.hook.is_some()
+    }
+
+    /// A proxy on this computer may look like any local client. So only a relay that nobody has set up admits those by default.
+    pub(crate) fn allows_others(&self) -> bool {
+        let is_set_up = self.source.has_file || self.postgres.is_some() || self.has_access_rules();
+        self.others.unwrap_or(self.address.ip().is_loopback() && !is_set_up)
+    }
+}
