@@ -1,7 +1,7 @@
 //! The configuration of a relay: the top-level settings, and their defaults.
 //!
-//! The tables of the TOML file have modules of their own. `file` and `environment` read a configuration, and `check` and
-//! `validation` look for mistakes in it.
+//! The tables of the TOML file have modules of their own. `file` and `environment` read a configuration, and `check`
+//! and `validation` look for mistakes in it.
 
 mod access;
 mod api;
@@ -32,7 +32,7 @@ pub use self::access::{DocumentAccess, RelayHook, SignedTokens, TokenAlgorithm};
 pub use self::api::RelayApi;
 pub(crate) use self::cluster::ONE_VOTER;
 pub use self::cluster::RelayPeer;
-use self::cluster::relays;
+use self::cluster::deserialize_voters;
 pub use self::engine::RelayEngine;
 pub use self::error::RelayConfigError;
 pub use self::limits::{ClientLimits, RelayLimits};
@@ -113,10 +113,10 @@ pub struct RelayConfig {
     pub peers: Vec<RelayPeer>,
     /// The relays that are the [voters](crate::Config::voters) of all documents, by their [ids](Self::id). Each of them has
     /// to be among the `peers` of all others. Default: none.
-    #[serde(deserialize_with = "relays")]
+    #[serde(deserialize_with = "deserialize_voters")]
     pub voters: Option<Voters>,
     /// The ids that get a vote by a change of the voters. No client may use them. Default: none.
-    #[serde(deserialize_with = "relays")]
+    #[serde(deserialize_with = "deserialize_voters")]
     pub later_voters: Option<Voters>,
     /// Whether this relay's store is the only voter of the documents without `voters`. By default it is, unless somebody else
     /// has decided commits in the document. `true` takes those over, too.
@@ -167,13 +167,13 @@ pub struct RelayConfig {
     pub(crate) source: Source,
 }
 
-/// Where a configuration was read.
+/// Facts about how a configuration was read, which change defaults and warnings.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Source {
     pub(crate) has_file: bool,
     /// Whether `wildcards` was written out, and is not just the default.
     pub(crate) sets_wildcards: bool,
-    /// About variables that may not do what was meant.
+    /// Warnings about environment variables that may not do what was meant.
     pub(crate) warnings: Vec<String>,
 }
 

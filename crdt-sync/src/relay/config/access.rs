@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 
-use super::cluster::relays;
+use super::cluster::deserialize_voters;
 use super::{RelayConfig, Tokens};
 use crate::types::Voters;
 
@@ -19,7 +19,7 @@ pub struct DocumentAccess {
     /// Tokens that permit reading only.
     pub readers: Tokens,
     /// The voters of this document, if they are others than those of all documents.
-    #[serde(deserialize_with = "relays")]
+    #[serde(deserialize_with = "deserialize_voters")]
     pub voters: Option<Voters>,
 }
 
@@ -72,7 +72,7 @@ pub struct RelayHook {
 }
 
 impl RelayConfig {
-    /// The tables of `documents` that stand for a prefix.
+    /// Lists the tables of `documents` whose name is a wildcard, each with the prefix before its `*`.
     pub(crate) fn prefixes(&self) -> impl Iterator<Item = (&str, &DocumentAccess)> {
         self.documents
             .iter()
@@ -80,12 +80,16 @@ impl RelayConfig {
             .filter_map(|(name, access)| Some((name.strip_suffix('*')?, access)))
     }
 
+    /// Returns true if any setting grants or restricts access to documents.
     pub(super) fn has_access_rules(&self) -> bool {
         let has_tokens = self.servers.is_set() || self.api.as_ref().is_some_and(|api| api.admins.is_set());
         has_tokens || !self.documents.is_empty() || self.signed_tokens.is_some() || self.hook.is_some()
     }
 
-    /// A proxy on this computer may look like any local client. So only a relay that nobody has set up admits those by default.
+    /// Returns true if documents that are not listed are open to clients without a token.
+    ///
+    /// Without the setting `others`, only a relay on a loopback address that nobody has set up allows that: behind a
+    /// proxy on this computer, any client may look local.
     pub(crate) fn allows_others(&self) -> bool {
         let is_set_up = self.source.has_file || self.postgres.is_some() || self.has_access_rules();
         self.others.unwrap_or(self.address.ip().is_loopback() && !is_set_up)

@@ -1,5 +1,6 @@
 //! Checks that the settings of a configuration fit together. `validation.rs` looks for mistakes in single values.
 
+use super::validation::TOKEN_BYTES_MIN;
 use super::{ClientLimits, ONE_VOTER, RelayConfig, RelayConfigError, RelayPeer, memory, validation};
 
 impl RelayConfig {
@@ -10,47 +11,50 @@ impl RelayConfig {
     /// If no client could access any document, a token can be guessed, a limit is 0, the hook's URL is not an HTTP URL, a peer
     /// has no URL despite TLS, `[engine]` is invalid, or a relay that votes could not reach the others.
     pub fn check(&self) -> Result<(), RelayConfigError> {
-        let no = |why: String| Err(RelayConfigError::Contradiction(why));
+        let refuse = |why: String| Err(RelayConfigError::Contradiction(why));
         if !self.has_access_rules() && !self.allows_others() {
-            return no("nobody could enter any document: add a table such as [documents.NAME], or set `others = true`"
-                .to_owned());
+            return refuse(
+                "nobody could enter any document: add a table such as [documents.NAME], or set `others = true`"
+                    .to_owned(),
+            );
         }
-        if let Some(mistake) = validation::find(self) {
-            return no(mistake);
+        if let Some(mistake) = validation::first_mistake(self) {
+            return refuse(mistake);
         }
 
         let clients = [&self.limits.address, &self.limits.token];
-        let none = |limits: &&ClientLimits| {
+        let has_zero = |limits: &&ClientLimits| {
             let rates = [limits.new_documents_per_minute, limits.bytes_per_second, limits.edits_per_second];
             limits.sockets_max == 0 || limits.documents_max == 0 || rates.contains(&0)
         };
         let totals = [self.documents_max, self.documents_open_max, self.sockets_max, self.document_sockets_max];
-        if totals.contains(&0) || self.document_bytes_max == 0 || clients.iter().any(none) {
-            return no("a limit must not be 0: raise it, or remove it to get the default".to_owned());
+        if totals.contains(&0) || self.document_bytes_max == 0 || clients.iter().any(has_zero) {
+            return refuse("a limit must not be 0: raise it, or remove it to get the default".to_owned());
         }
 
         if self.memory_bytes.is_some_and(|bytes| bytes < memory::MEMORY_BYTES_MIN) {
-            return no("`memory_bytes` is in bytes, and must be at least 32 MiB".to_owned());
+            return refuse("`memory_bytes` is in bytes, and must be at least 32 MiB".to_owned());
         }
 
-        let is_weak = |peer: &RelayPeer| peer.tokens.is_empty() || peer.tokens.iter().any(|token| token.len() < 16);
+        let is_weak =
+            |peer: &RelayPeer| peer.tokens.is_empty() || peer.tokens.iter().any(|token| token.len() < TOKEN_BYTES_MIN);
         if let Some(peer) = self.peers.iter().find(|peer| is_weak(peer)) {
-            return no(format!(
+            return refuse(format!(
                 "the peer {} needs a token of at least 16 characters, as it opens every document",
                 peer.address
             ));
         }
 
         if self.tls.is_some() && self.peers.iter().any(|peer| !peer.address.contains("://")) {
-            return no(
+            return refuse(
                 "with [tls], write the address of each peer as wss://HOST:PORT, or as ws://HOST:PORT if it has no TLS"
                     .to_owned(),
             );
         }
 
         if self.vote_alone == Some(true) && !self.is_lone() {
-            return no(
-                "relays that share documents can't each vote alone: remove `vote_alone`, and set `voters`".to_owned()
+            return refuse(
+                "relays that share documents can't each vote alone: remove `vote_alone`, and set `voters`".to_owned(),
             );
         }
 
@@ -58,10 +62,10 @@ impl RelayConfig {
         for voters in self.voters_by_document().into_values().filter(|_| self.servers.is_empty()) {
             let count = voters.ids().len();
             if count == 1 {
-                return no(ONE_VOTER.to_owned());
+                return refuse(ONE_VOTER.to_owned());
             }
             if self.peers.len() + 1 < count {
-                return no(format!(
+                return refuse(format!(
                     "{count} relays vote, and [[peers]] lists {}: voters have to be linked with each other",
                     self.peers.len()
                 ));
@@ -70,9 +74,9 @@ impl RelayConfig {
 
         self.engine.iter().try_for_each(|engine| engine.without_files().map(drop))?;
         match &self.hook {
-            Some(hook) if !crate::relay::base::origin::is_http_url(&hook.url) => {
-                no("the url of the hook must begin with http:// or https://, and have a valid host and port".to_owned())
-            }
+            Some(hook) if !crate::relay::base::origin::is_http_url(&hook.url) => refuse(
+                "the url of the hook must begin with http:// or https://, and have a valid host and port".to_owned(),
+            ),
             _ => Ok(()),
         }
     }

@@ -10,6 +10,7 @@ use serde::de::Error as _;
 use super::{RelayConfig, Tokens};
 use crate::types::{ScopeId, Voters};
 
+/// The error for a list of voters that names only one relay.
 pub(crate) const ONE_VOTER: &str = "a relay can't vote alone by a list: remove `voters`, or name two voters or more";
 
 /// Another relay. Both name each other, with the same tokens; one of them may also name itself, so all relays can share one
@@ -27,8 +28,8 @@ pub struct RelayPeer {
     pub tokens: Tokens,
 }
 
-/// Relays by their ids.
-pub(super) fn relays<'d, D: serde::Deserializer<'d>>(from: D) -> Result<Option<Voters>, D::Error> {
+/// Deserializes a list of relay ids, written as text, into a set of voters.
+pub(super) fn deserialize_voters<'d, D: serde::Deserializer<'d>>(from: D) -> Result<Option<Voters>, D::Error> {
     let ids: Result<Vec<ReplicaId>, _> = Vec::<String>::deserialize(from)?.iter().map(|id| id.parse()).collect();
     let ids =
         ids.map_err(|_| D::Error::custom("`voters` has to list the ids of relays, as `crdt-relay --id` prints them"));
@@ -36,12 +37,12 @@ pub(super) fn relays<'d, D: serde::Deserializer<'d>>(from: D) -> Result<Option<V
 }
 
 impl RelayConfig {
-    /// Whether no other relay has a store with the same documents.
+    /// Returns true if no other relay has a store of its own with the same documents.
     pub(crate) fn is_lone(&self) -> bool {
         self.peers.is_empty() && self.engine.is_none()
     }
 
-    /// The voters of single documents, and under `None` those of all others.
+    /// Collects the voters of each document that has its own. The key `None` has the voters of all other documents.
     pub(crate) fn voters_by_document(&self) -> BTreeMap<Option<ScopeId>, Voters> {
         let of_one = self.documents.iter().map(|(name, document)| (Some(ScopeId::named(name)), &document.voters));
         let all = of_one.chain([(None, &self.voters)]);

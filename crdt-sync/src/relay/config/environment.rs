@@ -1,4 +1,8 @@
 //! Settings from environment variables.
+//!
+//! A variable such as `CRDT_RELAY__LOG__LEVEL` is turned into the TOML table that a file would have for it. These
+//! tables are merged over those of the file, and the result is deserialized once. A variable that seems misspelt is an
+//! error or a warning, as ignoring it could leave documents unprotected.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,7 +14,8 @@ use super::error::without_value;
 use super::spelling::AnySpelling;
 use super::{RelayConfig, RelayConfigError};
 
-/// With two underscores, as Kubernetes sets `CRDT_RELAY_PORT` and others for a service of that name.
+/// The prefix of all variables. It ends with two underscores, as Kubernetes sets `CRDT_RELAY_PORT` and others for a
+/// service of that name.
 const PREFIX: &str = "CRDT_RELAY__";
 const SPELLING: &str = "for a name with capitals, set CRDT_RELAY__DOCUMENTS to { Name = { tokens = … } }";
 
@@ -25,7 +30,7 @@ impl RelayConfig {
     pub fn load(file: Option<&Path>) -> Result<Self, RelayConfigError> {
         let given = Variables::read().map_err(RelayConfigError::Text)?;
         let parse = |text: &str| match text.parse::<Table>() {
-            Ok(settings) if !given.settings.is_empty() => given.over(settings, text),
+            Ok(settings) if !given.settings.is_empty() => given.apply_over(settings, text),
             _ => Self::parse(text),
         };
         let mut config = file.map_or_else(|| parse(""), |file| Self::read_with(file, &parse))?;
@@ -41,6 +46,7 @@ impl RelayConfig {
     }
 }
 
+/// The settings that the environment of the process has.
 #[derive(Default)]
 struct Variables {
     settings: Table,
@@ -50,17 +56,19 @@ struct Variables {
 }
 
 impl Variables {
+    /// Collects the settings from all environment variables. Fails on the first one that is invalid.
     fn read() -> Result<Self, String> {
         let mut given = Self::default();
         // In order, so that a setting comes after the table that it is in.
         for (name, text) in BTreeMap::from_iter(std::env::vars_os()) {
             let name = name.to_string_lossy();
             let Some(path) = name.strip_prefix(PREFIX) else {
-                given.note_near_miss(&name)?;
+                given.check_misspelt_prefix(&name)?;
                 continue;
             };
-            given.note_document(&name, path)?;
-            let value = text.to_str().ok_or("is not UTF-8").and_then(value).map_err(|why| format!("{name} {why}"))?;
+            given.check_document_name(&name, path)?;
+            let value =
+                text.to_str().ok_or("is not UTF-8").and_then(parse_value).map_err(|why| format!("{name} {why}"))?;
             let inside = |value, key: &str| Value::Table(Table::from_iter([(key.to_ascii_lowercase(), value)]));
             if let Value::Table(one) = path.rsplit("__").fold(value, inside) {
                 merge(&mut given.settings, one);
@@ -69,16 +77,19 @@ impl Variables {
         Ok(given)
     }
 
-    /// Our name with two underscores shows that a setting was meant. Any other variable may belong to another program.
-    fn note_near_miss(&mut self, name: &str) -> Result<(), String> {
+    /// Checks a variable that lacks our exact prefix. A near miss with two underscores was surely meant as a setting,
+    /// so it is an error. A looser match may belong to another program, and only adds a warning.
+    fn check_misspelt_prefix(&mut self, name: &str) -> Result<(), String> {
         let upper = name.trim().to_ascii_uppercase();
         let why =
             || format!("{name} is not a setting: settings begin with {PREFIX}, and have `__` between their parts");
         let is_near = upper.replace(['_', '-'], "").starts_with("CRDTRELAY")
-            || upper.split("__").next().is_some_and(has_our_letters);
+            || upper.split("__").next().is_some_and(resembles_prefix);
         if is_near && upper.contains("__") {
             return Err(why());
         }
+
+        // Kubernetes sets such variables by itself, for a service named `crdt-relay`.
         let is_of_kubernetes = upper.split('_').any(|word| word == "PORT" || word == "SERVICE");
         if upper.starts_with("CRDT_RELAY_") && !is_of_kubernetes || upper.starts_with("CRDT") && upper.contains("__") {
             self.warnings.push(why());
@@ -86,7 +97,9 @@ impl Variables {
         Ok(())
     }
 
-    fn note_document(&mut self, name: &str, path: &str) -> Result<(), String> {
+    /// Checks the document name in a variable below `DOCUMENTS`. Paths are read in lower case, so a name in capitals
+    /// adds a warning, and one in mixed case is an error.
+    fn check_document_name(&mut self, name: &str, path: &str) -> Result<(), String> {
         let mut parts = path.split("__");
         let Some(document) = parts.next().filter(|table| table.eq_ignore_ascii_case("documents")).and(parts.next())
         else {
@@ -105,13 +118,15 @@ impl Variables {
         Ok(())
     }
 
-    /// The settings of a file with this text, and the variables over them.
-    fn over(&self, mut settings: Table, text: &str) -> Result<RelayConfig, RelayConfigError> {
+    /// Builds the configuration from a file's `settings`, with the variables taking precedence.
+    ///
+    /// `text` is the source of those settings. It is only parsed again to give an error its line number.
+    fn apply_over(&self, mut settings: Table, text: &str) -> Result<RelayConfig, RelayConfigError> {
         merge(&mut settings, self.settings.clone());
         let sets_wildcards = settings.contains_key("wildcards");
         let mut config = RelayConfig::deserialize(AnySpelling(Value::Table(settings.clone()))).map_err(|error| {
             match RelayConfig::parse(text) {
-                // Only the file alone has lines.
+                // If the file alone has the same mistake, report that error, as it names the line.
                 Err(in_file) if in_file.to_string().ends_with(&without_value(error.message())) => in_file,
                 _ => {
                     let why = without_value(&error.to_string()).replace('\n', " ");
@@ -121,30 +136,32 @@ impl Variables {
         })?;
 
         config.source.sets_wildcards = sets_wildcards;
-        config.follow_memory(&settings);
+        config.derive_memory_defaults(&settings);
         Ok(config)
     }
 }
 
-/// Whether a prefix is ours with letters swapped, or with one too many or too few.
-fn has_our_letters(prefix: &str) -> bool {
+/// Returns true if `prefix` has the letters of ours in any order, with at most one too many or too few.
+fn resembles_prefix(prefix: &str) -> bool {
     let difference = |letter| prefix.matches(letter).count().abs_diff(PREFIX.matches(letter).count());
     ('A'..='Z').map(difference).sum::<usize>() <= 1
 }
 
-fn value(text: &str) -> Result<Value, &'static str> {
+/// Parses the value of a variable as TOML. Plain text needs no quotes.
+fn parse_value(text: &str) -> Result<Value, &'static str> {
     let text = text.trim();
     // An IPv6 address begins like a list.
     let is_text = !text.starts_with(['[', '{', '"', '\'']) || text.contains("]:") && !text.contains(['"', '\'']);
     match text.parse() {
         _ if text.is_empty() => Err("is empty"),
         Ok(Value::Datetime(_)) | Err(_) if is_text => Ok(Value::String(text.to_owned())),
-        // A JWK.
+        // A JSON Web Key begins like a TOML table, but is passed on as text.
         Err(_) if text.contains("\"kty\"") => Ok(Value::String(text.to_owned())),
         parsed => parsed.map_err(|_| "is not valid TOML; a list looks like [\"one\", \"two\"]"),
     }
 }
 
+/// Merges `over` into `settings`. Tables are merged key by key; any other value replaces the old one.
 fn merge(settings: &mut Table, over: Table) {
     for (key, value) in over {
         match (settings.get_mut(&key), value) {

@@ -29,7 +29,7 @@ impl fmt::Display for RelayConfigError {
 
 impl std::error::Error for RelayConfigError {}
 
-/// An error message without the value that it is about.
+/// Replaces the value that a parser's error message quotes by its kind, such as "text", as it may be a secret.
 pub(super) fn without_value(message: &str) -> String {
     let kinds =
         [("string \"", "text"), ("integer `", "number"), ("floating point `", "number"), ("variant `", "value")];

@@ -21,7 +21,7 @@ impl RelayConfig {
             RelayConfigError::Text(place + &without_value(error.message()))
         })?;
         config.source.sets_wildcards = text.parse().is_ok_and(|table: toml::Table| table.contains_key("wildcards"));
-        config.follow_memory(&text.parse().unwrap_or_default());
+        config.derive_memory_defaults(&text.parse().unwrap_or_default());
         Ok(config)
     }
 
@@ -33,6 +33,7 @@ impl RelayConfig {
         Self::read_with(path, &Self::parse)
     }
 
+    /// Reads a configuration file with the given parser, and resolves the paths in it against the file's folder.
     pub(crate) fn read_with(
         path: &Path,
         parse: &dyn Fn(&str) -> Result<Self, RelayConfigError>,

@@ -12,7 +12,7 @@ pub struct RelayLimits {
     pub address: ClientLimits,
     /// For all connections with one token together. All signed tokens of one user (`sub`) count as one token. Default:
     /// no limits.
-    #[serde(deserialize_with = "of_token")]
+    #[serde(deserialize_with = "deserialize_token_limits")]
     pub token: ClientLimits,
 }
 
@@ -63,11 +63,11 @@ impl Default for RelayLimits {
     }
 }
 
-/// What is not said of a token has no limit: many people may share one.
-fn of_token<'d, D: serde::Deserializer<'d>>(from: D) -> Result<ClientLimits, D::Error> {
+/// Deserializes `[limits.token]`. A setting that is left out means no limit, as many people may share one token.
+fn deserialize_token_limits<'d, D: serde::Deserializer<'d>>(from: D) -> Result<ClientLimits, D::Error> {
     #[derive(Deserialize)]
     #[serde(deny_unknown_fields)]
-    struct Said {
+    struct Written {
         sockets_max: Option<usize>,
         documents_max: Option<usize>,
         new_documents_per_minute: Option<u64>,
@@ -75,14 +75,14 @@ fn of_token<'d, D: serde::Deserializer<'d>>(from: D) -> Result<ClientLimits, D::
         edits_per_second: Option<u64>,
     }
 
-    let said = Said::deserialize(from)?;
+    let written = Written::deserialize(from)?;
     let none = ClientLimits::NONE;
     Ok(ClientLimits {
-        sockets_max: said.sockets_max.unwrap_or(none.sockets_max),
-        documents_max: said.documents_max.unwrap_or(none.documents_max),
-        new_documents_per_minute: said.new_documents_per_minute.unwrap_or(none.new_documents_per_minute),
-        bytes_per_second: said.bytes_per_second.unwrap_or(none.bytes_per_second),
-        edits_per_second: said.edits_per_second.unwrap_or(none.edits_per_second),
+        sockets_max: written.sockets_max.unwrap_or(none.sockets_max),
+        documents_max: written.documents_max.unwrap_or(none.documents_max),
+        new_documents_per_minute: written.new_documents_per_minute.unwrap_or(none.new_documents_per_minute),
+        bytes_per_second: written.bytes_per_second.unwrap_or(none.bytes_per_second),
+        edits_per_second: written.edits_per_second.unwrap_or(none.edits_per_second),
     })
 }
 

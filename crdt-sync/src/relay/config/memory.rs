@@ -3,7 +3,7 @@
 use super::RelayConfig;
 use crate::relay::base::memory_limit::MemoryLimit;
 
-/// Less than this is a mistake of the unit.
+/// The least valid `memory_bytes`. A smaller number was surely meant in another unit than bytes.
 pub(super) const MEMORY_BYTES_MIN: u64 = 32 << 20;
 
 impl RelayConfig {
@@ -14,8 +14,9 @@ impl RelayConfig {
         self.memory_bytes.or_else(|| MemoryLimit::detect().0)
     }
 
-    /// Lets the settings that a text leaves out follow its `memory_bytes`.
-    pub(super) fn follow_memory(&mut self, written: &toml::Table) {
+    /// Computes the defaults of `documents_memory_bytes` and `document_bytes_max` from `memory_bytes`, if that is set.
+    /// `written` is the parsed TOML; settings that it names keep their values.
+    pub(super) fn derive_memory_defaults(&mut self, written: &toml::Table) {
         let limit = MemoryLimit(self.memory_bytes);
         if limit.0.is_some() && !written.contains_key("documents_memory_bytes") {
             self.documents_memory_bytes = limit.documents();

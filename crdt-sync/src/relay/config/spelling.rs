@@ -14,7 +14,10 @@ use toml::Value;
 pub(super) struct AnySpelling<T>(pub(super) T);
 
 impl<'de, D: Deserializer<'de>> AnySpelling<D> {
-    /// Reads a value that is no table or list. `parse` gives what a text stands for.
+    /// Deserializes a number or a boolean that may be written in quotes.
+    ///
+    /// `parse` converts a quoted text to the value that it stands for. If it can't, the error says that `expected` was
+    /// expected.
     fn scalar<V: Visitor<'de>>(
         self,
         visitor: V,

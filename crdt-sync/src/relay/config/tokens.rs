@@ -62,12 +62,13 @@ impl Tokens {
         self.is_set
     }
 
-    /// The one to show to others.
+    /// Returns the token that this relay presents to others, or an empty text if there is none.
     pub(crate) fn first(&self) -> &str {
         self.list.first().map_or("", String::as_str)
     }
 
-    /// Takes as long for a token that is wrong early as for one that is wrong late.
+    /// Returns true if `shown` is one of the tokens. The comparison takes as long for a token that is wrong early as
+    /// for one that is wrong late.
     pub(crate) fn contain(&self, shown: &str) -> bool {
         let same = |ours: &str| {
             let ours = ours.as_bytes();
@@ -102,22 +103,26 @@ const PRINTED_PARTS: [&str; 2] = ["long random word", "openssl rand"];
 pub(crate) const GUESSABLE: &str =
     "is empty, a placeholder or an example from the manual: make one with `openssl rand -hex 32`";
 
-/// Whether a template or an example has left this, so that anybody can guess it.
+/// Returns true if `secret` is an unexpanded template variable, a word for a missing value, or an example from the
+/// manual. Anybody can guess such a secret, so the relay refuses it.
 pub(crate) fn is_placeholder(secret: &str) -> bool {
     let secret = secret.trim().trim_matches(['"', '\'']);
     let between = |open, close| secret.strip_prefix(open)?.strip_suffix(close);
+
+    // The usual marks of templates may enclose any name.
     let is_name = |text: &str| text.len() > 2 && text.chars().all(|c| c.is_ascii_alphanumeric() || " ._-:".contains(c));
     // A passphrase may begin with one of the short marks, too.
     let is_variable = |text: &str| {
         let is_word = is_name(text) && !text.contains([' ', '-']);
         is_word && (text.contains('_') || text.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit()))
     };
-    let is_inside = |open, close| {
+    let contains_enclosed_name = |open, close| {
         secret.split(open).skip(1).any(|rest: &str| rest.split_once(close).is_some_and(|(name, _)| is_name(name)))
     };
+
     let lower = secret.to_ascii_lowercase();
     let words = lower.replace(['-', '_'], " ");
-    MARKS.into_iter().any(|(open, close)| between(open, close).is_some() || is_inside(open, close))
+    MARKS.into_iter().any(|(open, close)| between(open, close).is_some() || contains_enclosed_name(open, close))
         || between("<", ">").is_some_and(is_name)
         || [("$", ""), ("%", "%"), ("@", "@"), ("__", "__"), ("{", "}")]
             .into_iter()

@@ -1,4 +1,8 @@
-//! Values in a configuration that parse, but cannot do what was meant.
+//! Finds values in a configuration that parse, but cannot do what was meant.
+//!
+//! A *mistake* makes the configuration invalid, and a *warning* is only logged. Many checks concern `*` in the name of
+//! a document: it is a wildcard only at the end of the name and with `wildcards = true`. Anywhere else it is an
+//! ordinary character, so the table protects fewer documents than its author may think.
 
 use std::path::Path;
 
@@ -12,8 +16,11 @@ use crate::relay::base::origin::as_sent;
 /// A value with such an extension is a path, and may be printed.
 const KEY_FILES: [&str; 6] = ["pem", "key", "crt", "pub", "json", "creds"];
 
-/// Describes the first one, and never repeats a token.
-pub(crate) fn find(config: &RelayConfig) -> Option<String> {
+/// A token with fewer bytes counts as guessable.
+pub(super) const TOKEN_BYTES_MIN: usize = 16;
+
+/// Describes the first mistake in the configuration, if there is one. The text never repeats a token.
+pub(crate) fn first_mistake(config: &RelayConfig) -> Option<String> {
     if let Some(origin) = config.origins.iter().find(|origin| as_sent(origin).is_none()) {
         return Some(format!(
             "{origin:?} is not an origin: write one such as \"https://app.example\", in ASCII and without a path or \
@@ -35,12 +42,12 @@ pub(crate) fn find(config: &RelayConfig) -> Option<String> {
     if let Some(setting) = setting_with_placeholder(config) {
         return Some(format!("a token of {setting} {GUESSABLE}"));
     }
-    if config.servers.iter().any(|token| token.len() < 16) {
+    if config.servers.iter().any(|token| token.len() < TOKEN_BYTES_MIN) {
         return Some("a token of `servers` opens every document: make one with `openssl rand -hex 32`".to_owned());
     }
 
     if let Some(api) = &config.api {
-        if api.admins.iter().any(|token| token.len() < 16) {
+        if api.admins.iter().any(|token| token.len() < TOKEN_BYTES_MIN) {
             return Some(
                 "a token of `admins` can delete every document: make one with `openssl rand -hex 32`".to_owned(),
             );
@@ -63,6 +70,7 @@ pub(crate) fn find(config: &RelayConfig) -> Option<String> {
     config.webhook.as_ref()?.keys().err().map(str::to_owned)
 }
 
+/// Names the first setting, document or peer that has a placeholder such as `${TOKEN}` among its tokens.
 fn setting_with_placeholder(config: &RelayConfig) -> Option<String> {
     let admins = config.api.iter().map(|api| ("`admins`".to_owned(), &api.admins));
     let documents =
@@ -73,11 +81,13 @@ fn setting_with_placeholder(config: &RelayConfig) -> Option<String> {
     all.find(|(_, tokens)| tokens.iter().any(|token| is_placeholder(token))).map(|(setting, _)| setting)
 }
 
+/// Describes a use of `*` in document names that can't work, or that leaves documents open which seem protected.
 fn wildcard_mistake(config: &RelayConfig) -> Option<String> {
     if config.wildcards && config.engine.is_some() {
         return Some("`wildcards` needs the names of documents, which [engine] does not carry".to_owned());
     }
 
+    // Real wildcards must be enforceable.
     for (prefix, access) in config.prefixes() {
         if config.others == Some(true) {
             return Some(format!("with `others = true`, a client that names no document would get past \"{prefix}*\""));
@@ -87,6 +97,7 @@ fn wildcard_mistake(config: &RelayConfig) -> Option<String> {
         }
     }
 
+    // A literal `*` is a mistake if its table has tokens, and a document that it seems to match is open to all.
     let seems_to_guard = |pattern: &str| {
         // With `wildcards`, the operator knows where `*` is special, and has no word to say that this one is meant.
         let has_open = !config.wildcards
@@ -98,7 +109,7 @@ fn wildcard_mistake(config: &RelayConfig) -> Option<String> {
     Some(format!("everybody can edit documents that {pattern:?} seems to guard: {}", wildcard_advice(pattern)))
 }
 
-/// Whether the name would match if each `*` stood for any text.
+/// Returns true if `name` would match `pattern` if each `*` stood for any text.
 fn seems_to_match(pattern: &str, name: &str) -> bool {
     let Some((first, rest)) = pattern.split_once('*') else { return pattern == name };
     let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
@@ -106,13 +117,15 @@ fn seems_to_match(pattern: &str, name: &str) -> bool {
     inner.and_then(|inner| middle.split('*').try_fold(inner, |text, piece| Some(text.split_once(piece)?.1))).is_some()
 }
 
-/// The names in `documents` with a `*` that is an ordinary character, unless `wildcards = false` says that this is meant.
+/// Lists the names in `documents` in which `*` is an ordinary character, and so may be mistaken for a wildcard. Lists
+/// none if an explicit `wildcards = false` says that this is meant.
 fn literal_patterns(config: &RelayConfig) -> impl Iterator<Item = &str> {
     let is_meant = config.source.sets_wildcards && !config.wildcards;
     let is_literal = |name: &str| name.strip_suffix('*').filter(|_| config.wildcards).unwrap_or(name).contains('*');
     config.documents.keys().map(String::as_str).filter(move |name| !is_meant && is_literal(name))
 }
 
+/// Explains to the operator how to make `pattern` a wildcard, or how to confirm that it is a plain name.
 fn wildcard_advice(pattern: &str) -> String {
     format!(
         "{pattern:?} names only one document; for all that begin alike, put `*` only at the end, set `wildcards = true` \
@@ -120,11 +133,17 @@ fn wildcard_advice(pattern: &str) -> String {
     )
 }
 
-/// What works, but may not be what was meant.
+/// Lists warnings about settings that work, but may not be what was meant: documents that are open or closed only by
+/// default, literal `*`, and short tokens.
 pub(crate) fn warnings(config: &RelayConfig) -> Vec<String> {
     let mut warnings = config.source.warnings.clone();
-    let is_asked = config.signed_tokens.is_some() || config.hook.is_some() || config.prefixes().next().is_some();
-    if config.others.is_none() && !config.allows_others() && config.address.ip().is_loopback() && !is_asked {
+    let has_rules_for_unlisted =
+        config.signed_tokens.is_some() || config.hook.is_some() || config.prefixes().next().is_some();
+    if config.others.is_none()
+        && !config.allows_others()
+        && config.address.ip().is_loopback()
+        && !has_rules_for_unlisted
+    {
         let advice = "to open them to everybody, set `others = true`; to keep them closed, `others = false`";
         warnings.push(format!("unlisted documents are closed, also to clients on this computer: {advice}"));
     }
@@ -134,7 +153,7 @@ pub(crate) fn warnings(config: &RelayConfig) -> Vec<String> {
         if is_open(config, name) && config.others != Some(true) {
             warnings.push(format!("everybody can edit {name:?}, as it has no `tokens`"));
         }
-        if access.tokens.iter().chain(access.readers.iter()).any(|token| token.len() < 16) {
+        if access.tokens.iter().chain(access.readers.iter()).any(|token| token.len() < TOKEN_BYTES_MIN) {
             warnings
                 .push(format!("a token of {name:?} is short enough to guess: make one with `openssl rand -hex 32`"));
         }
@@ -142,7 +161,8 @@ pub(crate) fn warnings(config: &RelayConfig) -> Vec<String> {
     warnings
 }
 
-/// Names the setting whose file is missing, and not its value: somebody may have put the secret itself there.
+/// Fails if a setting for a key file names no file, and does not look like a file name either. The error names the
+/// setting and not its value, as somebody may have put the secret itself there.
 pub(crate) fn check_key_files(config: &RelayConfig) -> Result<(), RelayConfigError> {
     let signed = config.signed_tokens.as_ref();
     let tls = config.tls.as_ref();
@@ -168,6 +188,7 @@ pub(crate) fn check_key_files(config: &RelayConfig) -> Result<(), RelayConfigErr
     Ok(())
 }
 
+/// Returns true if a client without any token may edit the document with this name.
 fn is_open(config: &RelayConfig, name: &str) -> bool {
     let Some(listed) = config.documents.get(name) else { return config.allows_others() };
     !listed.needs_token()
@@ -176,10 +197,11 @@ fn is_open(config: &RelayConfig, name: &str) -> bool {
         && !config.prefixes().any(|(prefix, _)| name.starts_with(prefix))
 }
 
-/// A document that needs a token only in the old configuration. A file that was cut short has such.
+/// Finds a document that needs a token in `old` but not in `new`. A reload refuses that, as it is the sign of a file
+/// that was cut short.
 pub(crate) fn unguarded<'c>(old: &'c RelayConfig, new: &RelayConfig) -> Option<&'c String> {
-    let is_bare = |name: &str| old.wildcards && name.ends_with('*') && new.allows_others();
-    old.documents.keys().find(|name| is_bare(name) || is_open(new, name) && !is_open(old, name))
+    let is_opened_wildcard = |name: &str| old.wildcards && name.ends_with('*') && new.allows_others();
+    old.documents.keys().find(|name| is_opened_wildcard(name) || is_open(new, name) && !is_open(old, name))
 }
 
 fn is_url(address: &str) -> bool {

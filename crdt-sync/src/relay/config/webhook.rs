@@ -26,7 +26,7 @@ pub struct RelayWebhook {
 }
 
 impl RelayWebhook {
-    /// Checks the other settings, too.
+    /// Validates the whole table, and decodes its secrets into the keys that sign reports.
     pub(crate) fn keys(&self) -> Result<Vec<hmac::Key>, &'static str> {
         if !is_http_url(&self.url) {
             return Err("the url of the webhook must be one with http:// or https://, and a valid host and port");
@@ -34,6 +34,7 @@ impl RelayWebhook {
         if self.interval_ms.is_some_and(|ms| ms < 10) {
             return Err("`interval_ms` of the webhook must be at least 10");
         }
+
         let key = |secret: &String| {
             let bytes = STANDARD.decode(secret.strip_prefix("whsec_")?).ok().filter(|bytes| bytes.len() >= 24)?;
             Some(hmac::Key::new(hmac::HMAC_SHA256, &bytes))
