@@ -222,7 +222,7 @@ impl Relay {
         }
 
         let Loaded { settings: new, tls, webhook } = Loaded::read(config)?;
-        let bound = |config: &RelayConfig| {
+        let needing_restart = |config: &RelayConfig| {
             let files = (config.data.clone(), config.postgres.clone(), config.documents_max, config.documents_open_max);
             (
                 config.address,
@@ -236,14 +236,14 @@ impl Relay {
             )
         };
 
-        if bound(&new.config) != bound(&old.config) {
+        if needing_restart(&new.config) != needing_restart(&old.config) {
             warn!(
                 "new addresses, store, engine, voters, log or maximum numbers of documents take effect after a restart"
             );
         }
 
         self.cluster.follow_config(&new.config);
-        self.documents.follow(&new.config);
+        self.documents.apply_config(&new.config);
         self.tls.send_replace(tls);
         self.webhook.send_replace(webhook);
         self.settings.send_replace(new);
@@ -276,6 +276,7 @@ impl Relay {
         })
     }
 
+    /// Closes the relay if `is_replaced` reports that another relay has taken over its id as a voter.
     async fn close_if_replaced(self: Arc<Self>, is_replaced: impl Future<Output = bool>) {
         if is_replaced.await {
             error!(
@@ -285,7 +286,8 @@ impl Relay {
         }
     }
 
-    /// Closes what nobody uses, and tells the open documents of new settings.
+    /// Runs the relay's periodic maintenance, and never returns. Each second it applies new quotas, closes idle
+    /// documents, saves their names and claims, and updates the metrics.
     async fn tidy(&self) {
         let mut tick = interval(TIDY_EVERY);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -295,18 +297,24 @@ impl Relay {
             let RelayConfig {
                 document_idle_seconds: idle, documents_memory_bytes: bytes_max, document_bytes_max, ..
             } = self.settings.borrow().config;
+
+            // A reload may have changed the quota, or the memory that one document may take.
             let share = self.documents.budget.document_max() as u64;
             if quota.replace((document_bytes_max, share)) != quota {
                 self.documents.open.set_quota(document_bytes_max, share).await;
             }
 
+            // With a database, other relays take the new documents while this one stays above its memory.
             let bytes = self.documents.open.close_idle(Duration::from_secs(idle), bytes_max).await;
             gauge!("crdt_relay_documents_memory_bytes").set(bytes as f64);
             self.documents.repository.set_full(bytes > bytes_max);
             self.documents.save_rooms().await;
+
             self.clients.forget();
             self.cluster.announce_voters().await;
-            self.tell().await;
+            self.update_gauges().await;
+
+            // All documents share the store, so its failure ends all of them.
             if self.documents.repository.take_failure() {
                 self.documents.open.fail();
             }
@@ -324,7 +332,9 @@ impl Relay {
         }
     }
 
-    async fn tell(&self) {
+    /// Updates the gauges for connections, memory, documents and leases. If the store fails, its gauges keep their
+    /// values.
+    async fn update_gauges(&self) {
         gauge!("crdt_relay_connections").set(self.connections() as f64);
         base::metrics::report_memory(&self.documents.budget.usage());
         gauge!("crdt_relay_documents_open").set(self.documents.open.len() as f64);
@@ -372,7 +382,7 @@ impl Relay {
     pub async fn document(&self, name: &str) -> Result<Guest, NodeError> {
         // So that lists, prefixes and webhooks know the name. The program itself is refused nothing.
         let _place = self.documents.claim(ScopeId::named(name), Some(name.to_owned()), false).await;
-        let guest = self.documents.open.enter_as_it_is(ScopeId::named(name), Who::Client).await?;
+        let guest = self.documents.open.enter_without_catching_up(ScopeId::named(name), Who::Client).await?;
         guest.ok_or_else(|| {
             let Some(why) = self.documents.admission.refusal(ScopeId::named(name)) else { return NodeError::Closed };
             crate::types::StorageError::from(std::io::Error::new(std::io::ErrorKind::OutOfMemory, why.to_string()))
@@ -389,7 +399,7 @@ impl Relay {
         self.closing.send_replace(true);
         self.clients.dismiss_silent();
         let _ = timeout(SHUTDOWN_WITHIN, self.clients.gone()).await;
-        let _ = timeout(SHUTDOWN_WITHIN, self.documents.open.sent()).await;
+        let _ = timeout(SHUTDOWN_WITHIN, self.documents.open.wait_until_sent()).await;
         let closed = self.documents.open.close().await;
         self.documents.save_rooms().await;
         let repository = Arc::clone(&self.documents.repository);

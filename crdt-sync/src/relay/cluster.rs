@@ -53,6 +53,7 @@ pub(crate) struct Cluster {
     pub(crate) documents: Arc<Documents>,
     pub(crate) peers: Arc<Peers>,
     pub(crate) engine: Arc<Engine>,
+    /// The warnings for the operator that are raised at present.
     pub(crate) raised: Arc<Warnings>,
     electorate: Arc<Electorate>,
     to_owners: owner::Sockets,
@@ -62,15 +63,16 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// `shared` is the id of a store that several relays take turns at.
+    /// Sets up the relay's documents, together with what links them to other relays: peers, voters and the engine.
+    /// `shared` is the id of the store, if several relays share a database.
     pub(crate) fn new(
         repository: Arc<Repository>,
         shared: Option<ReplicaId>,
         settings: CurrentSettings,
         closing: watch::Receiver<bool>,
     ) -> Result<Arc<Self>, RelayConfigError> {
-        let now = settings.borrow().clone();
-        let config = &now.config;
+        let current = settings.borrow().clone();
+        let config = &current.config;
         let rooms = Arc::default();
         let budget = Budget::default();
         let peers = Peers::new(config.peers.clone(), Arc::clone(&rooms), budget.buffers());
@@ -98,16 +100,17 @@ impl Cluster {
     pub(crate) async fn announce_voters(&self) {
         if self.electorate.gains_peers(&self.settings.borrow().config) {
             let electorate = Arc::clone(&self.electorate);
-            self.documents.open.each(move |node| drop(electorate.announce(node))).await;
+            self.documents.open.for_each_node(move |node| drop(electorate.announce(node))).await;
         }
     }
 
-    /// How many of so many connections are not those of peers that follow the catalog.
+    /// Subtracts the peers that follow the catalog from a number of connections, as they are no clients.
     pub(crate) fn clients_among(&self, connections: usize) -> usize {
         connections.saturating_sub(self.peers.progress.followers())
     }
 
-    /// Why a document was not opened, although its store has not failed.
+    /// Finds the reason to tell a client whose document was not opened, although its store has not failed: a lack of
+    /// memory, a copy from the peers that is missing, a full store, or else too many open documents.
     pub(crate) async fn why_not_open(&self, document: ScopeId) -> CloseReason {
         if let Some(refusal) = self.documents.admission.refusal(document) {
             return refusal;
@@ -124,18 +127,21 @@ impl Cluster {
         CloseReason::FULL
     }
 
-    /// Why a document has no voters, and whether it had some: other ones than this relay's store.
+    /// Explains why a document has no voters. The flag is true if its commits have stopped, because others than this
+    /// relay's store were its voters. It is false if the relay is set up not to vote.
     pub(crate) fn why_no_voters(&self) -> (&'static str, bool) {
         let mandate = self.electorate.alone().map(|alone| alone.mandate);
         (abstention::reason(mandate), mandate == Some(Mandate::Free))
     }
 
-    /// What has stopped or is refused, although this relay may be ready. It does not wait for the store.
+    /// Lists warnings about what has stopped or is refused, although this relay may be ready: the engine, commits,
+    /// webhooks, reachability and memory. It does not wait for the store.
     pub(crate) fn outages(&self) -> Vec<String> {
         self.engine.warning().into_iter().chain(self.raised.all()).chain(self.documents.admission.warnings()).collect()
     }
 
-    /// What needs this relay's operator, beside its [outages](Self::outages).
+    /// Lists the warnings that only the status page shows beside the [outages](Self::outages): a full store, and relays
+    /// that were out of reach lately. It asks the store.
     pub(crate) async fn warnings(&self) -> Vec<String> {
         let is_full = self.documents.repository.run(Repository::is_full).await.unwrap_or(false);
         let full = is_full.then(|| CloseReason::STORE_FULL.to_string());
@@ -144,7 +150,8 @@ impl Cluster {
         full.into_iter().chain(unreachable).collect()
     }
 
-    /// Why this relay can't serve clients.
+    /// Checks that this relay can serve clients, or says why not: it is shutting down, is cut off from the other
+    /// relays, still has to take over a voter's id, or its store fails.
     pub(crate) async fn ready(&self) -> Result<(), String> {
         if *self.closing.borrow() {
             return Err("the relay is shutting down".to_owned());

@@ -1,4 +1,13 @@
 //! One connection, from its first byte to its close frame. A socket and a channel of a shared one take the same path.
+//!
+//! A connection goes through these steps:
+//!
+//! - The *greeting* is an optional token, and then the frame that names a document.
+//! - The access rules turn that into a [`Pass`], and the connection is counted against the client's limits.
+//! - If another relay owns the document, the connection is forwarded to it.
+//! - Otherwise it enters the document here, and exchanges frames with its replica until either side ends.
+//!
+//! A [`CloseReason`] is what the client is told in the close frame.
 
 mod channels;
 mod forward;
@@ -41,7 +50,7 @@ use crate::relay::base::LOG;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::base::metrics::count_refused;
 use crate::relay::cluster::Cluster;
-use crate::relay::cluster::owner::{self, Way};
+use crate::relay::cluster::owner::{self, Location};
 use crate::relay::config::RelayLimits;
 use crate::relay::documents::Documents;
 use crate::relay::documents::open::memory::Trusted;
@@ -51,7 +60,7 @@ use crate::relay::storage::store_failed;
 use crate::types::{Limits, ScopeId};
 use crate::wire::frame::{outdated, scope_opened};
 
-/// The question for access has a copy of the token.
+/// The copies of a greeting that are counted in memory: the access check has its own copy of the token.
 const GREETING_COPIES: usize = 2;
 
 /// Who is at the other end of a socket or a channel.
@@ -80,7 +89,7 @@ pub(crate) struct Connection {
     pub(crate) may_rest: bool,
     /// It is a page with a socket of its own, as all of `acf4c4a` are.
     pub(crate) is_plain_page: bool,
-    /// What it uses of the limits of its token.
+    /// The connection's part of the limits of its token.
     pub(crate) by_token: Option<Share>,
     /// The memory of its token and its first frame.
     _greeting: Buffered,
@@ -108,17 +117,23 @@ pub(crate) struct Connections {
 }
 
 impl Connections {
-    /// Serves a socket whose next request asks for a WebSocket.
+    /// Performs the WebSocket handshake on a stream whose next request asks for it, and serves the socket until it
+    /// ends. The first message decides whether it carries one document, or a channel for each of many.
     pub(crate) async fn serve<T: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         self: &Arc<Self>,
         stream: T,
         mut permit: ConnectionPermit,
         peer: IpAddr,
     ) -> io::Result<()> {
-        let now = self.settings.borrow().clone();
+        let settings = self.settings.borrow().clone();
         let mut asked = Asked::default();
-        let check =
-            handshake::check(&now.config, &self.cluster.peers, self.documents.repository.secret(), peer, &mut asked);
+        let check = handshake::check(
+            &settings.config,
+            &self.cluster.peers,
+            self.documents.repository.secret(),
+            peer,
+            &mut asked,
+        );
         let bounds = Some(websocket::bounds(&Limits::default()));
         let greeting = Box::pin(accept_hdr_async_with_config(Ear::new(stream), check, bounds));
         let mut link: Link = tokio::select! {
@@ -131,10 +146,11 @@ impl Connections {
             }
         };
 
+        // Behind a trusted proxy, the limits apply to the address that it has named.
         let address = asked.forwarded_for.unwrap_or(peer);
         let deadline = Instant::now() + GREETING_WITHIN;
-        let first = match permit.refused.map_or_else(|| permit.is_for(address, &now.config.limits), Err) {
-            Ok(()) => self.hear(&mut link, &permit, deadline).await,
+        let first = match permit.refused.map_or_else(|| permit.is_for(address, &settings.config.limits), Err) {
+            Ok(()) => self.next_greeting_message(&mut link, &permit, deadline).await,
             Err(refused) => Err(refused),
         };
         let caller = Caller { address, asked, deadline };
@@ -143,13 +159,16 @@ impl Connections {
             Ok(first) if caller.asked.has_channels && mux::opens_channel(&first) => {
                 when_woken(Box::pin(self.serve_channels(link, first, permit, caller))).await;
             }
-            first => Box::pin(self.attend(link, first.map(Some), &mut permit, &caller)).await,
+            first => Box::pin(self.serve_document(link, first.map(Some), &mut permit, &caller)).await,
         }
         Ok(())
     }
 
-    /// Serves one document on a socket or a channel. `first` is what came of reading its first message, if that was tried.
-    pub(crate) async fn attend(
+    /// Serves one document on a socket or a channel, from the greeting to the close frame.
+    ///
+    /// `first` has the first message if the caller has read it, `None` if it has not tried, or the reason to refuse the
+    /// client.
+    pub(crate) async fn serve_document(
         &self,
         mut link: Link,
         first: Result<Option<Message>, CloseReason>,
@@ -157,31 +176,35 @@ impl Connections {
         caller: &Caller,
     ) {
         let client = async {
+            // This gives `Err` if the client is refused, and else the reason to close with after it was served, if any.
             let served = async {
+                // A peer that copies documents asks for the list of all of them, and enters none.
                 if caller.asked.relay == Some(Who::Copier) {
                     let token = match first? {
                         Some(token) => token,
-                        None => self.hear(&mut link, permit, caller.deadline).await?,
+                        None => self.next_greeting_message(&mut link, permit, caller.deadline).await?,
                     };
                     return Ok(Box::pin(self.cluster.serve_catalog(&mut link, token, permit)).await.err());
                 }
 
-                let (changes, now) = Changes::since_now(&self.settings, &self.clients);
-                let (connection, way) = if caller.asked.is_forwarded {
-                    (Box::pin(self.admit_forwarded(&mut link, permit, &now)).await?, None)
+                // A client that another relay has forwarded is never forwarded again, so its document is not located.
+                let (changes, settings) = Changes::since_now(&self.settings, &self.clients);
+                let (connection, location) = if caller.asked.is_forwarded {
+                    (Box::pin(self.admit_forwarded(&mut link, permit, &settings)).await?, None)
                 } else {
-                    let connection = self.admit(&mut link, first?, permit, caller, &now).await?;
-                    let way = self.cluster.way_to(connection.document, owner::CLIENT).await?;
-                    (connection, Some(way))
+                    let connection = self.admit(&mut link, first?, permit, caller, &settings).await?;
+                    let location = self.cluster.locate(connection.document, owner::CLIENT).await?;
+                    (connection, Some(location))
                 };
 
-                if let Some(Way::There(owner)) = way {
+                if let Some(Location::AtOwner(owner)) = location {
                     return Ok(tokio::select! {
-                        reason = Box::pin(forward::carry(owner, &connection, &self.documents.budget, &mut link)) => reason,
-                        reason = self.over(&connection, changes) => Some(reason),
+                        reason = Box::pin(forward::proxy_to_owner(owner, &connection, &self.documents.budget, &mut link)) => reason,
+                        reason = self.access_ended(&connection, changes) => Some(reason),
                     });
                 }
 
+                // A relay whose id as a voter was taken over by another one must not take part any more.
                 let seats = caller.asked.seats.as_deref().filter(|_| connection.pass.is_relay);
                 if let Some(seats) = seats
                     && !Box::pin(self.cluster.peers.progress.admits(seats)).await
@@ -189,7 +212,7 @@ impl Connections {
                     return Err(CloseReason::REPLACED);
                 }
 
-                let (place, guest) = self.enter(&connection, &now).await?;
+                let (place, guest) = self.enter(&connection, &settings).await?;
                 if connection.who == Who::Client {
                     Box::pin(self.cluster.engine.before_client(connection.document)).await;
                 }
@@ -197,7 +220,7 @@ impl Connections {
                 Ok(tokio::select! {
                     biased;
                     () = self.cluster.peers.progress.replaced(seats) => Some(CloseReason::REPLACED),
-                    reason = self.stay(&connection, &place, &guest, permit, changes, &mut link) => reason,
+                    reason = self.exchange_frames(&connection, &place, &guest, permit, changes, &mut link) => reason,
                 })
             };
 
@@ -206,13 +229,14 @@ impl Connections {
                 Some(refused)
             });
 
-            // In Rust, that release reports only a refusal. In JavaScript it shows only the close frame, if nothing came first.
+            // A client of the outdated protocol reports, in Rust, only a refusal frame. In JavaScript it shows only the
+            // close frame, if nothing came first.
             if reason == Some(CloseReason::OUTDATED) && !caller.asked.has_protocol {
                 let _ = timeout(FAREWELL_WITHIN, link.send(Message::Binary(outdated::refusal().into()))).await;
             }
             if let Some(reason) = reason {
                 self.clients.note_refusal(reason);
-                let _ = timeout(FAREWELL_WITHIN, say(reason, &mut link)).await;
+                let _ = timeout(FAREWELL_WITHIN, close_with_reason(reason, &mut link)).await;
             }
         };
         Box::pin(client)
@@ -220,27 +244,30 @@ impl Connections {
             .await;
     }
 
-    /// The next message of somebody who has not named a document yet.
-    async fn hear(
+    /// Waits for the next message of a client that has not named a document yet, and skips pings. Fails at `deadline`,
+    /// on shutdown, or if the connection's place is needed for another one.
+    async fn next_greeting_message(
         &self,
         link: &mut Link,
         permit: &ConnectionPermit,
         deadline: Instant,
     ) -> Result<Message, CloseReason> {
         let mut closing = self.closing.clone();
-        let mut words = link.filter(|message| ready(!matches!(message, Ok(Message::Ping(_) | Message::Pong(_)))));
+        let mut messages = link.filter(|message| ready(!matches!(message, Ok(Message::Ping(_) | Message::Pong(_)))));
         tokio::select! {
             biased;
             _ = closing.wait_for(|closing| *closing) => Err(CloseReason::SHUTDOWN),
             () = permit.evicted() => Err(CloseReason::SILENT),
-            word = timeout_at(deadline, words.next()) => {
-                word.map_err(|_| CloseReason::SILENT)?.and_then(Result::ok).ok_or(CloseReason::NOT_OURS)
+            received = timeout_at(deadline, messages.next()) => {
+                received.map_err(|_| CloseReason::SILENT)?.and_then(Result::ok).ok_or(CloseReason::NOT_OURS)
             }
         }
     }
 
-    /// A token perhaps, and then the frame that opens a document.
-    async fn listen(
+    /// Reads the greeting: an optional token as text, and then the binary frame that opens a document.
+    ///
+    /// Returns the token, the document and that frame. `memory` grows by their size, as the connection keeps them.
+    async fn read_greeting(
         &self,
         link: &mut Link,
         first: Option<Message>,
@@ -250,17 +277,17 @@ impl Connections {
     ) -> Result<(Option<String>, ScopeId, Bytes), CloseReason> {
         let first = match first {
             Some(first) => first,
-            None => self.hear(link, permit, deadline).await?,
+            None => self.next_greeting_message(link, permit, deadline).await?,
         };
-        let mut count = |word: &Message| {
-            memory.resize(memory.bytes() + GREETING_COPIES * word.len()).map_err(|_| CloseReason::MEMORY_SHORT)
+        let mut count_memory = |message: &Message| {
+            memory.resize(memory.bytes() + GREETING_COPIES * message.len()).map_err(|_| CloseReason::MEMORY_SHORT)
         };
-        count(&first)?;
+        count_memory(&first)?;
 
         let (token, open) = match first {
             Message::Text(token) => {
-                let open = self.hear(link, permit, deadline).await?;
-                count(&open)?;
+                let open = self.next_greeting_message(link, permit, deadline).await?;
+                count_memory(&open)?;
                 (Some(token.as_str().to_owned()), open)
             }
             open => (None, open),
@@ -272,7 +299,8 @@ impl Connections {
         Ok((token, scope_opened(&frame).ok_or_else(refusal)?, Bytes::copy_from_slice(&frame)))
     }
 
-    /// Listens to the first words, finds out what the client may do, and counts it.
+    /// Reads the greeting, checks the client's access to the document, and counts it against its limits. The document
+    /// is not opened yet.
     async fn admit(
         &self,
         link: &mut Link,
@@ -288,9 +316,12 @@ impl Connections {
         if let Some(refused) = permit.refused {
             return Err(refused);
         }
+
         let mut greeting = self.documents.budget.buffers().empty();
-        let (token, document, open) = self.listen(link, first, permit, caller.deadline, &mut greeting).await?;
+        let (token, document, open) = self.read_greeting(link, first, permit, caller.deadline, &mut greeting).await?;
         permit.keep();
+
+        // The configuration's name for the document takes precedence over the client's.
         let name = rules.name_of(document).map(str::to_owned);
         let name = name.or_else(|| asked.name_of(document));
         match &name {
@@ -300,19 +331,23 @@ impl Connections {
 
         let question =
             Question { scope: document, name: name.clone(), token: token.clone(), address, is_local: asked.is_local };
-        let judged =
+        let verdict =
             if asked.relay.is_some() { rules.admit_relay(token.as_deref()) } else { rules.admit(question).await };
-        let pass = if token.is_some() { permit.share.delay_refusal(judged).await? } else { judged? };
+
+        // Refusals of a token are delayed, to slow down guessing.
+        let pass = if token.is_some() { permit.share.delay_refusal(verdict).await? } else { verdict? };
         if let Some(user) = &pass.user {
             Span::current().record("user", user.as_str());
         }
+
         let is_new = !self.documents.open.has(document) && self.documents.is_new(document).await;
         // Another relay comes for all of its clients, and has limited them itself.
         let by_token = if pass.is_relay {
             None
         } else {
-            self.count(document, is_new, &pass, (address, token.as_ref()), permit, limits)?
+            self.count_against_limits(document, is_new, &pass, (address, token.as_ref()), permit, limits)?
         };
+
         let is_local = asked.is_local;
         let trusts_writers = settings.config.trust_writers;
         let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
@@ -335,7 +370,8 @@ impl Connections {
         })
     }
 
-    /// Takes a place in the room, and opens the document.
+    /// Takes one of the document's places for clients, and opens the document if necessary. Both are held until the
+    /// results are dropped.
     async fn enter(&self, connection: &Connection, settings: &Settings) -> Result<(Arc<Place>, Guest), CloseReason> {
         let Connection { document, ref name, who, ref pass, .. } = *connection;
         let places = settings.config.document_sockets_max;
@@ -355,8 +391,9 @@ impl Connections {
         }
     }
 
-    /// Counts a document among those of a client, for its account or address, and for its token.
-    pub(crate) fn count(
+    /// Counts an open document against the limits of the client's account or address, and of its token. A document that
+    /// `is_new` also counts against their rates of creation. Returns the part of the token's limits that it holds.
+    pub(crate) fn count_against_limits(
         &self,
         document: ScopeId,
         is_new: bool,
@@ -383,8 +420,9 @@ impl Connections {
         Ok(by_token)
     }
 
-    /// Carries frames both ways, until one of the ends has enough. Says what the client is still to be told.
-    async fn stay(
+    /// Links the client with the document's replica, and passes frames both ways until the link ends or the relay
+    /// dismisses the client. Returns the reason for the close frame, or `None` if there is none to tell.
+    async fn exchange_frames(
         &self,
         connection: &Connection,
         place: &Arc<Place>,
@@ -399,6 +437,7 @@ impl Connections {
         counter!("crdt_relay_entered", "access" => access.name()).increment(1);
         info!(access = access.name(), "client entered");
 
+        // The replica enforces the access: it limits what it accepts on this link, and which ids the client may use.
         let place = Arc::clone(place);
         let trusts_writers = connection.trusts_writers;
         let quota = self.settings.borrow().config.document_bytes_max;
@@ -417,6 +456,7 @@ impl Connections {
             replica.set_owners(peer, place);
         });
 
+        // Input passes the client's rate limits, and then the memory account.
         let backlog = (!connection.pass.is_relay).then(|| Backlog::new(&self.documents.budget));
         let throttle = ClientThrottle { connection, share: &permit.share, guest, settings: &self.settings, backlog };
         let trusted = match access {
@@ -428,12 +468,15 @@ impl Connections {
             Ok(intake) => intake,
             Err(shortage) => return Some(shortage.into()),
         };
+
+        // The frame that opened the document was read for the greeting, so it is put back in front.
         let (outgoing, incoming) = link.split();
         let outgoing = outgoing.with(|message| ready(Ok(throttle.count(connection.adapt(message)))));
         let frames = stream::once(ready(Ok(connection.open.clone()))).chain(websocket::frames_in(incoming));
+
         let dismissed = pin!(async {
             tokio::select! {
-                reason = self.over(connection, changes) => reason,
+                reason = self.access_ended(connection, changes) => reason,
                 reason = throttle.evicted() => reason,
                 reason = intake.refused() => reason,
             }
@@ -459,7 +502,7 @@ impl Connections {
 
 /// Closes the connection with a reason, and reads on until the client has closed it as well: on some systems a client
 /// that still sends would else lose the reason.
-async fn say(reason: CloseReason, link: &mut Link) {
+async fn close_with_reason(reason: CloseReason, link: &mut Link) {
     // It does not wait for room: a channel that is dropped with a full queue still sends the reason that it was given.
     if link.start_send_unpin(Message::Close(Some(reason.frame()))).is_ok() && link.flush().await.is_ok() {
         while let Some(Ok(_)) = link.next().await {}

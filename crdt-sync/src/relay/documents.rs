@@ -82,6 +82,8 @@ pub(crate) struct Documents {
 }
 
 impl Documents {
+    /// Creates the table of open documents, with its worker threads and its memory admission, and applies `config`. No
+    /// document is opened yet.
     pub(crate) fn new(
         config: &RelayConfig,
         repository: Arc<Repository>,
@@ -91,7 +93,8 @@ impl Documents {
     ) -> io::Result<Arc<Self>> {
         let versions = Arc::new(Versions::new(budget));
         let opener = open::opener(&repository, &rooms, &versions, &replication, Workers::new()?.in_turns());
-        // With a database, each waits for a flush.
+
+        // With a database, each read waits for a flush, so more of them run at once.
         let reading = Blocking::new(if repository.lease().is_some() { 16 } else { 2 });
         let open = OpenDocuments::new(opener, config.documents_open_max, replication);
         let admission = Admission::new(Arc::clone(&repository), versions.budget.clone());
@@ -109,12 +112,13 @@ impl Documents {
             started: Instant::now(),
         };
 
-        documents.follow(config);
+        documents.apply_config(config);
         Ok(Arc::new(documents))
     }
 
-    pub(crate) fn follow(&self, config: &RelayConfig) {
-        self.repository.follow(config);
+    /// Applies the settings that can change while the relay runs: those for the store, sleep, memory and versions.
+    pub(crate) fn apply_config(&self, config: &RelayConfig) {
+        self.repository.apply_config(config);
         self.open.sleep_after(config.document_sleep_ms);
         self.budget.set_limits(MemoryLimit(config.memory_limit()), config.requests_memory_bytes);
         self.versions.settings.update(|settings| *settings = config.versions);

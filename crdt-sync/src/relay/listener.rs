@@ -33,31 +33,34 @@ pub(super) struct Listener {
 }
 
 impl Listener {
+    /// Accepts connections and spawns a task for each, until the relay closes. Then it waits for those tasks.
     pub(super) async fn accept(self: Arc<Self>, listener: TcpListener) {
-        let mut all = JoinSet::new();
+        let mut tasks = JoinSet::new();
         let mut closing = self.connections.closing.clone();
-        let mut short = false;
+        let mut is_failing = false;
         loop {
             let accepted = tokio::select! {
                 accepted = listener.accept() => accepted,
                 _ = closing.wait_for(|closing| *closing) => break,
             };
-            while all.try_join_next().is_some() {}
+            while tasks.try_join_next().is_some() {}
             match accepted {
                 Ok((stream, from)) => {
-                    short = false;
+                    is_failing = false;
                     // It fails only if the client is gone already.
                     let _ = stream.set_nodelay(true);
                     let settings = self.connections.settings.borrow().clone();
                     let config = &settings.config;
                     match self.connections.clients.arrive(from.ip(), &config.limits, config.sockets_max) {
-                        Some(permit) => drop(all.spawn(Arc::clone(&self).secure(stream, permit, from.ip()))),
+                        Some(permit) => {
+                            drop(tasks.spawn(Arc::clone(&self).serve_connection(stream, permit, from.ip())))
+                        }
                         None => count_refused("connections"),
                     }
                 }
                 Err(error) => {
                     // Out of sockets, mostly. Those that are open go on, and some will end.
-                    if !std::mem::replace(&mut short, true) {
+                    if !std::mem::replace(&mut is_failing, true) {
                         error!(%error, "connections can't be accepted at the moment");
                     }
                     sleep(Duration::from_millis(100)).await;
@@ -67,10 +70,12 @@ impl Listener {
 
         // Nobody new can connect, and whoever is connected is told why that ends.
         drop(listener);
-        while all.join_next().await.is_some() {}
+        while tasks.join_next().await.is_some() {}
     }
 
-    async fn secure(self: Arc<Self>, stream: TcpStream, permit: ConnectionPermit, peer: IpAddr) {
+    /// Serves one accepted socket: counts its memory, performs the TLS handshake if TLS is configured, and logs a
+    /// failure. A socket for which there is no memory is dropped without an answer.
+    async fn serve_connection(self: Arc<Self>, stream: TcpStream, permit: ConnectionPermit, peer: IpAddr) {
         let mut memory = self.connections.documents.budget.buffers().empty();
         if self.connections.clients.connections() > UNCOUNTED_MAX && memory.resize(FREE_BYTES + SOCKET_BYTES).is_err() {
             return;
@@ -98,6 +103,8 @@ impl Listener {
         }
     }
 
+    /// Answers HTTP requests on a stream, and serves it as a WebSocket if it asks for an upgrade. `memory` counts the
+    /// socket during that first phase.
     async fn serve<T: Socket + 'static>(
         &self,
         stream: T,
@@ -109,7 +116,8 @@ impl Listener {
         let Some(stream) = self.api.serve_http(stream, &permit, peer).await? else { return Ok(()) };
         let permit = Arc::into_inner(permit).expect("the requests of the connection have ended");
         let mut serving = pin!(self.connections.serve(stream, permit, peer));
-        // By then it has a link, which counts with its socket.
+
+        // After the time for the handshake and the greeting, the socket has a link, whose memory includes the socket's.
         if let Ok(ended) = Box::pin(timeout(2 * GREETING_WITHIN, &mut serving)).await {
             return ended;
         }

@@ -117,6 +117,8 @@ pub(crate) fn salvage(config: &RelayConfig, called: &str, damaged: &str) -> Outc
     Ok(())
 }
 
+/// Writes a backup to the new file `to`, and prints what it holds. If damaged documents or versions were left out, it
+/// keeps the file but fails, so that scripts notice.
 pub(crate) fn backup(config: &RelayConfig, to: &str) -> Outcome {
     if Path::new(to).exists() {
         return Err(format!("{to} already exists, and a backup overwrites no file: choose another name").into());
@@ -139,6 +141,8 @@ pub(crate) fn backup(config: &RelayConfig, to: &str) -> Outcome {
     }
 }
 
+/// Restores the documents of the backup `from` that the store lacks: all, or the one `called` so. It prints the counts,
+/// and advice if it has had to create the data folder.
 pub(crate) fn restore(config: &RelayConfig, from: &str, called: Option<&str>) -> Outcome {
     let is_new = !config.data.exists();
     let Restored { added, present, deleted, .. } = config.restore(from, called)?;
@@ -186,11 +190,13 @@ pub(crate) fn rebuild(config: &RelayConfig) -> Outcome {
     }
 }
 
+/// Returns true if root owns the path. A relay that runs as another user could not use such a data folder.
 #[cfg(unix)]
 fn belongs_to_root(path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|about| std::os::unix::fs::MetadataExt::uid(&about) == 0)
 }
 
+/// Returns false, as other systems have no root.
 #[cfg(not(unix))]
 fn belongs_to_root(_: &Path) -> bool {
     false

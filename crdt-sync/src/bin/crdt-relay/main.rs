@@ -27,6 +27,7 @@ use self::signals::{Signal, Signals};
 /// A busy document holds a thread while it follows an engine. The limit on open documents bounds them, not this.
 const THREADS_MAX: usize = 1 << 20;
 
+/// Tunes the allocator before any thread starts, and then runs the command on a tokio runtime.
 fn main() -> std::io::Result<ExitCode> {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     memory::fit_allocator(RelayConfig::default().memory_limit());

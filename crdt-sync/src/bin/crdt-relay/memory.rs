@@ -25,6 +25,8 @@ pub(crate) fn fit_allocator(limit: Option<u64>) {
     if let Some(gib @ 0..8) = limit.map(|bytes| bytes >> 30)
         && std::env::var_os("MALLOC_ARENA_MAX").is_none()
     {
+        // One arena for each GiB. Blocks of 1 MiB or more are mapped by themselves, so freeing them returns them at
+        // once.
         mallopt(M_ARENA_MAX, (gib as c_int).max(1));
         mallopt(M_MMAP_THRESHOLD, 1 << 20);
     }

@@ -27,7 +27,7 @@ const WITH_BUCKETS: &str = "_duration_seconds";
 const BUCKETS_SECONDS: [f64; 16] =
     [0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0];
 
-/// Records all numbers from now on.
+/// Installs the global recorder of metrics, and starts its periodic upkeep. Returns the handle that renders them.
 pub(crate) fn record() -> Result<PrometheusHandle, BuildError> {
     let numbers = PrometheusBuilder::new()
         .with_recommended_naming(true)
@@ -44,7 +44,8 @@ pub(crate) fn record() -> Result<PrometheusHandle, BuildError> {
     Ok(numbers)
 }
 
-/// Edits need no peer, so the cluster decides the code only if the query asks for that.
+/// Builds the answer to `/readyz` for a relay that can serve clients. Edits need no peer, so the cluster decides the
+/// code only if the query asks for that.
 fn readiness(cluster: Option<ClusterHealth>, query: &str) -> (StatusCode, String) {
     let Some(cluster) = cluster.filter(|cluster| cluster.copies || !query.is_empty()) else {
         return (StatusCode::OK, "ready\n".to_owned());
@@ -61,7 +62,7 @@ fn readiness(cluster: Option<ClusterHealth>, query: &str) -> (StatusCode, String
     }
 }
 
-/// Answers until the program ends.
+/// Serves `/healthz`, `/readyz` and `/metrics` on `listener`, until the program ends.
 pub(crate) async fn serve(listener: TcpListener, relay: Arc<Relay>, numbers: PrometheusHandle) {
     let ready = move |uri: Uri| {
         let relay = Arc::clone(&relay);

@@ -1,4 +1,7 @@
 //! Who may do what: by the tokens that are listed, by signed ones, and by asking the application's own server.
+//!
+//! The [`Rules`] turn a [`Question`] (a document, a token and an address) into a [`Pass`] or a refusal. The *hook* is
+//! the application's endpoint, and is asked only if the configuration does not admit the client by itself.
 
 use std::collections::HashMap;
 use std::time::{Duration, SystemTime};
@@ -93,7 +96,8 @@ pub(crate) fn moment(seconds: f64) -> Option<SystemTime> {
     SystemTime::UNIX_EPOCH.checked_add(Duration::try_from_secs_f64(seconds.max(0.0)).ok()?)
 }
 
-/// Whether a time is too large for seconds since 1970. In seconds, the bound is after the year 9999; in milliseconds, in 1979.
+/// Returns true if a time is too large for seconds since 1970, and so was given in milliseconds by mistake. In seconds,
+/// the bound is after the year 9999; in milliseconds, in 1979.
 pub(crate) fn is_in_milliseconds(time: f64) -> bool {
     time > 3e11
 }
@@ -141,8 +145,8 @@ impl Rules {
         self.documents.get(&document).map(|(name, _)| name.as_str())
     }
 
-    /// The tables of the prefixes that a name has.
-    fn above(&self, name: Option<&str>) -> impl Iterator<Item = &DocumentAccess> {
+    /// Lists the wildcard tables whose prefix `name` begins with.
+    fn prefix_tables(&self, name: Option<&str>) -> impl Iterator<Item = &DocumentAccess> {
         self.prefixes
             .iter()
             .filter(move |(prefix, _)| name.is_some_and(|name| name.starts_with(prefix)))
@@ -152,10 +156,14 @@ impl Rules {
     /// Whether a token opens all documents with this prefix.
     pub(crate) fn may_list(&self, prefix: &str, token: &str) -> bool {
         self.servers.contain(token)
-            || self.above(Some(prefix)).any(|access| access.of(token).is_some())
+            || self.prefix_tables(Some(prefix)).any(|access| access.of(token).is_some())
             || self.signed.as_ref().is_some_and(|signed| signed.covers(token, Some(prefix).filter(|_| self.wildcards)))
     }
 
+    /// Decides about access without the hook, or says that the hook has to be asked.
+    ///
+    /// It tries the tokens of peers and servers, then the document's own table and the wildcard tables, and then signed
+    /// tokens. `is_local` says that the client is on this computer.
     fn judge(&self, document: ScopeId, name: Option<&str>, token: Option<&str>, is_local: bool) -> Verdict {
         if let Ok(pass) = self.admit_relay(token) {
             return Verdict::Known(Ok(pass));
@@ -164,19 +172,24 @@ impl Rules {
             return Verdict::Known(Ok(Pass::listed(Access::Serve)));
         }
 
+        // Wildcards match a name only if it really is that of this document.
         let name = self.name_of(document).or(name).filter(|name| self.wildcards && ScopeId::named(name) == document);
         let listed = match self.documents.get(&document) {
             None => (self.others || self.others_if_local && is_local).then_some(Access::Write),
             // That a document has a name here does not open it to those whom the application's own server may refuse.
             Some((_, access)) if !access.needs_token() => {
-                (self.signed.is_none() && self.hook.is_none() && self.above(name).next().is_none())
+                (self.signed.is_none() && self.hook.is_none() && self.prefix_tables(name).next().is_none())
                     .then_some(Access::Write)
             }
             Some((_, access)) => token.and_then(|token| access.of(token)),
         };
 
-        if let Some(access) =
-            self.above(name).filter_map(|access| access.of(token?)).max().filter(|access| Some(*access) > listed)
+        // A wildcard table counts only if it gives more than the document's own.
+        if let Some(access) = self
+            .prefix_tables(name)
+            .filter_map(|access| access.of(token?))
+            .max()
+            .filter(|access| Some(*access) > listed)
         {
             return Verdict::Known(Ok(Pass {
                 name: name.map(str::to_owned),
@@ -215,12 +228,14 @@ impl Rules {
         if is_peer { Ok(pass) } else { Err(CloseReason::UNAUTHORIZED) }
     }
 
-    /// What whoever shows this token may do.
+    /// Decides what a new client may do. For it, a 404 of the hook is a plain refusal.
     pub(crate) async fn admit(&self, question: Question) -> Result<Pass, CloseReason> {
         let verdict = self.decide(question).await;
         if verdict == Err(CloseReason::HOOK_NOT_FOUND) { Err(CloseReason::UNAUTHORIZED) } else { verdict }
     }
 
+    /// Decides about access by the configuration, and asks the hook if that leaves it open. A 404 of the hook keeps its
+    /// own reason, so that open connections can outlast it.
     async fn decide(&self, question: Question) -> Result<Pass, CloseReason> {
         match (
             self.judge(question.scope, question.name.as_deref(), question.token.as_deref(), question.is_local),
@@ -232,7 +247,8 @@ impl Rules {
         }
     }
 
-    /// The same for a client that is connected already. Newcomers do not wait behind it.
+    /// Decides again about a client that is connected already. Only a few such checks run at once, so that newcomers do
+    /// not wait behind them.
     pub(crate) async fn admit_again(&self, question: Question) -> Result<Pass, CloseReason> {
         let _turn = self.rechecks.acquire().await;
         self.decide(question).await

@@ -15,14 +15,14 @@ use crate::drive::net::crypto;
 use crate::relay::base::origin::is_on_this_computer;
 use crate::relay::config::RelayConfigError;
 
-/// Without an authority of its own, it trusts those of the system and the built-in public ones. `SSL_CERT_FILE` replaces the
-/// former, and a container may have none.
+/// A blocking HTTP client for one server. Without an authority of its own, it trusts those of the system and the
+/// built-in public ones. `SSL_CERT_FILE` replaces the former, and a container may have none.
 #[derive(Clone)]
 pub(crate) struct Agent {
     /// One for each set of authorities, as ureq can't join them.
-    each: Arc<[ureq::Agent]>,
+    clients: Arc<[ureq::Agent]>,
     /// The index of the one that has last accepted the server.
-    first: Arc<AtomicUsize>,
+    preferred: Arc<AtomicUsize>,
 }
 
 /// A request that is being built.
@@ -33,6 +33,8 @@ pub(crate) struct Post<'a> {
 }
 
 impl Agent {
+    /// Creates a client for `url`, whose requests time out after `within` and follow no redirect. It trusts only the
+    /// certificates in the file `authority`, if one is given. Fails if that file can't be used.
     pub(crate) fn new(url: &str, authority: Option<&Path>, within: Duration) -> Result<Self, RelayConfigError> {
         let uri = url.parse::<Uri>().unwrap_or_default();
         let is_encrypted = uri.scheme_str() == Some("https");
@@ -55,9 +57,10 @@ impl Agent {
                 .build()
                 .new_agent()
         };
-        Ok(Self { each: roots.into_iter().map(agent).collect(), first: Arc::default() })
+        Ok(Self { clients: roots.into_iter().map(agent).collect(), preferred: Arc::default() })
     }
 
+    /// Begins a POST request to `url`.
     pub(crate) fn post<'a>(&'a self, url: &'a str) -> Post<'a> {
         Post { agent: self, url, headers: Vec::new() }
     }
@@ -73,23 +76,28 @@ impl Post<'_> {
         self
     }
 
+    /// Sends the request and blocks until the answer begins. Any HTTP status is a success here.
+    ///
+    /// If the server's certificate is not trusted, it tries the other set of authorities, and prefers that from then
+    /// on.
     pub(crate) fn send(self, body: &[u8]) -> Result<Response<Body>, Error> {
-        let Agent { each, first } = self.agent;
+        let Agent { clients, preferred } = self.agent;
         let send = |at: usize| {
-            let request = each[at].post(self.url);
+            let request = clients[at].post(self.url);
             self.headers.iter().fold(request, |request, (name, value)| request.header(*name, value)).send(body)
         };
-        let at = first.load(Ordering::Relaxed);
+        let at = preferred.load(Ordering::Relaxed);
         match send(at) {
             // The handshake has failed, so the server has seen nothing of the request.
-            Err(error) if each.len() == 2 && is_untrusted(&error) => {
-                send(1 - at).inspect(|_| first.store(1 - at, Ordering::Relaxed))
+            Err(error) if clients.len() == 2 && is_untrusted(&error) => {
+                send(1 - at).inspect(|_| preferred.store(1 - at, Ordering::Relaxed))
             }
             outcome => outcome,
         }
     }
 }
 
+/// Returns true if the error says that the server's certificate was rejected. ureq reports that in two forms.
 fn is_untrusted(error: &Error) -> bool {
     let cause = match error {
         Error::Rustls(cause) => Some(cause),
@@ -99,18 +107,21 @@ fn is_untrusted(error: &Error) -> bool {
     matches!(cause, Some(rustls::Error::InvalidCertificate(_)))
 }
 
-/// ureq would also take `HTTPS_PROXY`, and so show the tokens of clients to a proxy that was meant only for encrypted traffic.
+/// Finds the proxy that the environment sets for unencrypted HTTP. ureq would also take `HTTPS_PROXY`, and so show the
+/// tokens of clients to a proxy that was meant only for encrypted traffic.
 fn proxy_for_plain_http() -> Option<Proxy> {
     let names = ["ALL_PROXY", "all_proxy", "HTTP_PROXY", "http_proxy"];
     names.into_iter().find_map(|name| Proxy::new(&std::env::var(name).ok()?).ok())
 }
 
+/// Loads the certificate authorities of the system, or returns `None` if it has none.
 fn system_roots() -> Option<RootCerts> {
     let found = rustls_native_certs::load_native_certs().certs;
     let certificates = Vec::from_iter(found.iter().map(|der| Certificate::from_der(der).to_owned()));
     (!certificates.is_empty()).then(|| RootCerts::Specific(Arc::new(certificates)))
 }
 
+/// Reads the trusted certificates from a PEM file. Fails if it has none, or anything else, such as a key.
 fn read_authority(path: &Path) -> io::Result<RootCerts> {
     let invalid = |why: String| io::Error::new(io::ErrorKind::InvalidData, why);
     let mut certificates = Vec::new();

@@ -63,6 +63,7 @@ impl Who {
         }
     }
 
+    /// Chooses the refusal that fits this kind of client: the one about an address, or the one about a token.
     fn either(self, address: CloseReason, token: CloseReason) -> CloseReason {
         match self {
             Self::Address(_) | Self::Relays => address,
@@ -166,7 +167,8 @@ impl Clients {
         self.table.when(|table| (table.connections == 0).then_some(())).await;
     }
 
-    /// Somebody connects. None if the connection has to be closed without a word.
+    /// Counts a new connection from `address`. Returns `None` if it has to be closed without an answer. A permit may
+    /// also be `refused`: it then only lasts until the client was told why.
     pub(crate) fn arrive(
         self: &Arc<Self>,
         address: IpAddr,
@@ -185,6 +187,8 @@ impl Clients {
         self.permit(Who::Relays, limits, connections_max)
     }
 
+    /// Counts a new connection of `who`, and evicts a silent one if a limit requires that. If there is none, the permit
+    /// is marked as refused. Returns `None` if too many refused connections of `who` wait already.
     fn permit(self: &Arc<Self>, who: Who, limits: &RelayLimits, connections_max: usize) -> Option<ConnectionPermit> {
         let evicted = Arc::new(Notify::new());
         let (arrival, refused) = self.table.update(|table| {
@@ -214,7 +218,7 @@ impl Clients {
         })
     }
 
-    /// Takes the places of all that are silent: nothing is lost with them.
+    /// Evicts all silent connections. Nothing is lost with them, as they have no document.
     pub(crate) fn dismiss_silent(&self) {
         self.table.update(|table| while table.evict(table.silent.keys().next().copied()) {});
     }
@@ -246,7 +250,8 @@ impl Clients {
 }
 
 impl Table {
-    /// Finds a place among those of one address, if need be that of a silent connection.
+    /// Makes room for one more connection of `who`, if need be by evicting its oldest silent one. Returns the refusal
+    /// if there is no room.
     fn make_room_for(&mut self, who: Who, limits: &RelayLimits) -> Option<CloseReason> {
         let used = self.uses.get(&who)?;
         if who == Who::Relays || used.connections - used.refusals < who.limits(limits).sockets_max {
@@ -256,7 +261,8 @@ impl Table {
         if self.evict(oldest) { None } else { Some(CloseReason::ADDRESS_CONNECTIONS) }
     }
 
-    /// The same among all places.
+    /// Makes room for one more connection in the whole relay, if need be by evicting the oldest silent one. Returns the
+    /// refusal if there is no room.
     fn make_room(&mut self, connections_max: usize) -> Option<CloseReason> {
         if self.connections < connections_max {
             return None;
@@ -265,6 +271,7 @@ impl Table {
         if self.evict(oldest) { None } else { Some(CloseReason::CONNECTIONS) }
     }
 
+    /// Tells the silent connection with this number of arrival to close. Returns false if there is none.
     fn evict(&mut self, arrival: Option<u64>) -> bool {
         let Some((who, evicted)) = arrival.and_then(|arrival| self.silent.remove(&arrival)) else { return false };
         if let (Some(used), Some(arrival)) = (self.uses.get_mut(&who), arrival) {
@@ -281,7 +288,7 @@ impl ConnectionPermit {
         self.evicted.notified().await;
     }
 
-    /// The connection has opened a document: it keeps its place.
+    /// Protects the connection from eviction, as it is no longer silent.
     pub(crate) fn keep(&self) {
         self.share.clients.table.update(|table| {
             table.silent.remove(&self.arrival);
@@ -291,7 +298,7 @@ impl ConnectionPermit {
         });
     }
 
-    /// The connection no longer counts for its address.
+    /// Moves the connection from the limits of its address to those of `account`.
     pub(crate) fn sign_in(&mut self, account: Who, limits: &RelayLimits) -> Result<(), CloseReason> {
         self.keep();
         self.share = self.share.clients.share(account, limits)?;
@@ -339,6 +346,7 @@ impl Drop for ConnectionPermit {
 }
 
 impl Share {
+    /// Calls `f` with the client's use and the present time in microseconds, under the table's lock.
     fn with<R>(&self, f: impl FnOnce(&mut Use, u64) -> R) -> R {
         let now_us = self.clients.now_us();
         self.clients.table.update(|table| f(table.uses.entry(self.who).or_default(), now_us))
@@ -376,7 +384,7 @@ impl Share {
         }
     }
 
-    /// Counts what came. Answers how long to wait before more is taken.
+    /// Counts received bytes and edits against the client's rates. Returns how long to wait before more is read.
     pub(crate) fn take(&self, bytes: u64, edits: u64, limits: &RelayLimits) -> Duration {
         let limits = self.who.limits(limits);
         let rate = |amount: u64| Rate { amount, per: Duration::from_secs(1), burst: amount.saturating_mul(4) };
@@ -387,7 +395,8 @@ impl Share {
         pause.min(PAUSE_MAX)
     }
 
-    /// Passes on the verdict on a client that has shown a token. Only that on a wrong one takes time.
+    /// Returns `verdict`, but waits first if the client's address has shown too many wrong tokens. That slows down
+    /// guessing.
     pub(crate) async fn delay_refusal<T>(&self, verdict: Result<T, CloseReason>) -> Result<T, CloseReason> {
         if self.who != Who::Relays && matches!(verdict, Err(CloseReason::UNAUTHORIZED)) {
             let wait = self.with(|used, now_us| {

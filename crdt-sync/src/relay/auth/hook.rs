@@ -75,16 +75,19 @@ enum Answered {
 }
 
 impl Hook {
+    /// Sets up the HTTP client for the hook. Fails if its `authority` file can't be used.
     pub(crate) fn new(config: &RelayHook) -> Result<Self, RelayConfigError> {
         let agent = Agent::new(&config.url, config.authority.as_deref(), ANSWER_WITHIN)?;
         Ok(Self { agent, url: config.url.as_str().into(), questions: Semaphore::new(QUESTIONS_MAX) })
     }
 
+    /// Asks the hook what a client may do, on a thread that may block. If the hook fails, the client is refused for
+    /// now, with `UNCHECKED`.
     pub(crate) async fn ask(&self, question: Question) -> Result<Pass, CloseReason> {
         let _place = self.questions.acquire().await;
         let agent = self.agent.clone();
         let url = Arc::clone(&self.url);
-        let answer = spawn_blocking(move || ask(&agent, &url, &question)).await;
+        let answer = spawn_blocking(move || post_question(&agent, &url, &question)).await;
         match answer.unwrap_or_else(|panic| Err(panic.to_string())) {
             Ok(Ok(pass)) if pass.until.is_some_and(|end| end <= SystemTime::now()) => Err(CloseReason::EXPIRED),
             Ok(verdict) => verdict,
@@ -96,7 +99,10 @@ impl Hook {
     }
 }
 
-fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Result<Pass, CloseReason>, String> {
+/// Posts the question and interprets the answer. It blocks.
+///
+/// The inner result is the hook's verdict. The outer error says that the hook has failed, and has given none.
+fn post_question(agent: &Agent, url: &str, question: &Question) -> Result<Result<Pass, CloseReason>, String> {
     let question = serde_json::to_vec(question).map_err(|error| error.to_string())?;
     let sent = agent.post(url).content_type("application/json; charset=utf-8").send(&question);
     let mut response = sent.map_err(|error| error.to_string())?;

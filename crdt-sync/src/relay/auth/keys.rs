@@ -25,8 +25,10 @@ impl Key {
     }
 }
 
-/// The keys for this algorithm: at least one.
+/// Parses a key file into the keys for `algorithm`, of which there is at least one. The error tells the operator what
+/// is wrong with the file.
 pub(crate) fn parse(algorithm: TokenAlgorithm, file: &[u8]) -> Result<Vec<Key>, String> {
+    // A byte order mark, or a zero in every second byte, shows UTF-16.
     if matches!(file, [0xFF, 0xFE, _, 0, ..] | [0xFE, 0xFF, 0, _, 0, ..] | [_, 0, _, 0, _, 0, _, 0, ..]) {
         return Err("this is UTF-16: save it as UTF-8".to_owned());
     }
@@ -36,11 +38,11 @@ pub(crate) fn parse(algorithm: TokenAlgorithm, file: &[u8]) -> Result<Vec<Key>, 
     let text = text.trim();
     let is_jwk = text.starts_with('{') && (text.contains("\"keys\"") || text.contains("\"kty\""));
     let keys = match algorithm {
-        _ if is_jwk => of_set(algorithm, text),
-        TokenAlgorithm::HS256 => of_secret(file, text),
-        TokenAlgorithm::EdDSA => of_pem(text, DecodingKey::from_ed_pem),
-        TokenAlgorithm::ES256 => of_pem(text, DecodingKey::from_ec_pem),
-        TokenAlgorithm::RS256 => of_pem(text, DecodingKey::from_rsa_pem),
+        _ if is_jwk => read_jwk_set(algorithm, text),
+        TokenAlgorithm::HS256 => read_secret(file, text),
+        TokenAlgorithm::EdDSA => read_pem(text, DecodingKey::from_ed_pem),
+        TokenAlgorithm::ES256 => read_pem(text, DecodingKey::from_ec_pem),
+        TokenAlgorithm::RS256 => read_pem(text, DecodingKey::from_rsa_pem),
     }?;
 
     let is_short = |key: &Key| key.key.try_get_as_bytes().is_ok_and(|secret| secret.len() < SECRET_BYTES_MIN);
@@ -49,12 +51,13 @@ pub(crate) fn parse(algorithm: TokenAlgorithm, file: &[u8]) -> Result<Vec<Key>, 
     }
 
     let fitting = keys.into_iter().map(|key| check_size(algorithm, &key.key).map(|()| key));
-    let keys = usable(fitting)?;
+    let keys = keep_usable(fitting)?;
     if keys.is_empty() { Err(format!("the file has no key for {algorithm:?}")) } else { Ok(keys) }
 }
 
-/// One key that can't be used does not cost the others their tokens. Fails only if no key is left.
-fn usable(keys: impl Iterator<Item = Result<Key, String>>) -> Result<Vec<Key>, String> {
+/// Collects the valid keys, and logs the others, so that one bad key does not invalidate the tokens of all. Fails only
+/// if there are errors and no key is left.
+fn keep_usable(keys: impl Iterator<Item = Result<Key, String>>) -> Result<Vec<Key>, String> {
     let mut problems = Vec::new();
     let keys = Vec::from_iter(keys.filter_map(|key| key.map_err(|why| problems.push(why)).ok()));
     if keys.is_empty() {
@@ -64,7 +67,8 @@ fn usable(keys: impl Iterator<Item = Result<Key, String>>) -> Result<Vec<Key>, S
     Ok(keys)
 }
 
-/// The library takes a key of any size or curve, and would then refuse each of its tokens.
+/// Checks that a key has the size that `algorithm` needs. The library takes a key of any size or curve, and would then
+/// refuse each of its tokens.
 fn check_size(algorithm: TokenAlgorithm, key: &DecodingKey) -> Result<(), String> {
     let bytes = key.try_get_as_bytes().unwrap_or_default();
     let (fits, needed) = match algorithm {
@@ -86,7 +90,9 @@ fn check_size(algorithm: TokenAlgorithm, key: &DecodingKey) -> Result<(), String
     if fits { Ok(()) } else { Err(format!("{algorithm:?} needs {needed}")) }
 }
 
-fn of_secret(file: &[u8], text: &str) -> Result<Vec<Key>, String> {
+/// Takes the whole `file`, without trailing white space, as the secret for HS256. `text` is the same as trimmed text.
+/// It refuses a placeholder or a public key, as anybody could sign tokens with those.
+fn read_secret(file: &[u8], text: &str) -> Result<Vec<Key>, String> {
     if is_placeholder(text) {
         return Err(format!("the secret {GUESSABLE}"));
     }
@@ -123,7 +129,7 @@ fn decodings(text: &str) -> impl Iterator<Item = Vec<u8>> {
     [BASE64_STANDARD_NO_PAD.decode(&text).ok(), BASE64_URL_SAFE_NO_PAD.decode(&text).ok(), hex].into_iter().flatten()
 }
 
-fn of_pem(text: &str, read: fn(&[u8]) -> jsonwebtoken::errors::Result<DecodingKey>) -> Result<Vec<Key>, String> {
+fn read_pem(text: &str, read: fn(&[u8]) -> jsonwebtoken::errors::Result<DecodingKey>) -> Result<Vec<Key>, String> {
     if text.contains("PRIVATE KEY-----") {
         return Err("this is a private key; the relay needs the public one: `openssl pkey -pubout`".to_owned());
     }
@@ -138,8 +144,9 @@ fn of_pem(text: &str, read: fn(&[u8]) -> jsonwebtoken::errors::Result<DecodingKe
     keys.collect::<Result<_, _>>().map_err(|error| format!("not a public key for this algorithm: {error}"))
 }
 
-/// Issuers list keys for other algorithms and for encryption, too.
-fn of_set(algorithm: TokenAlgorithm, text: &str) -> Result<Vec<Key>, String> {
+/// Reads the signing keys for `algorithm` from a JWK Set or a single JWK. Other keys are skipped, as issuers list keys
+/// for other algorithms and for encryption, too.
+fn read_jwk_set(algorithm: TokenAlgorithm, text: &str) -> Result<Vec<Key>, String> {
     // The error's own text could quote a secret.
     let set: Json =
         serde_json::from_str(text).map_err(|error| format!("line {}: not a JWK Set or JWK", error.line()))?;
@@ -162,10 +169,11 @@ fn of_set(algorithm: TokenAlgorithm, text: &str) -> Result<Vec<Key>, String> {
             Err(error) => Err(format!("a key of the set can't be used: {error}")),
         }),
     };
-    usable(listed.iter().filter_map(key))
+    keep_usable(listed.iter().filter_map(key))
 }
 
-/// Some issuers pad their numbers, or write them in the other alphabet of base64.
+/// Parses one JWK, after it has normalized its numbers to unpadded base64url. Some issuers pad them, or write them in
+/// the other alphabet.
 fn read_jwk(json: &Json) -> Option<Jwk> {
     let mut json = json.clone();
     for name in ["n", "e", "x", "y", "k"] {

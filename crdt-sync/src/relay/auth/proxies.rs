@@ -26,6 +26,8 @@ pub(crate) fn is_local(headers: &HeaderMap, peer: IpAddr, origins: &[String]) ->
         && !text(header::ORIGIN).is_some_and(is_foreign)
 }
 
+/// Finds the client's address in `X-Forwarded-For`, if `peer` is a trusted proxy.
+///
 /// Each proxy adds who connected to it, so the last one that is no proxy of ours is the client. What stands before it may
 /// be made up.
 pub(crate) fn forwarded_for(headers: &HeaderMap, peer: IpAddr, proxies: &[Network]) -> Option<IpAddr> {

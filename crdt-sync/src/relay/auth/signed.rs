@@ -106,7 +106,8 @@ impl Signed {
         Ok(Self { keys, validation })
     }
 
-    /// What a token may do in a document. Its prefixes count only if the name is given.
+    /// Verifies a token, and returns what it permits in `document`. A wildcard in the token counts only if the
+    /// document's `name` is given.
     pub(crate) fn read(&self, token: &str, document: ScopeId, name: Option<&str>) -> Result<Pass, Unfit> {
         let claims = self.verify(token)?;
         let exact = claims.documents.find(document);
@@ -131,7 +132,7 @@ impl Signed {
         self.verify(token).is_ok_and(|claims| claims.documents.have_prefix_of(prefix.unwrap_or_default()))
     }
 
-    /// Returns the claims of a token that is valid now.
+    /// Returns the claims of a token whose signature is good, and which is valid now.
     fn verify(&self, token: &str) -> Result<Claims, Unfit> {
         let claims = self.decode(token).map_err(|error| match error.kind() {
             ErrorKind::ExpiredSignature => Unfit::Expired,
@@ -147,6 +148,8 @@ impl Signed {
         Ok(claims)
     }
 
+    /// Checks a token with each key that its `kid` allows, until one matches the signature. With that key, the library
+    /// also validates expiry, audience and issuer.
     fn decode(&self, token: &str) -> Result<Claims, TokenError> {
         let id = decode_header(token)?.kid;
         for key in self.keys.iter().filter(|key| key.may_be(id.as_deref())) {
@@ -180,12 +183,14 @@ fn install_ring() {
     });
 }
 
+/// Adapts ring to the interface by which `jsonwebtoken` verifies signatures.
 struct ByRing {
     algorithm: Algorithm,
     key: DecodingKey,
 }
 
 impl Verifier<Vec<u8>> for ByRing {
+    /// Checks the signature `signed` of `message` with ring, by this verifier's algorithm and key.
     fn verify(&self, message: &[u8], signed: &Vec<u8>) -> Result<(), SignatureError> {
         if let (Algorithm::RS256, DecodingKeyKind::RsaModulusExponent { n, e }) = (self.algorithm, self.key.kind()) {
             // Some issuers put a zero before the modulus, which ring refuses.

@@ -12,6 +12,8 @@ impl Blocking {
         Self(Arc::new(Semaphore::new(threads_max)))
     }
 
+    /// Waits for a free thread, and runs `work` on it. The work keeps its turn to its end, also if the caller goes
+    /// away.
     pub(crate) async fn run<R: Send + 'static>(
         &self,
         work: impl FnOnce() -> R + Send + 'static,

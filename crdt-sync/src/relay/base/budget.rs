@@ -1,4 +1,8 @@
-//! The account of the relay's memory.
+//! Accounts for the relay's memory, so that the relay refuses work before the process runs out.
+//!
+//! The *account* is the number of bytes that the relay may use. *Work* is memory that is needed for a short time, and
+//! *resident* memory stays until a document or a connection closes. The *headroom* is kept free for copies of the
+//! largest document. Most work also counts against the smaller limit `requests_memory_bytes`.
 //!
 //! ```text
 //! account = work                        a Reservation, while a request, a frame, a load or a version is under way
@@ -24,29 +28,35 @@ use tokio::time::timeout_at;
 use super::memory_limit::MemoryLimit;
 use crate::drive::core::watch::Watch;
 
+/// The longest time that a caller waits for memory before it is refused.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(2);
-/// Each return of bytes wakes all who wait for some. So links wait for a turn first.
+/// The most links that wait for memory at once. Each release of memory wakes all waiters, so the others queue for a
+/// turn.
 const LINKS_WAITING_MAX: usize = 8;
-/// A compaction, or the encoding by which a quota measures, holds a document so many more times. Large compactions take turns.
+/// The extra copies of a document that a compaction, or the encoding by which a quota measures, holds. Large
+/// compactions take turns.
 const HEADROOM_COPIES: usize = 3;
-/// Documents leave one of so many parts of the account to work.
+/// Documents leave `max / FOR_WORK` bytes of the account free for work.
 const FOR_WORK: usize = 4;
-/// Connections leave half as much, so that clients still reach the open documents of a full relay. A frame counts at most so much.
+/// Connections leave only `max / FOR_FRAMES` bytes free, so that clients still reach the open documents of a full
+/// relay. One frame counts with at most that many bytes.
 const FOR_FRAMES: usize = 8;
-/// The quota stops a document at one of so many parts of the account. Up to there it can be loaded, compacted and read as JSON,
-/// even with the spare capacity that the quota does not count.
+/// The quota stops a document at `max / FOR_ONE_DOCUMENT` bytes. Up to there it can be loaded, compacted and read as
+/// JSON, even with the spare capacity that the quota does not count.
 const FOR_ONE_DOCUMENT: usize = 10;
 
+/// A handle to the relay's one account. Clones share it.
 #[derive(Clone)]
 pub(crate) struct Budget(Arc<Shared>);
 
 struct Shared {
-    bytes: Watch<Bytes>,
+    bytes: Watch<Ledger>,
     turns: Semaphore,
 }
 
+/// The limits of the account and its present use, in bytes.
 #[derive(Default)]
-struct Bytes {
+struct Ledger {
     limit: MemoryLimit,
     /// The size of the account.
     max: usize,
@@ -57,8 +67,9 @@ struct Bytes {
     resident: usize,
     /// The number of open documents of each size.
     sizes: BTreeMap<usize, usize>,
-    /// The resident memory, with its headroom, at which those who wait would fit.
+    /// The value to which resident memory and headroom must shrink so that all waiters fit. `None` if nobody has asked.
     target: Option<usize>,
+    /// Wakes the task that closes documents when `target` is set.
     has_target: Arc<Notify>,
     /// When somebody has last waited in vain.
     refused_at: Option<Instant>,
@@ -70,6 +81,7 @@ pub(crate) struct Reservation {
     amount: Amount,
 }
 
+/// The bytes that one reservation counts in the account (`work`), and against `requests_memory_bytes` (`requests`).
 #[derive(Clone, Copy, Default, PartialEq)]
 struct Amount {
     work: usize,
@@ -84,6 +96,7 @@ pub(crate) struct Holding {
     size: usize,
 }
 
+/// The reason why memory was refused.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) enum Shortage {
     /// Others have not returned enough in time.
@@ -104,19 +117,23 @@ pub(crate) struct Usage {
     pub(crate) requests_bytes: usize,
 }
 
-impl Bytes {
+impl Ledger {
+    /// Returns the bytes that are kept free for copies of the largest open document.
     fn headroom(&self) -> usize {
         self.sizes.last_key_value().map_or(0, |(size, _)| size * HEADROOM_COPIES)
     }
 
-    fn kept(&self) -> usize {
+    /// Returns the part of the account that is not available to work.
+    fn resident_with_headroom(&self) -> usize {
         self.resident + self.headroom()
     }
 
-    /// Whether so many more bytes fit beside so much work. If not, it asks for the missing ones.
-    fn has_room(&mut self, more: usize, work: usize) -> bool {
+    /// Returns true if `more` bytes fit beside the resident memory, its headroom, and `work` bytes of work.
+    ///
+    /// If not, it lowers `target` and wakes the task that closes documents, so that a later attempt may succeed.
+    fn fits_or_request_room(&mut self, more: usize, work: usize) -> bool {
         let target = self.max.checked_sub(work.saturating_add(more));
-        let fits = target.is_some_and(|target| self.kept() <= target);
+        let fits = target.is_some_and(|target| self.resident_with_headroom() <= target);
         // Without a target, only the end of other work can help.
         if let Some(target) = target.filter(|_| !fits) {
             self.target = Some(self.target.map_or(target, |other| other.min(target)));
@@ -125,9 +142,10 @@ impl Bytes {
         fits
     }
 
+    /// Counts `amount` as work and returns it, if it fits both the account and the limit for requests.
     fn take(&mut self, amount: Amount) -> Option<Amount> {
         let requests = self.requests.checked_add(amount.requests).filter(|requests| *requests <= self.requests_max)?;
-        if amount.work > 0 && !self.has_room(amount.work, self.work) {
+        if amount.work > 0 && !self.fits_or_request_room(amount.work, self.work) {
             return None;
         }
         self.work = self.work + amount.work;
@@ -135,29 +153,35 @@ impl Bytes {
         Some(amount)
     }
 
-    /// Work on stored data can't be split. It takes at most three quarters of the memory for requests, so no two of the largest
-    /// run at once. In the account it counts in full.
-    fn take_capped(&mut self, bytes: usize) -> Option<Amount> {
+    /// Counts work on stored data, if it fits.
+    ///
+    /// Such work can't be split, so it must be possible even above the limit for requests. It counts as at most three
+    /// quarters of that limit, so no two of the largest run at once. In the account it counts in full.
+    fn take_for_stored_data(&mut self, bytes: usize) -> Option<Amount> {
         self.take(Amount { work: bytes, requests: bytes.min(self.requests_max / 4 * 3) })
     }
 
-    /// The same for a frame, which must fit some time.
+    /// Counts the work on a frame, if it fits. The amount is capped for both limits, as a frame must fit sooner or
+    /// later.
     fn take_for_frame(&mut self, bytes: usize) -> Option<Amount> {
         self.take(Amount { work: bytes.min(self.max / FOR_FRAMES), requests: bytes.min(self.requests_max / 4 * 3) })
     }
 
+    /// Counts the work of loading a document, if it fits the account. The limit for requests does not apply.
     fn take_for_load(&mut self, bytes: usize) -> Option<Amount> {
-        self.has_room(bytes, self.work).then(|| {
+        self.fits_or_request_room(bytes, self.work).then(|| {
             self.work += bytes;
             Amount { work: bytes, requests: 0 }
         })
     }
 
-    /// Takes resident memory, if a document of this size has its headroom, and work one of so many parts of the account.
+    /// Counts `bytes` as resident memory, if they fit. They must leave headroom for a document of `size` bytes, and
+    /// `max / for_work` bytes for work.
     fn hold(&mut self, bytes: usize, size: usize, for_work: usize) -> Option<()> {
         let headroom = (size * HEADROOM_COPIES).saturating_sub(self.headroom());
         // The new headroom is needed only after the load has returned its own memory.
-        let fits = self.has_room(bytes + headroom, self.max / for_work) && self.has_room(bytes, self.work);
+        let fits = self.fits_or_request_room(bytes + headroom, self.max / for_work)
+            && self.fits_or_request_room(bytes, self.work);
         fits.then(|| self.resident += bytes)
     }
 }
@@ -170,47 +194,54 @@ impl Default for Budget {
 
 /// The limits, and the use.
 impl Budget {
+    /// Sizes the account for the process's memory `limit`, and sets the limit for requests, whose default follows from
+    /// it.
     pub(crate) fn set_limits(&self, limit: MemoryLimit, requests_max: Option<u64>) {
         let [max, requests_max] = [limit.account(), requests_max.unwrap_or(limit.requests())]
             .map(|bytes| bytes.try_into().unwrap_or(usize::MAX));
-        self.0.bytes.update(|all| (all.limit, all.max, all.requests_max) = (limit, max, requests_max));
+        self.0.bytes.update(|ledger| (ledger.limit, ledger.max, ledger.requests_max) = (limit, max, requests_max));
     }
 
-    /// The size of the account.
+    /// Returns the size of the account in bytes.
     pub(crate) fn max(&self) -> usize {
-        self.0.bytes.read(|all| all.max)
+        self.0.bytes.read(|ledger| ledger.max)
     }
 
-    /// The memory at which one document stops growing.
+    /// Returns the bytes of memory at which one document stops growing. Other modules call this the document's *share*.
     pub(crate) fn document_max(&self) -> usize {
         self.max() / FOR_ONE_DOCUMENT
     }
 
+    /// Returns the present use of the account, for the metrics and the status page.
     pub(crate) fn usage(&self) -> Usage {
-        self.0.bytes.read(|all| Usage {
-            limit_bytes: all.limit.0,
-            account_bytes: all.limit.0.map(|_| all.max),
-            used_bytes: all.work + all.kept(),
-            resident_bytes: all.resident,
-            requests_bytes: all.requests,
+        self.0.bytes.read(|ledger| Usage {
+            limit_bytes: ledger.limit.0,
+            account_bytes: ledger.limit.0.map(|_| ledger.max),
+            used_bytes: ledger.work + ledger.resident_with_headroom(),
+            resident_bytes: ledger.resident,
+            requests_bytes: ledger.requests,
         })
     }
 
-    /// Whether somebody has just waited in vain.
+    /// Returns true if a caller was refused memory within the last few seconds.
     pub(crate) fn is_short(&self) -> bool {
-        self.0.bytes.read(|all| all.refused_at).is_some_and(|at| at.elapsed() < 2 * WAIT_MAX)
+        self.0.bytes.read(|ledger| ledger.refused_at).is_some_and(|at| at.elapsed() < 2 * WAIT_MAX)
     }
 
-    /// Fails unless an empty account could hold a document of this size, and so much work on it.
+    /// Fails unless an empty account could hold a document of `size` bytes with its headroom, and `work` bytes of work
+    /// on it. After such a failure, waiting can't help.
     pub(crate) fn check(&self, size: usize, work: usize) -> Result<(), Shortage> {
         let max = self.max();
-        let kept = size.saturating_mul(1 + HEADROOM_COPIES);
-        if kept.saturating_add(work.max(max / FOR_WORK)) <= max { Ok(()) } else { Err(Shortage::Limit) }
+        let with_headroom = size.saturating_mul(1 + HEADROOM_COPIES);
+        if with_headroom.saturating_add(work.max(max / FOR_WORK)) <= max { Ok(()) } else { Err(Shortage::Limit) }
     }
 
-    /// The bytes to reserve for a read of a document of this size. A large read uses the document's headroom for the rest: it is
-    /// small values that take much to read, and those take little to compact.
-    pub(crate) fn for_read(&self, size: usize, work: usize) -> Result<usize, Shortage> {
+    /// Returns the bytes to reserve for a read that takes `work` bytes, of a document of `size` bytes. Fails if the
+    /// whole account is too small.
+    ///
+    /// A large read reserves less than `work`, and uses the document's headroom for the rest: it is small values that
+    /// take much to read, and those take little to compact.
+    pub(crate) fn bytes_to_reserve_for_read(&self, size: usize, work: usize) -> Result<usize, Shortage> {
         let max = self.max();
         if size.saturating_add(work) > max {
             return Err(Shortage::Limit);
@@ -222,128 +253,146 @@ impl Budget {
     /// Waits until somebody lacks memory that documents hold. Returns the target for [`excess`](Self::excess).
     pub(crate) async fn shortage(&self) -> usize {
         // All who still wait look again, and renew their targets.
-        let has_target = self.0.bytes.update(|all| {
-            all.target = None;
-            Arc::clone(&all.has_target)
+        let has_target = self.0.bytes.update(|ledger| {
+            ledger.target = None;
+            Arc::clone(&ledger.has_target)
         });
         loop {
             has_target.notified().await;
-            if let Some(target) = self.0.bytes.read(|all| all.target) {
+            if let Some(target) = self.0.bytes.read(|ledger| ledger.target) {
                 return target;
             }
         }
     }
 
-    /// The bytes that documents still have to return.
+    /// Returns the bytes that documents still have to release to reach a `target` from [`shortage`](Self::shortage).
     pub(crate) fn excess(&self, target: usize) -> usize {
-        self.0.bytes.read(|all| all.kept().saturating_sub(target))
+        self.0.bytes.read(|ledger| ledger.resident_with_headroom().saturating_sub(target))
     }
 }
 
 /// Memory for work.
 impl Budget {
-    /// Counts memory that is in use already.
+    /// Counts memory that is in use already as work. It does not wait, and may overdraw the account.
     pub(crate) fn charge(&self, bytes: usize) -> Reservation {
-        let mut reservation = self.reserved(Amount::default());
+        let mut reservation = self.wrap_reservation(Amount::default());
         reservation.resize(bytes);
         reservation
     }
 
+    /// Reserves `bytes` for a request, and waits up to [`WAIT_MAX`] for them.
     pub(crate) async fn reserve(&self, bytes: usize) -> Result<Reservation, Shortage> {
-        let mut reservation = self.reserved(Amount::default());
+        let mut reservation = self.wrap_reservation(Amount::default());
         reservation.grow(bytes).await.map(|()| reservation)
     }
 
-    /// Reserves for work on stored data.
+    /// Reserves `bytes` for work on stored data, and waits up to [`WAIT_MAX`] for them. The part that counts against
+    /// the limit for requests is capped, so that large documents can be served, too.
     pub(crate) async fn reserve_capped(&self, bytes: usize) -> Result<Reservation, Shortage> {
         self.check(0, bytes)?;
-        self.wait(Instant::now() + WAIT_MAX, |all| all.take_capped(bytes)).await.map(|amount| self.reserved(amount))
+        self.wait(Instant::now() + WAIT_MAX, |ledger| ledger.take_for_stored_data(bytes))
+            .await
+            .map(|amount| self.wrap_reservation(amount))
     }
 
     /// Reserves for work on stored data, without waiting.
     pub(crate) fn try_reserve(&self, bytes: usize) -> Option<Reservation> {
-        self.0.bytes.wait(Some(Instant::now()), |all| all.take_capped(bytes)).map(|amount| self.reserved(amount))
+        self.0
+            .bytes
+            .wait(Some(Instant::now()), |ledger| ledger.take_for_stored_data(bytes))
+            .map(|amount| self.wrap_reservation(amount))
     }
 
     /// Reserves for work on stored data, and blocks the thread while it waits.
     pub(crate) fn reserve_blocking(&self, bytes: usize) -> Result<Reservation, Shortage> {
-        let taken = self.0.bytes.wait(Some(Instant::now() + WAIT_MAX), |all| all.take_capped(bytes));
-        taken.ok_or_else(|| self.refuse()).map(|amount| self.reserved(amount))
+        let taken = self.0.bytes.wait(Some(Instant::now() + WAIT_MAX), |ledger| ledger.take_for_stored_data(bytes));
+        taken.ok_or_else(|| self.note_refusal()).map(|amount| self.wrap_reservation(amount))
     }
 
-    /// Reserves for reading a document from the store. That is no request.
+    /// Reserves `bytes` for reading a document from the store, and waits until `deadline`. The limit for requests does
+    /// not apply.
     pub(crate) async fn reserve_for_load(&self, bytes: usize, deadline: Instant) -> Result<Reservation, Shortage> {
         self.check(0, bytes)?;
-        self.wait(deadline, |all| all.take_for_load(bytes)).await.map(|amount| self.reserved(amount))
+        self.wait(deadline, |ledger| ledger.take_for_load(bytes)).await.map(|amount| self.wrap_reservation(amount))
     }
 
-    /// Reserves for a link, which can't be told to come again with a frame. It waits as long as it takes.
+    /// Reserves `bytes` for a frame that a link has received. A link can't be told to retry, so this never fails: it
+    /// queues for a turn, and waits as long as it takes.
     pub(crate) async fn reserve_in_turn(&self, bytes: usize) -> Reservation {
-        let take = move |all: &mut Bytes| all.take_for_frame(bytes);
+        let take = move |ledger: &mut Ledger| ledger.take_for_frame(bytes);
         if let Some(amount) = self.0.bytes.wait(Some(Instant::now()), take) {
-            return self.reserved(amount);
+            return self.wrap_reservation(amount);
         }
         // In a box, as most links never get here.
         Box::pin(async move {
             let _turn = self.0.turns.acquire().await;
             loop {
                 if let Ok(amount) = self.wait(Instant::now() + WAIT_MAX, take).await {
-                    return self.reserved(amount);
+                    return self.wrap_reservation(amount);
                 }
             }
         })
         .await
     }
 
-    async fn wait<R>(&self, deadline: Instant, take: impl FnMut(&mut Bytes) -> Option<R>) -> Result<R, Shortage> {
-        timeout_at(deadline.into(), self.0.bytes.when(take)).await.map_err(|_| self.refuse())
+    /// Calls `take` after each change of the account until it succeeds. At `deadline` it fails with [`Shortage::Busy`].
+    async fn wait<R>(&self, deadline: Instant, take: impl FnMut(&mut Ledger) -> Option<R>) -> Result<R, Shortage> {
+        timeout_at(deadline.into(), self.0.bytes.when(take)).await.map_err(|_| self.note_refusal())
     }
 
-    fn refuse(&self) -> Shortage {
-        self.0.bytes.update(|all| all.refused_at = Some(Instant::now()));
+    /// Records the time of a refusal for [`is_short`](Self::is_short), and returns the error for the caller.
+    fn note_refusal(&self) -> Shortage {
+        self.0.bytes.update(|ledger| ledger.refused_at = Some(Instant::now()));
         Shortage::Busy
     }
 
-    fn reserved(&self, amount: Amount) -> Reservation {
+    /// Wraps an amount that is counted already in a guard that releases it.
+    fn wrap_reservation(&self, amount: Amount) -> Reservation {
         Reservation { budget: self.clone(), amount }
     }
 }
 
 /// Resident memory.
 impl Budget {
-    /// Counts memory that is in use already.
-    pub(crate) fn held(&self, bytes: usize) -> Holding {
-        let mut holding = self.holding(0);
+    /// Counts memory that is in use already as resident. It does not wait, and may overdraw the account.
+    pub(crate) fn charge_resident(&self, bytes: usize) -> Holding {
+        let mut holding = self.wrap_holding(0);
         holding.set(bytes, 0);
         holding
     }
 
-    /// Takes memory for a document that is about to grow.
+    /// Takes resident memory for a document that is about to grow, and waits until `deadline` for it.
     pub(crate) async fn hold(&self, bytes: usize, deadline: Instant) -> Result<Holding, Shortage> {
-        self.wait(deadline, |all| all.hold(bytes, 0, FOR_WORK)).await.map(|()| self.holding(bytes))
+        self.wait(deadline, |ledger| ledger.hold(bytes, 0, FOR_WORK)).await.map(|()| self.wrap_holding(bytes))
     }
 
-    /// Takes the memory of a document and that of its load in one step. Openings that took one part each could wait for each other.
+    /// Takes `bytes` of resident memory for a document and `load` bytes of work for loading it, in one step. Two
+    /// openings that took one part each could wait for each other.
     pub(crate) async fn hold_and_load(
         &self,
         bytes: usize,
         load: usize,
         deadline: Instant,
     ) -> Result<(Reservation, Holding), Shortage> {
-        let take = |all: &mut Bytes| {
-            let work = all.work + load;
-            all.has_room(bytes, work).then_some(())?;
-            all.hold(bytes, bytes, FOR_WORK)?;
-            all.take_for_load(load)
+        let take = |ledger: &mut Ledger| {
+            let work = ledger.work + load;
+            ledger.fits_or_request_room(bytes, work).then_some(())?;
+            ledger.hold(bytes, bytes, FOR_WORK)?;
+            ledger.take_for_load(load)
         };
-        self.wait(deadline, take).await.map(|amount| (self.reserved(amount), self.holding(bytes)))
+        self.wait(deadline, take).await.map(|amount| (self.wrap_reservation(amount), self.wrap_holding(bytes)))
     }
 
+    /// Takes resident memory for a connection or its input, and waits up to [`WAIT_MAX`] for it. It may use half of the
+    /// part that documents leave free.
     pub(crate) async fn hold_for_connection(&self, bytes: usize) -> Result<Holding, Shortage> {
-        self.wait(Instant::now() + WAIT_MAX, |all| all.hold(bytes, 0, FOR_FRAMES)).await.map(|()| self.holding(bytes))
+        self.wait(Instant::now() + WAIT_MAX, |ledger| ledger.hold(bytes, 0, FOR_FRAMES))
+            .await
+            .map(|()| self.wrap_holding(bytes))
     }
 
-    fn holding(&self, bytes: usize) -> Holding {
+    /// Wraps resident bytes that are counted already in a guard that releases them.
+    fn wrap_holding(&self, bytes: usize) -> Holding {
         Holding { budget: self.clone(), bytes, size: 0 }
     }
 }
@@ -353,24 +402,28 @@ impl Reservation {
         self.amount.work
     }
 
+    /// Adds `more` bytes to the reservation, and waits up to [`WAIT_MAX`] for them. Fails at once if the total could
+    /// never fit.
     pub(crate) async fn grow(&mut self, more: usize) -> Result<(), Shortage> {
         let bytes = self.amount.requests.saturating_add(more);
-        let max = self.budget.0.bytes.read(|all| all.requests_max.min(all.max));
+        let max = self.budget.0.bytes.read(|ledger| ledger.requests_max.min(ledger.max));
         if bytes > max {
             return Err(Shortage::TooLarge { bytes, max });
         }
-        self.budget.wait(Instant::now() + WAIT_MAX, |all| all.take(Amount { work: more, requests: more })).await?;
+        self.budget
+            .wait(Instant::now() + WAIT_MAX, |ledger| ledger.take(Amount { work: more, requests: more }))
+            .await?;
         self.amount = Amount { work: self.amount.work + more, requests: bytes };
         Ok(())
     }
 
-    /// Counts so many bytes from now on, whether they fit or not.
+    /// Sets the reservation to `bytes`. It does not wait, and may overdraw the account.
     pub(crate) fn resize(&mut self, bytes: usize) {
         let before = std::mem::replace(&mut self.amount, Amount { work: bytes, requests: bytes });
         if before != self.amount {
-            self.budget.0.bytes.update(|all| {
-                all.work = all.work - before.work + bytes;
-                all.requests = all.requests - before.requests + bytes;
+            self.budget.0.bytes.update(|ledger| {
+                ledger.work = ledger.work - before.work + bytes;
+                ledger.requests = ledger.requests - before.requests + bytes;
             });
         }
     }
@@ -383,19 +436,23 @@ impl Drop for Reservation {
 }
 
 impl Holding {
-    /// Counts so many bytes from now on, whether they fit or not, and keeps headroom for a document of this size.
+    /// Sets the holding to `bytes`, with headroom for a document of `size` bytes. It does not wait, and may overdraw
+    /// the account.
     pub(crate) fn set(&mut self, bytes: usize, size: usize) {
-        let before = (std::mem::replace(&mut self.bytes, bytes), std::mem::replace(&mut self.size, size));
-        if before == (bytes, size) {
+        let old_bytes = std::mem::replace(&mut self.bytes, bytes);
+        let old_size = std::mem::replace(&mut self.size, size);
+        if (old_bytes, old_size) == (bytes, size) {
             return;
         }
-        self.budget.0.bytes.update(|all| {
-            all.resident = all.resident - before.0 + bytes;
-            if let Some(count) = all.sizes.remove(&before.1).filter(|count| *count > 1) {
-                all.sizes.insert(before.1, count - 1);
+        self.budget.0.bytes.update(|ledger| {
+            ledger.resident = ledger.resident - old_bytes + bytes;
+
+            // Move the document to its new size in the table from which the headroom is computed.
+            if let Some(count) = ledger.sizes.remove(&old_size).filter(|count| *count > 1) {
+                ledger.sizes.insert(old_size, count - 1);
             }
             if size > 0 {
-                *all.sizes.entry(size).or_default() += 1;
+                *ledger.sizes.entry(size).or_default() += 1;
             }
         });
     }
@@ -407,7 +464,7 @@ impl Drop for Holding {
     }
 }
 
-/// Bytes that keep a guard alive, in whichever queue they wait.
+/// Wraps `bytes` so that `guard` lives as long as they do, in whichever queue they wait.
 pub(crate) fn guarded(bytes: impl AsRef<[u8]> + Send + 'static, guard: impl Send + 'static) -> hyper::body::Bytes {
     struct Guarded<B, G>(B, G);
     impl<B: AsRef<[u8]>, G> AsRef<[u8]> for Guarded<B, G> {

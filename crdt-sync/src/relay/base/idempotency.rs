@@ -31,36 +31,47 @@ pub(crate) struct IdempotencyKey {
 
 #[derive(Default)]
 pub(crate) struct IdempotencyKeys {
+    /// The hash of the patch that was applied under each key.
     patches: HashMap<Hash, Hash>,
+    /// The keys in the store, by row number, the oldest first.
     rows: BTreeMap<u64, IdempotencyKey>,
-    /// Each waits for the batch with this dot, or else for the next one.
+    /// The keys that are not in a batch yet. Each waits for the batch with its dot, or without a dot for the next
+    /// batch.
     unwritten: Vec<(Option<Dot>, IdempotencyKey)>,
     /// The keys of the commits that are under way.
     pub(crate) committing: HashSet<Hash>,
 }
 
 impl IdempotencyKeys {
+    /// Returns the hash of the patch that has used this key, if any has.
     pub(crate) fn patch_of(&self, key: &Hash) -> Option<Hash> {
         self.patches.get(key).copied().filter(|patch| *patch != UNUSED)
     }
 
-    /// Call this under the same lock of the node as the edit.
+    /// Records a key, and queues it for the batch that stores the dot `edit`. Without a dot, it goes into the next
+    /// batch.
+    ///
+    /// Call this under the same lock of the node as the edit, so that the batch can't leave without the key.
     pub(crate) fn add(&mut self, edit: Option<Dot>, key: IdempotencyKey) {
         self.patches.insert(key.key, key.patch);
         self.unwritten.push((edit, key));
     }
 
+    /// Takes the stored keys out of a loaded document, so that the replica does not read them as a change feed.
     pub(crate) fn load(&mut self, loaded: &mut Loaded) {
         let rows = std::mem::take(&mut loaded.feed).into_iter();
         self.rows = rows.filter_map(|(number, row)| Some((number, IdempotencyKey::decode(&row)?))).collect();
         self.patches.extend(self.rows.values().map(|key| (key.key, key.patch)));
     }
 
+    /// Adds to `batch` the queued keys that belong to it, and deletes the rows of keys that are too old or too many.
     pub(crate) fn write(&mut self, batch: &mut Batch) {
         for (_, new) in self.unwritten.extract_if(.., |(dot, _)| dot.is_none_or(|dot| batch.received.contains(dot))) {
             let number = self.rows.last_key_value().map_or(0, |(last, _)| last + 1);
             self.rows.insert(number, new);
             batch.feed.insert(number, Some(new.encode()));
+
+            // Evict the oldest keys in the same batch.
             while let Some((&number, &old)) = self.rows.first_key_value()
                 && (self.rows.len() > KEPT_MAX || old.seconds + KEPT_SECONDS < new.seconds)
             {

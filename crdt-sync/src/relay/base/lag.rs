@@ -28,8 +28,8 @@ impl Lag {
         })
     }
 
-    /// Times a write to the store.
-    pub(crate) fn of(&self, done: Done<()>) -> Done<()> {
+    /// Starts to time a write to the store. Returns a callback that records the duration, and then calls `done`.
+    pub(crate) fn time_write(&self, done: Done<()>) -> Done<()> {
         let timer = self.start();
         let start = Instant::now();
         Box::new(move |outcome| {

@@ -1,4 +1,6 @@
 //! The memory that the process may have, and the defaults that follow from it.
+//!
+//! The *account* is the part of that memory which documents and requests may use; `budget.rs` manages it.
 
 use std::path::Path;
 
@@ -13,29 +15,37 @@ const CORES_COVERED: u64 = 4;
 pub(crate) struct MemoryLimit(pub(crate) Option<u64>);
 
 impl MemoryLimit {
-    /// The smallest of the machine's memory, the process's `ulimit`s, and the limits of its cgroup and of all above that.
+    /// Finds the limit of this process. It is the smallest of the machine's memory, the process's `ulimit`s, and the
+    /// limits of its cgroup and of all above that.
     pub(crate) fn detect() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self::find(&|file| std::fs::read_to_string(file).ok(), cores as u64)
     }
 
+    /// Computes the limit from Linux's files in `/proc` and `/sys`. `read` returns the text of a file, so that tests
+    /// can supply their own.
     fn find(read: &dyn Fn(&Path) -> Option<String>, cores: u64) -> Self {
+        // Reads the first number on the line that begins with `start`. Words such as `max` and `unlimited` give `None`.
         let number = |file: &Path, start: &str| -> Option<u64> {
             read(file)?.lines().find_map(|line| line.strip_prefix(start))?.split_whitespace().next()?.parse().ok()
         };
         let machine = number(Path::new("/proc/meminfo"), "MemTotal:").map(|kib| kib.saturating_mul(1_024));
+
+        // Thread stacks count against a `ulimit`, so they are subtracted from it, up to half of it.
         let stacks = cores.saturating_sub(CORES_COVERED) * STACK_BYTES_PER_CORE;
         let ulimits = ["Max data size", "Max address space"]
             .into_iter()
             .filter_map(|name| number(Path::new("/proc/self/limits"), name))
             .map(|bytes| bytes - stacks.min(bytes / 2));
+
         let [own, mounts] =
             ["/proc/self/cgroup", "/proc/self/mountinfo"].map(|file| read(Path::new(file)).unwrap_or_default());
         let cgroups = cgroup_files(&own, &mounts).into_iter().filter_map(|file| number(&file, ""));
         Self(machine.into_iter().chain(ulimits).chain(cgroups).min())
     }
 
-    /// The size of the account. The rest is for the program, its threads, the store's cache and the allocator's free lists.
+    /// Returns the size of the account: seven eighths of the limit less 64 MiB, but at least a quarter of it. The rest
+    /// is for the program, its threads, the store's cache and the allocator's free lists.
     pub(crate) fn account(self) -> u64 {
         self.0.map_or(u64::MAX / 4, |bytes| (bytes - bytes / 8).saturating_sub(64 * MIB).max(bytes / 4).max(MIB))
     }
@@ -56,10 +66,14 @@ impl MemoryLimit {
     }
 }
 
-/// The files with the memory limits of the process's cgroup and of its ancestors, in both versions of cgroups.
+/// Lists the files that may hold a memory limit for the process's cgroup or its ancestors, in both versions of cgroups.
+///
+/// `own` is the text of `/proc/self/cgroup`, and `mounts` that of `/proc/self/mountinfo`.
 fn cgroup_files(own: &str, mounts: &str) -> Vec<std::path::PathBuf> {
     let has_memory = |controllers: &str| controllers.split(',').any(|controller| controller == "memory");
-    // Each mount is its version, the cgroup that it shows, and its folder. The usual ones count even if none is listed.
+
+    // Each mount is a tuple: whether it is of version 2 (unified), the cgroup at its root, and its folder. The usual
+    // mounts count even if none is listed.
     let usual = [(true, "/", "/sys/fs/cgroup"), (false, "/", "/sys/fs/cgroup/memory")];
     let listed = mounts.lines().filter_map(|line| {
         let (mount, filesystem) = line.split_once(" - ")?;
@@ -73,6 +87,7 @@ fn cgroup_files(own: &str, mounts: &str) -> Vec<std::path::PathBuf> {
 
     let mut files = Vec::new();
     for (is_unified, root, folder) in listed.chain(usual) {
+        // Find the process's cgroup in this hierarchy, relative to the root of the mount.
         let cgroup = own.lines().find_map(|line| {
             let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
             let is_meant = if is_unified { controllers.is_empty() } else { has_memory(controllers) };

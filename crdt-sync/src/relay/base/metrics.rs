@@ -14,17 +14,22 @@ pub(crate) fn count_refused(reason: &'static str) {
     counter!("crdt_relay_refused", "reason" => reason).increment(1);
 }
 
-/// Each latency has two names, as Prometheus gives a name one type. The program exports one as a summary, and one with buckets.
+/// Records how long a write took to become durable.
+///
+/// Each latency has two names, as Prometheus gives a name one type. The program exports one as a summary, and one with
+/// buckets.
 pub(crate) fn record_store(time: Duration) {
     histogram!("crdt_relay_store_seconds").record(time);
     histogram!("crdt_relay_store_duration_seconds").record(time);
 }
 
+/// Records how long an HTTP request took, under one name for the summary and one for the buckets.
 pub(crate) fn record_request(time: Duration) {
     histogram!("crdt_relay_request_seconds").record(time);
     histogram!("crdt_relay_request_duration_seconds").record(time);
 }
 
+/// Sets the gauges of the memory account. An unknown limit is reported as 0.
 pub(crate) fn report_memory(usage: &super::budget::Usage) {
     gauge!("crdt_relay_memory_limit_bytes").set(usage.limit_bytes.unwrap_or(0) as f64);
     gauge!("crdt_relay_memory_account_bytes").set(usage.account_bytes.unwrap_or(0) as f64);
@@ -32,7 +37,7 @@ pub(crate) fn report_memory(usage: &super::budget::Usage) {
     gauge!("crdt_relay_requests_memory_bytes").set(usage.requests_bytes as f64);
 }
 
-/// Starts each series at 0, as Prometheus sees no increase in one that begins at 1.
+/// Describes all metrics, and starts each series at 0, as Prometheus sees no increase in one that begins at 1.
 pub(crate) fn register() {
     describe();
     for name in [
@@ -84,6 +89,7 @@ pub(crate) fn register() {
     }
 }
 
+/// Registers the unit and the help text of each metric.
 fn describe() {
     for name in ["crdt_relay_store_seconds", "crdt_relay_store_duration_seconds"] {
         describe_histogram!(name, Unit::Seconds, "The time until a write is durable.");

@@ -19,10 +19,13 @@ pub(crate) enum Topic {
 pub(crate) struct Warnings(Watch<BTreeMap<Topic, (String, Instant)>>);
 
 impl Warnings {
-    /// Raises a warning, or clears it. One that is raised again and again is logged once a minute.
+    /// Raises the warning of a topic with `text`, or clears it with `None`. One that is raised again and again is
+    /// logged once a minute.
     pub(crate) fn set(&self, topic: Topic, text: Option<String>) {
         let to_log = self.0.update(|all| {
             let logged = all.remove(&topic).map(|(_, at)| at).filter(|at| at.elapsed() < LOG_EVERY);
+
+            // Without a text, `?` returns here and leaves the topic removed.
             all.insert(topic, (text.clone()?, logged.unwrap_or_else(Instant::now)));
             text.filter(|_| logged.is_none())
         });
@@ -31,6 +34,7 @@ impl Warnings {
         }
     }
 
+    /// Returns the texts of all warnings that are raised.
     pub(crate) fn all(&self) -> Vec<String> {
         self.0.read(|all| all.values().map(|(text, _)| text.clone()).collect())
     }

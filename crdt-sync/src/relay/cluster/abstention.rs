@@ -11,7 +11,8 @@ use crate::relay::base::warnings::{Topic, Warnings};
 use crate::replica::Mandate;
 use crate::types::Steady;
 
-/// Why a store with this mandate does not vote on a document, and which setting changes that.
+/// Explains why this relay's store does not vote on a document, and which setting changes that. `mandate` says on which
+/// documents the store may vote alone; it is `None` if it never does.
 pub(super) fn reason(mandate: Option<Mandate>) -> &'static str {
     match mandate {
         None => "this relay has `vote_alone = false`, and no `voters`",

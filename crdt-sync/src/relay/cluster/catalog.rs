@@ -62,6 +62,7 @@ pub(super) struct Newest {
 }
 
 impl Newest {
+    /// Returns true if a copy that has `received` these dots has all that this summary shows.
     pub(super) fn is_within(&self, received: &DotSet) -> bool {
         let mut dots = self.dots.iter().filter_map(|(id, counter)| Dot::new(ReplicaId::from_u128(*id), *counter));
         dots.all(|dot| received.contains(dot)) && self.count <= received.len()
@@ -139,10 +140,13 @@ pub(super) fn json(message: &impl Serialize) -> Message {
     Message::text(serde_json::to_string(message).expect("all keys are numbers or texts"))
 }
 
+/// Returns the next message that is no ping or pong, or `None` at the end of the link.
 pub(super) async fn next_word(link: &mut Link) -> Option<Message> {
     link.filter(|message| ready(!matches!(message, Ok(Message::Ping(_) | Message::Pong(_))))).next().await?.ok()
 }
 
+/// Takes the next documents out of `unlisted`, and reads their listings from the store. Those for which there is no
+/// time are put back.
 fn next_page(repository: &Repository, unlisted: &Watch<BTreeSet<ScopeId>>) -> Result<Vec<Listing>, StorageError> {
     // They are taken out before the store is read, so a change meanwhile lists them again.
     let mut next: Vec<_> =

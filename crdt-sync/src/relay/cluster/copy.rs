@@ -24,7 +24,7 @@ const DOUBLINGS_MAX: u32 = 6;
 type Done = Result<(), Box<dyn Error + Send + Sync>>;
 
 impl State {
-    /// Whether some of it can be done with the peers that are up.
+    /// Returns true if some of the task can be done with the peers that are up.
     fn can_do(&self, task: &ReplicationTask) -> bool {
         let is_up = |peer: &Peer| matches!(peer.contact, Contact::Listing | Contact::Listed);
         let is_here = |voter: &u128| {
@@ -35,6 +35,8 @@ impl State {
             || task.needs_vote && (self.has_all_catalogs() || self.voters.iter().all(is_here))
     }
 
+    /// Marks as taken the tasks that can be done now and are not pausing, and returns their documents, if there are
+    /// any.
     fn take_due_tasks(&mut self) -> Option<Vec<ScopeId>> {
         let now = Some(Instant::now());
         let due =
@@ -45,6 +47,7 @@ impl State {
         (!due.is_empty()).then_some(due)
     }
 
+    /// Changes the task of a document with `f`, and removes it if nothing is left to do.
     fn change_task(&mut self, document: ScopeId, f: impl FnOnce(&mut ReplicationTask)) {
         let Some(task) = self.tasks.get_mut(&document) else { return };
         f(task);
@@ -66,6 +69,7 @@ impl Cluster {
         self.peers.progress.state.update(|state| state.taken.remove(&document));
     }
 
+    /// Makes one attempt at a document's task, within a time limit. After a failure, the task pauses.
     async fn try_task(&self, document: ScopeId) {
         let state = &self.peers.progress.state;
         let Some((name, needs_deletion, failures)) = state.read(|state| {
@@ -90,6 +94,8 @@ impl Cluster {
         }
     }
 
+    /// Deletes the document if a peer has. Otherwise opens it, links it with the peers, and waits until the task is
+    /// done as far as they allow.
     async fn copy(&self, document: ScopeId, name: Option<String>, needs_deletion: bool) -> Done {
         let has_tombstone = self.documents.repository.run(move |repository| repository.has_tombstone(document)).await?;
         if has_tombstone || needs_deletion {

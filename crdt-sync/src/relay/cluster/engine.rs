@@ -1,4 +1,7 @@
-//! With `[engine]`, each open document rides on NATS.
+//! Connects the open documents to the *engine*, the NATS server of the table `[engine]`.
+//!
+//! NATS keeps a log of edits for each document. A *ride* is the task by which an open document appends its own edits to
+//! that log, and merges those of other relays. Without the feature `engine-nats`, stubs stand in for all of this.
 
 #[cfg(feature = "engine-nats")]
 mod accounted;
@@ -54,15 +57,21 @@ struct OpenRide {
 
 #[cfg(feature = "engine-nats")]
 impl Engine {
+    /// Sets up the client for NATS, if there is a table `[engine]`. Its input is counted in `buffers`.
     pub(crate) fn new(config: Option<&RelayEngine>, buffers: Buffers) -> Result<Self, RelayConfigError> {
         let Some(config) = config else { return Ok(Self::default()) };
         let mut ride = Ride::default();
+
+        // By default, a snapshot is written before the log has reached a quarter of `max_bytes`.
         let quarter = config.max_bytes.map_or(u64::MAX, |bytes| bytes / 4);
         ride.snapshot_after_bytes = config.snapshot_after_bytes.unwrap_or(ride.snapshot_after_bytes.min(quarter));
         Ok(Self { nats: Some((config.nats()?.counting_in(buffers.clone()), ride, buffers)), rides: Rides::default() })
     }
 
-    /// A node that was just opened has no links, so this fails only if its store has. The relay closes such a document.
+    /// Starts the ride of a document that was just opened, which lasts until the result is dropped.
+    ///
+    /// Returns `None` without an engine, or if the start fails. Such a node has no links yet, so that happens only if
+    /// its store has failed, and the relay closes such a document.
     pub(crate) fn ride(&self, node: &RelayNode, charge: &Charge) -> Option<Box<dyn Outbox>> {
         let (nats, settings, buffers) = self.nats.clone()?;
         let nats = Accounted { engine: nats, charge: charge.clone() };
@@ -73,7 +82,10 @@ impl Engine {
         Some(Box::new(open))
     }
 
-    /// Waits until an open document has read its log to the end. After `within`, or during an outage, `need` decides.
+    /// Waits until an open document has read its log to the end, and returns whether a request may go on.
+    ///
+    /// If the end is not reached `within` that time, the answer is whether `need` is met. During an outage, it does not
+    /// wait once `need` is met.
     pub(crate) async fn read_log(&self, document: ScopeId, need: LogNeed, within: Duration) -> bool {
         let Some(riding) = self.rides.read(|all| all.get(&document).cloned()) else { return true };
         let is_met = |status: &Status| match need {
@@ -85,14 +97,15 @@ impl Engine {
         tokio::time::timeout(within, waiting).await.is_ok() || is_met(&riding.status())
     }
 
-    /// Names an outage that an open document has met.
+    /// Describes an outage of NATS, if any open document has met one.
     pub(crate) fn warning(&self) -> Option<String> {
         let down = self.rides.read(|all| all.values().map(|riding| riding.status()).find(is_down))?;
         Some(format!("edits can't be exchanged through NATS: {}", down.last_error?))
     }
 }
 
-/// A lack of memory is no outage: the log has edits that a request must wait for.
+/// Returns true if a ride has failed to reach NATS. A lack of memory is no outage: the log has edits that a request
+/// must wait for.
 #[cfg(feature = "engine-nats")]
 fn is_down(status: &Status) -> bool {
     !status.is_connected && status.errors > 0 && !status.last_error.as_ref().is_some_and(|error| error.lacks_memory)
@@ -117,7 +130,8 @@ impl Drop for OpenRide {
 }
 
 impl Engine {
-    /// Lets a client's first sync have the log, so that a document which is elsewhere does not look new. It never refuses one.
+    /// Waits briefly for a document's log before a client's first sync, so that a document which exists at other relays
+    /// does not look new. The client is served in any case.
     pub(crate) async fn before_client(&self, document: ScopeId) {
         self.read_log(document, LogNeed::Nothing, Duration::from_secs(2)).await;
     }
@@ -126,14 +140,17 @@ impl Engine {
 /// The configuration has no engine then.
 #[cfg(not(feature = "engine-nats"))]
 impl Engine {
+    /// Creates the stub. A configuration with `[engine]` is refused earlier in this build.
     pub(crate) fn new(_: Option<&RelayEngine>, _: Buffers) -> Result<Self, RelayConfigError> {
         Ok(Self::default())
     }
 
+    /// Starts nothing, as there is no engine.
     pub(crate) fn ride(&self, _: &RelayNode, _: &Charge) -> Option<Box<dyn Outbox>> {
         None
     }
 
+    /// Lets each request go on, as there is no log to wait for.
     pub(crate) fn read_log(&self, _: ScopeId, _: LogNeed, _: Duration) -> std::future::Ready<bool> {
         std::future::ready(true)
     }

@@ -1,4 +1,7 @@
 //! Follows the catalog of each peer, and notes what this store lacks.
+//!
+//! A peer's *catalog* lists its documents, each with how far it has got. This relay asks for it page by page, and makes
+//! a *task* for each document that it has to copy, to delete, or to recover its vote on. `copy.rs` does those tasks.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -30,7 +33,7 @@ impl Cluster {
     /// Keeps this store complete, while the relay has peers. The future is true if another relay has replaced this voter.
     pub(crate) fn join(self: &Arc<Self>) -> impl Future<Output = bool> + use<> {
         // Before the first client can come.
-        self.count_peers();
+        self.sync_peer_list();
         let cluster = Arc::clone(self);
         let mut closing = self.closing.clone();
         async move {
@@ -41,7 +44,9 @@ impl Cluster {
         }
     }
 
-    fn count_peers(&self) -> Vec<String> {
+    /// Updates the table of peers to the configured ones, drops what was known of the others, and returns the
+    /// addresses.
+    fn sync_peer_list(&self) -> Vec<String> {
         let addresses = self.peers.addresses();
         self.peers.progress.state.update(|state| {
             let gone: Vec<_> = state.peers.keys().filter(|address| !addresses.contains(address)).cloned().collect();
@@ -57,11 +62,12 @@ impl Cluster {
         addresses
     }
 
-    /// Returns when this voter was replaced.
+    /// Follows the catalog of each peer, runs the tasks, and stores the membership whenever it changes. Returns only
+    /// when another relay has replaced this voter.
     async fn stay_in_cluster(self: &Arc<Self>) {
         let state = &self.peers.progress.state;
         let mut settings = self.settings.clone();
-        while self.count_peers().is_empty() {
+        while self.sync_peer_list().is_empty() {
             let _ = settings.changed().await;
         }
 
@@ -74,7 +80,7 @@ impl Cluster {
         let mut followed = BTreeMap::new();
         let mut told = None;
         loop {
-            let addresses = self.count_peers();
+            let addresses = self.sync_peer_list();
             followed.retain(|address, _| addresses.contains(address));
             for address in addresses {
                 followed.entry(address.clone()).or_insert_with(|| Service::spawn(Arc::clone(self).follow(address)));
@@ -98,6 +104,8 @@ impl Cluster {
         }
     }
 
+    /// Loads what the store remembers of the cluster. If the store may have lost votes, it adds a task to recover the
+    /// vote on each document that it has.
     async fn read_membership(&self) -> Result<(), StorageError> {
         let lists = self.electorate.hash();
         let me = self.electorate.me().map(|id| number(id.to_bytes()));
@@ -127,6 +135,7 @@ impl Cluster {
         Ok(())
     }
 
+    /// Reads the catalog of the peer at `address`, and connects again whenever that ends. It never returns.
     async fn follow(self: Arc<Self>, address: String) {
         loop {
             let peer_connected = self.peers.progress.peer_connected.notified();
@@ -139,7 +148,7 @@ impl Cluster {
             };
 
             // It may have turned out to be this relay.
-            self.count_peers();
+            self.sync_peer_list();
             self.note_contact(&address, contact);
             // Two relays that keep failing must not wake each other without a pause.
             sleep(ASK_EVERY / 20).await;
@@ -154,6 +163,7 @@ impl Cluster {
             .update(|state| state.peers.get_mut(address).into_iter().for_each(|peer| peer.contact = contact));
     }
 
+    /// Awaits a peer's `answer` without a limit, but marks the peer as down once that has taken [`SILENCE`].
     async fn wait_for_peer<R>(&self, address: &str, answer: impl Future<Output = R>) -> R {
         let mut answer = pin!(answer);
         if let Ok(answer) = timeout(SILENCE, &mut answer).await {
@@ -163,7 +173,8 @@ impl Cluster {
         answer.await
     }
 
-    /// Returns the code with which the peer has closed the link.
+    /// Opens a link to a peer, and keeps asking for the next page of its catalog, which it turns into tasks. Returns
+    /// when the link ends, with the peer's close code if there is one.
     async fn read_catalog(&self, address: &str) -> io::Result<Option<CloseCode>> {
         let state = &self.peers.progress.state;
         let mut link =
@@ -235,6 +246,7 @@ impl Cluster {
 }
 
 impl State {
+    /// Creates or extends the task for a document that a peer has listed, if this store lacks some of it or its vote.
     fn note_listing(&mut self, address: &str, document: ScopeId, listing: Listing, is_lacking: bool, needs_vote: bool) {
         if is_lacking || needs_vote {
             let task = self.tasks.entry(document).or_default();
@@ -245,6 +257,7 @@ impl State {
         }
     }
 
+    /// Drops from all tasks what the peer at `address` has listed, and ends their pauses.
     fn forget_catalog(&mut self, address: &str) {
         self.tasks.retain(|_, task| {
             task.lacks.remove(address);

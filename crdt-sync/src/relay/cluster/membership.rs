@@ -69,6 +69,7 @@ impl Membership {
         set_membership(folder, &serde_json::to_vec(self).map_err(io::Error::other)?)
     }
 
+    /// Merges what a peer knows of takeovers, and keeps the latest time for each voter.
     pub(super) fn hear_of_seats(&mut self, seats: &BTreeMap<u128, u64>) {
         for (voter, seated) in seats {
             let known = self.seats.entry(*voter).or_default();

@@ -1,4 +1,6 @@
 //! Asks all other relays something for an admin. The purpose of a channel is the whole question.
+//!
+//! The other relays are the *peers* of the configuration, and the *members* that share this relay's database.
 
 use std::time::Duration;
 
@@ -20,11 +22,13 @@ pub(crate) const REFRESH: &str = "refresh";
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 
 impl Cluster {
+    /// Reads another relay's answer from a channel. Returns `None` if the channel ends early, or memory is short.
     async fn read_answer(&self, channel: &mut Link) -> Option<Json> {
         read_json(channel, &mut self.documents.budget.buffers().empty()).await.ok()?
     }
 
-    /// The address of each, and its answer. One that is out of reach, or runs an earlier release, has none.
+    /// Asks all peers and members the question `purpose`, and returns each one's address and answer. One that is out of
+    /// reach, or runs an earlier release, has no answer.
     pub(crate) async fn ask_others(&self, purpose: &'static str) -> Vec<(String, Option<Json>)> {
         let members = timeout(ANSWER_WITHIN, self.documents.repository.run(|repository| Ok(repository.others()))).await;
         let of_member = |member: Member| async move {

@@ -1,4 +1,5 @@
-//! The way to the relay that owns a document.
+//! Finds and reaches the relay that owns a document. With a shared database, one relay at a time owns each document,
+//! for as long as it renews its *lease*. A [`Member`] is another relay of that database.
 //!
 //! The relay that a client reaches checks its token. It then opens a channel to the owner, on one socket for all clients. The
 //! socket shows the owner's secret, so the owner believes what the channel's first words say about the client. It never forwards
@@ -41,7 +42,8 @@ const REDIAL_AFTER: Duration = Duration::from_secs(1);
 pub(crate) struct Sockets(Watch<BTreeMap<String, Weak<SharedSocket>>>);
 
 impl Sockets {
-    fn to(&self, member: &Member, buffers: &Buffers) -> Arc<SharedSocket> {
+    /// Returns the socket to `member` that all channels share, and creates it if none is in use.
+    fn socket_to(&self, member: &Member, buffers: &Buffers) -> Arc<SharedSocket> {
         self.0.update(|all| {
             all.retain(|_, socket| socket.strong_count() > 0);
             let socket = all.get(&member.secret).and_then(Weak::upgrade);
@@ -52,14 +54,16 @@ impl Sockets {
     }
 }
 
-pub(crate) enum Way {
+/// The relay at which a document is served: this one, or another one that owns it.
+pub(crate) enum Location {
     /// The document stays here while this is kept.
     Here {
         _tenure: Option<Tenure>,
     },
-    There(ToOwner),
+    AtOwner(ToOwner),
 }
 
+/// An open channel to the owner of a document. It keeps the shared socket alive.
 pub(crate) struct ToOwner {
     pub(crate) member: Member,
     pub(crate) channel: Link,
@@ -67,14 +71,17 @@ pub(crate) struct ToOwner {
 }
 
 impl Cluster {
-    /// If the owner is out of reach, this waits until its lease has ended, or it has given the document up. Once the time for both
-    /// has passed, later calls do not wait for that owner.
-    pub(crate) async fn way_to(&self, document: ScopeId, purpose: &str) -> Result<Way, CloseReason> {
-        let Some(lease) = self.documents.repository.lease() else { return Ok(Way::Here { _tenure: None }) };
+    /// Takes ownership of a document, or opens a channel for `purpose` to the relay that has it. Without a shared
+    /// database, each document is here.
+    ///
+    /// If the owner is out of reach, this retries until its lease has ended, or it has given the document up. Once the
+    /// time for both has passed, later calls do not wait for that owner.
+    pub(crate) async fn locate(&self, document: ScopeId, purpose: &str) -> Result<Location, CloseReason> {
+        let Some(lease) = self.documents.repository.lease() else { return Ok(Location::Here { _tenure: None }) };
         let patience = lease + GREETING_WITHIN;
         let end = Instant::now() + patience;
         let mut closing = self.closing.clone();
-        let mut late = CloseReason::MOVED;
+        let mut reason_at_timeout = CloseReason::MOVED;
         let search = async {
             loop {
                 let repository = Arc::clone(&self.documents.repository);
@@ -86,14 +93,14 @@ impl Cluster {
                     .map_err(|_| CloseReason::STORE_FAILED)?;
 
                 let member = match found.map_err(|error| store_refusal(document, error))? {
-                    Owner::Here(tenure) => return Ok(Way::Here { _tenure: Some(tenure) }),
+                    Owner::Here(tenure) => return Ok(Location::Here { _tenure: Some(tenure) }),
                     Owner::There(member) => member,
                 };
-                late = CloseReason::OWNER_UNREACHABLE;
+                reason_at_timeout = CloseReason::OWNER_UNREACHABLE;
                 tokio::select! {
-                    () = member.gone() => late = CloseReason::MOVED,
+                    () = member.gone() => reason_at_timeout = CloseReason::MOVED,
                     dialled = self.dial(&member, purpose) => match dialled {
-                        Ok(to_owner) => return Ok(Way::There(to_owner)),
+                        Ok(to_owner) => return Ok(Location::AtOwner(to_owner)),
                         Err(error) => {
                             member.note_unreachable();
                             self.peers.warn(&member.address, &error);
@@ -107,15 +114,17 @@ impl Cluster {
             }
         };
 
-        let way = tokio::select! {
-            way = timeout_at(end, Box::pin(search)) => way,
+        let location = tokio::select! {
+            location = timeout_at(end, Box::pin(search)) => location,
             _ = closing.wait_for(|closing| *closing) => return Err(CloseReason::SHUTDOWN),
         };
-        way.unwrap_or(Err(late))
+        location.unwrap_or(Err(reason_at_timeout))
     }
 
+    /// Opens a channel for `purpose` to another relay, and authenticates with that relay's secret. It records the
+    /// attempt and its success, from which unreachable relays are detected.
     pub(super) async fn dial(&self, member: &Member, purpose: &str) -> std::io::Result<ToOwner> {
-        let socket = self.to_owners.to(member, &self.documents.budget.buffers());
+        let socket = self.to_owners.socket_to(member, &self.documents.budget.buffers());
         let mut route = Route::from(member.address.clone());
         route.authority =
             self.settings.borrow().config.postgres.as_ref().and_then(|postgres| postgres.authority.clone());
@@ -138,7 +147,8 @@ pub(crate) fn is_for(secret: Option<&String>, headers: &HeaderMap) -> Option<boo
     Some(Tokens::from(Vec::from_iter(secret.cloned())).contain(shown))
 }
 
-/// In pieces, as a message has a limit, and with a text as the end. If the channel is gone, the next read says so.
+/// Sends a value as JSON in binary pieces, as a message has a limit, and then a text message as the end. If the channel
+/// is gone, the next read says so.
 pub(crate) async fn send_json(channel: &mut Link, value: &impl Serialize) {
     let bytes = serde_json::to_vec(value).expect("texts and numbers are JSON");
     for piece in bytes.chunks(PIECE_BYTES) {
@@ -147,7 +157,8 @@ pub(crate) async fn send_json(channel: &mut Link, value: &impl Serialize) {
     let _ = channel.send(Message::text("end")).await;
 }
 
-/// Returns `None` if the channel ends early, or brings something else. `memory` counts the bytes, and what they are parsed into.
+/// Reads a value that [`send_json`] has sent. Returns `None` if the channel ends early, or brings something else.
+/// `memory` counts the bytes, and what they are parsed into.
 pub(crate) async fn read_json<T: DeserializeOwned>(
     channel: &mut Link,
     memory: &mut Buffered,

@@ -42,7 +42,8 @@ const MARK: &str = "crdt-relay-mark";
 /// Each open document has its own link to a peer, and they all fail together.
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
-/// The address, the authority, and what the request has said of seats.
+/// The values that links must have in common to share a socket: the address, the authority, and the header about the
+/// voters' seats.
 type SocketKey = (String, Option<PathBuf>, Option<String>);
 
 pub(crate) struct Peers {
@@ -57,6 +58,8 @@ pub(crate) struct Peers {
 }
 
 impl Peers {
+    /// Creates the list of peers, and draws the random mark by which this relay recognizes its own requests. Nothing is
+    /// dialled yet.
     pub(crate) fn new(list: Vec<RelayPeer>, rooms: Arc<Rooms>, buffers: Buffers) -> Arc<Self> {
         Arc::new(Self {
             mark: u64::from_le_bytes(crate::drive::core::random::random()).into(),
@@ -88,7 +91,7 @@ impl Peers {
             Service::spawn(async move {
                 while peers.addresses().contains(&peer.address) {
                     peers.progress.may_dial(&peer.address).await;
-                    let (route, greeting) = peers.way_to(&peer, document, why);
+                    let (route, greeting) = peers.route_to(&peer, document, why);
                     let _link = websocket::dial(Arc::clone(&core), route, Box::new(greeting));
                     let _ = told.changed().await;
                 }
@@ -110,7 +113,7 @@ impl Peers {
     ) -> std::io::Result<websocket::Link> {
         let peer =
             self.list().iter().find(|peer| peer.address == address).cloned().ok_or(std::io::ErrorKind::NotFound)?;
-        let (route, greeting) = self.way_to(&peer, ScopeId::from_bytes([0; 16]), why);
+        let (route, greeting) = self.route_to(&peer, ScopeId::from_bytes([0; 16]), why);
         websocket::open(&route, &greeting, limits).await.inspect_err(|error| {
             if !error.get_ref().and_then(|error| error.downcast_ref()).is_some_and(|error| greeting.gives_up(error)) {
                 greeting.failed(error);
@@ -118,7 +121,10 @@ impl Peers {
         })
     }
 
-    fn way_to(self: &Arc<Self>, peer: &RelayPeer, document: ScopeId, why: &'static str) -> (Route, ToPeer) {
+    /// Prepares a link to `peer` for a document: the route to dial, and the greeting that says `why` this relay comes.
+    ///
+    /// Links share one socket for each [`SocketKey`], as the headers of a socket can't change once it is open.
+    fn route_to(self: &Arc<Self>, peer: &RelayPeer, document: ScopeId, why: &'static str) -> (Route, ToPeer) {
         let mut route = Route::from(peer.address.clone());
         route.authority.clone_from(&peer.authority);
         let seats = self.progress.seats();
@@ -128,6 +134,7 @@ impl Peers {
         (route, ToPeer { peers: Arc::clone(self), socket, seats, address: peer.address.clone(), document, why })
     }
 
+    /// Logs that a link to `address` has failed, at most once a minute for each address.
     pub(crate) fn warn(&self, address: &str, error: &std::io::Error) {
         let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
         warned.retain(|_, last| last.elapsed() < WARN_EVERY);
@@ -143,6 +150,7 @@ impl Peers {
         warned.iter().filter(|(_, last)| last.elapsed() < 2 * WARN_EVERY).map(|(address, _)| address.clone()).collect()
     }
 
+    /// Returns true if the headers have this relay's mark, so that it has connected to itself.
     fn is_own(&self, headers: &HeaderMap) -> bool {
         headers.get(MARK) == Some(&self.mark)
     }

@@ -1,4 +1,7 @@
 //! What this relay knows of its peers, and what it still has to copy from them.
+//!
+//! A *task* is what is left to do for one document. A voter's *seat* is its right to use its id, which a new store can
+//! take over (`seats.rs`). `membership.rs` has what the store remembers of all this.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Weak;
@@ -87,16 +90,19 @@ pub(super) struct ReplicationTask {
 }
 
 impl ReplicationTask {
+    /// Returns true while any part of the task is left to do.
     pub(super) fn is_open(&self) -> bool {
         !self.lacks.is_empty() || self.needs_vote || self.needs_deletion
     }
 }
 
 impl State {
+    /// Tests the store's membership with `f`. Returns false while that is not loaded.
     pub(super) fn is(&self, f: impl FnOnce(&Membership) -> bool) -> bool {
         self.membership.as_ref().is_some_and(f)
     }
 
+    /// Counts the peers that are in one of these states.
     pub(super) fn count(&self, contacts: &[Contact]) -> usize {
         self.peers.values().filter(|peer| contacts.contains(&peer.contact)).count()
     }
@@ -109,6 +115,8 @@ impl State {
         self.me.is_some_and(|me| self.voters.contains(&me))
     }
 
+    /// Returns true if this relay may vote at once on a document that it has never had, as it can't have lost a vote on
+    /// it.
     pub(super) fn votes_on_new(&self) -> bool {
         self.is_seated() && self.is_voter() && (self.has_met_voters || self.is(|store| store.has_votes))
     }

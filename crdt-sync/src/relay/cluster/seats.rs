@@ -2,6 +2,9 @@
 //!
 //! Each link between voters begins with what the caller knows of replacements. So no voter syncs with the new store before it has
 //! heard of it, and from then on it has no link with the old one.
+//!
+//! A *seat* is the right to use a voter's id. It is named by the time at which a store has taken the id over, or by 0
+//! for the first store. The latest time wins.
 
 use std::collections::BTreeMap;
 use std::future::pending;
@@ -31,14 +34,17 @@ impl Seats {
 }
 
 impl State {
+    /// Returns true if any voter is known to have been replaced.
     fn has_seats(&self) -> bool {
         self.is(|store| !store.seats.is_empty())
     }
 
+    /// Returns true if a later store has taken this peer's seat, or may have, as the peer's release names no id.
     fn has_replaced(&self, peer: &Seats) -> bool {
         self.seat_of(peer.id) > peer.seated || peer.is_earlier && self.has_seats()
     }
 
+    /// Returns the time of the latest known takeover of a voter's id, or 0.
     fn seat_of(&self, id: Option<u128>) -> u64 {
         self.membership.as_ref().and_then(|store| store.seats.get(&id?)).copied().unwrap_or(0)
     }

@@ -1,4 +1,9 @@
 //! Relays as voters: which of them vote on a document, and who this one is among them.
+//!
+//! Voters decide the commits of a document. Either the configuration lists them, or the relay's store votes *alone*.
+//! Its *mandate* then says on which documents: those that no other store has claimed (`Free`), all (`All`), or only
+//! those that it has claimed before (`Claimed`). Answers are *fenced* with a shared database: they wait for a proof
+//! that this relay still owns the document.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -61,6 +66,9 @@ impl Observer for NewId {
 }
 
 impl Electorate {
+    /// Determines this relay's id and its part in voting from the configuration. Fails if listed voters need an id that
+    /// can't be read, or if this relay is the only one in a list.
+    ///
     /// `shared` is the id of a store that several relays take turns at. Their answers are fenced then.
     pub(crate) fn new(
         config: &RelayConfig,
@@ -76,7 +84,7 @@ impl Electorate {
         });
 
         // A file that can't be read is no reason not to start: each document remembers the id that has claimed it.
-        let own = || {
+        let read_own_id = || {
             config
                 .id()
                 .inspect_err(|error| warn!(%error, "the relay has a temporary id"))
@@ -85,7 +93,8 @@ impl Electorate {
 
         let known = shared.or(new_id.as_ref().map(|new| new.id));
         let mandate = if config.vote_alone == Some(true) { Mandate::All } else { Mandate::Free };
-        let alone = (config.vote_alone != Some(false)).then(|| Alone { store: known.unwrap_or_else(own), mandate });
+        let alone =
+            (config.vote_alone != Some(false)).then(|| Alone { store: known.unwrap_or_else(read_own_id), mandate });
         let has_peers = AtomicBool::new(!config.is_lone());
         let is_fenced = shared.is_some();
         let folder = config.data.clone();
@@ -122,13 +131,15 @@ impl Electorate {
         !config.is_lone() && !self.has_peers.swap(true, Ordering::SeqCst)
     }
 
-    /// How the store votes on documents without voters, at this moment.
+    /// Returns how the store votes on documents without listed voters, or `None` if it never does. With peers, it
+    /// claims no further documents, as each of them could do the same.
     pub(super) fn alone(&self) -> Option<Alone> {
         let has_peers = self.has_peers.load(Ordering::SeqCst);
         self.alone.map(|alone| if has_peers { Alone { mandate: Mandate::Claimed, ..alone } } else { alone })
     }
 
-    /// Has a document tell clients who votes.
+    /// Tells a document's replica whether this store votes alone on it, so that the replica can tell its clients who
+    /// votes.
     pub(crate) fn announce(&self, node: &RelayNode) -> Result<(), NodeError> {
         let alone = self.alone();
         // Read each time, as a backup may be restored while the relay runs.
@@ -175,7 +186,8 @@ impl Electorate {
         Config { voters: self.of(document).cloned(), ..Config::new(document) }
     }
 
-    /// Has the replica of a document with voters take the id of the relay. It may have a vote, or get one by a change.
+    /// Sets up voting in a document that was just opened. If the document has voters, its replica takes the id of this
+    /// relay, which may have a vote, or get one by a change. `way` says how it comes to vote under that id.
     pub(crate) fn join(&self, node: &RelayNode, way: WayToVote) -> Result<(), NodeError> {
         self.announce(node)?;
         node.core.observe(AbstentionWarner(Some(Arc::clone(&self.warnings))))?;
@@ -194,6 +206,8 @@ impl Electorate {
                 if way == WayToVote::AtOnce && replica.stands() {
                     replica.take_former_id(now);
                 }
+
+                // No client may use an id that is to get a vote later.
                 self.later.iter().flat_map(Voters::ids).for_each(|id| replica.reserve_id(*id));
             }
         })

@@ -1,6 +1,6 @@
 //! A socket with many documents. Each channel is served like a socket, and counts as a connection. The socket itself does not.
 //!
-//! A channel is a row in the socket's table, and the socket's task polls the rows that were woken. They come before the socket,
+//! Each channel is a future in the socket's task, which polls those that were woken. They come before the socket,
 //! so all that they have to send leaves in one write.
 
 use std::panic::AssertUnwindSafe;
@@ -26,6 +26,10 @@ use crate::relay::cluster::owner::REQUEST;
 use crate::relay::documents::open::Who;
 
 impl Connections {
+    /// Serves a multiplexed socket until it ends, or has had no channel for a while.
+    ///
+    /// `first` is the message that opens the first channel, which takes over the socket's `permit`. Each further
+    /// channel needs a permit of its own, and is refused if the limits on connections allow none.
     pub(crate) async fn serve_channels(
         self: &Arc<Self>,
         socket: Link,
@@ -40,13 +44,13 @@ impl Connections {
 
         // Without channels, the socket has the permit of the last one, until the client has read why that has ended.
         let mut first_permit = Some(permit);
-        let mut spare = None::<ConnectionPermit>;
+        let mut last_permit = None::<ConnectionPermit>;
         loop {
             let (channel, label) = tokio::select! {
                 biased;
-                // A busy socket must not use up the budget that a row needs to notice the end of its access.
+                // A busy socket must not use up the budget that a channel needs to notice the end of its access.
                 Some(permit) = unconstrained(connections.next()) => {
-                    spare = if connections.is_empty() { permit } else { None };
+                    last_permit = if connections.is_empty() { permit } else { None };
                     continue;
                 }
                 opened = mux.accept() => opened,
@@ -54,18 +58,18 @@ impl Connections {
                 () = sleep(FAREWELL_WITHIN), if connections.is_empty() => return,
             };
 
-            drop(spare.take());
+            drop(last_permit.take());
             let settings = self.settings.borrow().clone();
             let limits = &settings.config.limits;
-            let most = settings.config.sockets_max;
+            let sockets_max = settings.config.sockets_max;
             let is_relay = caller.asked.is_forwarded
                 || caller.asked.relay.is_some() && settings.rules.admit_relay(caller.asked.bearer.as_deref()).is_ok();
             let permit = if first_permit.is_some() {
                 first_permit.take()
             } else if is_relay {
-                self.clients.arrive_relay(limits, most)
+                self.clients.arrive_relay(limits, sockets_max)
             } else {
-                self.clients.arrive(caller.address, limits, most)
+                self.clients.arrive(caller.address, limits, sockets_max)
             };
 
             let Some(mut permit) = permit else {
@@ -77,12 +81,13 @@ impl Connections {
                 continue;
             };
 
+            // The channel's label says what it is for: a document, or a request of another relay.
             let caller = Caller {
                 address: caller.address,
                 asked: caller.asked.on_channel(label),
                 deadline: Instant::now() + GREETING_WITHIN,
             };
-            let all = Arc::clone(self);
+            let server = Arc::clone(self);
             let purpose = caller.asked.label.purpose.as_str();
             let is_request =
                 caller.asked.is_forwarded && purpose == REQUEST || is_relay && [STATUS, REFRESH].contains(&purpose);
@@ -90,23 +95,23 @@ impl Connections {
             let serve = Box::pin(async move {
                 if is_request {
                     permit.keep();
-                    (all.requests)(caller.asked.label.purpose.clone(), Box::new(channel)).await;
+                    (server.requests)(caller.asked.label.purpose.clone(), Box::new(channel)).await;
                 } else {
-                    all.attend(Box::new(channel), Ok(None), &mut permit, &caller).await;
+                    server.serve_document(Box::new(channel), Ok(None), &mut permit, &caller).await;
                 }
                 permit
             });
-            connections.push(row(serve, needs_task));
+            connections.push(run_isolated(serve, needs_task));
         }
 
-        // They take in what has arrived.
+        // The socket has ended. The channels still process what has arrived.
         while connections.next().await.is_some() {}
     }
 }
 
-/// Serves a channel, and returns its permit. A panic ends only that channel. Requests and copies of other relays can take
-/// long, so they get a task.
-async fn row(
+/// Runs the future of one channel so that a panic ends only that channel. Returns its permit, or `None` after a panic.
+/// Requests and copies of other relays can take long, so with `needs_task` it gets a task of its own.
+async fn run_isolated(
     serve: impl Future<Output = ConnectionPermit> + Send + 'static,
     needs_task: bool,
 ) -> Option<ConnectionPermit> {

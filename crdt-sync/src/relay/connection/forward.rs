@@ -1,4 +1,8 @@
-//! Clients whose document another relay owns.
+//! Forwards clients whose document another relay owns.
+//!
+//! With a shared database, one relay at a time owns a document. The relay that a client has reached checks its access,
+//! opens a channel to the owner, and sends an [`Introduction`]. From then on it only passes messages both ways. The
+//! owner trusts the introduction, as the channel's socket has shown its secret.
 
 use std::net::IpAddr;
 
@@ -27,11 +31,12 @@ struct Introduction {
     address: IpAddr,
     document: [u8; 16],
     open: Vec<u8>,
+    /// The document's name as the client or the configuration gave it, and the name in the client's pass.
     names: [Option<String>; 2],
     by_prefix: bool,
     #[serde(default)]
     by_token: bool,
-    #[serde(with = "Rank")]
+    #[serde(with = "AccessOnWire")]
     access: Access,
     trusts_writers: bool,
     may_rest: bool,
@@ -40,17 +45,18 @@ struct Introduction {
     token: Option<String>,
 }
 
-/// Unlike a token, another relay may name a server.
+/// The encoding of [`Access`] between relays. Unlike that in a token, it has `Serve`.
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Access", rename_all = "lowercase")]
-enum Rank {
+enum AccessOnWire {
     Read,
     Write,
     Serve,
 }
 
 impl Connections {
-    /// Takes another relay's word for a client.
+    /// Runs at the owner: reads the introduction of a forwarded client, and counts it against its limits here. Its
+    /// access is not checked again, as the forwarding relay has done that.
     pub(super) async fn admit_forwarded(
         &self,
         link: &mut Link,
@@ -59,8 +65,9 @@ impl Connections {
     ) -> Result<Connection, CloseReason> {
         permit.refused.map_or(Ok(()), Err)?;
         let mut greeting = self.documents.budget.buffers().empty();
-        let said = timeout(GREETING_WITHIN, read_json(link, &mut greeting)).await.map_err(|_| CloseReason::NOT_OURS)?;
-        let said: Introduction = said?.ok_or(CloseReason::NOT_OURS)?;
+        let introduction =
+            timeout(GREETING_WITHIN, read_json(link, &mut greeting)).await.map_err(|_| CloseReason::NOT_OURS)?;
+        let introduction: Introduction = introduction?.ok_or(CloseReason::NOT_OURS)?;
         let Introduction {
             address,
             document,
@@ -73,17 +80,17 @@ impl Connections {
             may_rest,
             user,
             token,
-        } = said;
+        } = introduction;
 
         let document = ScopeId::from_bytes(document);
         let limits = &settings.config.limits;
         let pass = Pass { user, name: in_token, by_prefix, by_token, ..Pass::listed(access) };
-        let called = name.clone().unwrap_or_else(|| document.to_string());
-        tracing::Span::current().record("document", called).record("user", pass.user.as_deref());
+        let logged_name = name.clone().unwrap_or_else(|| document.to_string());
+        tracing::Span::current().record("document", logged_name).record("user", pass.user.as_deref());
         permit.is_for(address, limits)?;
         permit.keep();
 
-        let by_token = self.count(document, false, &pass, (address, token.as_ref()), permit, limits)?;
+        let by_token = self.count_against_limits(document, false, &pass, (address, token.as_ref()), permit, limits)?;
         let who = Who::Client;
         let open = open.into();
         Ok(Connection {
@@ -105,8 +112,11 @@ impl Connections {
     }
 }
 
-/// Carries messages both ways. Says what the client is still to be told.
-pub(super) async fn carry(
+/// Introduces a client to the owner of its document, and passes messages both ways until either side ends.
+///
+/// Returns the reason with which this relay is to close the client. That is `MOVED` if the owner is gone, so that the
+/// client reconnects, and `None` if the client has left or has the owner's own close frame.
+pub(super) async fn proxy_to_owner(
     mut owner: ToOwner,
     connection: &Connection,
     budget: &Budget,
@@ -136,7 +146,8 @@ pub(super) async fn carry(
     send_json(&mut owner.channel, &introduction).await;
     let (mut to_client, mut from_client) = client.split();
     let (mut to_owner, mut from_owner) = owner.channel.split();
-    let up = async {
+
+    let client_to_owner = async {
         while let Some(Ok(message)) = from_client.next().await {
             let message = match message {
                 // It must not take the memory for work: two relays could each fill theirs with frames that the other can't read.
@@ -156,7 +167,7 @@ pub(super) async fn carry(
     };
 
     let backlog = Backlog::new(budget);
-    let down = async {
+    let owner_to_client = async {
         while let Some(Ok(message)) = from_owner.next().await {
             backlog.room().await;
             let message = backlog.count(connection.adapt(message));
@@ -171,8 +182,8 @@ pub(super) async fn carry(
     };
 
     tokio::select! {
-        reason = up => reason,
-        reason = down => reason,
+        reason = client_to_owner => reason,
+        reason = owner_to_client => reason,
         reason = backlog.evicted() => Some(reason),
         () = owner.member.gone() => Some(CloseReason::MOVED),
     }

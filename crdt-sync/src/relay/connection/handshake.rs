@@ -21,7 +21,7 @@ use crate::types::ScopeId;
 /// The slashes of a document's name that are looked for in a path. Each costs a hash of the path.
 const SLASHES_MAX: usize = 16;
 
-/// What the request of a client says.
+/// The facts that a client's handshake request states.
 #[derive(Default)]
 pub(crate) struct Asked {
     /// For whom a proxy connects.
@@ -70,6 +70,7 @@ impl Asked {
     }
 }
 
+/// Maps the purpose that another relay has named to the role in which it enters a document.
 fn comes_as(purpose: &[u8]) -> Who {
     if purpose == FOR_CATALOG.as_bytes() {
         return Who::Copier;

@@ -1,4 +1,4 @@
-//! Counts a link in the account, and the data that it brings in that of its document.
+//! Counts a link, and the data that it brings, in the relay's memory account (`base/budget.rs`).
 //!
 //! A link whose data finds no room in the account is closed with the reason. Nothing of that data was acknowledged, so the sender
 //! keeps it. Whether a writer's data fits its document is for the quota to judge, which keeps the link.
@@ -33,19 +33,24 @@ const BYTES_PER_FRAME_BYTE: usize = 64;
 const FRAMES_BUFFERED: usize = 8;
 const BUFFER_BYTES_MAX: usize = 5 << 19;
 
+/// The guards of a frame with much data: the document's expected growth, the socket's buffer, and what keeps the
+/// document awake.
 type DataPermit = (Growth, Option<Holding>, Awake);
 
-/// A throttle around another one.
+/// A throttle that reserves memory for incoming data before the `inner` throttle admits a frame.
 pub(super) struct Intake<'i, T> {
     inner: &'i T,
     guest: &'i Guest,
+    /// Set if no quota limits this sender, so that the size of the document has to be checked here.
     trusted: Option<Trusted>,
+    /// The bytes of data since the link last asked for room.
     uncounted: AtomicUsize,
     refusal: Watch<Option<CloseReason>>,
     _link: Holding,
 }
 
 impl<'i, T> Intake<'i, T> {
+    /// Takes the memory of an idle link from the account, and wraps `inner`. Fails if that memory is short.
     pub(super) async fn new(
         inner: &'i T,
         guest: &'i Guest,
@@ -56,27 +61,31 @@ impl<'i, T> Intake<'i, T> {
         Ok(Self { inner, guest, trusted, uncounted: AtomicUsize::new(0), refusal: Watch::default(), _link: link })
     }
 
-    /// Resolves when a frame has found no room.
+    /// Resolves, with the reason to close the link, once a frame has found no room.
     pub(super) async fn refused(&self) -> CloseReason {
         self.refusal.when(|refusal| *refusal).await
     }
 
-    /// The bytes of data that the link has brought since it last asked for room, if it is time to ask again.
-    fn due(&self, frame: &[u8]) -> Option<usize> {
+    /// Adds the data of a frame to the uncounted bytes. Once those exceed [`UNCOUNTED_BYTES_MAX`], it resets and
+    /// returns them, and the caller must ask for room.
+    fn count_data(&self, frame: &[u8]) -> Option<usize> {
         let bytes = may_bring_data(frame).then(|| plain_len(frame))?;
         let before = self.uncounted.fetch_add(bytes, Ordering::Relaxed);
         (before + bytes > UNCOUNTED_BYTES_MAX).then(|| self.uncounted.swap(0, Ordering::Relaxed))
     }
 
-    /// Never resolves after a refusal.
-    async fn room(&self, frame: &[u8]) -> Option<Holding> {
-        let room = async {
+    /// Waits until the document may grow, and reserves memory for the frames that the socket buffers behind this one.
+    ///
+    /// If that is refused, it never resolves, so the frame is not applied. [`refused`](Self::refused) then ends the
+    /// link.
+    async fn reserve_buffer(&self, frame: &[u8]) -> Option<Holding> {
+        let reserve_buffer = async {
             if let Some(sender) = self.trusted {
                 self.guest.check_growth(sender).await?;
             }
             self.guest.room_to_grow(BUFFER_BYTES_MAX.min(frame.len() * FRAMES_BUFFERED)).await
         };
-        match room.await {
+        match reserve_buffer.await {
             Ok(buffer) => buffer,
             Err(shortage) => {
                 self.refusal.update(|refusal| *refusal = Some(shortage.into()));
@@ -87,12 +96,16 @@ impl<'i, T> Intake<'i, T> {
 }
 
 impl<T: Throttle> Intake<'_, T> {
+    /// Admits a frame for which `bytes` of data have to be charged. It returns once the frame has its memory and the
+    /// document is awake, both at the same time.
     async fn admit_data(&self, frame: &[u8], bytes: usize, mut records: u64) -> (Option<DataPermit>, T::Permit) {
         let core = self.guest.node().core.driver();
         loop {
             drop(core.wake_for_link().await);
-            let buffer = self.room(frame).await;
+            let buffer = self.reserve_buffer(frame).await;
             let inner = self.inner.admit(frame, std::mem::take(&mut records)).await;
+
+            // The document may have fallen asleep while this waited for memory. Then release all, and start over.
             let awake = core.hold_awake();
             if !core.is_asleep() {
                 return (Some((self.guest.charge().growth(bytes * BYTES_PER_FRAME_BYTE), buffer, awake)), inner);
@@ -113,7 +126,7 @@ impl<T: Throttle> Throttle for Intake<'_, T> {
     }
 
     async fn admit(&self, frame: &[u8], records: u64) -> Self::Permit {
-        match self.due(frame) {
+        match self.count_data(frame) {
             Some(bytes) => Box::pin(self.admit_data(frame, bytes, records)).await,
             None => (None, self.inner.admit(frame, records).await),
         }

@@ -44,6 +44,7 @@ impl Changes {
         (seconds > 0).then(|| Duration::from_secs(seconds.into()).mul_f64(share))
     }
 
+    /// Waits for a reload, an admin's request or the time `due`, and then checks the client's access again.
     async fn next_verdict(&mut self, connection: &Connection, due: Option<Duration>) -> Result<Pass, CloseReason> {
         tokio::select! {
             Ok(()) = self.settings.changed(), if !connection.is_forwarded => {}
@@ -65,8 +66,11 @@ impl Changes {
 }
 
 impl Connections {
-    /// Resolves when the client may no longer stay.
-    pub(super) async fn over(&self, connection: &Connection, mut changes: Changes) -> CloseReason {
+    /// Resolves, with the reason to close the connection, when the relay shuts down, the client's pass expires, or a
+    /// new check gives it other rights.
+    ///
+    /// A failure of the hook does not end a connection that the hook has admitted. The check is repeated soon instead.
+    pub(super) async fn access_ended(&self, connection: &Connection, mut changes: Changes) -> CloseReason {
         let mut closing = self.closing.clone();
         let mut until = connection.pass.until;
         let mut due = changes.age_max().filter(|_| connection.pass.asked);
@@ -77,6 +81,8 @@ impl Connections {
                 () = after(until.map(time_until)) => return CloseReason::EXPIRED,
                 verdict = changes.next_verdict(connection, due) => verdict,
             };
+
+            // Count the hook's answers of 404 since the last successful check.
             not_found =
                 if verdict.is_ok() { 0 } else { not_found + u8::from(verdict == Err(CloseReason::HOOK_NOT_FOUND)) };
             match verdict {

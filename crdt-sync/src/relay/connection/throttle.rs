@@ -64,6 +64,8 @@ impl Backlog {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Changes the waiting bytes with `f`, charges those above [`FREE_BYTES`], and notes since when the client has been
+    /// behind.
     fn change(&self, f: impl FnOnce(&mut Waiting)) {
         let waiting = &mut *self.lock();
         f(waiting);
@@ -77,7 +79,7 @@ impl Backlog {
         }
     }
 
-    /// The same message, which counts until the socket has written it.
+    /// Wraps a message so that it counts in the backlog until the socket has written it.
     pub(super) fn count(self: &Arc<Self>, message: Message) -> Message {
         let Message::Binary(frame) = message else { return message };
         let sending = Sending(Arc::clone(self), frame.len());
@@ -120,14 +122,14 @@ pub(super) struct ClientThrottle<'c> {
 }
 
 impl ClientThrottle<'_> {
-    /// How long to leave a frame unread, as the ones before it were too much.
+    /// Counts a frame against the client's rate limits, and returns how long it has to wait for them.
     fn delay(&self, bytes: usize, edits: u64) -> Duration {
         let limits = &self.settings.borrow().config.limits;
         let shares = std::iter::once(self.share).chain(&self.connection.by_token);
         shares.map(|share| share.take(bytes as u64, edits, limits)).max().unwrap_or(Duration::ZERO)
     }
 
-    /// The memory that it may take to read a frame and to answer it.
+    /// Estimates the most memory that it takes to decode a frame of `bytes` and to answer it.
     fn memory_bytes(&self, frame: &[u8], bytes: usize) -> usize {
         let answer = || {
             let most = self.guest.node().core.limits.repair_bytes_max();

@@ -1,4 +1,8 @@
 //! Reserves the memory to load a document, before any of it is loaded.
+//!
+//! A load needs room in the memory account (`base/budget.rs`) for the stored bytes and for the decoded state. The size
+//! of that state is either known from before, bounded by the stored size, or estimated by a *survey*, which decodes the
+//! stored rows in small samples. This module also keeps the warnings about documents that were refused or are full.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +27,7 @@ use crate::types::{ScopeId, StorageError};
 
 /// A load holds the stored bytes twice beside the state.
 const LOAD_COPIES: usize = 2;
-/// A document is surveyed only if it could take more than one of so many parts of the account.
+/// A document is surveyed only if its state could take more than the account divided by this.
 const UNSURVEYED_PART: usize = 64;
 /// A survey decodes so many bytes of rows at a time.
 const SAMPLE_BYTES: usize = 64 << 10;
@@ -33,12 +37,14 @@ const OPENINGS_MAX: usize = 32;
 const WAIT_MIN: Duration = Duration::from_millis(50);
 /// So many read the store at once.
 const READING_MAX: usize = 4;
+/// The most entries in each of the tables of refusals and of warnings.
 const REFUSALS_MAX: usize = 1_024;
 /// A warning about an open document lasts so long after its last cause.
 const WARNING_LASTS: Duration = Duration::from_secs(600);
 /// The warnings name so many documents for each cause.
 const NAMED_MAX: usize = 8;
 
+/// Decides whether there is memory to load a document, and remembers the refusals.
 pub(crate) struct Admission {
     repository: Arc<Repository>,
     pub(super) budget: Budget,
@@ -50,6 +56,7 @@ pub(crate) struct Admission {
     at_limit: Watch<BTreeMap<(ScopeId, &'static str), Instant>>,
 }
 
+/// The reason why a load was refused, and the document's stored size in bytes at that time.
 #[derive(Clone, Copy)]
 struct Refusal {
     shortage: Shortage,
@@ -77,9 +84,11 @@ impl Admission {
         })
     }
 
-    /// Returns `None` if memory is short; [`refusal`](Self::refusal) then says why. The caller has been waiting `since` then.
+    /// Reserves the memory to load `document`. Returns `None` if memory is short; [`refusal`](Self::refusal) then says
+    /// why.
     ///
-    /// Without a `known_size` of its state in memory, a large document is read to estimate that.
+    /// `since` is when the caller began to wait, and counts against the time limit. Without a `known_size` of its state
+    /// in memory, a large document is surveyed to estimate that.
     pub(super) async fn admit(
         &self,
         document: ScopeId,
@@ -87,15 +96,17 @@ impl Admission {
         since: Instant,
     ) -> Result<Option<Loading>, StorageError> {
         let turn = Arc::clone(&self.turns).acquire_owned().await.ok();
-        let size = move |repository: &Repository| {
+        let stored_size = move |repository: &Repository| {
             repository.migrate(document)?;
             repository.ask(|backend| backend.size(document))
         };
-        let stored = self.read(size).await?.try_into().unwrap_or(usize::MAX);
+        let stored = self.read(stored_size).await?.try_into().unwrap_or(usize::MAX);
+
+        // Avoid a survey if the size is known, was surveyed for the same stored bytes, or is small in any case.
         let earlier = self.refused.read(|all| all.get(&document).copied()).filter(|earlier| earlier.stored == stored);
-        let most = stored.saturating_mul(BYTES_PER_STORED_BYTE);
+        let upper_bound = stored.saturating_mul(BYTES_PER_STORED_BYTE);
         let mut size = known_size.or(earlier.and_then(|earlier| earlier.size));
-        size = size.or((most <= self.budget.max() / UNSURVEYED_PART).then_some(most));
+        size = size.or((upper_bound <= self.budget.max() / UNSURVEYED_PART).then_some(upper_bound));
 
         let shortage = match self.reserve(document, stored, &mut size, since).await? {
             Ok((rows, state)) => {
@@ -105,6 +116,7 @@ impl Admission {
             Err(shortage) => shortage,
         };
 
+        // Log only the first refusal of a document that can never fit, as its clients keep trying.
         if shortage == Shortage::Limit && earlier.is_none_or(|earlier| earlier.shortage != shortage) {
             warn!(%document, stored_bytes = stored, "{}", CloseReason::MEMORY_LIMIT);
         }
@@ -118,7 +130,10 @@ impl Admission {
         Ok(None)
     }
 
-    /// Surveys the document unless its `size` is known.
+    /// Reserves the memory for the `stored` bytes and for the state of a document. If `size` is `None`, it first
+    /// surveys the document, and fills `size` in.
+    ///
+    /// The outer error is a failure of the store, and the inner one a lack of memory.
     async fn reserve(
         &self,
         document: ScopeId,
@@ -129,31 +144,35 @@ impl Admission {
         let budget = &self.budget;
         let load = stored.saturating_mul(LOAD_COPIES);
         let deadline = |since: Instant| (since + WAIT_MAX).max(Instant::now() + WAIT_MIN);
-        let check = |size: usize| budget.check(size, 0).and(budget.check(0, load.saturating_add(size)));
-        let known = if let Some(known) = *size {
-            known
+        let could_ever_fit = |size: usize| budget.check(size, 0).and(budget.check(0, load.saturating_add(size)));
+        let state_bytes = if let Some(state_bytes) = *size {
+            state_bytes
         } else {
+            // The survey itself reads the stored rows, so it needs their memory.
             let rows = async {
-                check(0)?;
+                could_ever_fit(0)?;
                 budget.reserve_for_load(load, deadline(since)).await
             };
             let _rows = match rows.await {
                 Ok(rows) => rows,
                 Err(shortage) => return Ok(Err(shortage)),
             };
+
+            // The time of the survey does not count as waiting.
             let began = Instant::now();
             let surveyed = self.read(move |repository| survey(repository, document)).await?;
             since += began.elapsed();
             *size.insert(surveyed)
         };
 
-        let bytes = known + EMPTY_BYTES;
-        if let Err(shortage) = check(bytes) {
+        let bytes = state_bytes + EMPTY_BYTES;
+        if let Err(shortage) = could_ever_fit(bytes) {
             return Ok(Err(shortage));
         }
         Ok(budget.hold_and_load(bytes, load, deadline(since)).await)
     }
 
+    /// Runs `f` on one of the few threads that read the store for admissions.
     async fn read<R: Send + 'static>(
         &self,
         f: impl FnOnce(&Repository) -> Result<R, StorageError> + Send + 'static,
@@ -162,11 +181,12 @@ impl Admission {
         self.reading.run(move || f(&repository)).await.map_err(std::io::Error::other)?
     }
 
-    /// Why the last opening of a document was refused, if it lacked memory.
+    /// Returns why the last opening of a document was refused, if it lacked memory.
     pub(crate) fn refusal(&self, document: ScopeId) -> Option<CloseReason> {
         self.refused.read(|all| Some(all.get(&document)?.shortage.into()))
     }
 
+    /// Clears the recorded refusal of a document, so that it is not reported for a later opening.
     pub(super) fn forget_refusal(&self, document: ScopeId) {
         self.refused.update(|all| all.remove(&document));
     }
@@ -188,7 +208,8 @@ impl Admission {
         self.warn(document, text);
     }
 
-    /// Whether a limit is a document's share of the memory, and not `document_bytes_max`.
+    /// Returns true if the limit `bytes_max` is the part of the memory account that one document may take, and not the
+    /// setting `document_bytes_max`. The two need different advice.
     pub(crate) fn is_share(&self, bytes_max: u64) -> bool {
         bytes_max == self.budget.document_max() as u64
     }
@@ -203,7 +224,8 @@ impl Admission {
         });
     }
 
-    /// What an operator should know.
+    /// Lists the present warnings for the operator: documents that are too large to load, open documents that have met
+    /// a limit lately, and a general shortage of memory.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let mut warnings: Vec<String> = self.refused.read(|all| {
             let too_large = all.iter().filter(|(_, refusal)| refusal.shortage == Shortage::Limit);
@@ -218,17 +240,20 @@ impl Admission {
     }
 }
 
-/// Estimates the memory of a stored document's state, from a few of its rows at a time.
+/// Estimates the memory that a stored document's state takes once it is loaded, without ever holding all of it.
+///
+/// It replays the stored batches. The rows of an unfinished upload are *staged*, and are counted apart, as a later
+/// batch may clear them.
 fn survey(repository: &Repository, document: ScopeId) -> Result<usize, StorageError> {
-    let mut state = Rows::default();
-    let mut staged = Rows::default();
+    let mut state = RowSizes::default();
+    let mut staged = RowSizes::default();
     let mut take = |_: u64, bytes: &[u8]| -> Stored<()> {
         let batch = Entry::decode(bytes)?.batch;
         batch.remove.iter().for_each(|dot| state.remove(*dot));
         batch.put.into_iter().for_each(|(dot, row)| state.put(dot, row));
         match batch.stage {
             Some(Stage::Put(rows)) => rows.into_iter().for_each(|(dot, row)| staged.put(dot, row)),
-            Some(Stage::Clear) => staged = Rows::default(),
+            Some(Stage::Clear) => staged = RowSizes::default(),
             None => {}
         }
         Ok(())
@@ -238,15 +263,18 @@ fn survey(repository: &Repository, document: ScopeId) -> Result<usize, StorageEr
     Ok(state.memory_bytes() + staged.memory_bytes())
 }
 
+/// An estimate of the memory of a set of rows. New rows gather in a sample, which is decoded and measured when it is
+/// full. From then on, only a size is kept for each row.
 #[derive(Default)]
-struct Rows {
+struct RowSizes {
     /// The memory of the entries in each row.
     weighed: BTreeMap<Dot, usize>,
     sample: BTreeMap<Dot, Vec<u8>>,
     sample_bytes: usize,
 }
 
-impl Rows {
+impl RowSizes {
+    /// Adds or replaces a row, and measures the sample if that is full.
     fn put(&mut self, dot: Dot, row: Vec<u8>) {
         self.remove(dot);
         self.sample_bytes += row.len();
@@ -256,12 +284,14 @@ impl Rows {
         }
     }
 
+    /// Takes a row out of the estimate, whether it was measured yet or not.
     fn remove(&mut self, dot: Dot) {
         self.weighed.remove(&dot);
         self.sample_bytes -= self.sample.remove(&dot).map_or(0, |row| row.len());
     }
 
-    /// Passes over rows that can't be read, as the load reports those.
+    /// Decodes the sample into a temporary state, measures that, and divides the result among the rows by their
+    /// lengths. Rows that can't be decoded are skipped, as the load reports those.
     fn weigh_sample(&mut self) {
         let seed = own_limits().seed;
         let data = data_type::<Document, Document>();
@@ -272,11 +302,13 @@ impl Rows {
                 StateOps::<Document>::merge_owned(&mut state, entries);
             }
         }
+
         let ratio = state_bytes(&state) as f64 / std::mem::take(&mut self.sample_bytes).max(1) as f64;
         let sample = std::mem::take(&mut self.sample);
         self.weighed.extend(sample.into_iter().map(|(dot, row)| (dot, (row.len() as f64 * ratio) as usize)));
     }
 
+    /// Measures the last sample, and returns the estimate for all rows.
     fn memory_bytes(mut self) -> usize {
         self.weigh_sample();
         self.weighed.values().sum()

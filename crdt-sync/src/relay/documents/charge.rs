@@ -1,7 +1,10 @@
-//! One open document's part of the account.
+//! Keeps track of how much of the relay's memory account (`base/budget.rs`) one open document takes.
 //!
-//! Weighing a document walks all of it. Between two weighings, each input counts with the most that it can have added. When
-//! that sum is in the way, the document is weighed again.
+//! To *weigh* a document is to measure its memory, which walks all of it. Between two weighings, each input counts with
+//! the most that it can have added. When that sum is in the way, the document is weighed again.
+//!
+//! An *upload* is a state that arrives in pieces. It is *staged* beside the document until it is complete. Its *weight*
+//! is the number of bytes that the replica counts for it.
 
 use std::sync::{Arc, OnceLock};
 
@@ -20,7 +23,8 @@ const ENTRY_BYTES_MAX: usize = 512;
 /// The weight of a letter inside a run, which is also about its memory.
 const LETTER_BYTES: usize = 4;
 
-/// It counts from [`attach`](Self::attach) until the last clone is dropped, which is when the node's memory is freed.
+/// One document's part of the account. It counts from [`attach`](Self::attach) until the last clone is dropped, which
+/// is when the node's memory is freed.
 #[derive(Clone, Default)]
 pub(crate) struct Charge(Arc<Shared>);
 
@@ -31,6 +35,7 @@ struct Shared {
     state: Watch<(Sizes, Option<Holding>)>,
 }
 
+/// The estimates, in bytes, from which a document's charge is computed.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Sizes {
     /// The document, and the unfinished uploads to it, at the last weighing.
@@ -52,11 +57,13 @@ pub(crate) struct Growth {
 }
 
 impl Charge {
+    /// Starts to count the document in `budget`, with the sizes that are known so far.
     pub(crate) fn attach(&self, budget: &Budget) {
         self.0.budget.get_or_init(|| budget.clone());
-        self.change(|_| ());
+        self.update_sizes(|_| ());
     }
 
+    /// Sets where [`report_full`](Self::report_full) sends its warnings, and which document they name.
     pub(super) fn report_to(&self, admission: &Arc<Admission>, document: ScopeId) {
         self.0.admission.get_or_init(|| (Arc::clone(admission), document));
     }
@@ -76,37 +83,46 @@ impl Charge {
         self.0.state.read(|(sizes, _)| *sizes)
     }
 
-    /// Whether weighing may find less, although the data has not changed.
+    /// Returns true if the charge includes upper bounds for inputs or uploads. Weighing may then find less, although
+    /// the data has not changed.
     pub(super) fn is_provisional(&self) -> bool {
         let Sizes { staged, grown, .. } = self.sizes();
         staged + grown > 0
     }
 
-    /// Takes the result of a weighing.
+    /// Replaces all upper bounds by the result of a weighing: `weighed` bytes for the document, and the amount of its
+    /// unfinished uploads.
     pub(crate) fn settle(&self, weighed: usize, Amount { bytes, entries }: Amount) {
+        // Letters of a text take about their weight. Other entries add the overhead of their containers, which is
+        // bounded both by their weight and by their number.
         let beyond_letters = bytes.saturating_sub(entries * LETTER_BYTES);
         let containers = |entry_bytes: usize| (beyond_letters * (BYTES_PER_WEIGHT - 1)).min(entries * entry_bytes);
         let staged = bytes + containers(VALUE_BYTES);
         let staged_peak = bytes * UPLOAD_COPIES + containers(ENTRY_BYTES_MAX);
-        self.change(|sizes| *sizes = Sizes { weighed, staged, staged_peak, grown: 0, asleep: None });
+        self.update_sizes(|sizes| *sizes = Sizes { weighed, staged, staged_peak, grown: 0, asleep: None });
     }
 
+    /// Charges only `bytes` while the document sleeps, that is, while its data is only in the store. `None` charges its
+    /// full size again.
     pub(super) fn set_asleep(&self, bytes: Option<usize>) {
-        self.change(|sizes| sizes.asleep = bytes);
+        self.update_sizes(|sizes| sizes.asleep = bytes);
     }
 
-    /// Announces an input that adds at most so many bytes. The quota leaves it no more than about the document's share.
+    /// Returns a guard for an input that adds at most `bytes`, which are charged when the guard is dropped. The quota
+    /// lets no input add more than about the limit for one document, so the bytes are capped there.
     pub(crate) fn growth(&self, bytes: usize) -> Growth {
         let bytes = self.budget().map_or(bytes, |budget| bytes.min(budget.document_max()));
         Growth { charge: self.clone(), bytes, _memory: None }
     }
 
-    /// Announces an input that adds at most what it has reserved.
+    /// Returns a guard for an input that adds at most what it has reserved. Dropping the guard turns the reservation
+    /// into a charge of the document.
     pub(crate) fn growth_within(&self, memory: Reservation) -> Growth {
         Growth { charge: self.clone(), bytes: memory.bytes(), _memory: Some(memory) }
     }
 
-    fn change(&self, f: impl FnOnce(&mut Sizes)) {
+    /// Changes the sizes with `f`, and updates the document's resident bytes and headroom in the account to match.
+    fn update_sizes(&self, f: impl FnOnce(&mut Sizes)) {
         self.0.state.update(|(sizes, holding)| {
             f(sizes);
             if let Some(budget) = self.budget() {
@@ -117,7 +133,7 @@ impl Charge {
                 // to half of the headroom.
                 let larger = weighed.max(staged);
                 let size = if asleep.is_some() { 0 } else { larger - staged.min(larger / 2) };
-                holding.get_or_insert_with(|| budget.held(0)).set(bytes, size);
+                holding.get_or_insert_with(|| budget.charge_resident(0)).set(bytes, size);
             }
         });
     }
@@ -125,6 +141,6 @@ impl Charge {
 
 impl Drop for Growth {
     fn drop(&mut self) {
-        self.charge.change(|sizes| sizes.grown += self.bytes);
+        self.charge.update_sizes(|sizes| sizes.grown += self.bytes);
     }
 }

@@ -20,7 +20,10 @@ impl Documents {
         self.delete_if(document, name, None).await.map(drop)
     }
 
-    /// The same, unless the guard refuses. No edit can come between the two. Returns whether the document is deleted.
+    /// Deletes a document like [`delete`](Self::delete), unless `guard` rejects its stored state. Returns whether it
+    /// was deleted.
+    ///
+    /// The document stays closed meanwhile, so no edit can come between the check and the deletion.
     pub(crate) async fn delete_if(
         &self,
         document: ScopeId,
@@ -29,15 +32,18 @@ impl Documents {
     ) -> Result<bool, StorageError> {
         let repository = Arc::clone(&self.repository);
         let delete = move || {
+            // With a shared database, owning the document keeps other relays from editing it after the check.
             let tenure = if guard.is_some() { repository.own(document)? } else { None };
             if let Some(guard) = guard
                 && !guard(&stored_state(&repository, tenure.as_ref(), document)?)
             {
                 return Ok(false);
             }
+
+            // The webhook about the deletion is stored together with the tombstone.
             let name = name.or_else(|| repository.claims(document).ok()?.name().map(str::to_owned));
-            let is_due = repository.metadata.has_webhook.load(Ordering::SeqCst);
-            repository.tombstone(document, is_due.then(|| WebhookPayload::deleted(document, name).encode()))?;
+            let has_webhook = repository.metadata.has_webhook.load(Ordering::SeqCst);
+            repository.tombstone(document, has_webhook.then(|| WebhookPayload::deleted(document, name).encode()))?;
             info!(%document, "document deleted");
             Ok(true)
         };
@@ -48,6 +54,7 @@ impl Documents {
     }
 }
 
+/// Loads the state of a closed document from the store. It is empty if the store lacks the document.
 fn stored_state(repository: &Repository, tenure: Option<&Tenure>, document: ScopeId) -> Result<State, StorageError> {
     let Some(mut storage) = DocumentStorage::lock(repository.backend_of(tenure)?, document)? else {
         return Ok(State::new());

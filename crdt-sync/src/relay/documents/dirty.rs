@@ -23,7 +23,7 @@ impl Dirty {
         Marker(self.clone(), document)
     }
 
-    /// The caller marks again those that it has not done with.
+    /// Takes all marked documents. The caller marks again those that it is not done with.
     pub(super) fn take(&self) -> HashSet<ScopeId> {
         self.0.update(std::mem::take)
     }

@@ -4,11 +4,13 @@ use crdt_core::{Document, DotSet, DotStore as _};
 
 use super::versions::State;
 
-/// Whether anybody has edited the document. One that was emptied again exists.
+/// Returns true if anybody has edited the document, apart from its list of voters. One that was emptied again exists.
 pub(crate) fn exists(state: &State) -> bool {
     state.seen().len() > dots_of_voters(state).len()
 }
 
+/// Collects the dots (the ids of entries) in the field of the voters, which callers subtract from those of the
+/// document.
 pub(crate) fn dots_of_voters(data: &Document) -> DotSet {
     let mut all = DotSet::new();
     if let Some(voters) = data.g_set(Document::VOTERS) {

@@ -1,4 +1,9 @@
-//! Which documents are open, and who is in them.
+//! The table of open documents: it opens a document for its first guest, and closes it when it has been idle.
+//!
+//! Whoever uses a document *enters* it, and holds a [`Guest`] until it leaves. Each document has a [`Slot`], whose lock
+//! orders its opening and closing. An open document may *sleep*: its data leaves memory while its links stay
+//! (`open/sleep.rs`). Its *share* is the most memory that one document may take, and its *quota* is the setting
+//! `document_bytes_max`. The *engine* is the optional message system through which relays exchange edits.
 
 pub(crate) mod memory;
 pub(crate) mod sleep;
@@ -36,7 +41,8 @@ use crate::relay::storage::repository::Repository;
 use crate::relay::storage::store_failed;
 use crate::types::{Config, NodeError, ScopeId, StorageFault};
 
-/// Opens the store of a document; none if too many are kept.
+/// Opens the store of a document and starts its node. It gives `None` if the document is deleted, or the store has no
+/// room for a new one.
 type Opener = dyn Fn(ScopeId) -> Result<Option<Started>, NodeError> + Send + Sync;
 
 /// A node, and its versions if its store can keep some.
@@ -64,8 +70,10 @@ const CLOSING_AWAITED: Duration = Duration::from_secs(5);
 #[derive(Clone)]
 pub(crate) struct OpenDocuments(Arc<Table>);
 
-/// It is locked for moments only. Opening and closing hold the place of their own document, so a slow store keeps
-/// nobody waiting who is not in it.
+/// The state behind [`OpenDocuments`].
+///
+/// The map of slots is locked for moments only. Opening and closing hold the slot of their own document, so a slow
+/// store delays only those who want that document.
 struct Table {
     opener: Arc<Opener>,
     opening: Blocking,
@@ -73,42 +81,46 @@ struct Table {
     /// One permit for each document that may be open.
     room: Arc<Semaphore>,
     replication: Arc<dyn Replication>,
+    /// The documents that [`OpenDocuments::close_idle`] has to look at, as something has happened in them.
     dirty: Dirty,
     /// The estimated memory of the open documents.
     bytes: Arc<AtomicU64>,
     sleep_after: SleepAfter,
-    /// None once they were closed for good.
-    places: Mutex<Option<BTreeMap<ScopeId, Arc<Place>>>>,
+    /// The slot of each document that is open, opening or closing. `None` once the relay has closed all for good.
+    slots: Mutex<Option<BTreeMap<ScopeId, Arc<Slot>>>>,
 }
 
-/// Where one document is opened, used and closed: two replicas may not open one store.
+/// The lock under which one document is opened, entered and closed, as two replicas must not open one store.
 #[derive(Default)]
-struct Place(tokio::sync::Mutex<Option<Opened>>);
+struct Slot(tokio::sync::Mutex<Option<Opened>>);
 
+/// An open document.
 struct Opened {
     document: ScopeId,
     node: Arc<RelayNode>,
+    /// Counts the document against the maximum of open ones.
     room: OwnedSemaphorePermit,
-    /// When nobody was found in it first, since somebody was.
+    /// When the document was first found unused. `None` while it is in use.
     left: Option<Instant>,
-    /// One that was left does not fall asleep, as closing it would load it again.
+    /// Keeps an unused document from falling asleep, as closing it would load it again.
     awake_while_left: Option<Awake>,
-    /// Each client holds it, too.
+    /// Each guest of a client holds a clone, so the reference count tells whether there are any.
     clients: Arc<()>,
-    /// Each relay that is here for its clients holds it, too.
+    /// The same count for the guests of other relays that are here for their clients, or to copy the document.
     relays: Arc<()>,
-    /// As `left`, for clients alone.
+    /// When the document was first found without clients.
     clients_left: Option<Instant>,
-    /// As whom this relay is in the same document at others, and its links to them.
+    /// The role in which this relay has entered the same document at its peers, and the links to them.
     links: (Option<Who>, Vec<Service>),
     outbox: Option<Box<dyn Outbox>>,
     statistics: Statistics,
     loader: Arc<Loader>,
     history: Option<Arc<VersionHistory>>,
     replication: Arc<dyn Replication>,
-    /// How many dots it had when it was opened.
+    /// The number of dots that it had received when it was opened. At closing, this shows whether it has changed.
     dots: u64,
     weight: Weight,
+    /// Limits the frames that hold memory while they wait for this document.
     turns: Arc<Semaphore>,
 }
 
@@ -144,6 +156,8 @@ pub(crate) enum Who {
 }
 
 impl Opened {
+    /// Sets up a node that has just started as an open document without guests: charges it to the memory account, lets
+    /// it sleep, and connects it to the engine.
     fn new(
         document: ScopeId,
         ((node, history), statistics): (Started, Statistics),
@@ -181,15 +195,18 @@ impl Opened {
         }
     }
 
-    fn welcome(&mut self, who: Who, dirty: &Dirty) -> Guest {
-        let held = match who {
+    /// Creates a guest in the role `who`, resets the idle timers that this role ends, and links the document to the
+    /// peers if that is needed now.
+    fn add_guest(&mut self, who: Who, dirty: &Dirty) -> Guest {
+        let keeps_open = match who {
             Who::Client => Some(Arc::clone(&self.clients)),
             Who::Relay | Who::Copier => Some(Arc::clone(&self.relays)),
             Who::Voter => None,
         };
-        self.left.take_if(|_| held.is_some());
+        self.left.take_if(|_| keeps_open.is_some());
         self.clients_left.take_if(|_| who == Who::Client);
 
+        // Links are only added or upgraded here. `unlink_if_idle` ends them later.
         let needed = self.needed_links();
         if who != Who::Copier && (needed == Some(Who::Relay) || self.links.0.is_none()) {
             self.link(needed);
@@ -201,12 +218,13 @@ impl Opened {
             loader: Arc::clone(&self.loader),
             history: self.history.clone(),
             turns: Arc::clone(&self.turns),
-            _held: held,
+            _held: keeps_open,
             _marker: dirty.marker(self.document),
         }
     }
 
-    /// As whom this relay has to be in the same document at others, at this moment.
+    /// Returns the role in which this relay has to enter the same document at its peers now, or `None` if it needs no
+    /// links.
     fn needed_links(&self) -> Option<Who> {
         if Arc::strong_count(&self.clients) > 1 {
             return Some(Who::Relay);
@@ -215,6 +233,7 @@ impl Opened {
         for_vote.then_some(Who::Voter)
     }
 
+    /// Replaces the links to the peers by links in the role `needed`, unless they have that role already.
     fn link(&mut self, needed: Option<Who>) {
         if self.links.0 == needed {
             return;
@@ -229,12 +248,12 @@ impl Opened {
     }
 
     /// Whether nobody is in it for whom it is kept open.
-    fn is_left(&self) -> bool {
+    fn is_unused(&self) -> bool {
         Arc::strong_count(&self.clients) == 1 && Arc::strong_count(&self.relays) == 1
     }
 
-    /// Ends the links for clients, once no client was in it for so long.
-    fn rest(&mut self, idle: Duration) {
+    /// Ends the links that were made for clients, once the document has had no client for the time `idle`.
+    fn unlink_if_idle(&mut self, idle: Duration) {
         if Arc::strong_count(&self.clients) > 1 {
             self.clients_left = None;
         } else if self.clients_left.get_or_insert_with(Instant::now).elapsed() >= idle {
@@ -242,12 +261,13 @@ impl Opened {
         }
     }
 
-    /// Whether to close it now. One without any edit has nothing that is worth the wait.
-    fn is_over(&mut self, idle: Duration) -> bool {
+    /// Updates the idle timer, and returns true if the document is to be closed now: its node has stopped, or it has
+    /// been unused for the time `idle`. An unused document without any edit is not worth that wait.
+    fn should_close(&mut self, idle: Duration) -> bool {
         if self.node.core.is_closed() {
             return true;
         }
-        if !self.is_left() {
+        if !self.is_unused() {
             self.left = None;
             self.awake_while_left = None;
             return false;
@@ -284,14 +304,16 @@ impl Guest {
         &self.node
     }
 
-    /// Waits until the document is awake, and keeps it so. Returns `None` if memory is short.
+    /// Waits until the document is loaded, and returns a guest that keeps it from sleeping. Returns `None` if memory is
+    /// short.
     async fn wake(mut self) -> Result<Option<Self>, NodeError> {
         let Some(awake) = self.loader.wake().await? else { return Ok(None) };
         Arc::make_mut(&mut self.node).awake = Some(awake);
         Ok(Some(self))
     }
 
-    /// Lets the document sleep. This guest only carries frames, and must not read it.
+    /// Turns this into a guest that keeps the document open but lets it sleep. Such a guest only passes frames on for a
+    /// link, and must not read the data.
     pub(crate) fn for_link(mut self) -> Self {
         Arc::make_mut(&mut self.node).awake = None;
         self
@@ -314,7 +336,8 @@ impl std::fmt::Debug for Guest {
     }
 }
 
-/// Starts the node of a document on its store.
+/// Builds the function that opens a document: it takes the document's store, starts a node on it with the relay's
+/// limits, and attaches presence and versions.
 pub(super) fn opener(
     repository: &Arc<Repository>,
     rooms: &Arc<Rooms>,
@@ -328,7 +351,7 @@ pub(super) fn opener(
     let replication = Arc::clone(replication);
     Arc::new(move |document| {
         let rooms = Arc::clone(&rooms);
-        let Some(store) = repository.take(document, Box::new(move || rooms.name_of(document)))? else {
+        let Some(store) = repository.open_store(document, Box::new(move || rooms.name_of(document)))? else {
             return Ok(None);
         };
 
@@ -347,6 +370,9 @@ pub(super) fn opener(
 
             // A cluster has few relays, and the heartbeats of a group would wake their documents.
             node.core.with_replica(|replica, _| replica.stay_out_of_groups());
+
+            // The node must stop if this relay loses the document's lease, or if a read-only store becomes writable
+            // again. Its clients then reconnect, and open it anew.
             if let Some(tenure) = &tenure {
                 let report = reporter(Arc::downgrade(&node.core.driver()));
                 tenure.on_loss(Box::new(move |fault| report(Done::Failed(fault.into()))));
@@ -368,6 +394,7 @@ pub(super) fn opener(
 }
 
 impl OpenDocuments {
+    /// Creates an empty table for at most `open_max` open documents.
     pub(super) fn new(opener: Arc<Opener>, open_max: usize, replication: Arc<dyn Replication>) -> Self {
         let room = Arc::new(Semaphore::new(open_max.min(Semaphore::MAX_PERMITS)));
         Self(Arc::new(Table {
@@ -379,21 +406,22 @@ impl OpenDocuments {
             dirty: Dirty::default(),
             bytes: Arc::default(),
             sleep_after: SleepAfter::default(),
-            places: Mutex::new(Some(BTreeMap::new())),
+            slots: Mutex::new(Some(BTreeMap::new())),
         }))
     }
 
-    /// The replica of a scope; none where there is no room for it, or all are closed for good. A client also gets none if the
-    /// document may be missing here.
+    /// Enters a document, and opens it if necessary. Returns `None` if there is no room for it, or the relay has
+    /// closed. A client also gets `None` if the document is empty here, and may still have to be copied from a peer.
     pub(crate) async fn enter(&self, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
-        let Some(guest) = self.enter_as_it_is(scope, who).await? else { return Ok(None) };
+        let Some(guest) = self.enter_without_catching_up(scope, who).await? else { return Ok(None) };
         let is_empty = || guest.statistics.known().is_empty;
         let may_serve = who != Who::Client || self.0.replication.may_serve(scope, &is_empty).await;
         Ok(may_serve.then_some(guest))
     }
 
-    /// The same, even if the document is empty only because it was not copied yet.
-    pub(crate) async fn enter_as_it_is(&self, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
+    /// Enters a document like [`enter`](Self::enter), even if it is empty only because it was not copied from the peers
+    /// yet.
+    pub(crate) async fn enter_without_catching_up(&self, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
         let table = Arc::clone(&self.0);
         // Whoever comes may be gone before the store is open; it is opened to its end all the same, or the next one would
         // find a store that is in use.
@@ -405,14 +433,15 @@ impl OpenDocuments {
     /// Sets after how many milliseconds without a change documents sleep; 0 for only when memory is short.
     pub(super) fn sleep_after(&self, ms: u64) {
         if self.0.sleep_after.swap(ms, Ordering::Relaxed) != ms {
+            // The open documents have planned their sleep by the old value.
             self.sample(ScopeId::from_bytes([0; 16]), usize::MAX).iter().for_each(Driver::plan_sleep);
         }
     }
 
     /// Tells all open documents their quota, and their share of the memory. This wakes none.
     pub(crate) async fn set_quota(&self, bytes_max: u64, memory_max: u64) {
-        for (_, place) in self.0.all() {
-            if let Some(opened) = &*place.0.lock().await {
+        for (_, slot) in self.0.all() {
+            if let Some(opened) = &*slot.0.lock().await {
                 opened.node.core.driver().post(move |core| core.set_quota(bytes_max, memory_max));
             }
         }
@@ -426,27 +455,28 @@ impl OpenDocuments {
     ) -> Option<R> {
         let table = Arc::clone(&self.0);
         let task = async move {
-            let place = table.places(|places| Some(Arc::clone(places.as_mut()?.entry(document).or_default())))?;
-            let mut locked = place.0.lock().await;
+            let slot = table.slots(|slots| Some(Arc::clone(slots.as_mut()?.entry(document).or_default())))?;
+            let mut locked = slot.0.lock().await;
             if let Some(opened) = locked.take() {
-                drop(end(opened).await);
+                drop(close_document(opened).await);
             }
             let answer = table.opening.run(work).await.ok();
             table.replication.changed(document);
             drop(locked);
-            drop(place);
+            drop(slot);
             table.forget_empty(document);
             answer
         };
         tokio::spawn(crate::drive::core::aside::task(task)).await.ok()?
     }
 
-    /// Some of the open nodes, from this id on and around.
+    /// Returns the drivers of up to `count` open documents, beginning at the id `from` and wrapping around. It skips
+    /// documents whose slot is locked, so it never waits.
     pub(crate) fn sample(&self, from: ScopeId, count: usize) -> Vec<Arc<Driver>> {
-        self.0.places(|places| {
-            let around = places.iter().flat_map(|places| places.range(from..).chain(places.range(..from)));
+        self.0.slots(|slots| {
+            let around = slots.iter().flat_map(|slots| slots.range(from..).chain(slots.range(..from)));
             around
-                .filter_map(|(_, place)| Some(place.0.try_lock().ok()?.as_ref()?.node.core.driver()))
+                .filter_map(|(_, slot)| Some(slot.0.try_lock().ok()?.as_ref()?.node.core.driver()))
                 .take(count)
                 .collect()
         })
@@ -454,37 +484,40 @@ impl OpenDocuments {
 
     /// How many are open.
     pub(crate) fn len(&self) -> usize {
-        self.0.places(|places| places.as_ref().map_or(0, BTreeMap::len))
+        self.0.slots(|slots| slots.as_ref().map_or(0, BTreeMap::len))
     }
 
     /// Whether a document is open.
     pub(crate) fn has(&self, document: ScopeId) -> bool {
-        self.0.places(|places| places.as_ref().is_some_and(|places| places.contains_key(&document)))
+        self.0.slots(|slots| slots.as_ref().is_some_and(|slots| slots.contains_key(&document)))
     }
 
     /// Closes documents whose store failed, those that everybody left without an edit, and those that nobody was in for
     /// so long. While the rest takes too much memory, it also closes the one that was left first, and then lets others
     /// sleep. Returns that memory.
     pub(crate) async fn close_idle(&self, idle: Duration, bytes_max: u64) -> u64 {
-        let mut over = Vec::new();
-        let mut left = Vec::new();
+        let mut to_close = Vec::new();
+        let mut unused = Vec::new();
+
+        // Only documents that are marked as dirty can have changed. One that needs another look is marked again.
         for document in self.0.dirty.take() {
-            let Some(place) = self.0.places(|places| places.as_ref()?.get(&document).cloned()) else { continue };
+            let Some(slot) = self.0.slots(|slots| slots.as_ref()?.get(&document).cloned()) else { continue };
             // One that is locked is being entered, or left.
-            let Ok(mut locked) = place.0.try_lock() else {
+            let Ok(mut locked) = slot.0.try_lock() else {
                 self.0.dirty.mark(document);
                 continue;
             };
 
-            locked.iter_mut().for_each(|opened| opened.rest(idle));
-            let stays = locked.as_mut().is_some_and(|opened| !opened.is_over(idle));
+            locked.iter_mut().for_each(|opened| opened.unlink_if_idle(idle));
+            let stays = locked.as_mut().is_some_and(|opened| !opened.should_close(idle));
             let Some(opened) = locked.as_mut().filter(|_| stays) else {
                 locked.iter_mut().for_each(|opened| opened.weight.set(0));
                 self.0.dirty.mark(document);
-                over.push(document);
+                to_close.push(document);
                 continue;
             };
 
+            // The document stays open. Update its size, and save a version if one is due.
             let is_weighed = opened.statistics.refresh(&opened.node);
             let is_saved = opened.history.as_ref().is_none_or(|history| history.tick(&opened.node, &opened.loader));
             if !is_weighed || !is_saved || opened.clients_left.is_some() {
@@ -493,15 +526,16 @@ impl OpenDocuments {
 
             let weight = opened.statistics.known().weight();
             opened.weight.set(weight);
-            left.extend(opened.left.filter(|_| !opened.has_unsent()).map(|since| (since, document, weight)));
+            unused.extend(opened.left.filter(|_| !opened.has_unsent()).map(|since| (since, document, weight)));
         }
 
+        // While memory is short, also close unused documents whose time is not up, the longest unused first.
         let mut bytes = self.0.bytes.load(Ordering::Relaxed);
-        left.sort_unstable();
-        for (_, document, weight) in left {
+        unused.sort_unstable();
+        for (_, document, weight) in unused {
             if bytes > bytes_max {
                 bytes = bytes.saturating_sub(weight);
-                over.push(document);
+                to_close.push(document);
             }
         }
 
@@ -514,14 +548,14 @@ impl OpenDocuments {
             async move { drop(tokio::time::timeout(CLOSING_AWAITED, closing).await) }
         };
 
-        stream::iter(over).for_each_concurrent(CLOSING_MAX, close).await;
+        stream::iter(to_close).for_each_concurrent(CLOSING_MAX, close).await;
         bytes
     }
 
     /// Closes a document without the usual wait, unless somebody is in it or its edits are unsent.
     pub(crate) async fn close_if_left(&self, document: ScopeId) {
-        if let Some(place) = self.0.places(|places| places.as_ref()?.get(&document).cloned())
-            && !place.0.lock().await.as_mut().is_some_and(|opened| opened.is_over(Duration::ZERO))
+        if let Some(slot) = self.0.slots(|slots| slots.as_ref()?.get(&document).cloned())
+            && !slot.0.lock().await.as_mut().is_some_and(|opened| opened.should_close(Duration::ZERO))
         {
             return;
         }
@@ -531,17 +565,18 @@ impl OpenDocuments {
 
     /// Ends all open documents, as the store that they share has failed.
     pub(crate) fn fail(&self) {
-        for (_, place) in self.0.all() {
-            if let Some(core) = place.0.try_lock().ok().and_then(|opened| Some(opened.as_ref()?.node.core.driver())) {
+        for (_, slot) in self.0.all() {
+            if let Some(core) = slot.0.try_lock().ok().and_then(|opened| Some(opened.as_ref()?.node.core.driver())) {
                 core.post(|core| core.done(Done::Failed(StorageFault::Poisoned.into())));
             }
         }
     }
 
-    /// Has a worker call `f` for each open document.
-    pub(crate) async fn each(&self, f: impl FnOnce(&RelayNode) + Clone + Send + 'static) {
-        for (_, place) in self.0.all() {
-            if let Some(opened) = &*place.0.lock().await {
+    /// Has each open document's worker call `f` with its node. A sleeping document is loaded first, and skipped if that
+    /// fails.
+    pub(crate) async fn for_each_node(&self, f: impl FnOnce(&RelayNode) + Clone + Send + 'static) {
+        for (_, slot) in self.0.all() {
+            if let Some(opened) = &*slot.0.lock().await {
                 let node = Arc::clone(&opened.node);
                 let f = f.clone();
                 let awake = opened.loader.wake_or_give_up().await;
@@ -555,10 +590,10 @@ impl OpenDocuments {
         }
     }
 
-    /// Waits until the engine has the edits of all open documents.
-    pub(crate) async fn sent(&self) {
-        for (_, place) in self.0.all() {
-            while place.0.lock().await.as_ref().is_some_and(|opened| opened.has_unsent()) {
+    /// Waits until all open documents have sent their edits to the engine. The relay calls this before it shuts down.
+    pub(crate) async fn wait_until_sent(&self) {
+        for (_, slot) in self.0.all() {
+            while slot.0.lock().await.as_ref().is_some_and(|opened| opened.has_unsent()) {
                 tokio::time::sleep(UNSENT_POLL_EVERY).await;
             }
         }
@@ -566,17 +601,17 @@ impl OpenDocuments {
 
     pub(crate) async fn close(&self) -> Result<(), NodeError> {
         // Who is about to open one finds them closed, or is waited for.
-        let places = self.0.places(Option::take).unwrap_or_default();
-        let closing: Vec<_> = places.into_values().map(Place::close).collect();
+        let slots = self.0.slots(Option::take).unwrap_or_default();
+        let closing: Vec<_> = slots.into_values().map(Slot::close).collect();
         let outcomes: Vec<_> = stream::iter(closing).buffer_unordered(CLOSING_MAX).collect().await;
         outcomes.into_iter().collect()
     }
 }
 
-impl Place {
+impl Slot {
     async fn close(self: Arc<Self>) -> Result<(), NodeError> {
         let Some(opened) = self.0.lock().await.take() else { return Ok(()) };
-        Box::pin(end(opened)).await.1
+        Box::pin(close_document(opened)).await.1
     }
 }
 
@@ -584,49 +619,55 @@ impl Table {
     /// Closes a document, unless somebody has entered it meanwhile.
     async fn close_unused(&self, document: ScopeId) {
         // The lock is held until the store is free for the next one.
-        if let Some(place) = self.places(|places| places.as_ref()?.get(&document).cloned())
-            && let Ok(mut opened) = place.0.try_lock()
+        if let Some(slot) = self.slots(|slots| slots.as_ref()?.get(&document).cloned())
+            && let Ok(mut opened) = slot.0.try_lock()
             && let Some(over) = opened.take_if(|opened| opened.left.is_some() || opened.node.core.is_closed())
         {
-            drop(end(over).await);
+            drop(close_document(over).await);
         }
         self.forget_empty(document);
     }
 
-    fn places<R>(&self, f: impl FnOnce(&mut Option<BTreeMap<ScopeId, Arc<Place>>>) -> R) -> R {
-        f(&mut self.places.lock().unwrap_or_else(PoisonError::into_inner))
+    /// Calls `f` with the map of slots, under its lock.
+    fn slots<R>(&self, f: impl FnOnce(&mut Option<BTreeMap<ScopeId, Arc<Slot>>>) -> R) -> R {
+        f(&mut self.slots.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn all(&self) -> Vec<(ScopeId, Arc<Place>)> {
-        self.places(|places| places.iter().flatten().map(|(document, place)| (*document, Arc::clone(place))).collect())
+    /// Copies the list of all slots, so that the caller can lock them one by one without holding the map.
+    fn all(&self) -> Vec<(ScopeId, Arc<Slot>)> {
+        self.slots(|slots| slots.iter().flatten().map(|(document, slot)| (*document, Arc::clone(slot))).collect())
     }
 
+    /// Enters a document through its slot. The slot is created if necessary, and removed again if the document did not
+    /// open.
     async fn enter(&self, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
         if !self.replication.may_open().await {
             return Ok(None);
         }
-        let Some(place) = self.places(|places| Some(Arc::clone(places.as_mut()?.entry(scope).or_default()))) else {
+        let Some(slot) = self.slots(|slots| Some(Arc::clone(slots.as_mut()?.entry(scope).or_default()))) else {
             return Ok(None);
         };
-        let entered = self.enter_at(&place, scope, who).await;
-        drop(place);
+        let entered = self.enter_slot(&slot, scope, who).await;
+        drop(slot);
         self.forget_empty(scope);
         entered
     }
 
-    async fn enter_at(&self, place: &Place, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
+    /// Locks the slot, opens the document unless it is open, and adds a guest. Returns `None` if the relay has closed,
+    /// too many documents are open or stored, the document is deleted, or memory is short.
+    async fn enter_slot(&self, slot: &Slot, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
         let since = Instant::now();
-        let mut place = place.0.lock().await;
-        if self.places(|places| places.is_none()) {
+        let mut slot = slot.0.lock().await;
+        if self.slots(|slots| slots.is_none()) {
             return Ok(None);
         }
-        if let Some(opened) = place.as_mut().filter(|opened| !opened.node.core.is_closed()) {
-            return Ok(Some(opened.welcome(who, &self.dirty)));
+        if let Some(opened) = slot.as_mut().filter(|opened| !opened.node.core.is_closed()) {
+            return Ok(Some(opened.add_guest(who, &self.dirty)));
         }
 
-        if let Some(gone) = place.take() {
+        if let Some(gone) = slot.take() {
             // Its store failed, or somebody who was in it has closed it. What was durable is opened anew.
-            drop(end(gone).await);
+            drop(close_document(gone).await);
         }
 
         let Some(room) = self.room().await else {
@@ -635,6 +676,7 @@ impl Table {
             return Ok(None);
         };
 
+        // This reserves the memory for the load, until the open document is charged in its place.
         let _loading = match self.admission.get() {
             Some(admission) => match admission.admit(scope, None, since).await? {
                 None => return Ok(None),
@@ -643,17 +685,19 @@ impl Table {
             None => None,
         };
 
+        // Opening reads the disk, so it runs on a thread that may block.
         let opener = Arc::clone(&self.opener);
         let marker = self.dirty.marker(scope);
         let open =
             move || opener(scope)?.map(|new| Statistics::of(&new.0, marker).map(|known| (new, known))).transpose();
         let opened = self.opening.run(open).await.map_err(|panic| NodeError::StoreFailed(panic.to_string()))??;
         let Some(node) = opened else { return Ok(None) };
-        let opened = place.insert(Opened::new(scope, node, room, self));
-        Ok(Some(opened.welcome(who, &self.dirty)))
+        let opened = slot.insert(Opened::new(scope, node, room, self));
+        Ok(Some(opened.add_guest(who, &self.dirty)))
     }
 
-    /// Room for one more, if need be that of a document which nobody is in.
+    /// Takes a permit for one more open document. If there is none, it closes an unused document and takes over its
+    /// permit.
     async fn room(&self) -> Option<OwnedSemaphorePermit> {
         if let Ok(room) = Arc::clone(&self.room).try_acquire_owned() {
             return Some(room);
@@ -661,30 +705,32 @@ impl Table {
         for (_, other) in self.all() {
             // One that is locked is being entered, or left.
             let Ok(mut other) = other.0.try_lock() else { continue };
-            if let Some(opened) = other.take_if(|opened| opened.is_left()) {
-                return Some(end(opened).await.0);
+            if let Some(opened) = other.take_if(|opened| opened.is_unused()) {
+                return Some(close_document(opened).await.0);
             }
         }
         None
     }
 
-    /// A place with nothing in it, that nobody is at, is none.
+    /// Removes the slot of a document if that is not open, and nobody else holds the slot.
     fn forget_empty(&self, scope: ScopeId) {
-        self.places(|places| {
-            let Some(places) = places.as_mut() else { return };
-            let idle = |place: &Arc<Place>| {
-                Arc::strong_count(place) == 1 && place.0.try_lock().is_ok_and(|place| place.is_none())
-            };
-            if places.get(&scope).is_some_and(idle) {
-                places.remove(&scope);
+        self.slots(|slots| {
+            let Some(slots) = slots.as_mut() else { return };
+            let idle =
+                |slot: &Arc<Slot>| Arc::strong_count(slot) == 1 && slot.0.try_lock().is_ok_and(|slot| slot.is_none());
+            if slots.get(&scope).is_some_and(idle) {
+                slots.remove(&scope);
             }
         });
     }
 }
 
-/// Closes a document and frees its store, whoever still holds it, and gives its room. If the store fails in this, that
-/// is no concern of who wants its place: all that was acknowledged is durable.
-async fn end(opened: Opened) -> (OwnedSemaphorePermit, Result<(), NodeError>) {
+/// Closes a document and frees its store, even if it still has guests. It also saves the last version, and tells
+/// replication if the document has changed.
+///
+/// Returns the document's permit, and the outcome of closing the store. A caller that only wants the permit may ignore
+/// a failure, as all that was acknowledged is durable.
+async fn close_document(opened: Opened) -> (OwnedSemaphorePermit, Result<(), NodeError>) {
     let awake = opened.loader.wake_or_give_up().await;
     // Frames that wait for a worker come first.
     let typed = Arc::clone(&opened.node.core);

@@ -2,6 +2,13 @@
 //!
 //! Clients answer each newcomer, because they cannot know what lies between them. The relay passes such an answer only to
 //! links that it could not serve from its own table. So the cost of a newcomer grows with the room, not with its square.
+//!
+//! - A *run* is one opening of a client's presence. Its messages have rising numbers, from 1 on.
+//! - A run is *direct* if its client is the other end of the link, and not behind another tab or relay.
+//! - A *beat* repeats a run's state periodically, and an *answer* repeats it for a newcomer.
+//! - A *snapshot* is the last message of each run, which the relay sends to a newcomer from its table.
+//! - A link *waits for answers* if no complete snapshot can reach a newcomer on it.
+//! - A client that is alone is *paused*: it is told to stop its beats.
 
 mod runs;
 #[cfg(test)]
@@ -44,13 +51,16 @@ pub(crate) struct Presence {
     runs: Runs,
     /// Counts the times that a link has begun to wait for answers.
     epoch: u64,
+    /// Messages for single links, until the driver takes them.
     outbox: Vec<Addressed>,
     /// The run whose beat has just come on the only link.
     lone_beat: Option<(PeerId, String)>,
+    /// When expired runs and remembered hashes are dropped next.
     sweep_at: Option<Steady>,
+    /// The hashes of messages that were forwarded without being kept. `oldest` has them in order of arrival.
     known: HashSet<u64>,
     oldest: VecDeque<u64>,
-    /// Of its own for each document: nobody can make up messages that are taken for others.
+    /// A random hasher for each document, so that nobody can make up messages that are taken for others.
     hashes: RandomState,
 }
 
@@ -64,8 +74,9 @@ struct Link {
 }
 
 impl Presence {
-    /// Takes in a message, and returns whether all other links should get it. A duplicate costs its link nothing.
-    fn takes(&mut self, from: PeerId, bytes: &[u8], now: Steady) -> bool {
+    /// Processes a presence message, and returns true if it is to be forwarded to all other links. Oversized messages,
+    /// duplicates, and messages above the link's rate limit are not. A duplicate does not count against that limit.
+    fn receive(&mut self, from: PeerId, bytes: &[u8], now: Steady) -> bool {
         self.lone_beat = None;
         let hash = self.hashes.hash_one(bytes);
         if bytes.len() > BYTES_MAX || self.known.contains(&hash) {
@@ -80,27 +91,33 @@ impl Presence {
             }
             Some(note) => self.hear_newer(from, &note, bytes, now),
             None => {
-                let is_affordable = self.charge(from, bytes, now);
+                // A message in an unknown format is not kept, but forwarded once.
+                let is_affordable = self.spend_allowance(from, bytes, now);
                 if is_affordable {
-                    self.remember(hash);
+                    self.remember_forwarded(hash);
                 }
                 is_affordable
             }
         }
     }
 
-    /// Moves a run to its own link, if a neighbouring tab was faster in delivering its message.
+    /// Handles a message whose number is known already. If it comes on the run's own link, a neighbouring tab was
+    /// faster in delivering it: the run becomes direct, and gets its snapshot if this is its first message.
     fn hear_duplicate(&mut self, from: PeerId, note: &Note, bytes: &[u8], now: Steady) {
         let Some(run) = self.runs.get(&note.run).filter(|run| !run.is_direct && self.is_direct(from, note)) else {
             return;
         };
         let run = Run { link: Some(from), is_direct: true, ..run.clone() };
         self.runs.insert(&note.run, run);
-        if note.number == 1 && self.charge(from, bytes, now) {
+        if note.number == 1 && self.spend_allowance(from, bytes, now) {
             self.send_snapshot(from, now);
         }
     }
 
+    /// Stores a message that is the newest of its run, and serves the run's link if it has a newcomer.
+    ///
+    /// Returns true if all other links are to get the message. An answer that only repeats the kept state goes to the
+    /// waiting links instead.
     fn hear_newer(&mut self, from: PeerId, note: &Note, bytes: &[u8], now: Steady) -> bool {
         let known = self.runs.get(&note.run);
         let is_direct = self.is_direct(from, note);
@@ -108,8 +125,10 @@ impl Presence {
         let is_repeated = known.is_some_and(|run| run.message.is_some() && run.content == content);
         let is_answer = is_repeated && note.is_answer == Some(true);
         let is_newcomer = known.is_none_or(|run| run.message.is_none() || !run.is_fresh(now));
-        let told = known.map_or(0, |run| run.told);
+        let answered_epoch = known.map_or(0, |run| run.answered_epoch);
         let own_link = known.filter(|run| run.is_direct).and_then(|run| run.link);
+
+        // A direct run stays with its own link, even if this message has come another way.
         let run = Run {
             number: note.number,
             replica: note.replica,
@@ -121,20 +140,23 @@ impl Presence {
             is_paused: known.is_some_and(|run| run.is_paused),
             heard: now,
             silent: note.silent,
-            told: self.epoch,
+            answered_epoch: self.epoch,
         };
 
         // A newcomer answers each run that it hears of. That must not use up its allowance.
-        let waiting = if is_answer { self.waiting_links(told, from) } else { Vec::new() };
-        if (!is_answer || !waiting.is_empty()) && !self.charge(from, bytes, now) {
+        let waiting = if is_answer { self.waiting_links(answered_epoch, from) } else { Vec::new() };
+        if (!is_answer || !waiting.is_empty()) && !self.spend_allowance(from, bytes, now) {
             return false;
         }
         self.outbox.extend(waiting.into_iter().map(|to| droppable(to, bytes.to_vec())));
+
+        // A run that does not fit the table is only remembered by its hash, so that it is forwarded once.
         if !self.runs.insert(&note.run, run) {
-            self.remember(self.hashes.hash_one(bytes));
+            self.remember_forwarded(self.hashes.hash_one(bytes));
         } else if is_direct && is_repeated && note.is_answer == Some(false) && self.links.len() == 1 {
             self.lone_beat = Some((from, note.run.clone()));
         }
+
         // A run with a higher number was open when its link opened, and got the snapshot then.
         if is_direct && note.number == 1 {
             self.send_snapshot(from, now);
@@ -145,17 +167,20 @@ impl Presence {
         !is_answer
     }
 
+    /// Returns true if the author of the message is the replica at the other end of the link `from`.
     fn is_direct(&self, from: PeerId, note: &Note) -> bool {
         self.links.get(&from).is_some_and(|link| link.end == Some(note.replica))
     }
 
-    /// Takes a message from the allowance of its link, and returns whether there was enough.
-    fn charge(&mut self, from: PeerId, bytes: &[u8], now: Steady) -> bool {
+    /// Counts a message against the rate limit of its link. Returns false if the link has used up its allowance.
+    fn spend_allowance(&mut self, from: PeerId, bytes: &[u8], now: Steady) -> bool {
         let now_us = now.0.saturating_mul(1_000);
         self.links.entry(from).or_default().allowance.spend(bytes.len() as u64 + MESSAGE_BYTES, RATE, now_us)
     }
 
-    fn remember(&mut self, hash: u64) {
+    /// Records the hash of a message that was forwarded but not kept, so that its copies are dropped. Evicts the oldest
+    /// hash when the set is full.
+    fn remember_forwarded(&mut self, hash: u64) {
         if self.oldest.len() == REMEMBERED_MAX
             && let Some(oldest) = self.oldest.pop_front()
         {
@@ -165,6 +190,8 @@ impl Presence {
         self.oldest.push_back(hash);
     }
 
+    /// Marks a link as waiting for answers. It begins a new epoch, so that the next answer of each run is passed to
+    /// this link.
     fn wait_for_answers(&mut self, link: PeerId) {
         self.epoch += 1;
         self.links.entry(link).or_default().waits_since = self.epoch;
@@ -199,12 +226,14 @@ impl Presence {
         }
     }
 
+    /// Tells all paused clients to beat again, as they are no longer alone. These messages must not be dropped.
     fn end_pauses(&mut self, now: Steady) {
         let messages = self.runs.end_pauses(now).into_iter();
         self.outbox.extend(messages.map(|(to, bytes)| Addressed { to, bytes, is_essential: true }));
     }
 }
 
+/// Addresses a message that may be dropped if the link is slow.
 fn droppable(to: PeerId, bytes: Vec<u8>) -> Addressed {
     Addressed { to, bytes, is_essential: false }
 }
@@ -229,7 +258,7 @@ impl Observer for Presence {
     }
 
     fn hear(&mut self, from: PeerId, bytes: &[u8], now: Steady) -> Option<bool> {
-        Some(self.takes(from, bytes, now))
+        Some(self.receive(from, bytes, now))
     }
 
     /// A program that embeds the relay may open a presence of its own, which needs the beats.

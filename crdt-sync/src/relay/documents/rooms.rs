@@ -1,4 +1,7 @@
 //! The places for clients in each document, and the [`Claims`] of the documents that are in use.
+//!
+//! A document's *room* counts its readers and writers, and caches its *claims*: its name, and which user owns which
+//! replica id. With a shared database, the room also holds the *tenure* that makes this relay the document's owner.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -35,6 +38,8 @@ struct Room {
 }
 
 impl Room {
+    /// Returns true if the lease under which the room was loaded is lost. Another relay may have changed the claims
+    /// since.
     fn is_stale(&self) -> bool {
         self.tenure.as_ref().is_some_and(|tenure| tenure.backend.has_failed())
     }
@@ -67,6 +72,7 @@ impl Rooms {
         all.into_iter().filter_map(count).collect()
     }
 
+    /// Returns the room of a document. If there is none, or it is stale, this owns the document and reads its claims.
     fn room(&self, repository: &Repository, document: ScopeId) -> Result<Arc<Mutex<Room>>, CloseReason> {
         if let Some(room) = lock(&self.rooms).get(&document).filter(|room| !lock(room).is_stale()) {
             return Ok(Arc::clone(room));
@@ -131,7 +137,8 @@ impl Rooms {
         }
     }
 
-    /// Writes new claims of the documents that have a store, and forgets the rooms that are not in use. It reads the disk.
+    /// Starts to write the changed claims of stored documents, and forgets the rooms that are no longer needed. It
+    /// blocks on the disk. Only rooms that are marked as dirty are looked at.
     pub(crate) fn save(&self, repository: &Repository, is_open: impl Fn(ScopeId) -> bool) {
         let _alone = lock(&self.saving);
         let dirty = self.dirty.take();
@@ -142,6 +149,7 @@ impl Rooms {
                 continue;
             };
 
+            // Claims are written only for a stored document. One that was closed without being stored needs none.
             let was_open = is_open(document);
             match repository.is_in_backend(document) {
                 Ok(true) if repository.is_read_only() => continue,
@@ -174,6 +182,7 @@ impl Rooms {
             }
         }
 
+        // Keep a room while it is in use, or has claims that can still be written.
         for document in dirty {
             let mut rooms = lock(&self.rooms);
             let Some(shared) = rooms.get(&document) else { continue };

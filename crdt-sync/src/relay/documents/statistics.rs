@@ -1,4 +1,8 @@
-//! What the relay knows of an open document without waiting for it: the document may be busy for seconds.
+//! Caches facts about an open document, so that the relay need not wait for it: the document may be busy for seconds.
+//!
+//! The main fact is an estimate of its memory. To *weigh* the document is to compute that anew, which walks the whole
+//! state on the document's worker. So it is done only after changes, and with pauses. A *sleeping* document has its
+//! data only in the store.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -30,6 +34,7 @@ pub(crate) struct Statistics {
     pub(super) charge: Charge,
 }
 
+/// The cached facts about one document.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Known {
     pub(crate) is_empty: bool,
@@ -48,20 +53,22 @@ pub(crate) struct Known {
 }
 
 impl Known {
-    /// An estimate of its memory at this moment.
+    /// Returns the estimated bytes that the document takes now, asleep or awake.
     pub(crate) fn weight(&self) -> u64 {
         self.asleep_bytes.unwrap_or(self.bytes) as u64
     }
 
-    /// What sleep would free, and about when the document last changed. `None` while it sleeps, or is being weighed.
-    pub(crate) fn awake(&self) -> Option<(Instant, u64)> {
+    /// Returns about when the document last changed, and the bytes that putting it to sleep would free. Returns `None`
+    /// while it sleeps, or is being weighed.
+    pub(crate) fn idle_since_and_freeable(&self) -> Option<(Instant, u64)> {
         let (_, weighed_at) = self.weighed.filter(|_| self.asleep_bytes.is_none())?;
         Some((weighed_at, self.bytes.saturating_sub(2 * ASLEEP_BYTES) as u64))
     }
 }
 
 impl Statistics {
-    /// From now on, each input of the node marks it.
+    /// Weighs a node, and observes it from now on. Each input of the node sets `marker`, so that the relay looks at it
+    /// again.
     pub(super) fn of(node: &RelayNode, marker: Marker) -> Result<Self, NodeError> {
         let statistics = Self::default();
         node.core.observe(Observing { statistics: statistics.clone(), marker })?;
@@ -69,6 +76,7 @@ impl Statistics {
         Ok(statistics)
     }
 
+    /// Returns a copy of the cached facts.
     pub(crate) fn known(&self) -> Known {
         self.known.read(|known| *known)
     }
@@ -82,12 +90,16 @@ impl Statistics {
         let changes = node.core.changes.read(|count| *count);
         let known = self.known();
         let written = node.core.disk.bytes_written();
+
+        // A document that has written little can't have changed much in size, so it waits longer.
         let has_drifted = written.saturating_sub(known.written) > known.bytes as u64 / DRIFT_PART;
         let is_provisional = self.charge.is_provisional();
         let pause = if has_drifted || is_provisional { Duration::ZERO } else { PAUSE_MAX };
         let is_due = |(covered, next): &mut (u64, Instant)| {
             (*covered != changes || is_provisional) && *next + pause <= Instant::now()
         };
+
+        // Taking `weighed` keeps a second weighing from starting. It is put back if the document has fallen asleep.
         if let Some(before) = self.known.update(|known| known.weighed.take_if(is_due)) {
             self.known.update(|known| known.written = written);
             let statistics = self.clone();
@@ -109,10 +121,13 @@ impl Statistics {
         }
     }
 
+    /// Returns true if the estimate includes upper bounds, or was not made at the node's present count of `changes`.
     fn is_stale(&self, changes: u64) -> bool {
         self.charge.is_provisional() || self.known().weighed.is_none_or(|(covered, _)| covered != changes)
     }
 
+    /// Measures the memory of the replica, and updates the cache and the document's charge in the memory account.
+    /// `changes` is the node's count of changes that the result covers.
     fn weigh(&self, replica: &AnyReplica, changes: u64) {
         let start = Instant::now();
         let stats = replica.stats();
@@ -123,6 +138,7 @@ impl Statistics {
         staged.bytes += replica.unfinished_bytes();
         self.charge.settle(bytes, staged);
 
+        // The longer this took, the longer the pause before the next weighing.
         let next = Instant::now() + PAUSE_MAX.min(start.elapsed() * PAUSE_FACTOR);
         self.known.update(|known| {
             known.bytes = bytes;
@@ -132,11 +148,12 @@ impl Statistics {
     }
 }
 
-/// An estimate of its memory. This walks all of it.
+/// Estimates the memory that a state has allocated. This walks all of it.
 pub(super) fn state_bytes(state: &Causal<Document>) -> usize {
     Footprint::of(state).allocated
 }
 
+/// Keeps the cache up to date as the node handles inputs, falls asleep and wakes.
 struct Observing {
     statistics: Statistics,
     marker: Marker,

@@ -37,6 +37,7 @@ pub(crate) struct Versions {
 }
 
 impl Versions {
+    /// Creates the thread pools for work on versions. Versions stay off until `settings` is set.
     pub(super) fn new(budget: Budget) -> Self {
         Self {
             settings: Watch::default(),
@@ -89,6 +90,7 @@ pub(crate) fn own_limits() -> DecodeLimits {
     DecodeLimits { seed: u64::from_le_bytes(random()), ..DecodeLimits::default() }
 }
 
+/// Reads and decodes the saved versions of a document. Returns `None` if it has none.
 fn load(store: &dyn Backend, document: ScopeId) -> Result<Option<Saved>, Trouble> {
     let decode = |bytes: Vec<u8>| -> Stored<_> {
         Saved::decode_within(&bytes, own_limits()).map_err(|error| match error.is_newer() {

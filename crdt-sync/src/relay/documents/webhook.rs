@@ -4,6 +4,9 @@
 //!
 //! Each document has a backoff of its own. A report that has failed before says nothing about the receiver, so it pauses no other
 //! one. Such retries are sent after all first attempts, and leave half of the threads to them.
+//!
+//! A *report* is one webhook that waits in the store. Delivery works in *rounds*, one for each interval. The
+//! [`Throttle`] holds the pauses that the receiver has caused for all documents.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -52,8 +55,11 @@ pub(crate) struct Webhook {
 /// The pauses that hold for the reports of all documents.
 #[derive(Clone, Copy, Default)]
 struct Throttle {
+    /// The receiver has answered 410, so nothing is sent until a reload.
     is_stopped: bool,
+    /// The end of a pause that the receiver has asked for.
     all_until: Option<Instant>,
+    /// The end of the backoff for retries, after answers that suggest an overloaded receiver.
     retries_until: Option<Instant>,
     /// The length of the last pause of retries. Each success resets it.
     backoff: Duration,
@@ -65,16 +71,21 @@ struct Answer {
 }
 
 impl Throttle {
+    /// Returns true if no report at all may be sent now.
     fn pauses_all(&self) -> bool {
         self.is_stopped || self.all_until > Some(Instant::now())
     }
 
+    /// Returns true if reports that have failed before may not be sent now.
     fn pauses_retries(&self) -> bool {
         self.pauses_all() || self.retries_until > Some(Instant::now())
     }
 
-    /// Judges the receiver by the failure of a first attempt. A 502 or 504 may be about that one document, so it holds back only retries.
-    fn heed(&mut self, answer: &Answer, interval: Duration) {
+    /// Extends the pauses after a first attempt has failed with `answer`.
+    ///
+    /// A 429 or a `Retry-After` pauses all reports. A 502 or 504 may be about that one document, so by itself it holds
+    /// back only retries.
+    fn note_failure(&mut self, answer: &Answer, interval: Duration) {
         let now = Instant::now();
         let status = answer.status.as_u16();
         // Reports that were under way do not double a pause.
@@ -105,6 +116,7 @@ impl From<StorageError> for Failure {
 }
 
 impl Webhook {
+    /// Validates the table `[webhook]`, and sets up the HTTP client and the signing keys.
     pub(crate) fn new(config: &RelayWebhook) -> Result<Arc<Self>, RelayConfigError> {
         Ok(Arc::new(Self {
             agent: Agent::new(&config.url, config.authority.as_deref(), ANSWER_WITHIN)?,
@@ -119,11 +131,14 @@ impl Webhook {
         self.throttle.read(|throttle| *throttle)
     }
 
+    /// Signs `body` and posts it to the receiver. It blocks, and fails only if no HTTP answer arrives.
     fn post(&self, body: &[u8]) -> Result<Answer, Failure> {
+        // The id is a hash of the body, so that the receiver can recognize a retry.
         let id = format!("msg_{}", URL_SAFE_NO_PAD.encode(&digest(&SHA256, body).as_ref()[..18]));
         let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
         let signed = [format!("{id}.{now}.").as_bytes(), body].concat();
         let signatures = self.keys.iter().map(|key| format!("v1,{}", STANDARD.encode(hmac::sign(key, &signed))));
+
         let request = self.agent.post(&self.url).content_type("application/json");
         let request = request.header("webhook-id", id).header("webhook-timestamp", now);
         let request = request.header("webhook-signature", Vec::from_iter(signatures).join(" "));
@@ -134,7 +149,10 @@ impl Webhook {
         Ok(Answer { status: response.status(), retry_after })
     }
 
+    /// Posts one report, and removes it from the store if the receiver accepts it. Otherwise it updates the throttle by
+    /// the answer. It blocks.
     fn deliver(&self, repository: &Repository, Report { document, body, pause }: Report) -> Result<(), Failure> {
+        // If the store has no body for the report, one is built from the document's id.
         let answer = if !body.is_empty() {
             self.post(&body)?
         } else if repository.has_tombstone(document)? {
@@ -154,12 +172,13 @@ impl Webhook {
             error!("the receiver of webhooks has answered 410; it gets no more of them until a reload");
             self.throttle.update(|throttle| throttle.is_stopped = true);
         } else if pause.is_zero() {
-            self.throttle.update(|throttle| throttle.heed(&answer, self.interval));
+            self.throttle.update(|throttle| throttle.note_failure(&answer, self.interval));
         }
         Err(Failure(format!("status {}", answer.status), answer.retry_after))
     }
 }
 
+/// Parses a `Retry-After` header, which has seconds or a date, into a pause of at most [`RETRY_AFTER_MAX`].
 fn retry_after(text: &str) -> Option<Duration> {
     let pause = match text.trim().parse() {
         Ok(seconds) => Duration::from_secs(seconds),
@@ -168,25 +187,31 @@ fn retry_after(text: &str) -> Option<Duration> {
     Some(pause.min(RETRY_AFTER_MAX))
 }
 
+/// The state that the delivery task keeps from round to round.
 #[derive(Default)]
 struct Deliveries {
     /// Each ends with the pause that its document takes next.
     posts: JoinSet<(ScopeId, Duration)>,
+    /// The documents whose report is under way.
     posting: HashSet<ScopeId>,
     /// When each pause began, and how long it is.
     pauses: HashMap<ScopeId, (Instant, Duration)>,
     /// How many reports the last round has found in the store.
     backlog: usize,
+    /// While all reports are paused, the earliest time to count the backlog again.
     recount_at: Option<Instant>,
 }
 
 impl Deliveries {
+    /// Starts the posts that are due: all first attempts, and then retries for up to one interval.
     async fn round(&mut self, repository: &Arc<Repository>, webhook: &Arc<Webhook>) -> Result<(), StorageError> {
         while let Some(ended) = self.posts.try_join_next() {
-            self.end(ended.ok());
+            self.finish_post(ended.ok());
         }
 
         let start = Instant::now();
+
+        // During a pause, a round only counts the backlog. That reads the store, so it is done less often.
         let only_counts = webhook.throttle().pauses_all();
         if only_counts && self.recount_at > Some(start) {
             return Ok(());
@@ -195,21 +220,23 @@ impl Deliveries {
         let retries = self.send_first_attempts(repository, webhook).await?;
         self.recount_at = only_counts.then(|| start + RECOUNT_FACTOR * start.elapsed());
         // The next first attempts wait for no retry that hangs.
-        let end = Instant::now() + webhook.interval;
+        let deadline = Instant::now() + webhook.interval;
         for (_, report) in retries {
             while self.posts.len() >= POSTS_MAX / 2 {
-                let Ok(ended) = timeout_at(end.into(), self.posts.join_next()).await else { return Ok(()) };
-                self.end(ended.and_then(Result::ok));
+                let Ok(ended) = timeout_at(deadline.into(), self.posts.join_next()).await else { return Ok(()) };
+                self.finish_post(ended.and_then(Result::ok));
             }
-            if webhook.throttle().pauses_retries() || Instant::now() > end {
+            if webhook.throttle().pauses_retries() || Instant::now() > deadline {
                 break;
             }
-            self.begin(repository, webhook, report);
+            self.start_post(repository, webhook, report);
         }
         Ok(())
     }
 
-    /// Goes through the whole backlog. Returns the retries that are due, each with the time since which it is.
+    /// Reads the whole backlog page by page, and starts a post for each report that has not failed before.
+    ///
+    /// Returns the retries that are due, each with the time since which it is, the oldest first.
     async fn send_first_attempts(
         &mut self,
         repository: &Arc<Repository>,
@@ -238,10 +265,10 @@ impl Deliveries {
 
                 if self.posts.len() >= POSTS_MAX {
                     let ended = self.posts.join_next().await;
-                    self.end(ended.and_then(Result::ok));
+                    self.finish_post(ended.and_then(Result::ok));
                 }
                 if !webhook.throttle().pauses_all() {
-                    self.begin(repository, webhook, report);
+                    self.start_post(repository, webhook, report);
                 }
             }
 
@@ -255,22 +282,24 @@ impl Deliveries {
         }
     }
 
-    fn begin(&mut self, repository: &Arc<Repository>, webhook: &Arc<Webhook>, report: Report) {
+    /// Starts an attempt on a blocking thread, and notes that its document has a post under way.
+    fn start_post(&mut self, repository: &Arc<Repository>, webhook: &Arc<Webhook>, report: Report) {
         self.posting.insert(report.document);
         let webhook = Arc::clone(webhook);
         let repository = Arc::clone(repository);
         self.posts.spawn_blocking(move || (report.document, attempt(&webhook, &repository, report)));
     }
 
-    fn end(&mut self, ended: Option<(ScopeId, Duration)>) {
+    /// Records the end of a post, and starts the pause of its document. `None` stands for a post that has panicked.
+    fn finish_post(&mut self, ended: Option<(ScopeId, Duration)>) {
         // After a panic, it is unknown which one has ended.
         let Some((document, pause)) = ended else { return self.posting.clear() };
         self.posting.remove(&document);
         self.pauses.insert(document, (Instant::now(), pause));
     }
 
-    /// Sets the gauges and the warning.
-    fn tell(&self, webhook: Option<&Webhook>, warnings: &Warnings) {
+    /// Sets the gauges for the backlog, and raises or clears the operator's warning about it.
+    fn update_status(&self, webhook: Option<&Webhook>, warnings: &Warnings) {
         let (throttle, backlog) = webhook.map(|webhook| (webhook.throttle(), self.backlog)).unwrap_or_default();
         let failing = self.pauses.values().filter(|(_, pause)| !pause.is_zero()).count().min(backlog);
         gauge!("crdt_relay_webhooks_backlog").set(backlog as f64);
@@ -287,7 +316,8 @@ impl Deliveries {
     }
 }
 
-/// Returns the next pause: none, or about twice the last one, or as long as the receiver has asked.
+/// Tries once to deliver a report, and counts the outcome. Returns the pause before the document's next attempt: zero
+/// after a success, else about twice the last one, or as long as the receiver has asked.
 fn attempt(webhook: &Webhook, repository: &Repository, report: Report) -> Duration {
     let document = report.document;
     let pause = report.pause;
@@ -301,7 +331,8 @@ fn attempt(webhook: &Webhook, repository: &Repository, report: Report) -> Durati
     backoff.max(asked.unwrap_or_default())
 }
 
-/// Delivers to the present receiver, until the relay closes.
+/// Runs a round of deliveries in each interval, until the relay closes. `receiver` has the present settings, which a
+/// reload may change.
 pub(crate) async fn deliver(
     repository: Arc<Repository>,
     warnings: Arc<Warnings>,
@@ -312,7 +343,8 @@ pub(crate) async fn deliver(
     let mut last = None::<Arc<Webhook>>;
     while !*closing.borrow() {
         let webhook = receiver.borrow_and_update().clone();
-        // New settings may have mended what failed.
+
+        // New settings may have fixed what failed, so all reports are tried again at once.
         if webhook.as_ref().map(Arc::as_ptr) != last.as_ref().map(Arc::as_ptr) {
             deliveries.pauses.clear();
             last.clone_from(&webhook);
@@ -324,7 +356,7 @@ pub(crate) async fn deliver(
             warn!(%error, "the webhooks that are due can't be read");
         }
 
-        deliveries.tell(webhook.as_deref(), &warnings);
+        deliveries.update_status(webhook.as_deref(), &warnings);
         tokio::select! {
             () = sleep(webhook.map_or(Duration::MAX, |webhook| webhook.interval)) => {}
             _ = receiver.changed() => {}

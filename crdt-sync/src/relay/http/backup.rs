@@ -29,11 +29,14 @@ const PIECE_BYTES: u64 = 256 << 10;
 const COPY_BYTES: usize = 16 << 20;
 
 impl Api {
+    /// Writes a backup of all documents, and returns a response that streams it. Its headers count what was written and
+    /// left out. Only one backup runs at a time.
     pub(super) async fn send_backup(&self, config: &RelayConfig) -> Result<Response, Reply> {
         let turn = Arc::clone(&self.backups).try_acquire_owned();
         let turn = turn.map_err(|_| Reply::problem(429, "backup_running", "another backup is under way"))?;
         let config = self.documents.repository.in_place_of(config);
-        // From a database, each document comes in one piece.
+
+        // From a database, each document comes in one piece, so reserve memory for the largest.
         let _largest = if config.postgres.is_some() {
             let listed = config.clone();
             let kept = self.documents.repository.run(move |_| Ok(listed.kept()?)).await?;
@@ -44,15 +47,16 @@ impl Api {
             None
         };
 
-        let _copies = self.documents.budget.held(COPY_BYTES);
+        let _copies = self.documents.budget.charge_resident(COPY_BYTES);
         let budget = self.documents.budget.clone();
         let write = move |repository: &Repository| {
             // A relay makes its store when it first needs it, and a backup needs one. If that fails, the backup says why.
             let _ = repository.backend();
             Ok((write_anywhere(&config, &budget)?, turn))
         };
-        let (((file, bytes, BackedUp { written, left_out, damaged_versions }), memory), turn) =
-            self.documents.repository.run(write).await?;
+        let ((BackupFile { file, bytes, report }, memory), turn) = self.documents.repository.run(write).await?;
+        let BackedUp { written, left_out, damaged_versions } = report;
+
         for (document, error) in &left_out {
             error!(%document, %error, "a backup lacks a document");
         }
@@ -61,6 +65,7 @@ impl Api {
             error!(%document, "a backup lacks the versions of a document, as they are damaged");
         }
 
+        // The stream owns the turn and the memory, so both are held until the download ends.
         let pieces = try_unfold((file, (turn, memory)), |(file, held)| async move {
             let read = move || {
                 let mut piece = Vec::new();
@@ -81,15 +86,22 @@ impl Api {
     }
 }
 
-/// The file, its size, and what it holds.
-type Written = (File, u64, BackedUp);
+/// A finished backup. Its file is open and has no name, so it vanishes when it is dropped.
+struct BackupFile {
+    file: File,
+    bytes: u64,
+    report: BackedUp,
+}
 
-/// Tries the data folder, then the system's temporary folder, then memory. The first two may share a full disk.
-fn write_anywhere(config: &RelayConfig, budget: &Budget) -> Result<(Written, Option<Reservation>), StorageError> {
+/// Writes a backup in the first place that has room: the data folder, the system's temporary folder, or memory. The
+/// first two may share a full disk.
+///
+/// A backup in memory comes with its reservation. If all fail, the error is that of the data folder.
+fn write_anywhere(config: &RelayConfig, budget: &Budget) -> Result<(BackupFile, Option<Reservation>), StorageError> {
     let may_lack_room = |error: &StorageError| matches!(error.fault(), StorageFault::Io(_));
-    let first = match create_folder(&config.data)
+    let first_error = match create_folder(&config.data)
         .map_err(StorageError::from)
-        .and_then(|()| write(config, &config.data.join(FOLDER)))
+        .and_then(|()| write_in_folder(config, &config.data.join(FOLDER)))
     {
         Err(error) if may_lack_room(&error) => error,
         written => return written.map(|written| (written, None)),
@@ -98,7 +110,7 @@ fn write_anywhere(config: &RelayConfig, budget: &Budget) -> Result<(Written, Opt
     // Each relay has one name, so that it finds what a kill has left.
     let relay = format!("{} {:?}", config.address, std::path::absolute(&config.data));
     let name = format!("crdt-relay-{:016x}-{FOLDER}", xxh3_64(relay.as_bytes()));
-    if let Ok(written) = write(config, &std::env::temp_dir().join(&name)) {
+    if let Ok(written) = write_in_folder(config, &std::env::temp_dir().join(&name)) {
         return Ok((written, None));
     }
 
@@ -107,19 +119,23 @@ fn write_anywhere(config: &RelayConfig, budget: &Budget) -> Result<(Written, Opt
     let bytes = stored.ok().and_then(|bytes| usize::try_from(bytes).ok());
     let in_memory = bytes.and_then(|bytes| {
         let memory = tokio::runtime::Handle::current().block_on(budget.reserve(bytes)).ok()?;
-        Some((write(config, &Path::new(SHARED_MEMORY).join(&name)).ok()?, Some(memory)))
+        Some((write_in_folder(config, &Path::new(SHARED_MEMORY).join(&name)).ok()?, Some(memory)))
     });
-    in_memory.ok_or(first).inspect_err(|_| warn!("a backup has found no room: set TMPDIR to a folder on another disk"))
+    in_memory
+        .ok_or(first_error)
+        .inspect_err(|_| warn!("a backup has found no room: set TMPDIR to a folder on another disk"))
 }
 
-/// The file has no name when this returns.
-fn write(config: &RelayConfig, folder: &Path) -> Result<Written, StorageError> {
+/// Writes a backup into a new `folder`, opens the file, and removes the folder again. So no file is left behind once
+/// the download ends.
+fn write_in_folder(config: &RelayConfig, folder: &Path) -> Result<BackupFile, StorageError> {
     // A relay may have been killed during a backup.
     let _ = fs::remove_dir_all(folder);
     create_new_folder(folder)?;
     let path = folder.join("backup");
-    let written =
-        config.backup_intact(&path).and_then(|report| Ok((File::open(&path)?, fs::metadata(&path)?.len(), report)));
+    let written = config
+        .backup_intact(&path)
+        .and_then(|report| Ok(BackupFile { file: File::open(&path)?, bytes: fs::metadata(&path)?.len(), report }));
     let _ = fs::remove_dir_all(folder);
     written
 }

@@ -28,13 +28,15 @@ pub(super) async fn read(call: &Call, caller: &Caller<'_>, body: Body) -> Result
         return Err(Reply::problem(415, "content_type", "send `Content-Type: application/json`, without compression"));
     }
     let mut memory = call.api().documents.budget.reserve(0).await?;
-    let text = timeout(WITHIN, text(body, caller.api.body_bytes_max, &mut memory)).await;
+    let text = timeout(WITHIN, read_text(body, caller.api.body_bytes_max, &mut memory)).await;
     let text = text.map_err(|_| Reply::problem(408, "timeout", "the body did not arrive in time"))??;
     check_integers(&text)?;
     Ok((text, memory))
 }
 
-async fn text(body: Body, bytes_max: usize, memory: &mut Reservation) -> Result<String, Reply> {
+/// Reads a body of at most `bytes_max` bytes as UTF-8, and grows `memory` with each piece. A body that announces more
+/// is refused before any of it is read.
+async fn read_text(body: Body, bytes_max: usize, memory: &mut Reservation) -> Result<String, Reply> {
     let announced = body.size_hint().lower();
     let mut bytes = Vec::new();
     let mut pieces = body.into_data_stream();
@@ -63,7 +65,7 @@ pub(super) fn parsed_bytes(json: &str) -> usize {
     json.len() * 4 + outside_strings(json).flat_map(str::bytes).map(of_sign).sum::<usize>()
 }
 
-/// The parser would round an integer beyond 64 bits to a float.
+/// Refuses JSON with an integer beyond 64 bits, as the parser would round it to a float.
 fn check_integers(json: &str) -> Result<(), Reply> {
     // JavaScript writes floats below 1e21 in this way. They read back as they were sent.
     let is_float = |word: &str| word.parse().is_ok_and(|float: f64| float.abs() < 1e21 && float.to_string() == word);
@@ -78,6 +80,7 @@ fn check_integers(json: &str) -> Result<(), Reply> {
     })
 }
 
+/// Splits JSON text into the parts that lie outside its string literals.
 fn outside_strings(json: &str) -> impl Iterator<Item = &str> {
     let mut is_escaped = false;
     let is_quote = move |letter: char| {

@@ -59,8 +59,9 @@ impl<'r> Caller<'r> {
         self.token.is_some_and(|token| self.api.admins.contain(token))
     }
 
-    /// Wrong tokens slow their address down, as on a WebSocket.
-    async fn judged<T>(&self, verdict: impl Future<Output = Result<T, CloseReason>>) -> Result<T, CloseReason> {
+    /// Awaits an access check. A success protects the connection from eviction. A refusal is logged, and wrong tokens
+    /// slow their address down, as on a WebSocket.
+    async fn apply_verdict<T>(&self, verdict: impl Future<Output = Result<T, CloseReason>>) -> Result<T, CloseReason> {
         let verdict = verdict.await;
         let verdict = if self.token.is_some() { self.shares[0].delay_refusal(verdict).await } else { verdict };
         match &verdict {
@@ -73,8 +74,9 @@ impl<'r> Caller<'r> {
         verdict
     }
 
+    /// Refuses with 401 unless the caller `may`. `what` describes the token that is needed.
     async fn require(&self, may: bool, what: &str) -> Result<(), Reply> {
-        let verdict = self.judged(std::future::ready(may.then_some(()).ok_or(CloseReason::UNAUTHORIZED))).await;
+        let verdict = self.apply_verdict(std::future::ready(may.then_some(()).ok_or(CloseReason::UNAUTHORIZED))).await;
         verdict.map_err(|refusal| Reply::problem(401, refusal.why, format_args!("this needs a token {what}")))
     }
 
@@ -87,6 +89,7 @@ impl<'r> Caller<'r> {
         self.require(may, "that opens all documents with this prefix").await
     }
 
+    /// Checks what the caller may do in a document. Only an admin may address one by its id alone.
     pub(super) async fn for_document(&self, scope: ScopeId, name: Option<&str>) -> Result<Pass, Reply> {
         let rules = &self.settings.rules;
         let address = self.address;
@@ -111,7 +114,7 @@ impl<'r> Caller<'r> {
                 }
             }
         };
-        Ok(self.judged(verdict).await?)
+        Ok(self.apply_verdict(verdict).await?)
     }
 
     /// Counts the request like a connection to the document.

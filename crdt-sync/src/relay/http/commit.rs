@@ -26,7 +26,8 @@ use crate::types::{Level, NodeError};
 /// Giving up after its claim would leave a document without edits in the list, and a webhook about that.
 const LONE_CREATE_WITHIN: Duration = Duration::from_secs(10);
 
-/// Repetitions wait for this, so they find a key begun only if its request has ended in doubt.
+/// Marks a key as in use by a running commit. Repetitions wait for this, so they find a key begun only if its request
+/// has ended in doubt.
 struct KeyLock(Arc<Watch<IdempotencyKeys>>, Hash);
 
 impl Drop for KeyLock {
@@ -35,11 +36,14 @@ impl Drop for KeyLock {
     }
 }
 
-fn begun(key: IdempotencyKey) -> Hash {
+/// Returns the value that is stored in place of the patch's hash while its commit is under way: that hash, inverted.
+fn begun_marker(key: IdempotencyKey) -> Hash {
     key.patch.map(|byte| !byte)
 }
 
 impl Write {
+    /// Applies `patch` as a commit, which the document's voters put in order. The condition is checked inside the
+    /// commit. A repetition of a finished request only gets its answer again.
     pub(super) async fn commit(self, mut session: Session<Document>, level: Level, patch: Patch) -> Outcome {
         let mut _lock = None;
         if let Some(IdempotencyKey { key, .. }) = self.key {
@@ -48,12 +52,14 @@ impl Write {
         }
 
         self.wait(&mut session, level).await?;
+
+        // A key that is known has a finished commit, one in doubt, or another patch.
         let core = Arc::clone(&session.node.core);
         if let Some(new) = self.key
             && let Some(earlier) = self.keys.read(|all| all.patch_of(&new.key))
         {
             if earlier != new.patch {
-                return Err(if earlier == begun(new) { in_doubt() } else { key_reused() });
+                return Err(if earlier == begun_marker(new) { in_doubt() } else { key_reused() });
             }
             core.ask(|replica, _, _| session.inner.note_all_written(replica))?;
             return Ok(Written::replayed(&session.token().await?).reply(Results::default()));
@@ -71,7 +77,7 @@ impl Write {
             Ok(trial.map(|_| (stamp, current.exists())))
         })??;
 
-        self.store_key(&session, begun).await?;
+        self.store_key(&session, begun_marker).await?;
         let is_lone_create = !has_existed && core.read(AnyReplica::votes_alone);
         let within = if is_lone_create { self.within.max(LONE_CREATE_WITHIN) } else { self.within };
         let committed = session.commit(within, |root: &mut Edit<'_, Document>| {
@@ -83,10 +89,12 @@ impl Write {
         });
 
         let committed = committed.await;
+
+        // If the outcome is unknown, the key stays begun. Only a sure refusal frees it again.
         let refusal = match committed {
             Ok((results, current)) => {
                 if !has_existed && !self.condition.is_empty() {
-                    create(&mut session)?;
+                    ensure_exists(&mut session)?;
                 }
                 self.store_key(&session, |key| key.patch).await?;
                 return Ok(Written::new(&session.token().await?, current).reply(results));
@@ -112,7 +120,8 @@ impl Write {
         Err(refusal)
     }
 
-    /// Takes the key to the disk without an edit, as that would make the document exist.
+    /// Stores the request's idempotency key, if it has one, and waits until it is durable. `state` gives the value for
+    /// it: begun, done or unused. It makes no edit, as that would make the document exist.
     async fn store_key(&self, session: &Session<Document>, state: fn(IdempotencyKey) -> Hash) -> Result<(), Reply> {
         let (Some(key), core) = (self.key, &session.node.core) else { return Ok(()) };
         let ticket = core.ask(|replica, _, now| {
@@ -123,8 +132,9 @@ impl Write {
     }
 }
 
-/// Makes an empty edit if the commit of a create has written nothing, as a plain patch does.
-fn create(session: &mut Session<Document>) -> Result<(), Reply> {
+/// Makes an empty edit if a commit that was to create the document has written nothing, so that the document exists
+/// afterwards, as after a plain patch.
+fn ensure_exists(session: &mut Session<Document>) -> Result<(), Reply> {
     Arc::clone(&session.node.core).change(|replica, now| {
         if exists(replica.data::<Document>()) {
             return Ok(Ok(()));

@@ -13,7 +13,8 @@ const UNSUPPORTED: [&str; 4] = ["if-unmodified-since", "if-modified-since", "if-
 /// Apache and Caddy append these to the tag of an answer that they compress.
 const CODINGS: [&str; 4] = ["-gzip", "-br", "-zstd", "-deflate"];
 
-/// What conditions ask about a document. The field of the voters does not count.
+/// The facts about a document that conditions test: its entity tag, and whether it exists. The field of the voters does
+/// not count.
 #[derive(Clone, Default)]
 pub(super) struct Current {
     /// A hash of the live dots. So all replicas with the same entries have the same one.
@@ -22,11 +23,13 @@ pub(super) struct Current {
 }
 
 impl Current {
+    /// Computes the tag and the existence of a document from its whole state.
     pub(super) fn of(state: &State) -> Self {
         Self { tag: tag(&state.live(), &dots_of_voters(state)), exists: exists(state) }
     }
 
-    /// For a caller that sees only the data, which does not tell an emptied document from a new one.
+    /// Computes the same from the data alone. That does not tell an emptied document from a new one, so the caller says
+    /// whether it `has_existed`.
     pub(super) fn of_data(data: Option<&Document>, has_existed: bool) -> Self {
         let mut live = DotSet::new();
         let voters = data.map(dots_of_voters).unwrap_or_default();
@@ -40,7 +43,8 @@ impl Current {
         self.exists
     }
 
-    /// Whether this data, which shows no entry, is still that of a document that exists: one that was emptied.
+    /// Returns true if the document exists in the state `now`, and still has this tag. A caller that has seen no entry
+    /// can so tell an emptied document from a missing one.
     pub(super) fn is_emptied(&self, now: &State) -> bool {
         exists(now) && Self::of(now).tag == self.tag
     }
@@ -114,14 +118,15 @@ fn tags(headers: &HeaderMap, name: &str) -> Result<Option<Vec<String>>, Reply> {
     }
     let lines = headers.get_all(name).iter().map(|line| String::from_utf8_lossy(line.as_bytes()));
     let malformed = || Reply::bad(format_args!("`{name}` must be `*`, or tags in double quotes"));
-    split(&Vec::from_iter(lines).join(",")).map(Some).ok_or_else(malformed)
+    parse_tag_list(&Vec::from_iter(lines).join(",")).map(Some).ok_or_else(malformed)
 }
 
-/// A tag may have commas in it.
+/// Parses the value of `If-Match` or `If-None-Match` into quoted tags, or `*`. Returns `None` if it is malformed or
+/// empty. A tag may have commas in it.
 ///
 /// A proxy that compresses an answer makes its tag weak, or appends to it. This undoes both, also for `If-Match`, which RFC 9110
 /// compares strongly: the relay's tags name the data and not its bytes, so such a tag is as exact as before.
-fn split(mut text: &str) -> Option<Vec<String>> {
+fn parse_tag_list(mut text: &str) -> Option<Vec<String>> {
     if text.trim() == "*" {
         return Some(vec!["*".to_owned()]);
     }

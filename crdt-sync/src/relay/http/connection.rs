@@ -46,6 +46,10 @@ impl Api {
         Ok(unread.map(|unread| Rewound::new(unread, stream)))
     }
 
+    /// Serves HTTP/1 on `stream` until a request asks for a WebSocket, or the connection ends.
+    ///
+    /// On an upgrade, it returns the bytes of that request and all that was read after it, so that the WebSocket
+    /// library can read the handshake itself. Otherwise it returns `None`.
     async fn until_upgrade(
         self: &Arc<Self>,
         stream: &mut dyn Socket,
@@ -56,6 +60,8 @@ impl Api {
         let idle = self.settings.borrow().config.api.as_ref().map(|api| Duration::from_secs(api.idle_seconds.into()));
         let has_asked = AtomicBool::new(false);
         let head = &Head::new(self.documents.budget.buffers().empty());
+
+        // The first request must come soon. Later ones may wait for `idle`.
         let mut stays_silent = pin!(async {
             sleep(GREETING_WITHIN).await;
             if has_asked.load(Ordering::Relaxed) {
@@ -72,6 +78,8 @@ impl Api {
                     head.expect_next();
                     return ready(Ok(refusal)).boxed();
                 }
+
+                // Pass the request to the loop below, and never answer it here.
                 let _ = upgrade.try_send(head_of(&request));
                 return pending().boxed();
             }
@@ -91,6 +99,7 @@ impl Api {
             .max_headers(HEADERS_MAX)
             .serve_connection(TokioIo::new(Impatient::new(stream, head)), service);
 
+        // A shutdown lets the running request finish, and then ends the connection.
         let mut closing = self.closing.clone();
         let mut is_closing = false;
         let ended = loop {
@@ -132,6 +141,7 @@ fn refusal_of_handshake(request: &Request<Incoming>) -> Option<Response> {
     Some((status_of_invalid_handshake(&error), headers, INVALID_HANDSHAKE).into_response())
 }
 
+/// Encodes the head of a parsed request again, as it came over the wire.
 fn head_of(request: &Request<Incoming>) -> Vec<u8> {
     let mut head = format!("{} {} {:?}\r\n", request.method(), request.uri(), request.version()).into_bytes();
     for (name, value) in request.headers() {

@@ -1,4 +1,9 @@
 //! Carries out a request about one document.
+//!
+//! A request goes to the relay that owns the document, which enters it as a [`Guest`]. Before it is served, it waits
+//! for its *session* token, which names edits that the caller has seen, and for its consistency *level*. With an
+//! engine, it may also wait for the document's log in NATS ([`LogNeed`]). A write may have an idempotency key, by which
+//! a repetition is recognized and not applied again.
 
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
@@ -25,7 +30,7 @@ use crate::relay::base::budget::{Reservation, Shortage};
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::base::idempotency::{Hash, IdempotencyKey, IdempotencyKeys};
 use crate::relay::cluster::engine::LogNeed;
-use crate::relay::cluster::owner::{self, Way};
+use crate::relay::cluster::owner::{self, Location};
 use crate::relay::documents::existence::exists;
 use crate::relay::documents::open::{Guest, Who};
 use crate::relay::documents::versions::State;
@@ -42,30 +47,34 @@ pub(super) const LOG_WITHIN: Duration = Duration::from_secs(5);
 pub(super) type Outcome = Result<Reply, Reply>;
 
 impl Api {
-    /// Every request about one document comes here.
-    pub(crate) async fn about_document(&self, request: DocumentRequest) -> Reply {
-        let reply = match self.cluster.way_to(request.document(), owner::REQUEST).await {
-            Ok(Way::There(owner)) => forward::ask(owner, &request, &self.documents.budget).await,
-            Ok(_here) => self.about_own_document_with_retries(request).await,
+    /// Answers any request about one document: here if this relay owns the document, else by forwarding it to the
+    /// owner. The reply counts in the memory account until it is sent.
+    pub(crate) async fn handle_document_request(&self, request: DocumentRequest) -> Reply {
+        let reply = match self.cluster.locate(request.document(), owner::REQUEST).await {
+            Ok(Location::AtOwner(owner)) => forward::ask(owner, &request, &self.documents.budget).await,
+            Ok(_here) => self.handle_locally_with_retries(request).await,
             Err(refusal) => refusal.into(),
         };
         reply.charged_to(&self.documents.budget)
     }
 
-    pub(crate) async fn about_own_document(&self, request: DocumentRequest) -> Reply {
+    /// Answers a request about a document that this relay owns. It refines two errors whose cause only the relay knows:
+    /// a full document, and missing voters.
+    pub(crate) async fn handle_locally(&self, request: DocumentRequest) -> Reply {
         let id = request.document();
-        self.carry_out(request).await.unwrap_or_else(|problem| {
+        self.execute(request).await.unwrap_or_else(|problem| {
+            // Release a document that did not open, so that another relay can own it.
             if !self.documents.open.has(id) {
                 self.documents.rooms.forget(id);
             }
             if let Some(over) = problem.over_quota() {
                 return self.refuse_growth(id, over);
             }
-            if problem.is_no_voters() { self.no_voters() } else { problem }
+            if problem.is_no_voters() { self.explain_no_voters() } else { problem }
         })
     }
 
-    /// Tells the operator of a full document, and the caller which setting limits it.
+    /// Warns the operator of a full document, and builds the refusal that names the setting which limits it.
     fn refuse_growth(&self, id: ScopeId, over: OverQuota) -> Reply {
         let admission = &self.documents.admission;
         admission.report_full(id, over.bytes_max);
@@ -74,19 +83,24 @@ impl Api {
         if admission.is_share(over.bytes_max) { Reply::problem(413, limit.why, limit) } else { over.into() }
     }
 
-    /// Commits that have stopped are the relay's fault. Asking a relay that was set up without voters is the caller's.
-    fn no_voters(&self) -> Reply {
+    /// Builds the refusal for a request that needs voters in a document without any. Commits that have stopped are the
+    /// relay's fault (503). Asking a relay that was set up without voters is the caller's (400).
+    fn explain_no_voters(&self) -> Reply {
         let (why, have_stopped) = self.cluster.why_no_voters();
         let detail = format!("this needs voters, and the document has none: {why}");
         if have_stopped { Reply::problem(503, "no_voters", detail) } else { Reply::bad(detail) }
     }
 
-    async fn carry_out(&self, request: DocumentRequest) -> Outcome {
+    /// Parses the level and the session of a request, and performs its action: delete, read, patch, use the versions,
+    /// or adopt the state of a fork.
+    async fn execute(&self, request: DocumentRequest) -> Outcome {
         let level = level(request.level.as_deref(), request.age_ms)?;
         let id = request.document();
         let DocumentRequest { name, by_prefix, session, within_ms, action, .. } = request;
         let token = session.map_or(Ok(Token::new(id)), |token| token.parse()).map_err(bad_session)?;
         let within = Duration::from_millis(within_ms.into());
+
+        // The claim checks the document's name and its tombstone. Only a deletion may go on without it.
         let place = self.documents.claim(id, name.clone(), by_prefix).await;
         let (condition, action) = match action {
             Action::If(condition, action) => (condition, *action),
@@ -108,10 +122,10 @@ impl Api {
             Action::Read { schema } => {
                 let _place = place?;
                 let schema = schema.as_deref().map(schema::parse).transpose()?;
-                let guest = self.guest_of_existing(id, &token, LogNeed::Nothing, within).await?;
+                let guest = self.enter_existing(id, &token, LogNeed::Nothing, within).await?;
                 let budget = self.documents.budget.clone();
                 let work = guest.counted_bytes().saturating_mul(BYTES_PER_READ_BYTE);
-                let bytes = budget.for_read(guest.memory_bytes(), work)?;
+                let bytes = budget.bytes_to_reserve_for_read(guest.memory_bytes(), work)?;
                 // It waits for room now, but takes none before it has its level: that may take a minute.
                 drop(budget.reserve_capped(bytes).await?);
                 let reserve = move || budget.try_reserve(bytes);
@@ -120,16 +134,18 @@ impl Api {
             Action::Patch { body, key, majority } => {
                 let _place = place?;
                 let (patch, memory) = self.parse(&body).await?;
+
+                // A condition must be tested against all edits. At a level with a quorum, that takes a commit.
                 let is_conditional = !condition.is_empty() || patch.has_test();
                 let need = if is_conditional { LogNeed::End } else { LogNeed::ReadOnce };
-                let guest = self.guest(id, need, within).await?;
+                let guest = self.enter_document(id, need, within).await?;
                 let is_commit = level.asks_quorum() && is_conditional;
                 if !patch.only_removes() {
                     guest.room_to_grow(0).await?;
                 }
 
                 let memory = guest.charge().growth_within(memory);
-                let write = Write { condition, ..self.write(id, key, &body, majority, within)? };
+                let write = Write { condition, ..self.prepare_write(id, key, &body, majority, within)? };
                 let work = in_session(guest, token, move |session| {
                     let work = async move {
                         let _memory = memory;
@@ -150,7 +166,7 @@ impl Api {
             }
             Action::Versions(wish) => {
                 let _place = place?;
-                self.about_versions(id, wish, token, level, within).boxed().await
+                self.handle_versions_request(id, wish, token, level, within).boxed().await
             }
             Action::Adopt { state } => {
                 let _place = place?;
@@ -171,12 +187,15 @@ impl Api {
         Ok((Patch::parse(text)?, memory))
     }
 
-    /// Looks at the open document first, so that a false condition disconnects no client.
+    /// Deletes a document if `condition` holds.
+    ///
+    /// It tests the open document first, so that a false condition disconnects no client. Then it tests again while the
+    /// document is closed, as an edit may have come in between.
     async fn delete_if(&self, id: ScopeId, name: Option<String>, condition: Condition) -> Outcome {
         let check = move |state: &State| condition.check_write(&Current::of(state));
         if self.shares_documents() || self.documents.open.has(id) || !self.documents.is_new(id).await {
             let check = check.clone();
-            in_session(self.guest(id, LogNeed::End, LOG_WITHIN).await?, Token::new(id), move |session| {
+            in_session(self.enter_document(id, LogNeed::End, LOG_WITHIN).await?, Token::new(id), move |session| {
                 async move { session.node.core.read(|replica| check(replica.data::<Document>())).map(|()| Reply::DONE) }
                     .boxed()
             })
@@ -191,7 +210,7 @@ impl Api {
     }
 
     /// Prepares an edit of a document that the caller has entered. A repetition has the same key and body.
-    pub(super) fn write(
+    pub(super) fn prepare_write(
         &self,
         id: ScopeId,
         key: Option<Hash>,
@@ -207,8 +226,9 @@ impl Api {
         Ok(Write { quota, key, keys, condition: Condition::default(), majority, within })
     }
 
-    /// Does not open a document that is not stored, unless it may still come.
-    pub(super) async fn guest_of_existing(
+    /// Enters a document, but answers 404 without opening it if it is not stored and can't still arrive. It can arrive
+    /// if it is open, if other relays share documents, or if the session `token` names edits.
+    pub(super) async fn enter_existing(
         &self,
         id: ScopeId,
         token: &Token,
@@ -220,7 +240,7 @@ impl Api {
         if !may_come && !self.documents.reading.run(move || repository.has(id)).await.map_err(Reply::unavailable)?? {
             return Err(not_found());
         }
-        self.guest(id, need, within).await
+        self.enter_document(id, need, within).await
     }
 
     /// Whether other relays may have a document that this one's store lacks.
@@ -229,7 +249,12 @@ impl Api {
     }
 
     /// Enters a document, and waits until it has read the log of the engine, if there is one.
-    pub(super) async fn guest(&self, id: ScopeId, mut need: LogNeed, within: Duration) -> Result<Guest, Reply> {
+    pub(super) async fn enter_document(
+        &self,
+        id: ScopeId,
+        mut need: LogNeed,
+        within: Duration,
+    ) -> Result<Guest, Reply> {
         let Some(guest) = self.documents.open.enter(id, Who::Client).await? else {
             return Err(self.cluster.why_not_open(id).await.into());
         };
@@ -245,6 +270,7 @@ impl Api {
     }
 }
 
+/// Parses the parameters `level`, a list of names with commas, and `age_ms` into the level that satisfies all of them.
 pub(super) fn level(names: Option<&str>, age_ms: Option<u32>) -> Result<Level, Reply> {
     let unknown = "`level` must be eventual, session, bounded, quorum, linearizable, committed or stable";
     let least = age_ms.map_or(Level::eventual(), |ms| Level::bounded(Duration::from_millis(ms.into())));
@@ -262,6 +288,9 @@ pub(super) fn level(names: Option<&str>, age_ms: Option<u32>) -> Result<Level, R
     })
 }
 
+/// Reads the document at `level`, and answers with its data as JSON, its entity tag and the new session token.
+///
+/// `reserve` takes the memory for the JSON once the level is reached. If it gives none, the request is refused as busy.
 async fn read(
     mut session: Session<Document>,
     level: Level,
@@ -281,6 +310,8 @@ async fn read(
     let (data, current, _memory) =
         session.read(level, within, show).await.map_err(unread)?.value.ok_or(Shortage::Busy)?;
     let token = session.token().await?;
+
+    // Data without entries is either a missing document, or one that was emptied.
     if !current.exists() && !core.read(|replica| current.is_emptied(replica.data::<Document>())) {
         return Err(not_found());
     }
@@ -290,11 +321,13 @@ async fn read(
     Ok(Reply::json(body).with_tag(Some(tag)))
 }
 
+/// The parameters of one edit over HTTP.
 pub(super) struct Write {
     pub(super) quota: u64,
     pub(super) key: Option<IdempotencyKey>,
     pub(super) keys: Arc<Watch<IdempotencyKeys>>,
     pub(super) condition: Condition,
+    /// Whether the answer waits until a majority of the voters has the edit.
     majority: bool,
     pub(super) within: Duration,
 }
@@ -315,6 +348,8 @@ impl Written {
         Self { body: json!({ "session": token.to_string(), "replayed": true }), tag: None }
     }
 
+    /// Builds the answer to a write: its session token, the results of its operations, and the new entity tag if it has
+    /// one.
     pub(super) fn reply(mut self, results: Results) -> Reply {
         results.write(&mut self.body);
         if let Some(tag) = &self.tag {
@@ -345,6 +380,10 @@ impl Write {
         Ok(())
     }
 
+    /// Applies `edit` as a plain edit, without a commit, and waits until it is durable.
+    ///
+    /// The idempotency key and the condition are checked under the same lock as the edit. A repetition makes no edit,
+    /// and is answered as replayed.
     pub(super) async fn run(
         self,
         mut session: Session<Document>,
@@ -353,6 +392,7 @@ impl Write {
     ) -> Result<Written, Reply> {
         self.wait(&mut session, level).await?;
         let edited = Arc::clone(&session.node.core).change(|replica, now| {
+            // `None` for a new key, else whether the key was used for this same patch.
             let earlier = self.key.and_then(|new| Some(self.keys.read(|all| all.patch_of(&new.key))? == new.patch));
             if earlier == Some(false) {
                 return Ok(Err(key_reused()));
@@ -414,6 +454,7 @@ pub(super) async fn in_session(
     }
 }
 
+/// Converts the failure of a read into a reply.
 pub(super) fn unread<R>(error: ReadError<R>) -> Reply {
     match error {
         ReadError::Level(error) => Reply::bad(error),

@@ -1,4 +1,7 @@
 //! Turns one operation of a patch into calls of crdt-core's planner, so it writes what the same edit in JavaScript does.
+//!
+//! The planner collects the writes of an operation without making them. The functions here walk down the operation's
+//! path: `now` is a view of the present data at the place that they have reached, and `act` is what to do at its end.
 
 use crdt_core::plain::{Op, PlainError, PlainErrorKind, Planner, Snapshot, Stored, Type, View};
 use crdt_core::{EditError, Extent, Kind, Node, Parent, Splice, Step, Value};
@@ -44,6 +47,7 @@ fn conflict(why: impl ToString) -> Refusal {
     Refusal { is_conflict: true, is_too_large: false, place: Vec::new(), why: why.to_string() }
 }
 
+/// Adds `step` to the place that a refusal names.
 fn at(step: &Json, mut done: Done) -> Done {
     if let Err(refusal) = &mut done {
         refusal.place.push(step.clone());
@@ -67,7 +71,7 @@ impl From<EditError> for Refusal {
 
 /// Plans an operation at a path below a place.
 pub(super) fn plan(planner: &mut Planner, now: View<'_>, path: &[Json], act: Act<'_>) -> Done {
-    let [name, rest @ ..] = path else { return here(planner, now, act) };
+    let [name, rest @ ..] = path else { return plan_at_target(planner, now, act) };
     if now.kind() == Some(Kind::Tree) {
         return at(name, in_tree(planner, now, parent_of(name)?, rest, act));
     }
@@ -116,6 +120,8 @@ fn has_other_keys(data: &Snapshot) -> bool {
     }
 }
 
+/// Plans an operation one `step` below the container `now`. It handles a test, set or removal of that child itself, and
+/// goes on down the `rest` of the path for all else.
 fn below(planner: &mut Planner, now: View<'_>, step: Step, rest: &[Json], act: Act<'_>) -> Done {
     check_type(now, &step)?;
     let there = now.below(&step);
@@ -151,12 +157,16 @@ fn test(place: Option<View<'_>>, expected: &Json) -> Done {
     Err(conflict("the test has found another value"))
 }
 
-fn here(planner: &mut Planner, now: View<'_>, act: Act<'_>) -> Done {
+/// Plans `act` on the value `now`, at which the path has ended. The kind of that value decides which acts are allowed.
+fn plan_at_target(planner: &mut Planner, now: View<'_>, act: Act<'_>) -> Done {
     let within = |index: usize, end: usize| if index < end { Ok(index) } else { Err(beyond(now, index)) };
+
+    // A set may hold the same JSON value in another representation. Add and discard use that one.
     let other_spelling =
         |value: &Value| if let Stored::Leaf(set) = now.stored { set.other_spelling(value).cloned() } else { None };
     let op = match (now.kind().ok_or_else(|| conflict(NO_CONTAINER))?, act) {
         (_, Act::Test(expected)) => return test(Some(now), expected),
+        // `below` handles a set at any other place, so this is the root: each field is set by itself.
         (_, Act::Set(value)) => {
             let mut fields = value.as_object().ok_or("expected an object")?.iter();
             return fields.try_for_each(|(name, value)| plan(planner, now, &[name.as_str().into()], Act::Set(value)));

@@ -63,6 +63,8 @@ impl Op {
         }
     }
 
+    /// Estimates the work of this operation as the total size of the paths of its values. Returns `None` if a key is
+    /// too long, or a value lies too deep.
     fn weigh(&self) -> Option<usize> {
         let (path, act) = self.parts();
         let above = path
@@ -103,7 +105,8 @@ fn entry_bytes(value: &Json, depth: usize, costs: [usize; 2], is_markdown: bool)
     costs[0] + depth * costs[1] + inside
 }
 
-/// Each row of a table gets as many cells as its head has.
+/// Counts the places in a block of Markdown that can begin a block, a cell or a mark. Each row of a table gets as many
+/// cells as its head has.
 fn signs(block: &str) -> usize {
     let columns = block.lines().map(|line| line.matches('|').count()).max().unwrap_or(0);
     let written = block.bytes().filter(|byte| b"\n\r*_~`[<>-+".contains(byte)).count();
@@ -124,6 +127,8 @@ fn weigh_step(key_bytes: usize) -> Option<usize> {
     (key_bytes <= NAME_BYTES_MAX).then_some(key_bytes + STEP_WEIGHT)
 }
 
+/// Sums the weights of the paths of `value` and of all values inside it. `above` is the weight of its own path, which
+/// has `depth` steps. Returns `None` if a limit is exceeded.
 fn weigh(value: &Json, depth: usize, above: usize) -> Option<usize> {
     let inner = |key_bytes, value| weigh(value, depth + 1, above + weigh_step(key_bytes)?);
     let inside: Option<usize> = match value {
@@ -155,7 +160,8 @@ impl Patch {
         self.ops.iter().any(|op| matches!(op, Op::Test { .. }))
     }
 
-    /// Whether it leaves the document no larger, apart from tombstones.
+    /// Returns true if the patch leaves the document no larger, apart from tombstones. Such a patch need not wait for
+    /// room in memory.
     pub(super) fn only_removes(&self) -> bool {
         self.ops.iter().all(|op| match op {
             Op::Splice { value, .. } => value.as_ref().is_none_or(String::is_empty),
@@ -184,18 +190,24 @@ impl Patch {
         self.ops.iter().map(of_op).sum()
     }
 
+    /// Applies the operations in order to the edit `root`, with `stamp` as their time. Returns their conflicts and the
+    /// ids of inserted items. On an error, which names the operation, the caller drops the whole edit.
     pub(super) fn apply(&self, root: &mut Edit<'_, Document>, stamp: Timestamp) -> Result<Results, Reply> {
         let shape = schema::shape_of(&self.schema)?;
         let mut results = Results::default();
         for (number, (path, act)) in self.ops.iter().map(Op::parts).enumerate() {
+            // Plan against the data as the earlier operations have left it.
             let mut planner = Planner::default();
             let planned =
                 plan(&mut planner, View::new(&shape, root.view().map_or(Stored::Empty, Stored::Record)), path, act);
             let losses = std::mem::take(&mut planner.losses);
             let planned = planned.map(|()| planner.finish());
+
+            // Note where an insert creates its item, to look up the id once it is applied.
             let mut writes = planned.iter().flat_map(|it| &it.writes);
             let creation =
                 writes.find_map(|(place, op)| op.creation().map(|(parent, index)| (place.clone(), parent, index)));
+
             let done = planned.and_then(|planned| {
                 let applied = planned.apply_reporting(losses, root, &shape, stamp, Sweep::Nested);
                 applied.map_err(|error| Refusal { place: path.iter().rev().cloned().collect(), ..error.into() })
@@ -205,6 +217,7 @@ impl Patch {
                 let (status, code) = if is_conflict { (409, "conflict") } else { (422, "bad_patch") };
                 if is_too_large { Reply::too_large(detail) } else { Reply::problem(status, code, detail) }
             })?;
+
             results.add_conflicts(number, &shape, &conflicts)?;
             if matches!(act, Act::Insert(..)) {
                 let now = View::new(&shape, root.view().map_or(Stored::Empty, Stored::Record));

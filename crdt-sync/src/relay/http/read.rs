@@ -4,7 +4,8 @@ use crdt_core::plain::{Shape, Stored, Type, View};
 use crdt_core::{Document, Migration};
 use serde_json::Value as Json;
 
-/// Without a schema, the stored kinds decide.
+/// Converts a document to JSON by `schema`. Without one, the stored kinds decide. The fields that the library keeps for
+/// voters and migrations are left out.
 pub(super) fn document(document: &Document, schema: Option<&Shape>) -> Json {
     let mut json = shown(View::new(schema.unwrap_or(&Shape::new(Type::Any)), Stored::Record(document)));
     if let Json::Object(fields) = &mut json {

@@ -59,6 +59,7 @@ impl Reply {
         self.tag.as_deref()
     }
 
+    /// Returns the details if this reply is a refusal by the document's quota.
     pub(super) fn over_quota(&self) -> Option<OverQuota> {
         self.over_quota.as_deref().copied()
     }
@@ -67,7 +68,8 @@ impl Reply {
         self.status == 200
     }
 
-    /// Whether the store of the document has failed, or the document was closed under the request.
+    /// Returns true if this reply says that the document's store has failed, or that the document was closed under the
+    /// request. A read may succeed if it is repeated then.
     pub(super) fn is_store_failure(&self) -> bool {
         let is_meant =
             |problem: Json| problem["code"] == CloseReason::STORE_FAILED.why || problem["code"] == "unavailable";
@@ -98,11 +100,13 @@ impl Reply {
         Self::problem(400, "bad_request", detail)
     }
 
-    /// Only the cluster knows the reason, so [`is_no_voters`](Self::is_no_voters) finds this again.
+    /// Builds a provisional refusal for a document without voters. Only the cluster knows the reason, so the handler of
+    /// the request finds this reply with [`is_no_voters`](Self::is_no_voters), and replaces it.
     pub(super) fn no_voters() -> Self {
         Self::bad(LevelError::NoVoters)
     }
 
+    /// Returns true if this is the provisional refusal of [`no_voters`](Self::no_voters).
     pub(super) fn is_no_voters(&self) -> bool {
         self.body == Self::no_voters().body
     }

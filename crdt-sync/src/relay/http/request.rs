@@ -121,7 +121,7 @@ pub(super) async fn delete(call: &Call, caller: &Caller<'_>, mut query: Query) -
     Ok(DocumentRequest { action, ..request })
 }
 
-/// Also returns the memory of its body.
+/// Authorises a patch, and reads its parameters and its body. Also returns the memory that the body holds.
 pub(super) async fn patch(
     call: &Call,
     caller: &mut Caller<'_>,
@@ -149,7 +149,7 @@ pub(super) async fn patch(
     Ok((DocumentRequest { action, ..request }, memory))
 }
 
-/// Each user has keys of their own.
+/// Hashes the request's `Idempotency-Key` together with the user, so that each user has keys of their own.
 pub(super) fn key(head: &Parts, user: Option<&str>) -> Result<Option<Hash>, Reply> {
     let Some(key) = head.headers.get("idempotency-key") else { return Ok(None) };
     let key = key.to_str().ok().filter(|key| (1..=255).contains(&key.len()));

@@ -18,7 +18,8 @@ pub(super) struct Results {
 }
 
 impl Results {
-    /// Adds the conflicts of the operation with this index.
+    /// Adds a JSON report for each conflict of the operation with the index `op`. A conflict is a part of it that did
+    /// not take effect as written. Fails if all reports together get too large.
     pub(super) fn add_conflicts(&mut self, op: usize, shape: &Shape, conflicts: &[Conflict]) -> Result<(), Reply> {
         for conflict in conflicts {
             let kind = match conflict.kind {
@@ -42,6 +43,7 @@ impl Results {
         Ok(())
     }
 
+    /// Adds the fields `ids` and `conflicts` to the body of the answer, unless they are empty.
     pub(super) fn write(self, body: &mut Json) {
         if !self.ids.is_empty() {
             body["ids"] = self.ids.into();
@@ -52,7 +54,8 @@ impl Results {
     }
 }
 
-/// Spells the path as an operation does, which has `"data"` between a node and its content.
+/// Converts the path of a conflict to JSON in the form that operations use, which has `"data"` between a tree's node
+/// and its content. An item that has no id yet appears as `null`.
 fn path_of(conflict: &Conflict, root: &Shape) -> Vec<Json> {
     let mut path = Vec::new();
     let mut shape = Some(root);

@@ -11,20 +11,22 @@ use super::versions::request::Wish;
 const RETRIES_MAX: usize = 2;
 
 impl Api {
-    pub(super) async fn about_own_document_with_retries(&self, request: DocumentRequest) -> Reply {
+    /// Answers a request about a document that this relay owns. A read is repeated if it fails while the store switches
+    /// between writable and read-only. A write is tried only once.
+    pub(super) async fn handle_locally_with_retries(&self, request: DocumentRequest) -> Reply {
         let is_read = matches!(
             request.action,
             Action::Read { .. }
                 | Action::Versions(Wish::List | Wish::View { .. } | Wish::Encode { .. } | Wish::Diff { .. })
         );
         for _ in 0..if is_read { RETRIES_MAX } else { 0 } {
-            let reply = Box::pin(self.about_own_document(request.clone())).await;
+            let reply = Box::pin(self.handle_locally(request.clone())).await;
             if !reply.is_store_failure()
                 || !self.documents.repository.run(|repository| Ok(repository.is_disrupted())).await.unwrap_or(false)
             {
                 return reply;
             }
         }
-        self.about_own_document(request).await
+        self.handle_locally(request).await
     }
 }

@@ -141,17 +141,17 @@ async fn read(call: Call, query: Query) -> Outcome {
     let mut caller = call.caller()?;
     let request = request::read(&call, &mut caller, query).await?;
     let condition = Condition::parse(&call.head.headers)?;
-    Ok(condition.check_read(call.api().about_document(request).await))
+    Ok(condition.check_read(call.api().handle_document_request(request).await))
 }
 
 async fn patch(call: Call, query: Query, body: Body) -> Outcome {
     let mut caller = call.caller()?;
     let (request, _memory) = request::patch(&call, &mut caller, query, body).await?;
-    Ok(call.api().about_document(request).await)
+    Ok(call.api().handle_document_request(request).await)
 }
 
 async fn delete(call: Call, query: Query) -> Outcome {
     let caller = call.caller()?;
     let request = request::delete(&call, &caller, query).await?;
-    Ok(call.api().about_document(request).await)
+    Ok(call.api().handle_document_request(request).await)
 }

@@ -75,7 +75,8 @@ impl Api {
         Reply::ok(&status)
     }
 
-    /// What the status pages of other relays show of this one, too.
+    /// Builds this relay's short status as JSON: readiness, warnings, memory and counts. The status pages of the other
+    /// relays show it, too. If the store hangs, it reports that after two seconds.
     async fn summary(&self) -> Json {
         let asked = async {
             let kept = self.documents.repository.run(Repository::count).await.ok();

@@ -1,4 +1,5 @@
-//! Two wrappers of a socket.
+//! Two wrappers of a socket for HTTP: one replays the bytes of an upgrade request, and one bounds stalled writes and
+//! the memory of request heads.
 
 use std::io;
 use std::pin::Pin;
@@ -21,6 +22,7 @@ pub(crate) struct Rewound<T> {
 }
 
 impl<T> Rewound<T> {
+    /// Wraps a socket so that reads return `unread` first.
     pub(super) fn new(unread: Vec<u8>, socket: T) -> Self {
         Self { unread, socket }
     }
@@ -60,10 +62,12 @@ pub(super) struct Impatient<'s> {
 }
 
 impl<'s> Impatient<'s> {
+    /// Wraps a socket so that stalled writes time out, and all that is read is reported to `head`.
     pub(super) fn new(socket: &'s mut dyn Socket, head: &'s Head) -> Self {
         Self { socket, head, stalled: None }
     }
 
+    /// Passes on the result of a write, but fails once writes have been pending for `WRITE_WITHIN`.
     fn watch<R>(&mut self, cx: &mut Context<'_>, polled: Poll<io::Result<R>>) -> Poll<io::Result<R>> {
         if polled.is_ready() {
             self.stalled = None;

@@ -1,4 +1,7 @@
 //! Carries out a request about the versions of a document.
+//!
+//! A version is a saved past state of the document. A [`Wish`] says what to do with the versions. To *erase* is to take
+//! deleted data out of them for good, and a *fork* is a new document that adopts the state of one.
 
 mod json;
 pub(super) mod request;
@@ -36,8 +39,9 @@ const TO_EDIT: usize = 6;
 const FORK_COPIES: usize = 8;
 
 impl Api {
-    /// First waits as a read does.
-    pub(super) async fn about_versions(
+    /// Performs a request about the versions of a document. It first waits for the session `token` and the `level`, as
+    /// a read does.
+    pub(super) async fn handle_versions_request(
         &self,
         document: ScopeId,
         wish: Wish,
@@ -47,7 +51,7 @@ impl Api {
     ) -> Outcome {
         let writes = matches!(wish, Wish::Save { .. } | Wish::Erase { .. } | Wish::Restore { .. });
         let need = if writes { LogNeed::ReadOnce } else { LogNeed::Nothing };
-        let guest = self.guest_of_existing(document, &token, need, within).await?;
+        let guest = self.enter_existing(document, &token, need, within).await?;
         in_session(guest.clone(), token.clone(), move |mut session| {
             async move { session.read(level, within, |_| Reply::DONE).await.map(|answer| answer.value).map_err(unread) }
                 .boxed()
@@ -57,10 +61,16 @@ impl Api {
         let history = guest.history.clone().ok_or(Trouble::Off)?;
         match wish {
             Wish::List => {
-                history.with_archive(|store| Ok(Reply::ok(&json!({ "versions": listed(store, &store.read()?) })))).await
+                history
+                    .with_archive(|store| {
+                        Ok(Reply::ok(&json!({ "versions": versions_as_json(store, &store.read()?) })))
+                    })
+                    .await
             }
             Wish::Save { name } => history.with_store(move |store| save(store, name.as_deref())).await,
-            Wish::View { id, schema } => history.with_store(move |store| show(store, id, schema.as_deref())).await,
+            Wish::View { id, schema } => {
+                history.with_store(move |store| read_version(store, id, schema.as_deref())).await
+            }
             Wish::Encode { id } => {
                 history.with_archive(move |store| Ok(Reply::bytes(&view(&store.read()?, id)?.encode()))).await
             }
@@ -74,13 +84,14 @@ impl Api {
             }
             Wish::DeleteAll => history.with_archive(|store| Ok(store.delete_all().map(|()| Reply::DONE)?)).await,
             Wish::Erase { path, force, schema } => {
+                // First erase what the document itself still hides, and then what only its versions have.
                 let shape = schema.as_ref().map_or(Ok(Shape::new(Type::Any)), schema::shape_of)?;
                 let kept = Arc::new(OnceLock::new());
                 let _memory = history.with_memory(TO_COMPARE, |_, memory| Ok::<_, Reply>(memory)).await?;
-                sweep(
+                erase_hidden_data(
                     guest,
                     token,
-                    self.write(document, None, "", false, within)?,
+                    self.prepare_write(document, None, "", false, within)?,
                     (shape, path.clone()),
                     Arc::clone(&kept),
                 )
@@ -92,14 +103,17 @@ impl Api {
                 Ok(Reply::ok(&kept.into_iter().chain([("erased", count.into())]).collect()))
             }
             Wish::Restore { id, except, key, majority } => {
-                let write = self.write(document, key, &json!(["restore", id, except]).to_string(), majority, within)?;
+                let write =
+                    self.prepare_write(document, key, &json!(["restore", id, except]).to_string(), majority, within)?;
                 // A repetition makes no edit, and its version may be gone.
                 let (old, memory) = if write.is_repeated() {
                     None
                 } else {
                     Some(
                         history
-                            .with_memory(TO_EDIT, move |store, memory| restorable(store, id).map(|old| (old, memory)))
+                            .with_memory(TO_EDIT, move |store, memory| {
+                                prepare_restore(store, id).map(|old| (old, memory))
+                            })
                             .await?,
                     )
                 }
@@ -111,7 +125,8 @@ impl Api {
         }
     }
 
-    /// Makes a state the content of a new document.
+    /// Completes a fork: makes `state`, an encoded version in base64, the content of a new document. Fails with 409 if
+    /// that document exists.
     pub(super) async fn adopt(&self, document: ScopeId, state: String) -> Outcome {
         let budget = &self.documents.budget;
         // However small its entries are, the state was that of a document which a relay could hold.
@@ -121,8 +136,9 @@ impl Api {
         let state = self.documents.versions.threads.run(decode).await.ok().flatten();
         let state =
             state.ok_or_else(|| Reply::unavailable("the relay that runs the new document can't read the version"))?;
+
         let quota = self.settings.borrow().config.document_bytes_max;
-        let guest = self.guest(document, LogNeed::End, LOG_WITHIN).await?;
+        let guest = self.enter_document(document, LogNeed::End, LOG_WITHIN).await?;
         let _growth = guest.charge().growth_within(memory);
         in_session(guest, Token::new(document), move |mut session| {
             let adopt = async move {
@@ -140,51 +156,58 @@ impl Api {
     }
 }
 
-fn listed(store: &VersionStore, saved: &Saved) -> Vec<Json> {
+/// Lists the saved versions as JSON, each with the users who have edited since the one before.
+fn versions_as_json(store: &VersionStore, saved: &Saved) -> Vec<Json> {
     json::versions(saved, &store.node.core.read(|replica| json::authors(replica.data::<Document>())))
 }
 
 fn save(store: &mut VersionStore, name: Option<&str>) -> Outcome {
-    let saved = store.save(&store.present()?, name)?;
-    Ok(Reply::ok(&listed(store, &saved).pop().unwrap_or_default()))
+    let saved = store.save(&store.durable_state()?, name)?;
+    Ok(Reply::ok(&versions_as_json(store, &saved).pop().unwrap_or_default()))
 }
 
 fn view(saved: &Saved, id: u64) -> Result<State, Reply> {
     saved.view(id).ok_or_else(|| no_version(id))
 }
 
-fn show(store: &VersionStore, id: u64, schema: Option<&str>) -> Outcome {
+/// Answers with the data of the version `id` as JSON, read by `schema` if there is one.
+fn read_version(store: &VersionStore, id: u64, schema: Option<&str>) -> Outcome {
     let schema = schema.map(schema::parse).transpose()?;
     let state = view(&store.read()?, id)?;
-    let lacked = fields_lacked(&state, &store.present()?, schema.as_ref());
-    Ok(with_skipped(("data", read::document(&state, schema.as_ref())), &lacked))
+    let lacked = fields_lacked(&state, &store.durable_state()?, schema.as_ref());
+    Ok(reply_with_skipped(("data", read::document(&state, schema.as_ref())), &lacked))
 }
 
-/// The fields that a migration has filled between two states. The relay cannot run it, so it does not know their earlier content.
+/// Lists the fields that a migration has filled between two states. The relay cannot run migrations, so it does not
+/// know the earlier content of those fields, and reports them as skipped.
 fn fields_lacked(earlier: &State, later: &State, schema: Option<&Shape>) -> Vec<Path> {
     Migration::fields_lacked(earlier, later, schema.unwrap_or(&Shape::new(Type::Any)), &[])
 }
 
-fn with_skipped(answer: (&str, Json), skipped: &[Path]) -> Reply {
+/// Builds a reply with the field `answer`, and with a field `skipped` if any paths were skipped.
+fn reply_with_skipped(answer: (&str, Json), skipped: &[Path]) -> Reply {
     let skipped = (!skipped.is_empty()).then(|| ("skipped", json::paths(skipped)));
     Reply::ok(&skipped.into_iter().chain([answer]).collect())
 }
 
+/// Answers with the changes from the version `from` to the version `to`, or to the present state. Changes in fields
+/// that a migration has filled are left out, and named as skipped.
 fn diff(store: &VersionStore, from: u64, to: Option<u64>) -> Outcome {
     let saved = store.read()?;
     let from = view(&saved, from)?;
-    let to = to.map_or_else(|| Ok(store.present()?), |to| view(&saved, to))?;
+    let to = to.map_or_else(|| Ok(store.durable_state()?), |to| view(&saved, to))?;
     check_difference(&from, &to)?;
     let lacked = [fields_lacked(&from, &to, None), fields_lacked(&to, &from, None)].concat();
     let mut changes = from.changes_to(&to);
     changes.retain(|change| !lacked.iter().any(|field| change.path.starts_with(field)));
-    Ok(with_skipped(("changes", json::changes(&changes)), &lacked))
+    Ok(reply_with_skipped(("changes", json::changes(&changes)), &lacked))
 }
 
-/// Saves the present first, as a relay has no undo.
-fn restorable(store: &mut VersionStore, id: u64) -> Result<State, Reply> {
+/// Returns the state of the version `id`, if it can be restored. It saves the present state first, as a relay has no
+/// undo.
+fn prepare_restore(store: &mut VersionStore, id: u64) -> Result<State, Reply> {
     let old = view(&store.read()?, id)?;
-    let present = store.present()?;
+    let present = store.durable_state()?;
     // As after a rescue. They may still arrive, and would then be there twice.
     if !old.seen().is_subset(present.seen()) {
         return Err(Reply::problem(409, "conflict", "the version has edits that the document lacks; fork it instead"));
@@ -213,8 +236,9 @@ async fn restore(guest: Guest, token: Token, write: Write, old: Option<State>, e
     .await
 }
 
-/// Takes hidden data out of the document, and notes where some may stay.
-async fn sweep(
+/// Edits the document to remove data that it still holds but no longer shows, at and below the path `below`. `kept`
+/// receives the paths where some of that may stay.
+async fn erase_hidden_data(
     guest: Guest,
     token: Token,
     write: Write,
@@ -222,7 +246,7 @@ async fn sweep(
     kept: Arc<OnceLock<Vec<Path>>>,
 ) -> Outcome {
     in_session(guest, token, move |session| {
-        let sweep = async move {
+        let erase_hidden_data = async move {
             // Even an empty edit would create it.
             if !session.node.core.read(|replica| exists(replica.data::<Document>())) {
                 return Ok(Reply::DONE);
@@ -236,7 +260,7 @@ async fn sweep(
             });
             written.await.map(|_| Reply::DONE)
         };
-        sweep.boxed()
+        erase_hidden_data.boxed()
     })
     .await
 }
@@ -276,6 +300,8 @@ fn check_difference(one: &State, other: &State) -> Result<(), Reply> {
     check_weight(one, &other.live()).and_then(|()| check_weight(other, &one.live()))
 }
 
+/// Refuses data whose entries, apart from those in `without`, would exceed [`WEIGHT_MAX`] when each is copied with its
+/// path.
 fn check_weight(data: &Document, without: &DotSet) -> Result<(), Reply> {
     let mut weight = 0;
     data.visit(&mut |dots, place| {

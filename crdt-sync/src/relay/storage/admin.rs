@@ -234,7 +234,8 @@ impl KeptDocument {
     }
 }
 
-/// Writes what is left of a document to a new file.
+/// Writes the readable entries of a damaged document to a new file in `folder`, from which they can be salvaged later.
+/// Returns its path, and the number of live entries in it.
 fn set_aside(folder: &Path, document: ScopeId, remains: &[Vec<u8>]) -> Stored<Rescued> {
     create_folder(folder)?;
     let entries = replayed(remains)?.loaded().live().len() as usize;

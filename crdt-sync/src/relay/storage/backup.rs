@@ -1,4 +1,7 @@
 //! Copies of all documents of a data folder: backups, restores, and a new store in the place of a damaged one.
+//!
+//! A backup is a SQLite file with the tables of a store. A [`Moved`] is one document in memory on its way between two
+//! stores: its entries, its claims (its name and its users' ids) and its versions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -87,7 +90,9 @@ impl Moved {
     }
 }
 
-/// Adds a document to a backup, and returns whether its versions are damaged. The inner error is that of reading it.
+/// Adds a document to a backup, and returns whether its versions are damaged.
+///
+/// The inner error is that of reading the document, after which the backup can go on. The outer one is that of writing.
 fn copy(from: &dyn Reading, to: &mut Tables<'_>, document: ScopeId) -> Stored<Stored<bool>> {
     if from.size(document) <= COMPACTED_BYTES_MAX {
         return match Moved::read(from, document) {
@@ -96,6 +101,7 @@ fn copy(from: &dyn Reading, to: &mut Tables<'_>, document: ScopeId) -> Stored<St
         };
     }
 
+    // A large document is streamed, so that it need not fit in memory.
     let mut versions = None;
     let mut claims = None;
     let read = to.create_from(document, |each| {
@@ -116,7 +122,7 @@ impl RelayConfig {
     /// # Errors
     /// If there is no store, a file of that name exists or can't be written, or a document or its versions are damaged.
     pub fn backup(&self, to: impl AsRef<Path>) -> Result<usize, StorageError> {
-        let (new, BackedUp { written, left_out, damaged_versions }) = self.copy_beside(to.as_ref())?;
+        let (new, BackedUp { written, left_out, damaged_versions }) = self.write_unnamed_backup(to.as_ref())?;
         left_out.into_values().next().map_or(Ok(()), Err)?;
         damaged_versions.first().map_or(Ok(()), |document| Err(super::damaged_versions(*document)))?;
         new.take_name(to.as_ref()).map(|()| written).map_err(at(to.as_ref()))
@@ -127,11 +133,13 @@ impl RelayConfig {
     /// # Errors
     /// If there is no store, a file of that name exists or can't be written, or what the documents share is damaged.
     pub fn backup_intact(&self, to: impl AsRef<Path>) -> Result<BackedUp, StorageError> {
-        let (new, backed_up) = self.copy_beside(to.as_ref())?;
+        let (new, backed_up) = self.write_unnamed_backup(to.as_ref())?;
         new.take_name(to.as_ref()).map(|()| backed_up).map_err(at(to.as_ref()))
     }
 
-    fn copy_beside(&self, to: &Path) -> Result<(Unnamed, BackedUp), StorageError> {
+    /// Writes a backup to a temporary file beside `to`, and reports what it holds and lacks. The caller decides by that
+    /// report whether the file gets its name.
+    fn write_unnamed_backup(&self, to: &Path) -> Result<(Unnamed, BackedUp), StorageError> {
         let store = self.store();
         if to.exists() {
             return Err(at(to)(io::Error::new(io::ErrorKind::AlreadyExists, "a backup overwrites no file")));
@@ -159,6 +167,7 @@ impl RelayConfig {
                 backup.set_origins(&all_stores(folder))?;
             }
 
+            // The store's copy of a document replaces one that was taken from a file above.
             let mut copy_all = |from: &dyn Reading| {
                 for document in from.documents()? {
                     unread.remove(&document);
@@ -323,7 +332,8 @@ impl RelayConfig {
     }
 }
 
-/// Reads a backup. A rebuild can't mend one, so its damage gets other advice than that of a store.
+/// Opens a backup and calls `f` with it. If the backup is damaged, the error's advice to rebuild is replaced, as that
+/// helps only a store.
 fn read_backup<R>(path: &Path, f: impl FnOnce(&Moment<'_>) -> Result<R, StorageError>) -> Result<R, StorageError> {
     look(path, f).map_err(|error| {
         let what = match error.fault() {
@@ -342,6 +352,8 @@ fn find(backup: &dyn Reading, called: &str) -> Stored<ScopeId> {
     Ok(found.ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("it has no document `{called}`")))?)
 }
 
+/// Copies all that can be read from the damaged store at `path` into a new one, swaps the two files, and reports what
+/// was lost. A document that can't be replayed becomes an empty one.
 fn rebuild(path: &Path) -> Stored<Rebuilt> {
     let _lock = file::lock(path)?;
     let mut rebuilt = Rebuilt { copied: 0, lost: None, damaged: Vec::new(), set_aside: free_name(path)? };
@@ -350,6 +362,8 @@ fn rebuild(path: &Path) -> Stored<Rebuilt> {
         let had = Tables::read(&old).map(|old| old.state.documents).ok();
         let (old, mut new) = (Tables::of_damaged(&old)?, Tables::write(connection)?);
         let (tails, _) = old.tails();
+
+        // Copy each document of which any trace is left. Errors that are no damage stop the rebuild.
         for document in old.traces(&tails) {
             let content = match old.replay(document, &tails) {
                 Ok(replay) => replay.content(),
@@ -365,6 +379,7 @@ fn rebuild(path: &Path) -> Stored<Rebuilt> {
                 .write(&mut new, document)?;
         }
 
+        // Keep the deletions, and the webhooks that are still due.
         old.tombstones().0.into_iter().try_for_each(|document| match new.head(document)? {
             None => new.tombstone(document, None),
             Some(_) => Ok(()),

@@ -22,7 +22,8 @@ pub(crate) struct Catalog<'s> {
 }
 
 impl Catalog<'_> {
-    /// The received dots and the frontier of a stored document. A damaged one has none.
+    /// Reads which edits a stored document has, without loading its data: its received dots and its frontier. Returns
+    /// `None` if the store lacks it. For one that is damaged or of a newer release, both sets are empty.
     pub(crate) fn peek(&self, document: ScopeId) -> Stored<Option<(DotSet, DotSet)>> {
         let mut sets = Replay::default();
         // Without the rows and the log, a document of any size fits in memory.

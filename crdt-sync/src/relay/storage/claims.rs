@@ -63,6 +63,7 @@ impl Claims {
         self.ids.iter().rfind(|(other, _)| *other == id).map(|(_, user)| *user)
     }
 
+    /// Gives a replica id to a user, or frees it with `None`. At a limit, the id that was unused longest is freed.
     pub(crate) fn set_owner(&mut self, id: ReplicaId, owner: Option<User>) {
         self.is_unsaved |= self.owner(id) != owner;
         let id = u128::from_be_bytes(id.to_bytes());

@@ -96,6 +96,8 @@ impl Files {
         Ok(self.set_aside()?)
     }
 
+    /// Moves the document's file to the folder `migrated`, and puts the stub in its place. The stub replaces it by a
+    /// rename, so the path is never missing, even after a crash.
     fn set_aside(&self) -> io::Result<()> {
         // The file is an older copy from now on. If it is ever put back, nothing may vouch for it.
         forget_memo(&self.store);

@@ -76,6 +76,7 @@ impl RelayConfig {
     }
 }
 
+/// Writes one line to the file `name` in `folder`, atomically and durably: it syncs a temporary file, and renames that.
 pub(crate) fn write_file(folder: &Path, name: &str, line: &dyn std::fmt::Display) -> io::Result<()> {
     create_folder(folder)?;
     let new = folder.join(format!("{name}.new"));

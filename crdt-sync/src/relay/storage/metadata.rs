@@ -53,13 +53,15 @@ impl SharedMetadata {
 }
 
 impl Metadata {
-    /// Takes its own part, and returns that of the replica.
+    /// Takes the idempotency keys out of a loaded document, notes its frontier, and returns the rest for the replica.
     pub(crate) fn load(&mut self, mut loaded: Loaded) -> Loaded {
         self.frontier.clone_from(&loaded.frontier);
         self.keys.update(|keys| keys.load(&mut loaded));
         loaded
     }
 
+    /// Adds the waiting idempotency keys to `batches`. Returns what else goes into that write: the name of a new
+    /// document, and the webhook if its data has changed.
     pub(crate) fn write(&mut self, batches: &mut [Batch], is_new: bool) -> WriteMetadata {
         self.keys.update(|keys| batches.iter_mut().for_each(|batch| keys.write(batch)));
         if let Some(frontier) = batches.iter().rev().find_map(|batch| batch.frontier.as_ref()) {

@@ -27,7 +27,7 @@ pub(super) const NO_ROOM: &str = "the data folder has no room or can't be writte
 /// Closes the replica of a document.
 type Close = Box<dyn FnOnce(StorageFault) + Send>;
 
-/// Fails unless the disk takes a small file beside the store.
+/// Tests whether the disk has room, by writing and removing a small file beside the store.
 pub(super) fn check_room(store: &Path) -> io::Result<()> {
     let probe = store.with_extension("probe");
     remove_if_there(&probe)?;
@@ -57,7 +57,8 @@ pub(crate) struct ReadOnlyDocument {
 }
 
 impl Fallback {
-    /// Returns the read-only backend, and opens it if necessary.
+    /// Returns the read-only backend for the store at `path`, and opens it if necessary. `why` is the writer's failure,
+    /// for the log. With `may_spend_reserve`, it may use the disk space that is set aside for deletions.
     pub(super) fn start(&self, path: &Path, why: &StorageFault, may_spend_reserve: bool) -> Stored<Arc<dyn Backend>> {
         if let Some(current) = self.current.read(Clone::clone) {
             return Ok(Arc::clone(&current.backend));
@@ -79,43 +80,52 @@ impl Fallback {
         Ok(backend)
     }
 
-    /// Closes the copies, so that their documents can be opened for writing.
+    /// Leaves the read-only mode, if it is active: closes the copies and their backend, so that the documents can be
+    /// opened for writing.
     pub(super) fn end(&self) {
         let Some(ended) = self.current.update(Option::take) else { return };
         info!("the store is opened for writing again");
         self.note_disruption();
-        ended.documents.update(Option::take).into_iter().flatten().for_each(|(_, close)| close(reopened()));
+        ended.documents.update(Option::take).into_iter().flatten().for_each(|(_, close)| close(must_reopen()));
         ended.backend.close();
     }
 
+    /// Returns true while the store is read-only.
     pub(super) fn is_active(&self) -> bool {
         self.current.read(Option::is_some)
     }
 
+    /// Records that the writer has just failed or come back, either of which closes all open documents.
     pub(super) fn note_disruption(&self) {
         self.disrupted_at.update(|at| *at = Some(Instant::now()));
     }
 
-    /// Whether open documents may have failed through no fault of their own.
+    /// Returns true while the store is read-only, and for [`RECOVERY`] after a disruption. Open documents may then have
+    /// failed through no fault of their own, so a read is worth repeating.
     pub(super) fn is_disrupted(&self) -> bool {
         self.is_active() || self.disrupted_at.read(|at| at.is_some_and(|at| at.elapsed() < RECOVERY))
     }
 
-    /// Returns the mark for a document of this backend, if that is the read-only one.
-    pub(super) fn document(&self, backend: &Arc<dyn Backend>, id: ScopeId) -> Option<Arc<ReadOnlyDocument>> {
+    /// Returns the mark for a document that is opened on `backend`, or `None` if that is not the read-only one.
+    pub(super) fn mark_document(&self, backend: &Arc<dyn Backend>, id: ScopeId) -> Option<Arc<ReadOnlyDocument>> {
         let store = self.current.read(Clone::clone).filter(|store| Arc::ptr_eq(&store.backend, backend))?;
         Some(Arc::new(ReadOnlyDocument { store, id }))
     }
 }
 
 impl ReadOnlyDocument {
-    /// Calls `close` when there is room again.
+    /// Registers `close` to be called when the disk has room again. If the read-only mode has ended already, it is
+    /// called at once.
     pub(crate) fn on_room(&self, close: Close) {
         let mut close = Some(close);
-        self.store
-            .documents
-            .update(|all| all.iter_mut().for_each(|all| all.extend(close.take().map(|it| (self.id, it)))));
-        close.into_iter().for_each(|close| close(reopened()));
+        self.store.documents.update(|documents| {
+            if let Some(documents) = documents {
+                documents.extend(close.take().map(|close| (self.id, close)));
+            }
+        });
+        if let Some(close) = close {
+            close(must_reopen());
+        }
     }
 }
 
@@ -125,10 +135,12 @@ impl Drop for ReadOnlyDocument {
     }
 }
 
-pub(super) fn refusal() -> StorageFault {
+/// Returns the error for a write to a read-only document.
+pub(super) fn write_refusal() -> StorageFault {
     io::Error::new(io::ErrorKind::StorageFull, NO_ROOM).into()
 }
 
-fn reopened() -> StorageFault {
+/// Returns the error that closes a read-only document once the disk has room again.
+fn must_reopen() -> StorageFault {
     io::Error::other("the document was read-only, and has to be opened again").into()
 }

@@ -2,6 +2,10 @@
 //!
 //! A document is stored from its first edit on, so whoever only looks leaves nothing behind. Where this relay votes, it is stored
 //! from the first promise on: a vote that is forgotten may decide twice.
+//!
+//! The *backend* is the SQLite file or the PostgreSQL database that holds all documents. A [`Store`] is one document's
+//! access to it. A *tenure* proves that this relay owns a document in a shared database. A *tombstone* marks a document
+//! that was deleted for good. The *reserve* is disk space that is set aside, so that a deletion works on a full disk.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -38,7 +42,7 @@ pub(crate) struct Repository {
     /// It is opened when it is needed, and again after it has failed.
     backend: Mutex<Option<Arc<dyn Backend>>>,
     fallback: Fallback,
-    /// In the place of both.
+    /// The database, if relays share one. It replaces `backend` and `fallback`.
     shared: Option<Leased>,
     is_closed: AtomicBool,
     has_failed: AtomicBool,
@@ -57,10 +61,12 @@ pub(crate) struct Repository {
 impl Repository {
     pub(crate) fn new(folder: PathBuf, documents_max: usize) -> std::io::Result<Self> {
         let unmigrated = Watch::new(files::list(&folder)?.into_iter().collect());
-        Ok(Self { unmigrated, ..Self::with(None, folder, documents_max) })
+        Ok(Self { unmigrated, ..Self::from_parts(None, folder, documents_max) })
     }
 
-    pub(crate) fn with(shared: Option<Leased>, folder: PathBuf, documents_max: usize) -> Self {
+    /// Creates a repository on the database `shared`, or else on the data folder. It opens nothing, and does not look
+    /// for files of earlier releases.
+    pub(crate) fn from_parts(shared: Option<Leased>, folder: PathBuf, documents_max: usize) -> Self {
         Self {
             path: if shared.is_some() { Path::new(DATABASE).into() } else { file::path_in(&folder).into() },
             unmigrated: Watch::default(),
@@ -79,7 +85,7 @@ impl Repository {
         }
     }
 
-    pub(crate) fn follow(&self, config: &RelayConfig) {
+    pub(crate) fn apply_config(&self, config: &RelayConfig) {
         self.metadata.follow(config);
         self.overwrites.store(config.versions.is_some(), Ordering::SeqCst);
     }
@@ -93,14 +99,14 @@ impl Repository {
     }
 
     pub(crate) fn find(&self, document: ScopeId) -> Result<Owner, StorageError> {
-        self.named(
+        self.with_path(
             self.shared.as_ref().ok_or(StorageFault::Unsupported)?.backend().and_then(|backend| backend.find(document)),
         )
     }
 
     /// Keeps other relays from a document. That takes nothing in a data folder.
     pub(crate) fn own(&self, document: ScopeId) -> Result<Option<Tenure>, StorageError> {
-        self.named(self.shared.as_ref().map(|shared| shared.backend()?.own(document)).transpose())
+        self.with_path(self.shared.as_ref().map(|shared| shared.backend()?.own(document)).transpose())
     }
 
     /// What was read under one lease must not be written under the next.
@@ -112,20 +118,23 @@ impl Repository {
         &self.folder
     }
 
-    pub(super) fn named<T>(&self, outcome: Stored<T>) -> Result<T, StorageError> {
+    /// Adds the path of the store to an error, so that its message names the place.
+    pub(super) fn with_path<T>(&self, outcome: Stored<T>) -> Result<T, StorageError> {
         outcome.map_err(|fault| StorageError::from(fault).at(&*self.path))
     }
 
-    /// Opens the backend, or makes it. On a full disk, it is read-only.
+    /// Returns the backend, and opens or creates it if necessary. On a full disk, it is read-only.
     pub(crate) fn backend(&self) -> Stored<Arc<dyn Backend>> {
         self.open_backend(read_only::check_room)
     }
 
-    /// A deletion has to make do with whatever room there is.
+    /// Returns the backend without the check for free space, as a deletion has to make do with whatever room there is.
     fn backend_to_delete(&self) -> Stored<Arc<dyn Backend>> {
         self.open_backend(|_| Ok(()))
     }
 
+    /// Returns the open backend, or opens it, also after it has failed. If `check_room` or the opening fails with an
+    /// I/O error, an existing store is opened read-only instead, and the next call tries again.
     fn open_backend(&self, check_room: fn(&Path) -> std::io::Result<()>) -> Stored<Arc<dyn Backend>> {
         if let Some(shared) = &self.shared {
             return Ok(shared.backend()?);
@@ -154,6 +163,8 @@ impl Repository {
                     }
                     opened => opened?,
                 };
+
+                // The store is writable. Restore the reserve, unless a deletion is spending it.
                 self.fallback.end();
                 if let Ok(_alone) = self.deleting.try_lock() {
                     room::keep_reserve(&self.path);
@@ -163,21 +174,23 @@ impl Repository {
         }
     }
 
-    /// Whether the last use of the backend has found the disk full.
+    /// Returns true if the last use of the backend has found the disk full.
     pub(crate) fn is_read_only(&self) -> bool {
         self.fallback.is_active()
     }
 
-    /// Whether the writer has just failed or come back, or is still gone. That also closes documents which are intact.
+    /// Returns true if the data folder's writer has just failed or come back, or is still gone. Each of those also
+    /// closes documents which are intact.
     pub(crate) fn is_disrupted(&self) -> bool {
+        // Asking the backend makes it notice a failure first.
         self.shared.is_none() && self.ask(|_| Ok(())).is_ok() && self.fallback.is_disrupted()
     }
 
     /// Asks the backend. If there is none yet, none is made, and the answer is the default.
     pub(crate) fn ask<T: Default>(&self, f: impl FnOnce(Arc<dyn Backend>) -> Stored<T>) -> Result<T, StorageError> {
         let is_open = self.backend.lock().unwrap_or_else(PoisonError::into_inner).is_some();
-        if is_open || self.shared.is_some() || self.named(file::exists(&self.path))? {
-            self.named(self.backend().and_then(f))
+        if is_open || self.shared.is_some() || self.with_path(file::exists(&self.path))? {
+            self.with_path(self.backend().and_then(f))
         } else {
             Ok(T::default())
         }
@@ -250,7 +263,7 @@ impl Repository {
         if self.unmigrated.read(|all| all.contains(&document)) || files.is_unmigrated() {
             let _alone = self.migrating.lock().unwrap_or_else(PoisonError::into_inner);
             if files.is_unmigrated() {
-                files.migrate(&*self.named(self.backend())?)?;
+                files.migrate(&*self.with_path(self.backend())?)?;
             }
             self.unmigrated.update(|all| all.remove(&document));
         }
@@ -261,7 +274,8 @@ impl Repository {
         self.ask(|backend| Ok(backend.tombstones(document, 1)? == [document]))
     }
 
-    /// Deletes a closed document for good, with the files that earlier releases had of it.
+    /// Deletes a closed document for good, with the files that earlier releases had of it. `due` is the webhook about
+    /// that. In a data folder, this also takes its bytes out of the files, and works on a full disk.
     pub(crate) fn tombstone(&self, document: ScopeId, due: Option<Vec<u8>>) -> Result<(), StorageError> {
         if self.shared.is_some() {
             return self.write_tombstone(document, due);
@@ -273,20 +287,22 @@ impl Repository {
         // Free pages and the write-ahead log still have its bytes after the first step.
         let shrunk = room::with_reserve(&self.path, || {
             self.write_tombstone(document, due.clone())?;
-            self.named(room::shrink(&self.path, Duration::ZERO))
+            self.with_path(room::shrink(&self.path, Duration::ZERO))
         });
         drop(alone);
 
         match shrunk {
             // Other deletions do not queue behind this wait.
-            Err(error) if room::is_busy(error.fault()) => self.named(room::shrink(&self.path, room::READERS_WAIT)),
+            Err(error) if room::is_busy(error.fault()) => self.with_path(room::shrink(&self.path, room::READERS_WAIT)),
             done => done,
         }
     }
 
+    /// Deletes the document's files of earlier releases, and then replaces it in the backend by a tombstone and the
+    /// webhook `due`.
     fn write_tombstone(&self, document: ScopeId, due: Option<Vec<u8>>) -> Result<(), StorageError> {
         let files = Files::of(&self.folder, document);
-        let backend = self.named(self.backend_to_delete())?;
+        let backend = self.with_path(self.backend_to_delete())?;
         let alone = self.migrating.lock().unwrap_or_else(PoisonError::into_inner);
         if files.is_unmigrated() {
             RedbStorage::delete(&files.store)?;
@@ -294,7 +310,7 @@ impl Repository {
         files.delete_remains()?;
         self.unmigrated.update(|all| all.remove(&document));
         drop(alone);
-        self.named(wait(|done| backend.tombstone(document, due, done)))
+        self.with_path(wait(|done| backend.tombstone(document, due, done)))
     }
 
     /// Leaves no bytes in the data folder of what a document's entries and versions have replaced.
@@ -305,14 +321,15 @@ impl Repository {
         self.ask(|backend| backend.scrub(document))
     }
 
-    /// The store of a document; none if it would be one too many, or is deleted.
-    pub(crate) fn take(self: &Arc<Self>, document: ScopeId, name: Name) -> Result<Option<Store>, StorageError> {
+    /// Locks a document for one replica, and returns its store. Returns `None` if the document is deleted, or is new
+    /// and would exceed `documents_max`. `name` gives its name when that is to be stored.
+    pub(crate) fn open_store(self: &Arc<Self>, document: ScopeId, name: Name) -> Result<Option<Store>, StorageError> {
         self.migrate(document)?;
         let tenure = self.own(document)?;
         let mut read_only = None;
         let storage = self.ask(|_| {
             let backend = self.backend_of(tenure.as_ref())?;
-            read_only = self.fallback.document(&backend, document);
+            read_only = self.fallback.mark_document(&backend, document);
             DocumentStorage::lock(backend, document)
         })?;
         let read_only = read_only.filter(|_| storage.is_some());
@@ -323,7 +340,7 @@ impl Repository {
             read_only,
             metadata,
             document,
-            said: None,
+            unstored_meta: None,
             room: None,
             repository: Arc::clone(self),
         };
@@ -341,6 +358,7 @@ impl Repository {
                 return Err(StorageError::from(StorageFault::Damaged(why.to_owned())).at(old));
             }
 
+            // A new document counts against the maximum at once, so that concurrent openings can't exceed it.
             store.room = Some(Promise(Arc::clone(&self.promised), document));
             let promised = self.promised.update(|promised| {
                 promised.insert(document);
@@ -390,13 +408,14 @@ pub(crate) struct Store {
     pub(crate) read_only: Option<Arc<ReadOnlyDocument>>,
     metadata: Metadata,
     document: ScopeId,
-    /// Who writes, until then.
-    said: Option<Meta>,
-    /// Its place among the documents, until then.
+    /// The replica's newest metadata, which says who writes. It waits here until the document is stored.
+    unstored_meta: Option<Meta>,
+    /// The document's place among the `documents_max`, until it is stored.
     room: Option<Promise>,
     repository: Arc<Repository>,
 }
 
+/// Counts an open document that is not stored yet against `documents_max`, until this is dropped.
 struct Promise(Arc<Watch<BTreeSet<ScopeId>>>, ScopeId);
 
 impl Drop for Promise {
@@ -405,7 +424,7 @@ impl Drop for Promise {
     }
 }
 
-/// Whether a batch says more than who writes.
+/// Returns true if a batch has more than the metadata about who writes, and so is a reason to store a new document.
 fn is_worth_keeping(batch: &Batch) -> bool {
     let rows = !batch.put.is_empty() || !batch.remove.is_empty() || !batch.log_put.is_empty();
     let dots = !batch.seen.is_empty() || !batch.received.is_empty();
@@ -423,14 +442,18 @@ impl Store {
         }
     }
 
+    /// Starts to write `batches`, and calls `done` when they are durable or have failed.
+    ///
+    /// A new document is created in the backend only by its first batch that is worth keeping. A read-only one refuses
+    /// such batches, and drops all others.
     fn write(&mut self, mut batches: Vec<Batch>, done: Done<()>) {
         if self.read_only.is_some() {
             // That adds the keys of commits, which must not count as stored.
             self.metadata.write(&mut batches, false);
-            return done(if batches.iter().any(is_worth_keeping) { Err(read_only::refusal()) } else { Ok(()) });
+            return done(if batches.iter().any(is_worth_keeping) { Err(read_only::write_refusal()) } else { Ok(()) });
         }
 
-        let done = self.repository.metadata.store_lag.of(done);
+        let done = self.repository.metadata.store_lag.time_write(done);
         if self.tenure.is_some() && batches.iter().all(Batch::is_empty) {
             return self.confirm(done);
         }
@@ -440,12 +463,12 @@ impl Store {
             return storage.commit(batches, metadata, done);
         }
 
-        // Without it, the first write has failed.
+        // The document is not stored yet. If its place is gone, an earlier attempt to create it has failed.
         let Some(room) = self.room.take() else { return done(Err(StorageFault::Poisoned)) };
-        batches.insert(0, Batch { meta: self.said.take(), ..Batch::default() });
+        batches.insert(0, Batch { meta: self.unstored_meta.take(), ..Batch::default() });
         if !batches.iter().any(is_worth_keeping) {
-            // The newest says all.
-            self.said = batches.into_iter().rev().find_map(|batch| batch.meta);
+            // The newest metadata replaces all earlier.
+            self.unstored_meta = batches.into_iter().rev().find_map(|batch| batch.meta);
             self.room = Some(room);
             return self.confirm(done);
         }
@@ -496,17 +519,18 @@ impl Drop for Store {
 impl Storage for Store {
     fn load(&mut self) -> Result<Loaded, StorageError> {
         self.repository
-            .named(self.storage.as_mut().map_or_else(|| Ok(Loaded::default()), DocumentStorage::load))
+            .with_path(self.storage.as_mut().map_or_else(|| Ok(Loaded::default()), DocumentStorage::load))
             .map(|loaded| self.metadata.load(loaded))
     }
 
     fn commit(&mut self, batches: &[Batch]) -> Result<(), StorageError> {
         let outcome = wait(|done| self.write(batches.to_vec(), done));
-        self.repository.named(outcome)
+        self.repository.with_path(outcome)
     }
 
     fn records(&self, dots: &DotSet, bytes_max: usize) -> Result<Vec<LogRecord>, StorageError> {
-        self.repository.named(self.storage.as_ref().map_or(Ok(Vec::new()), |storage| storage.records(dots, bytes_max)))
+        self.repository
+            .with_path(self.storage.as_ref().map_or(Ok(Vec::new()), |storage| storage.records(dots, bytes_max)))
     }
 
     fn engine_cursor(&self) -> Result<Option<Vec<u8>>, StorageError> {
@@ -519,7 +543,7 @@ impl Storage for Store {
     }
 
     fn snapshot(&self) -> Result<Box<dyn Snapshot>, StorageError> {
-        Ok(Box::new(self.repository.named(self.storage.as_ref().ok_or(StorageFault::Unsupported)?.content())?))
+        Ok(Box::new(self.repository.with_path(self.storage.as_ref().ok_or(StorageFault::Unsupported)?.content())?))
     }
 
     fn path(&self) -> Option<&Path> {
@@ -538,11 +562,11 @@ mod tests {
         let repository = Arc::new(Repository::new(folder.path().to_owned(), 2).unwrap());
         let document = ScopeId::named("orders");
         let vote = Some(vec![1, 2, 3]);
-        let mut store = repository.take(document, Box::new(|| None)).unwrap().unwrap();
+        let mut store = repository.open_store(document, Box::new(|| None)).unwrap().unwrap();
         store.commit(&[Batch::default()]).unwrap();
         assert!(!repository.has(document).unwrap(), "whoever only looks leaves nothing behind");
         store.commit(&[Batch { slot: vote.clone(), ..Batch::default() }]).unwrap();
         drop(store);
-        assert_eq!(repository.take(document, Box::new(|| None)).unwrap().unwrap().load().unwrap().slot, vote);
+        assert_eq!(repository.open_store(document, Box::new(|| None)).unwrap().unwrap().load().unwrap().slot, vote);
     }
 }

@@ -1,4 +1,7 @@
 //! What the repository does only if relays share it: it finds owners, and tells the others about this relay.
+//!
+//! A relay owns documents under a *lease*, which it has to renew in the database. Relays know each other by their
+//! *secrets*.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -29,7 +32,7 @@ impl Repository {
         let opened = Leased::open(database).and_then(|leased| Ok((leased.backend()?.tables.id()?, leased)));
         let (id, leased) =
             opened.map_err(|fault| RelayConfigError::Database(format!("{DATABASE}: {}", reason(&fault))))?;
-        Ok((Arc::new(Self::with(Some(leased), config.data.clone(), config.documents_max)), Some(id)))
+        Ok((Arc::new(Self::from_parts(Some(leased), config.data.clone(), config.documents_max)), Some(id)))
     }
 
     /// Reads the files that the database needs, and does not connect.
@@ -80,11 +83,12 @@ impl Repository {
         self.under_lease(|backend| backend.report_unreachable(secrets))
     }
 
+    /// Counts, for each relay's secret, the relays which report that they can't reach it.
     pub(crate) fn reports(&self) -> Result<Reports, StorageError> {
         self.under_lease(Postgres::reports)
     }
 
-    /// How many documents this relay owns.
+    /// Returns the number of documents that this relay owns.
     pub(crate) fn owned_len(&self) -> Result<usize, StorageError> {
         self.under_lease(|backend| Ok(backend.owned_len()))
     }
@@ -95,11 +99,15 @@ impl Repository {
             backend.give_up_lease();
             Ok(())
         })?;
+
+        // Using the backend again begins the new lease, which frees the documents of the old one.
         self.under_lease(|_| Ok(()))
     }
 
+    /// Calls `f` with the database's backend under the present lease, and begins a new lease if that has ended. Fails
+    /// for a data folder.
     fn under_lease<T>(&self, f: impl FnOnce(&Postgres) -> Stored<T>) -> Result<T, StorageError> {
-        self.named(self.leased().ok_or(StorageFault::Unsupported)?.backend().and_then(|backend| f(&backend)))
+        self.with_path(self.leased().ok_or(StorageFault::Unsupported)?.backend().and_then(|backend| f(&backend)))
     }
 }
 

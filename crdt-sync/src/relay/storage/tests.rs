@@ -75,7 +75,7 @@ fn edit(counter: u64, bytes: usize) -> Batch {
 }
 
 fn try_open(repository: &Arc<Repository>, number: u64) -> Result<(Store, Loaded), StorageError> {
-    let mut store = repository.take(id(number), Box::new(|| None))?.unwrap();
+    let mut store = repository.open_store(id(number), Box::new(|| None))?.unwrap();
     store.load().map(|loaded| (store, loaded))
 }
 

@@ -14,6 +14,7 @@ use crate::relay::base::metrics::count_refused;
 const OVERDRAFT: usize = 16;
 
 impl Budget {
+    /// Returns a factory for the input buffers of sockets, whose bytes count in this account.
     pub(crate) fn buffers(&self) -> Buffers {
         Buffers::within(Arc::new(self.clone()))
     }
@@ -23,8 +24,10 @@ impl Account for Budget {
     fn take(&self, bytes: usize) -> Result<(), &'static str> {
         let is_taken = self.0.bytes.update_quietly(|all| {
             let for_others = (all.max / FOR_FRAMES).max(all.work.saturating_sub(all.max / OVERDRAFT));
-            all.has_room(bytes, all.max / FOR_WORK);
-            let fits = all.has_room(bytes, for_others);
+
+            // This call only asks documents to make room early. The next one decides.
+            all.fits_or_request_room(bytes, all.max / FOR_WORK);
+            let fits = all.fits_or_request_room(bytes, for_others);
             all.resident += if fits { bytes } else { 0 };
             fits
         });
@@ -33,7 +36,7 @@ impl Account for Budget {
             return Ok(());
         }
 
-        let reason = CloseReason::from(self.refuse());
+        let reason = CloseReason::from(self.note_refusal());
         count_refused(reason.why);
         info!(%reason, "input refused");
         Err(reason.text)

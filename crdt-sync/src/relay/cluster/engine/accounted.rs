@@ -24,7 +24,9 @@ pub(super) struct Accounted<E> {
 }
 
 impl<E> Accounted<E> {
-    async fn room(&self, document: ScopeId, bytes: usize) -> Option<Growth> {
+    /// Waits until the document may grow and the account has memory to merge a page of `bytes`. Dropping the result
+    /// charges that memory to the document. Returns `None` for an empty page, or if the document is in no account.
+    async fn reserve_for_page(&self, document: ScopeId, bytes: usize) -> Option<Growth> {
         let budget = self.charge.budget().filter(|_| bytes > 0)?;
         if self.charge.check_growth(Trusted::Server).is_err() {
             warn!(%document, "its edits stay in NATS: {}", CloseReason::MEMORY_LIMIT);
@@ -52,7 +54,7 @@ impl<E: Engine> Engine for Accounted<E> {
             drop(merged);
             let page = pages.next().await?;
             let bytes: usize = page.as_ref().map_or(0, |page| page.messages.iter().map(|(_, bytes)| bytes.len()).sum());
-            Some((page, (pages, self.room(scope, bytes).await)))
+            Some((page, (pages, self.reserve_for_page(scope, bytes).await)))
         }))
     }
 
@@ -100,7 +102,7 @@ mod tests {
         let engine = Accounted { engine: OnePage, charge: Charge::default() };
         engine.charge.attach(&budget);
         let mut pages = engine.follow(ScopeId::named("a"), 1);
-        let documents = budget.held(budget.max());
+        let documents = budget.charge_resident(budget.max());
         assert!(pages.next().now_or_never().is_none());
         drop(documents);
         assert!(matches!(pages.next().await, Some(Ok(_))));

@@ -1,4 +1,8 @@
-//! The open documents and the account: they grow only while there is room, and make room for others.
+//! Ties the open documents to the relay's memory account (`base/budget.rs`): they grow only while there is room, and
+//! make room when somebody waits for memory.
+//!
+//! To *weigh* a document is to measure its memory. Its [`Sizes`] are that result (`weighed`), its unfinished uploads
+//! (`staged`), and an upper bound for the inputs since (`grown`). Its *share* is the most that one document may take.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -6,7 +10,7 @@ use std::time::{Duration, Instant};
 use futures_util::{StreamExt as _, stream};
 use tokio::time::{sleep, timeout};
 
-use super::{Guest, OpenDocuments, Table, end};
+use super::{Guest, OpenDocuments, Table, close_document};
 use crate::drive::core::aside;
 use crate::relay::base::budget::{Budget, Holding, Shortage, WAIT_MAX};
 use crate::relay::documents::admission::Admission;
@@ -32,18 +36,20 @@ pub(crate) enum Trusted {
 }
 
 impl Trusted {
+    /// Returns true if a document of these sizes may take more data from this sender. The hard limit is five thirds of
+    /// the `share`; a writer must also keep the data itself below the share.
     fn may_send(self, Sizes { weighed, staged, grown, .. }: Sizes, share: usize) -> bool {
-        let most = share + share / 3 * 2;
+        let hard_limit = share + share / 3 * 2;
         match self {
-            Self::Writer => weighed + grown < share && weighed + staged + grown < most,
+            Self::Writer => weighed + grown < share && weighed + staged + grown < hard_limit,
             // Its own quota has judged the result, so an upload may replace the data.
-            Self::Server => weighed.max(staged) + grown < most,
+            Self::Server => weighed.max(staged) + grown < hard_limit,
         }
     }
 }
 
 impl Charge {
-    /// Whether the document, as it was weighed last, takes more from this sender. If not, the operator is told.
+    /// Fails, and warns the operator, if the document was too large at its last weighing to take more from this sender.
     pub(crate) fn check_growth(&self, sender: Trusted) -> Result<(), Shortage> {
         let Some(share) = self.budget().map(Budget::document_max) else { return Ok(()) };
         if sender.may_send(Sizes { grown: 0, ..self.sizes() }, share) {
@@ -55,6 +61,7 @@ impl Charge {
 }
 
 impl Guest {
+    /// Returns the document's part of the memory account.
     pub(crate) fn charge(&self) -> &Charge {
         &self.statistics.charge
     }
@@ -64,7 +71,8 @@ impl Guest {
         self.statistics.known().counted_bytes
     }
 
-    /// Fails if the document takes no more from this sender.
+    /// Fails if the document is too large to take more from this sender. It weighs the document again before it
+    /// refuses.
     pub(crate) async fn check_growth(&self, sender: Trusted) -> Result<(), Shortage> {
         let charge = self.charge();
         if charge.budget().is_none_or(|budget| sender.may_send(charge.sizes(), budget.document_max())) {
@@ -76,7 +84,8 @@ impl Guest {
         charge.check_growth(sender)
     }
 
-    /// Waits until the account has room for more data, and takes so many bytes for the input itself.
+    /// Waits until the account has room for more data, and takes `bytes` for the input itself. Returns `None` if the
+    /// document is not counted in any account.
     pub(crate) async fn room_to_grow(&self, bytes: usize) -> Result<Option<Holding>, Shortage> {
         let Some(budget) = self.charge().budget() else { return Ok(None) };
 
@@ -89,17 +98,19 @@ impl Guest {
 }
 
 impl OpenDocuments {
-    /// From now on, a document opens only if the account has room for it.
+    /// Sets the admission that reserves memory for each load. From now on, a document opens only if the account has
+    /// room for it.
     pub(in crate::relay::documents) fn admit_by(&self, admission: &Arc<Admission>) {
         self.0.admission.get_or_init(|| Arc::clone(admission));
     }
 
-    /// Makes room whenever somebody waits for memory. It never returns.
+    /// Frees memory whenever somebody waits for some, and never returns. It tries the cheapest means first: weighing
+    /// documents again, then closing unused ones, then putting others to sleep.
     pub(crate) async fn make_room(self, budget: Budget) {
         loop {
             let target = budget.shortage().await;
             self.0.weigh_grown().await;
-            self.0.close_left(budget.excess(target)).await;
+            self.0.close_unused_for(budget.excess(target)).await;
             self.0.free_by_sleep(budget.excess(target) as u64);
             sleep(PAUSE).await;
         }
@@ -107,11 +118,12 @@ impl OpenDocuments {
 }
 
 impl Table {
-    /// Replaces upper bounds by weights, which is cheaper than closing anything.
+    /// Weighs each document that is charged with an upper bound for its inputs. That mostly lowers the charge, and is
+    /// cheaper than closing anything.
     async fn weigh_grown(&self) {
         let mut grown = Vec::new();
-        for (_, place) in self.all() {
-            let Ok(locked) = place.0.try_lock() else { continue };
+        for (_, slot) in self.all() {
+            let Ok(locked) = slot.0.try_lock() else { continue };
             if let Some(opened) = locked.as_ref().filter(|opened| opened.statistics.charge.sizes().grown > 0) {
                 grown.push((opened.statistics.clone(), Arc::clone(&opened.node)));
             }
@@ -120,8 +132,8 @@ impl Table {
         let _ = timeout(BUSY_AWAITED, futures_util::future::join_all(weighing)).await;
     }
 
-    /// Closes documents that nobody is in, the one that was left first before the others, until they make up so many bytes.
-    async fn close_left(self: &Arc<Self>, mut bytes: usize) {
+    /// Closes documents without guests, the longest unused first, until their sizes add up to `bytes`.
+    async fn close_unused_for(self: &Arc<Self>, mut bytes: usize) {
         if bytes == 0 {
             return;
         }
@@ -129,9 +141,9 @@ impl Table {
         let now = Instant::now();
         let mut left = Vec::new();
         let mut chosen = Vec::new();
-        for (document, place) in self.all() {
-            let Ok(locked) = place.0.try_lock() else { continue };
-            if let Some(opened) = locked.as_ref().filter(|opened| opened.is_left() && !opened.has_unsent()) {
+        for (document, slot) in self.all() {
+            let Ok(locked) = slot.0.try_lock() else { continue };
+            if let Some(opened) = locked.as_ref().filter(|opened| opened.is_unused() && !opened.has_unsent()) {
                 let Sizes { weighed, staged, .. } = opened.statistics.charge.sizes();
                 // Closing a sleeping one would load it, and free little.
                 if !opened.node.core.is_asleep() {
@@ -150,19 +162,21 @@ impl Table {
 
         // Each in a task of its own, as it may be busy, or panic.
         let close = |document| {
-            let closing = tokio::spawn(aside::task(Arc::clone(self).close_if_still_left(document)));
+            let closing = tokio::spawn(aside::task(Arc::clone(self).close_if_still_unused(document)));
             async move { drop(timeout(WAIT_MAX, closing).await) }
         };
         stream::iter(chosen).for_each_concurrent(CLOSING_MAX, close).await;
     }
 
-    async fn close_if_still_left(self: Arc<Self>, document: ScopeId) {
+    /// Closes a document that was chosen to free memory, unless it has got a guest or unsent edits since, or its slot
+    /// is locked.
+    async fn close_if_still_unused(self: Arc<Self>, document: ScopeId) {
         // The lock is held until the store is free for the next one.
-        if let Some(place) = self.places(|places| places.as_ref()?.get(&document).cloned())
-            && let Ok(mut opened) = place.0.try_lock()
-            && let Some(left) = opened.take_if(|opened| opened.is_left() && !opened.has_unsent())
+        if let Some(slot) = self.slots(|slots| slots.as_ref()?.get(&document).cloned())
+            && let Ok(mut opened) = slot.0.try_lock()
+            && let Some(left) = opened.take_if(|opened| opened.is_unused() && !opened.has_unsent())
         {
-            drop(end(left).await);
+            drop(close_document(left).await);
         }
         self.forget_empty(document);
     }

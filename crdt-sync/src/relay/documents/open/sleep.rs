@@ -1,4 +1,7 @@
-//! Sleeping documents and the account: sleep returns memory as closing does, and waking is admitted as opening is.
+//! Puts open documents to sleep, and wakes them within the relay's memory account.
+//!
+//! A *sleeping* document keeps its links, but its data is only in the store. So sleep returns memory as closing does.
+//! Waking loads the data again, and has to reserve memory through the [`Admission`], as opening does.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
@@ -7,7 +10,7 @@ use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 
-use super::{Place, Table};
+use super::{Slot, Table};
 use crate::drive::core::Driver;
 use crate::drive::core::disk::Done;
 use crate::drive::core::sleep::Awake;
@@ -36,7 +39,8 @@ pub(crate) struct Loader {
 }
 
 impl Loader {
-    /// Lets the document sleep from now on.
+    /// Creates the loader of a document, and lets the document sleep from now on. The driver gets two callbacks: one
+    /// for the idle time before it sleeps, and one that wakes it when a link needs its data.
     pub(super) fn attach(
         document: ScopeId,
         core: &Arc<Driver>,
@@ -63,7 +67,8 @@ impl Loader {
         loader
     }
 
-    /// Keeps the document awake. Returns `None` if it sleeps and memory is short; the admission then says why.
+    /// Loads the document if it sleeps, and returns a guard that keeps it awake. Returns `None` if memory is short; the
+    /// admission then says why.
     pub(crate) async fn wake(&self) -> Result<Option<Awake>, NodeError> {
         let core = self.core.upgrade().ok_or(NodeError::Closed)?;
         let _awake = core.hold_awake();
@@ -74,8 +79,11 @@ impl Loader {
         }
     }
 
+    /// Reserves the memory for loading a sleeping document, and loads it. Returns `None` if the memory is refused.
     async fn admit_and_wake(&self, core: &Arc<Driver>, admission: &Admission) -> Result<Option<Awake>, NodeError> {
         let since = Instant::now();
+
+        // Only the first caller reserves. Those behind it find the document awake.
         let _turn = self.turn.lock().await;
         let mut loading = None;
         if core.is_asleep() {
@@ -97,7 +105,10 @@ impl Loader {
         awake.map(Some)
     }
 
-    /// For those who can't be told to come again, such as a link with a frame. Without the memory for it, the document ends as in a crash: all of it is stored.
+    /// Wakes the document for a caller that can't be told to retry, such as a link with a frame.
+    ///
+    /// If several attempts find no memory, or the load fails, it stops the document and returns `None`. That loses
+    /// nothing, as all of a sleeping document is stored.
     pub(super) async fn wake_or_give_up(&self) -> Option<Awake> {
         for _ in 0..ATTEMPTS_MAX {
             match self.wake().await {
@@ -120,6 +131,7 @@ impl Loader {
         }
     }
 
+    /// Returns the reason why the memory to wake this document was refused.
     fn refusal(&self) -> CloseReason {
         let refusal = self.admission.as_ref().and_then(|admission| admission.refusal(self.document));
         refusal.unwrap_or(CloseReason::MEMORY_SHORT)
@@ -135,18 +147,18 @@ impl Loader {
 }
 
 impl Table {
-    /// Asks the documents that were idle longest to sleep, as many as take so much memory.
+    /// Asks documents to sleep, the longest idle first, until that frees about `bytes` of memory.
     pub(super) fn free_by_sleep(&self, mut bytes: u64) {
         if bytes == 0 {
             return;
         }
 
-        let awake = |(_, place): (ScopeId, Arc<Place>)| {
-            let place = place.0.try_lock().ok()?;
-            let opened = place.as_ref()?;
-            Some((opened.statistics.known().awake()?, opened.node.core.driver()))
+        let candidate = |(_, slot): (ScopeId, Arc<Slot>)| {
+            let slot = slot.0.try_lock().ok()?;
+            let opened = slot.as_ref()?;
+            Some((opened.statistics.known().idle_since_and_freeable()?, opened.node.core.driver()))
         };
-        let mut awake: Vec<_> = self.all().into_iter().filter_map(awake).collect();
+        let mut awake: Vec<_> = self.all().into_iter().filter_map(candidate).collect();
         awake.sort_unstable_by_key(|((since, _), _)| *since);
 
         for ((_, freed), core) in awake {

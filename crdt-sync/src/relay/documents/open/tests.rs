@@ -34,6 +34,7 @@ impl Replication for Lone {
     fn changed(&self, _: ScopeId) {}
 }
 
+/// Opens a document on an empty store in memory, without versions.
 fn in_memory(scope: ScopeId) -> Result<Option<Started>, NodeError> {
     crate::drive::node::Node::open(MemoryStorage::new(), Config::new(scope)).map(|node| Some((node, None)))
 }
@@ -42,6 +43,7 @@ fn scope(name: &str) -> ScopeId {
     ScopeId::named(name)
 }
 
+/// Awaits a future, and fails the test if it hangs.
 async fn soon<R>(what: impl Future<Output = R>) -> R {
     timeout(Duration::from_secs(20), what).await.expect("nobody waits for a store of somebody else")
 }
@@ -95,7 +97,7 @@ async fn what_is_not_opened_is_not_remembered() {
     for number in 0..100 {
         assert!(documents.enter(scope(&number.to_string()), Who::Client).await.unwrap().is_none());
     }
-    assert_eq!(documents.0.places(|places| places.as_ref().map(BTreeMap::len)), Some(0));
+    assert_eq!(documents.0.slots(|slots| slots.as_ref().map(BTreeMap::len)), Some(0));
 }
 
 #[tokio::test]

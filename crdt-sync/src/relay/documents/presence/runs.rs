@@ -1,4 +1,8 @@
 //! The last message of each run of presence, within a bound for each link.
+//!
+//! A *run* is one opening of a client's presence, whose messages have rising numbers. It is *direct* if that client is
+//! the other end of the link. The client repeats its state in periodic *beats*, unless the relay has *paused* it
+//! because it is alone. A run whose link has ended is *departed*: only its number is kept for a while.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -34,36 +38,44 @@ pub(super) struct Run {
     pub(super) link: Option<PeerId>,
     /// Whether the client is the other end of that link.
     pub(super) is_direct: bool,
+    /// Whether the relay has told the client to stop its beats.
     pub(super) is_paused: bool,
+    /// When its last message has arrived.
     pub(super) heard: Steady,
+    /// How long the client has said that it may stay silent.
     pub(super) silent: Duration,
     /// The epoch of its last message, which all links got that were waiting for answers then.
-    pub(super) told: u64,
+    pub(super) answered_epoch: u64,
 }
 
 impl Run {
+    /// Returns true if the run was heard so recently that other clients would still show it.
     pub(super) fn is_fresh(&self, now: Steady) -> bool {
         now - self.heard <= TIMEOUT.max(self.silent)
     }
 
-    /// A direct state has no expiry: it goes with its link.
+    /// Returns when the run is forgotten. The state of a direct run has no expiry, as it goes with its link.
     fn expiry(&self) -> Option<Steady> {
         (!self.is_direct || self.message.is_none()).then(|| self.heard + RETENTION)
     }
 
+    /// Returns the bytes that the run counts against [`LINK_BYTES_MAX`].
     fn weight(&self) -> usize {
         RUN_BYTES + self.message.as_ref().map_or(0, |message| message.len())
     }
 
-    /// Encodes a message by which the run leaves. A client that hears this about itself sends its state again.
+    /// Encodes a message in the run's name, with the next number and no state, which says that the client has left. A
+    /// client that hears this about itself sends its state again.
     fn farewell(&self, name: &str) -> Vec<u8> {
         Note::encode(name, self.number.saturating_add(1), self.replica, None, false)
     }
 }
 
+/// The runs of one document.
 #[derive(Default)]
 pub(super) struct Runs {
     by_name: BTreeMap<String, Run>,
+    /// The total weight of the runs of each link.
     weights: BTreeMap<PeerId, usize>,
 }
 
@@ -91,13 +103,15 @@ impl Runs {
         fits
     }
 
+    /// Notes that the run was told to stop its beats, so that [`end_pauses`](Self::end_pauses) resumes it.
     pub(super) fn pause(&mut self, name: &str) {
         if let Some(run) = self.by_name.get_mut(name) {
             run.is_paused = true;
         }
     }
 
-    /// Returns the messages that make the paused runs beat again, each with its link.
+    /// Unpauses all runs, and returns for each its link and a farewell, which makes its client beat again. Their
+    /// silence was asked for, so they count as heard `now`.
     pub(super) fn end_pauses(&mut self, now: Steady) -> Vec<(PeerId, Vec<u8>)> {
         let mut messages = Vec::new();
         for (name, run) in self.by_name.iter_mut().filter(|(_, run)| run.is_paused) {
@@ -115,6 +129,7 @@ impl Runs {
             return farewells;
         }
 
+        // The runs of the link stay as departed ones, as far as there is room.
         let mut departed = self.all().filter(|run| run.link.is_none()).count();
         self.by_name.retain(|name, run| {
             if run.link != Some(link) {
@@ -134,10 +149,12 @@ impl Runs {
         farewells
     }
 
+    /// Returns the earliest time at which a run expires, if any does.
     pub(super) fn next_expiry(&self) -> Option<Steady> {
         self.all().filter_map(Run::expiry).min()
     }
 
+    /// Forgets the runs whose expiry has passed.
     pub(super) fn expire(&mut self, now: Steady) {
         self.by_name.retain(|_, run| {
             let stays = run.expiry().is_none_or(|at| now < at);
@@ -149,6 +166,7 @@ impl Runs {
     }
 }
 
+/// Subtracts a removed run from the weight of its link.
 fn release(weights: &mut BTreeMap<PeerId, usize>, run: &Run) {
     if let Some(weight) = run.link.and_then(|link| weights.get_mut(&link)) {
         *weight -= run.weight();

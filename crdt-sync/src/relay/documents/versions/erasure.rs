@@ -29,7 +29,8 @@ impl Documents {
     }
 }
 
-/// If `erase` refuses, nothing changes.
+/// Applies `erase` to the versions of a closed document, stores them, and drops the document's earlier entries and log.
+/// If `erase` refuses, nothing changes, and its error is the inner one.
 fn rewrite<E>(
     repository: &Repository,
     document: ScopeId,

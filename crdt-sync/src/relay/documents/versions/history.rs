@@ -1,4 +1,8 @@
 //! The versions of an open document.
+//!
+//! All saved versions of a document form one *archive* in the store. Work on it runs on blocking threads, one piece at
+//! a time, after its memory was estimated and reserved. A version is saved automatically when editing pauses, and when
+//! the document closes.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -59,12 +63,21 @@ pub(crate) struct VersionStore {
     keep: Retention,
     /// The time and the state of the opening, until the first save. After a crash, or if the document is older than the setting,
     /// no version has that state.
-    found: Option<(u64, Vec<u8>, Holding)>,
+    at_opening: Option<StateAtOpening>,
     /// The size of the versions in the store, once it is known.
     stored_bytes: Cell<Option<usize>>,
 }
 
+/// The encoded state that a document had when it was opened.
+struct StateAtOpening {
+    time_ms: u64,
+    bytes: Vec<u8>,
+    _memory: Holding,
+}
+
 impl VersionHistory {
+    /// Creates the history of a document that has just been opened. If automatic versions are on, it keeps a copy of
+    /// the present state, so that the first save can add that as a version, too.
     pub(crate) fn open(
         all: &Arc<Versions>,
         repository: &Arc<Repository>,
@@ -78,9 +91,9 @@ impl VersionHistory {
                 (replica.data::<Document>().live_len() > 0).then(|| (now_ms(), replica.data::<Document>().encode()))
             })
         });
-        let found = found.map(|(time_ms, bytes)| {
-            let memory = all.budget.held(bytes.capacity());
-            (time_ms, bytes, memory)
+        let at_opening = found.map(|(time_ms, bytes)| {
+            let memory = all.budget.charge_resident(bytes.capacity());
+            StateAtOpening { time_ms, bytes, _memory: memory }
         });
         let store = VersionStore {
             repository: Arc::clone(repository),
@@ -88,7 +101,7 @@ impl VersionHistory {
             document,
             node: node.clone(),
             keep: Retention::default(),
-            found,
+            at_opening,
             stored_bytes: Cell::new(None),
         };
 
@@ -96,7 +109,8 @@ impl VersionHistory {
         Arc::new(Self { all, document, store: Arc::new(Mutex::new(Some(store))), activity })
     }
 
-    /// Work that has begun keeps its turn to its end, also if the caller goes away.
+    /// Runs `work` with exclusive use of the versions, and with the memory for one read or save. Work that has begun
+    /// keeps its turn to its end, also if the caller goes away.
     pub(crate) async fn with_store<R: Send + 'static, E: From<Trouble> + Send + 'static>(
         &self,
         work: impl FnOnce(&mut VersionStore) -> Result<R, E> + Send + 'static,
@@ -104,7 +118,8 @@ impl VersionHistory {
         self.with_memory(1, move |store, _memory| work(store)).await
     }
 
-    /// The same for work that does not copy the present state, and so is possible on a full document.
+    /// Runs `work` like [`with_store`](Self::with_store), but reserves only for the archive. The work must not copy the
+    /// present state. So it is possible on a full document.
     pub(crate) async fn with_archive<R: Send + 'static, E: From<Trouble> + Send + 'static>(
         &self,
         work: impl FnOnce(&mut VersionStore) -> Result<R, E> + Send + 'static,
@@ -112,19 +127,22 @@ impl VersionHistory {
         self.with_memory(ARCHIVE_ONLY, move |store, _memory| work(store)).await
     }
 
-    /// The same for work that takes so many times the memory of a read, and may keep it afterwards.
+    /// Runs `work` like [`with_store`](Self::with_store), with `read_multiple` times the memory of a read. The work
+    /// gets the reservation, and may keep it afterwards.
     pub(crate) async fn with_memory<R: Send + 'static, E: From<Trouble> + Send + 'static>(
         &self,
-        times: usize,
+        read_multiple: usize,
         work: impl FnOnce(&mut VersionStore, Reservation) -> Result<R, E> + Send + 'static,
     ) -> Result<R, E> {
-        self.on(&self.all.threads, times, work).await
+        self.run_on(&self.all.threads, read_multiple, work).await
     }
 
-    async fn on<R: Send + 'static, E: From<Trouble> + Send + 'static>(
+    /// Waits for exclusive use of the versions, reserves memory for `work`, and runs it on one of `threads`. Fails if
+    /// versions are off, the document has closed, or memory is short.
+    async fn run_on<R: Send + 'static, E: From<Trouble> + Send + 'static>(
         &self,
         threads: &Blocking,
-        times: usize,
+        read_multiple: usize,
         work: impl FnOnce(&mut VersionStore, Reservation) -> Result<R, E> + Send + 'static,
     ) -> Result<R, E> {
         let mut turn = Arc::clone(&self.store).lock_owned().await;
@@ -133,13 +151,15 @@ impl VersionHistory {
         let done = threads.run(move || {
             let store = turn.as_mut().ok_or(Trouble::Node(NodeError::Closed))?;
             store.keep = keep;
-            let memory = budget.reserve_blocking(store.memory_bytes(times, &budget)?).map_err(|_| Trouble::Busy)?;
+            let memory =
+                budget.reserve_blocking(store.memory_bytes(read_multiple, &budget)?).map_err(|_| Trouble::Busy)?;
             work(store, memory)
         });
         done.await.map_err(|panic| Trouble::Node(NodeError::StoreFailed(panic.to_string())))?
     }
 
-    /// Starts to save a version if one is due. It waits for nothing. Returns whether the newest version has all changes.
+    /// Starts to save an automatic version in the background if one is due, and does not wait for it. Returns true if
+    /// the newest version has all changes, so that no further tick is needed before the next edit.
     pub(crate) fn tick(self: &Arc<Self>, node: &RelayNode, loader: &Arc<Loader>) -> bool {
         let Some(pause) = self.all.pause() else { return true };
         let changes = node.core.changes.read(|count| *count);
@@ -149,8 +169,10 @@ impl VersionHistory {
             tokio::spawn(async move {
                 let save = async {
                     let _awake = loader.wake().await.map_err(Trouble::Node)?.ok_or(Trouble::Busy)?;
-                    history.with_store(|store| store.save(&store.present()?, None).map(drop)).await
+                    history.with_store(|store| store.save(&store.durable_state()?, None).map(drop)).await
                 };
+
+                // A failure of the node or a passing lack of memory is retried. A limit needs the operator.
                 let saved = save.await;
                 history
                     .activity
@@ -159,26 +181,27 @@ impl VersionHistory {
                     loader
                         .warn("its automatic versions have stopped: raise `memory_bytes`, or the limits of [versions]");
                 }
-                history.report(saved);
+                history.report_failure(saved);
             });
         }
         !self.activity.read(|activity| activity.may_lack(changes))
     }
 
-    /// The node is closed. If all of its state `is_stored`, that becomes the last version. If memory is short, the first
-    /// save after the next opening makes up for it.
+    /// Ends the use of the versions after the node has closed. If all of its state `is_stored`, that becomes the last
+    /// version. If memory is short, the first save after the next opening makes up for it.
     pub(crate) async fn close(&self, node: &RelayNode, is_stored: bool) {
         let changes = node.core.changes.read(|count| *count);
         if is_stored && self.all.pause().is_some() && self.activity.read(|activity| activity.may_lack(changes)) {
             let save = |store: &mut VersionStore, _memory| {
                 store.save(&store.node.core.read(|replica| replica.data::<Document>().clone()), None).map(drop)
             };
-            self.report(self.on(&self.all.closing, 1, save).await);
+            self.report_failure(self.run_on(&self.all.closing, 1, save).await);
         }
         *self.store.lock().await = None;
     }
 
-    fn report(&self, saved: Result<(), Trouble>) {
+    /// Logs and counts an automatic save that has failed, unless the cause is harmless or passes by itself.
+    fn report_failure(&self, saved: Result<(), Trouble>) {
         let why = match saved {
             Ok(()) | Err(Trouble::Off | Trouble::Empty | Trouble::Busy | Trouble::Node(NodeError::Closed)) => return,
             Err(Trouble::Full) => "it does not fit the limits of [versions] beside the named ones".to_owned(),
@@ -192,7 +215,7 @@ impl VersionHistory {
 }
 
 impl Versions {
-    /// `None` if there are no automatic versions.
+    /// Returns the pause in editing after which a version is saved, or `None` if there are no automatic versions.
     fn pause(&self) -> Option<Duration> {
         let seconds = self.settings.read(|settings| *settings)?.pause_seconds;
         (seconds > 0).then(|| Duration::from_secs(seconds.into()))
@@ -200,6 +223,8 @@ impl Versions {
 }
 
 impl Activity {
+    /// Notes the node's count of `changes`, and returns true if the caller is to save a version now: editing has
+    /// paused, or has gone on for too long, and no save is under way.
     fn begin_if_due(&mut self, changes: u64, pause: Duration, now: Instant) -> bool {
         if std::mem::replace(&mut self.changes, changes) != changes {
             self.unsaved = Some((self.unsaved.map_or(now, |(first, _)| first), now));
@@ -211,6 +236,7 @@ impl Activity {
         begins
     }
 
+    /// Ends a save. If it `tries_again`, the changes count as unsaved from now on.
     fn end(&mut self, tries_again: bool) {
         self.is_saving = false;
         if tries_again {
@@ -225,9 +251,10 @@ impl Activity {
 }
 
 impl VersionStore {
-    /// Estimates work that takes so many times the memory of a read. If the store fails here, the work itself reports that.
-    fn memory_bytes(&self, times: usize, budget: &Budget) -> Result<usize, Trouble> {
-        let read = || {
+    /// Estimates the memory for work that takes `read_multiple` times that of a read, or for [`ARCHIVE_ONLY`] work.
+    /// Fails if the account could never hold it. If the store fails here, the work itself reports that.
+    fn memory_bytes(&self, read_multiple: usize, budget: &Budget) -> Result<usize, Trouble> {
+        let read_stored_bytes = || {
             Some(
                 self.repository
                     .backend_of(self.tenure.as_ref())
@@ -238,28 +265,32 @@ impl VersionStore {
             )
         };
 
-        self.stored_bytes.set(self.stored_bytes.get().or_else(read));
+        self.stored_bytes.set(self.stored_bytes.get().or_else(read_stored_bytes));
         let state = self.node.core.read(|replica| state_bytes(replica.data::<Document>()));
-        let stored = self.stored_bytes.get().unwrap_or(0) + self.found.as_ref().map_or(0, |(_, bytes, _)| bytes.len());
-        let most = stored.saturating_mul(BYTES_PER_STORED_BYTE).saturating_add(state * BYTES_PER_STATE_BYTE);
-        let mut bytes = most.saturating_mul(times.max(1));
+        let stored =
+            self.stored_bytes.get().unwrap_or(0) + self.at_opening.as_ref().map_or(0, |state| state.bytes.len());
+
+        // The upper bound is cheap. The closer estimate encodes the state, so it is made only if the bound is large.
+        let upper_bound = stored.saturating_mul(BYTES_PER_STORED_BYTE).saturating_add(state * BYTES_PER_STATE_BYTE);
+        let mut bytes = upper_bound.saturating_mul(read_multiple.max(1));
         if bytes > budget.max() / ROUGH_PART {
             // Versions mostly hold the same kind of data as the document. A save has five copies of both, and a restore eight.
             let encoded = self.node.core.read(|replica| replica.data::<Document>().encode().len());
             let density = (state as f64 / encoded.max(1) as f64).clamp(1.0, BYTES_PER_STORED_BYTE as f64);
             let archive = (stored as f64 * density) as usize;
-            if times == ARCHIVE_ONLY {
+            if read_multiple == ARCHIVE_ONLY {
                 let work = archive.saturating_mul(ARCHIVE_COPIES);
-                return budget.for_read(state, work).map_err(|_| Trouble::MemoryLimit);
+                return budget.bytes_to_reserve_for_read(state, work).map_err(|_| Trouble::MemoryLimit);
             }
             let both = archive.saturating_add(state);
-            bytes = both.saturating_mul(BYTES_PER_STATE_BYTE + (2 * times).div_ceil(3));
+            bytes = both.saturating_mul(BYTES_PER_STATE_BYTE + (2 * read_multiple).div_ceil(3));
         }
         budget.check(state, bytes).map(|()| bytes).map_err(|_| Trouble::MemoryLimit)
     }
 
-    /// The state, once it is on disk: after a crash, its dots could otherwise come to name other edits.
-    pub(crate) fn present(&self) -> Result<State, Trouble> {
+    /// Returns a copy of the present state, once that is on disk. After a crash, the dots of a version could otherwise
+    /// come to name other edits.
+    pub(crate) fn durable_state(&self) -> Result<State, Trouble> {
         let core = &self.node.core;
         let (state, ticket) = core.ask(|replica, _, now| {
             replica.flush(now);
@@ -295,7 +326,8 @@ impl VersionStore {
         Ok(self.repository.backend_of(self.tenure.as_ref())?.set_versions(self.document, &bytes)?)
     }
 
-    /// Returns all versions, of which the last has this state. A repetition adds none.
+    /// Saves `state` as the newest version, and returns all versions. If the newest has this state and name already,
+    /// none is added.
     pub(crate) fn save(&mut self, state: &State, name: Option<&str>) -> Result<Saved, Trouble> {
         if !exists(state) {
             return Err(Trouble::Empty);
@@ -304,7 +336,9 @@ impl VersionStore {
         let newest = |saved: &Saved| saved.versions().last().map(|version| version.id);
         let mut saved = self.read()?;
         let before = newest(&saved);
-        if let Some((time_ms, bytes, _)) = &self.found
+
+        // The first save also keeps the state from before the first edit.
+        if let Some(StateAtOpening { time_ms, bytes, .. }) = &self.at_opening
             && let Ok(found) = State::decode_within(bytes, own_limits())
             && found.live() != state.live()
         {
@@ -317,10 +351,12 @@ impl VersionStore {
             self.write(&saved)?;
         }
 
-        self.found = None;
+        self.at_opening = None;
         Ok(saved)
     }
 
+    /// Adds a version to `saved` in memory, unless it repeats the newest one. Named versions may take only half of the
+    /// places.
     fn add(&self, saved: &mut Saved, state: &State, name: Option<&str>, time_ms: u64) -> Result<(), Trouble> {
         let same = saved.versions().last().filter(|newest| newest.summary.live == state.live());
         if same.is_some_and(|newest| name.is_none() || newest.name.as_deref() == name) {
@@ -335,21 +371,22 @@ impl VersionStore {
         saved.save(state, name, time_ms, ageless).map(drop).map_err(|_| Trouble::Full)
     }
 
-    /// Returns whether it was there.
+    /// Deletes the version with this id, and returns whether it was there.
     pub(crate) fn delete(&mut self, id: u64) -> Result<bool, Trouble> {
         let mut saved = self.read()?;
-        // The next save would bring it back.
+
+        // Drop the state from the opening if it is that version, or the next save would bring it back.
         if let Some(version) = saved.versions().find(|version| version.id == id) {
-            self.found.take_if(|(_, bytes, _)| {
+            self.at_opening.take_if(|StateAtOpening { bytes, .. }| {
                 State::decode_within(bytes, own_limits()).is_ok_and(|found| found.live() == version.summary.live)
             });
         }
         if saved.remove(id) { self.write(&saved).map(|()| true) } else { Ok(false) }
     }
 
-    /// Also damaged ones.
+    /// Deletes all versions, also if they are damaged.
     pub(crate) fn delete_all(&mut self) -> Result<(), Trouble> {
-        self.found = None;
+        self.at_opening = None;
         match self.read() {
             Err(Trouble::Unreadable(StorageFault::Damaged(_))) => self.write(&Saved::new()),
             Err(trouble) => Err(trouble),

@@ -35,7 +35,7 @@ pub(super) fn step(step: &Step) -> Json {
     step.clone().into_value().to_json()
 }
 
-/// `None` in the fields that are not the application's.
+/// Converts a path to a JSON array. Returns `None` for a path in one of the library's own fields, which the API hides.
 fn path(path: &Path) -> Option<Json> {
     let ours = [AUTHORS, Document::VOTERS, Migration::FIELD];
     let is_ours = matches!(path.first(), Some(Step::Field(name)) if ours.contains(&name.as_str()));

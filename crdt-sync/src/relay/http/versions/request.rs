@@ -150,9 +150,9 @@ pub(in crate::relay::http) async fn fork(call: Call, query: Query, body: Body) -
     }
 
     caller.count(id, &pass, true).await?;
-    let state = call.api().about_document(encode).await.into_base64()?;
+    let state = call.api().handle_document_request(encode).await.into_base64()?;
     caller.afford(state.len()).await;
-    Ok(call.api().about_document(DocumentRequest::new(id, Some(name), &pass, Action::Adopt { state })).await)
+    Ok(call.api().handle_document_request(DocumentRequest::new(id, Some(name), &pass, Action::Adopt { state })).await)
 }
 
 /// A request that may be carried out, with what it holds until then.
@@ -170,7 +170,7 @@ async fn ask(
     wish: impl FnOnce(Given<'_>) -> Result<Wish, Reply>,
 ) -> Outcome {
     let admitted = admit(call, query, body, rule, wish).await?;
-    Ok(call.api().about_document(admitted.request).await)
+    Ok(call.api().handle_document_request(admitted.request).await)
 }
 
 async fn admit(

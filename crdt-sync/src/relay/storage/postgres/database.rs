@@ -47,14 +47,14 @@ pub(crate) struct Offer {
 }
 
 impl Offer {
-    /// For how many more documents it has room.
+    /// Returns for how many more documents this relay has room, if it owns `owned`. It is 0 while it wants none.
     pub(super) fn room(&self, owned: usize) -> usize {
         if self.is_full || self.is_withdrawn { 0 } else { self.capacity.saturating_sub(owned) }
     }
 }
 
 impl Database {
-    /// Checks the files for TLS, and does not connect yet.
+    /// Parses the database's URL, checks the files for TLS, and draws this relay's secret. It does not connect yet.
     pub(crate) fn new(config: &RelayPostgres) -> Result<Arc<Self>, String> {
         let Address { hosts, tls } = Address::parse(&config.url)?.for_own_connector();
         tls.connector().map_err(|error| error.to_string())?;
@@ -82,6 +82,7 @@ impl Database {
         socket.connect(far).and_then(|()| socket.local_addr()).ok().map(|near| near.ip())
     }
 
+    /// Creates a new pool of at most `size` connections to this database, which connects on first use.
     pub(super) fn pool(&self, size: usize) -> Pool {
         let hosts = Hosts::new(self.hosts.clone());
         let schema = self.config.schema.as_deref();

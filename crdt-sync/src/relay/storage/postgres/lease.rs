@@ -1,4 +1,7 @@
 //! This relay's row among the relays, and what it knows of the others.
+//!
+//! A relay owns documents under a *lease*, its row in `crdt_relays`, which expires unless it is renewed. The database's
+//! *epoch* changes when it is restarted or restored, which ends all leases.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -92,9 +95,10 @@ impl Lease {
         for row in lease.pool.once(String::new(), BEGIN, lease.row(0))? {
             lease.epoch = column(&row, 0)?;
         }
-        lease.look_around(&lease.pool).map(|()| lease)
+        lease.refresh_others(&lease.pool).map(|()| lease)
     }
 
+    /// Builds the parameters for this relay's row, while it owns `owned` documents.
     fn row(&self, owned: usize) -> Vec<Value> {
         let offer = self.database.offer.read(Clone::clone);
         vec![
@@ -110,7 +114,7 @@ impl Lease {
     pub(super) fn renew(&self, owned: usize, within: Option<Duration>) -> Stored<Option<&'static str>> {
         let pool = within.map_or_else(|| self.pool.clone(), |within| self.pool.within(within));
         match pool.query(RENEW, self.row(owned))?.first().map(|row| column::<i64>(row, 0)).transpose()? {
-            Some(epoch) if epoch == self.epoch => self.look_around(&pool).map(|()| None),
+            Some(epoch) if epoch == self.epoch => self.refresh_others(&pool).map(|()| None),
             Some(_) => Ok(Some("the database was restarted or restored")),
             None => Ok(Some("the lease of this relay has ended, as it was not renewed in time")),
         }
@@ -147,7 +151,9 @@ impl Lease {
         self.others.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
-    fn look_around(&self, pool: &Pool) -> Stored<()> {
+    /// Ends the expired leases of other relays, and updates the list of the rest. Dropping an entry resolves its
+    /// [`Member::gone`].
+    fn refresh_others(&self, pool: &Pool) -> Stored<()> {
         let rows = pool.query(OTHERS, vec![value(self.id, Type::INT8)])?;
         let mut others = self.others();
         let mut known = std::mem::take(&mut *others);
@@ -175,12 +181,12 @@ impl Lease {
     /// The relay with this lease. `None` if the lease has ended, or is that of a command.
     pub(super) fn member(&self, id: i64) -> Stored<Option<Member>> {
         if !self.others().contains_key(&id) {
-            self.look_around(&self.pool)?;
+            self.refresh_others(&self.pool)?;
         }
         Ok(self.others().get(&id).map(|(member, _)| member.clone()))
     }
 
-    /// Takes one place at the relay that has most of them.
+    /// Chooses the reachable relay with the most room for a new document, and counts one place of it as taken.
     pub(super) fn roomiest(&self) -> Option<Member> {
         let mut others = self.others();
         let is_near =

@@ -100,7 +100,8 @@ pub(super) struct Pool {
 }
 
 impl Pool {
-    /// It connects when it is needed. A statement fails if it takes longer than `within`.
+    /// Creates a pool of at most `size` connections, which connects when it is needed. Statements run in `schema`, and
+    /// fail if they take longer than `within`.
     pub(super) fn new(hosts: Hosts, tls: Arc<Tls>, schema: Option<&str>, size: usize, within: Duration) -> Self {
         let pool = managed::Pool::builder(Dialer { hosts: Mutex::new(hosts), tls }).max_size(size).build();
         let path = schema.map(|schema| format!("; set local search_path = \"{schema}\"")).unwrap_or_default();

@@ -31,11 +31,13 @@ impl Postgres {
         self.tables.0.query(REPLACE, values).map(drop)
     }
 
+    /// Counts, for each relay that has an address, the relays which report that they can't reach it.
     pub(crate) fn reports(&self) -> Stored<Reports> {
         let rows = self.tables.0.query(COUNT, Vec::new())?;
         rows.iter().map(|row| Ok((column(row, 0)?, column::<i64>(row, 1)?.cast_unsigned() as usize))).collect()
     }
 
+    /// Returns the number of documents that this relay owns under its present lease.
     pub(crate) fn owned_len(&self) -> usize {
         self.queue.read(|queue| queue.owned.len())
     }

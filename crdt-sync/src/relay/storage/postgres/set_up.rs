@@ -43,7 +43,8 @@ const CONNECTIONS: &str = "
     )::bigint, (select count(address) from crdt_relays where expires > now())";
 
 impl Database {
-    /// Makes the tables if there are none. Those of an earlier release work as they are, if this role may not update them.
+    /// Creates the schema and the tables if they are missing, and updates those of an earlier release. If this role may
+    /// not update them, that is only logged, as they work as they are.
     pub(crate) fn set_up(&self) -> Stored<()> {
         let pool = self.pool(1);
         if let Some(schema) = &self.config.schema {

@@ -35,7 +35,7 @@ pub(crate) struct Remains {
 }
 
 impl Remains {
-    /// Passes on all entries, or fails.
+    /// Calls `each` with all entries in order, numbered from 0. If the document is damaged, it fails before the first.
     pub(super) fn scan(self, each: Each<'_>) -> Stored<()> {
         self.damage.map_or_else(|| (0..).zip(self.entries).try_for_each(|(number, entry)| each(number, &entry)), Err)
     }

@@ -1,4 +1,8 @@
 //! The changes that wait, and the one statement that applies them.
+//!
+//! One thread takes the queued [`Job`]s of all documents, and writes them in one *flush*, a call of the SQL function
+//! `crdt_flush`. A *pin* is a reference that keeps this relay the owner of a document. An [`Alarm`] tells an open
+//! document that it has to be loaded again.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -144,7 +148,8 @@ impl Queue {
     }
 }
 
-/// Flushes until the queue is closed.
+/// Runs the writer's thread: takes the waiting jobs and flushes them together, until the queue is closed and empty.
+/// Between flushes it pauses as [`Pace`] says, so that more jobs share the next one.
 pub(super) fn run(queue: &Watch<Queue>, lease: &Lease) {
     let pool = lease.database.pool(1);
     let mut pace = Pace::new();
@@ -158,6 +163,8 @@ pub(super) fn run(queue: &Watch<Queue>, lease: &Lease) {
     }
 }
 
+/// Flushes `jobs`, and gives each its outcome. If the write has surely failed, only its documents have to be opened
+/// again. If that is in doubt, the relay gives up its lease.
 pub(super) fn apply(pool: &Pool, queue: &Watch<Queue>, lease: &Lease, mut jobs: Vec<Job>) {
     // Relays that want the same documents lock them in the same order.
     jobs.sort_by_key(|job| job.document);

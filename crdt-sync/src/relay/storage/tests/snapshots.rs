@@ -23,13 +23,14 @@ struct Page {
 }
 
 impl Page {
+    /// Opens the document with this number, and starts a replica on what is stored.
     fn open(repository: &Arc<Repository>, number: u64) -> Self {
         let (store, loaded) = open(repository, number);
         let fresh = ReplicaId::from_u128(u128::from(loaded.seen.len()) + 1);
         Self { replica: Replica::open(loaded, Config::new(id(number)), fresh, [1; 32], NOW).unwrap(), store }
     }
 
-    /// Returns when the edit is acknowledged.
+    /// Replaces a range of the text, and returns when the edit is stored and acknowledged.
     fn splice(&mut self, range: std::ops::Range<usize>, text: &str) {
         self.replica.edit(NOW, |page| page.text("body").splice(range, text)).unwrap();
         self.replica.flush(NOW);
@@ -39,6 +40,7 @@ impl Page {
         }
     }
 
+    /// Inserts `letters` digits into the middle of the text, `times` times, each as an edit of its own.
     fn paste(&mut self, times: usize, letters: usize) {
         (0..times).for_each(|n| self.splice(n * letters / 2..n * letters / 2, &"0123456789".repeat(letters / 10)));
     }
@@ -48,14 +50,17 @@ impl Page {
     }
 }
 
+/// Hashes the content of a stored document, to compare it with that of a replica.
 fn digest(loaded: &Loaded) -> u128 {
     loaded.state::<Document>(0).unwrap().content_digest()
 }
 
+/// Sums the sizes of the records in a stored document's log.
 fn log_bytes(loaded: &Loaded) -> usize {
     loaded.log.iter().map(|entry| entry.len).sum()
 }
 
+/// Returns the size of the store's file in bytes.
 fn size(folder: &Folder) -> u64 {
     fs::metadata(folder.file()).unwrap().len()
 }
