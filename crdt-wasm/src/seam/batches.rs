@@ -1,0 +1,75 @@
+//! The exported functions that begin and end a [batch](crate::batch) of edits, and report its changes.
+
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use super::access::{at, with, with_draft};
+use super::answer::{bytes, done, number};
+use super::count;
+use crate::replica::Doc;
+use crate::tables::Report;
+use crate::window::Window;
+
+/// Sets the time of the edits that follow.
+#[wasm_bindgen]
+pub fn begin(doc: u32, steady: f64, wall: f64) -> f64 {
+    // An event that waits shares its dots with the replica, which would copy those of all writers for each edit.
+    done(at(doc, (steady, wall), |doc| Ok(doc.write_events())))
+}
+
+/// Ends a batch of edits. Bit 0 of the flags closes its record. The other bits count the overwrites that the caller has noted. If there
+/// are any, the answer ends with whether it has a [summary](crate::overwrite) of them.
+#[wasm_bindgen]
+pub fn commit(doc: u32, flags: u32) -> Vec<u8> {
+    bytes(|out| with(doc, |doc| doc.commit(flags & 1 != 0, flags as usize >> 1, out)))
+}
+
+/// Ends a batch of edits of which nothing is to be told.
+#[wasm_bindgen]
+pub fn end(doc: u32) -> f64 {
+    number(with(doc, |doc| Ok(doc.end() as f64)))
+}
+
+/// Closes the open record.
+#[wasm_bindgen]
+pub fn flush(doc: u32, steady: f64, wall: f64) -> f64 {
+    let flush = |doc: &mut Doc| {
+        doc.flush();
+        Ok(doc.replica.shown_with().0 as f64)
+    };
+    number(at(doc, (steady, wall), flush))
+}
+
+/// What the edits of this batch have changed since the last call.
+#[wasm_bindgen]
+pub fn changes_so_far(doc: u32) -> Vec<u8> {
+    bytes(|out| {
+        with_draft(doc, |doc| {
+            doc.report_overwrites();
+            Ok(doc.batch.news().write(&doc.handles, out))
+        })
+    })
+}
+
+/// Sets how much `commit` and `poll` say of changes.
+#[wasm_bindgen]
+pub fn set_changes(doc: u32, report: u32) -> f64 {
+    done(with_draft(doc, |doc| Ok(doc.set_changes(Report::of(report).unwrap_or(Report::Places)))))
+}
+
+/// Counts the items with changes that `poll` has answered, and those that it will answer next.
+#[wasm_bindgen]
+pub fn changes_made(doc: u32) -> f64 {
+    number(with(doc, |doc| {
+        doc.write_events();
+        Ok(f64::from(doc.changes_made))
+    }))
+}
+
+/// Refuses new batches while others lack so many writes of this replica.
+#[wasm_bindgen]
+pub fn set_window(doc: u32, writes: f64) -> f64 {
+    done(with(doc, |doc| {
+        let earlier = doc.acks.unacked_among(doc.replica.received());
+        count(writes).map(|writes| doc.window = Some(Window::new(writes, earlier)))
+    }))
+}

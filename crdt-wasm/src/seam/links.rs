@@ -1,0 +1,81 @@
+//! The exported functions for links to peers. JavaScript owns the sockets: it passes in the frames that arrive, and
+//! polls for those to send.
+
+use crdt_sync::LinkKind;
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use super::access::{at, with, with_draft};
+use super::answer::{bytes, done, number};
+use super::peer;
+use crate::code::Code;
+use crate::tables::LinkType;
+
+/// A link is up.
+#[wasm_bindgen]
+pub fn link_open(doc: u32, kind: u32, steady: f64, wall: f64) -> f64 {
+    number(at(doc, (steady, wall), |doc| {
+        let kind = LinkType::of(kind).ok_or(Code::Schema)?;
+        let link = doc.link_open(if kind == LinkType::Datagram { LinkKind::Datagram } else { LinkKind::Stream });
+        if kind == LinkType::Server {
+            doc.set_home(link);
+        }
+        Ok(f64::from(link))
+    }))
+}
+
+/// A frame came.
+#[wasm_bindgen]
+pub fn link_receive(doc: u32, link: u32, frame: &[u8], steady: f64, wall: f64) -> f64 {
+    done(at(doc, (steady, wall), |doc| doc.link_receive(link, frame)))
+}
+
+/// A link is down.
+#[wasm_bindgen]
+pub fn link_close(doc: u32, link: u32, steady: f64, wall: f64) -> f64 {
+    done(at(doc, (steady, wall), |doc| {
+        doc.replica.peer_down(peer(link), doc.now);
+        doc.settle();
+        Ok(())
+    }))
+}
+
+/// How much still waits to be sent.
+#[wasm_bindgen]
+pub fn link_backlog(doc: u32, link: u32, bytes: f64) -> f64 {
+    done(with(doc, |doc| Ok(doc.replica.set_backlog(peer(link), bytes as usize))))
+}
+
+/// No frame to there may be longer.
+#[wasm_bindgen]
+pub fn link_frames(doc: u32, link: u32, bytes_max: f64) -> f64 {
+    done(with(doc, |doc| Ok(doc.replica.limit_frames(peer(link), bytes_max as usize))))
+}
+
+/// Opens a repair there, which the peer has to answer. On a stream that has just come up, it follows the introduction at once.
+#[wasm_bindgen]
+pub fn link_repair(doc: u32, link: u32, steady: f64, wall: f64) -> f64 {
+    done(at(doc, (steady, wall), |doc| {
+        doc.replica.repair_at_once(peer(link), doc.now);
+        doc.replica.repair_with(peer(link), doc.now);
+        doc.settle();
+        Ok(())
+    }))
+}
+
+/// Periodic repairs there may pause.
+#[wasm_bindgen]
+pub fn link_rests(doc: u32, link: u32) -> f64 {
+    done(with(doc, |doc| Ok(doc.replica.let_rest(peer(link)))))
+}
+
+/// Hands bytes to the application at the other end.
+#[wasm_bindgen]
+pub fn gossip(doc: u32, link: u32, bytes: &[u8]) -> f64 {
+    done(with_draft(doc, |doc| Ok(doc.replica.gossip(peer(link), bytes.to_vec()))))
+}
+
+/// All that has gathered.
+#[wasm_bindgen]
+pub fn poll(doc: u32, steady: f64, wall: f64) -> Vec<u8> {
+    bytes(|out| at(doc, (steady, wall), |doc| Ok(doc.poll(out))))
+}

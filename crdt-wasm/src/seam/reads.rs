@@ -1,0 +1,101 @@
+//! The exported functions that make [handles](crate::handle) for the places of a document, and read those places.
+
+use crdt_sync::crdt_core::Kind;
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use super::access::{with_draft, with_overwrites};
+use super::answer::{bytes, changed, number};
+use crate::convert::{self, SAFE_MAX};
+
+/// The handle of a child, for as long as the document lives.
+#[wasm_bindgen]
+pub fn field(doc: u32, parent: u32, key: &[u8], kind: u32) -> f64 {
+    number(with_draft(doc, |doc| doc.field(parent, key, kind)).map(f64::from))
+}
+
+/// A handle of a child for what comes next.
+#[wasm_bindgen]
+pub fn pass(doc: u32, parent: u32, key: &[u8], kind: u32) -> f64 {
+    number(with_overwrites(doc, |doc| doc.pass(parent, key, kind)).map(f64::from))
+}
+
+/// What is at a place.
+#[wasm_bindgen]
+pub fn read(doc: u32, handle: u32) -> Vec<u8> {
+    bytes(|out| {
+        with_overwrites(doc, |doc| {
+            // A drag often reads each register before it writes that.
+            if doc.awaits_overwrite(handle)? {
+                doc.make_overwrites();
+            }
+            doc.read(handle, out)
+        })
+    })
+}
+
+/// A counter's number, where JavaScript has it exactly.
+#[wasm_bindgen]
+pub fn counter(doc: u32, handle: u32) -> f64 {
+    let kinds = |kind| matches!(kind, Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter | Kind::Counter);
+    let number = with_draft(doc, |doc| Ok(doc.place_of(handle, kinds)?.map_or(Some(0), |place| place.number())));
+    let number = number.ok().flatten().map(|number| number as f64);
+    number.filter(|number| number.abs() <= SAFE_MAX).unwrap_or(f64::NAN)
+}
+
+/// Whether a flag is set.
+#[wasm_bindgen]
+pub fn flag(doc: u32, handle: u32) -> f64 {
+    let kinds = |kind| matches!(kind, Kind::EwFlag | Kind::DwFlag);
+    changed(with_draft(doc, |doc| Ok(doc.place_of(handle, kinds)?.is_some_and(|place| place.flag()))))
+}
+
+/// How many elements, keys, fields, or UTF-16 code units.
+#[wasm_bindgen]
+pub fn size(doc: u32, handle: u32) -> f64 {
+    let kinds = |kind| kind >= Kind::GSet;
+    number(with_overwrites(doc, |doc| Ok(doc.place_of(handle, kinds)?.map_or(0, |place| place.len()) as f64)))
+}
+
+/// Whether an element or key is there.
+#[wasm_bindgen]
+pub fn has(doc: u32, handle: u32, value: &[u8]) -> f64 {
+    changed(with_draft(doc, |doc| doc.has(handle, &doc.stored_as(handle, value)?)))
+}
+
+/// Whether anything is at a place.
+#[wasm_bindgen]
+pub fn there(doc: u32, handle: u32) -> f64 {
+    changed(with_draft(doc, |doc| Ok(doc.place(handle)?.is_some())))
+}
+
+/// The id of the item at an index of a list; nothing if there is none.
+#[wasm_bindgen]
+pub fn item(doc: u32, handle: u32, index: u32) -> Vec<u8> {
+    bytes(|out| {
+        with_overwrites(doc, |doc| Ok(doc.item_at(handle, index as usize)?.into_iter().for_each(|id| out.dot(id))))
+    })
+}
+
+/// Whether the item at an index of a list has this id.
+#[wasm_bindgen]
+pub fn is_item_at(doc: u32, handle: u32, index: u32, id: &[u8]) -> f64 {
+    changed(with_overwrites(doc, |doc| Ok(doc.item_at(handle, index as usize)? == Some(convert::dot(id)?))))
+}
+
+/// The index of an item of a list; the length of the list if it is not there.
+#[wasm_bindgen]
+pub fn position(doc: u32, handle: u32, id: &[u8]) -> f64 {
+    number(with_overwrites(doc, |doc| Ok(doc.position(handle, convert::dot(id)?)? as f64)))
+}
+
+/// An anchor in a text.
+#[wasm_bindgen]
+pub fn anchor(doc: u32, handle: u32, at: f64, after: u32) -> Vec<u8> {
+    bytes(|out| with_draft(doc, |doc| Ok(out.raw(&doc.anchor(handle, at, after != 0)?))))
+}
+
+/// Where an anchor is.
+#[wasm_bindgen]
+pub fn resolve(doc: u32, handle: u32, anchor: &[u8]) -> f64 {
+    number(with_draft(doc, |doc| Ok(doc.resolve(handle, anchor)? as f64)))
+}

@@ -1,0 +1,54 @@
+//! The exported functions that encode and merge states and deltas, for the application's own transports.
+
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use super::access::{at, with};
+use super::answer::{bytes, done};
+use crate::rows;
+
+/// The bare state.
+#[wasm_bindgen]
+pub fn state(doc: u32) -> Vec<u8> {
+    bytes(|out| with(doc, |doc| Ok(out.raw(&doc.replica.state().encode()))))
+}
+
+/// The state, with the name of its scope.
+#[wasm_bindgen]
+pub fn encode(doc: u32) -> Vec<u8> {
+    bytes(|out| with(doc, |doc| Ok(doc.encode(out))))
+}
+
+/// The digests by which replicas compare what they have.
+#[wasm_bindgen]
+pub fn digest(doc: u32) -> Vec<u8> {
+    bytes(|out| {
+        with(doc, |doc| {
+            out.raw(&doc.replica.state().dots_digest().to_le_bytes());
+            Ok(out.raw(&doc.replica.state().content_digest().to_le_bytes()))
+        })
+    })
+}
+
+/// What was seen.
+#[wasm_bindgen]
+pub fn version(doc: u32) -> Vec<u8> {
+    bytes(|out| with(doc, |doc| Ok(out.raw(&rows::dots_to_bytes(doc.replica.state().seen())))))
+}
+
+/// What somebody at that version lacks.
+#[wasm_bindgen]
+pub fn delta_since(doc: u32, version: &[u8]) -> Vec<u8> {
+    bytes(|out| with(doc, |doc| doc.delta_since(version, out)))
+}
+
+/// Takes in what was encoded somewhere.
+#[wasm_bindgen]
+pub fn merge(doc: u32, encoded: &[u8], steady: f64, wall: f64) -> Vec<u8> {
+    bytes(|out| at(doc, (steady, wall), |doc| doc.merge(encoded, out)))
+}
+
+/// Switches deltas for the application's own transports.
+#[wasm_bindgen]
+pub fn set_deltas(doc: u32, on: u32) -> f64 {
+    done(with(doc, |doc| Ok(doc.set_deltas(on != 0))))
+}
