@@ -19,7 +19,7 @@ use crdt_sync::crdt_core::{
 };
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use crate::batch::{Removes, Section, Told, Turn};
+use crate::batch::{BatchReport, Removes, Section, Turn};
 use crate::change;
 use crate::code::Code;
 use crate::convert::{self, Out};
@@ -312,7 +312,7 @@ impl Overwrites {
     }
 
     /// Writes their summary, for a batch whose other edits are told thus.
-    pub(crate) fn summarise(&self, told: &Told, out: &mut Out) {
+    pub(crate) fn summarise(&self, told: &BatchReport, out: &mut Out) {
         let ids = out.later();
         for step in self.targets.iter().flat_map(|target| &target.in_json) {
             if let Step::Item { id, .. } = step {

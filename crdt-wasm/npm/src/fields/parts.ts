@@ -1,5 +1,5 @@
 // The report of own edits. Beside single changes, it has parts whose changes are made only when a listener reads them.
-// `crdt-wasm/src/batch/told.rs` has its bytes.
+// `crdt-wasm/src/batch/report.rs` has its bytes.
 import type { Reader } from "../base/bytes.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 import type { Base } from "./base.js";

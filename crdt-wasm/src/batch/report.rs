@@ -27,12 +27,12 @@ pub(crate) enum Section {
 }
 
 /// The changes and the fills of some edits.
-pub(crate) struct Told {
+pub(crate) struct BatchReport {
     sections: [Vec<(Turn, Change)>; 3],
     fills: Vec<(Turn, Fill)>,
 }
 
-impl Told {
+impl BatchReport {
     pub(super) fn new(sections: [Vec<(Turn, Change)>; 3], fills: Vec<(Turn, Fill)>) -> Self {
         Self { sections: sections.map(by_turn), fills }
     }
