@@ -9,6 +9,21 @@ const LWW: u32 = 5;
 /// Above all that a replica has made: the client only reads.
 const READS: f64 = 9_007_199_254_740_991.0;
 
+// The first byte of an answer: success, or a `Code` of `src/tables.rs`.
+const ACCEPTED: u8 = 0;
+const BAD_BYTES: u8 = 5;
+const TOO_LARGE: u8 = 7;
+const WRONG_DOCUMENT: u8 = 11;
+const UNAVAILABLE: u8 = 14;
+
+// The outcomes of calls, as `End` in `src/tables.rs` numbers them.
+const HERE: u8 = 0;
+const UNKNOWN: u8 = 5;
+
+// Whom `acknowledge` waits for.
+const MAJORITY: f64 = -1.0;
+const ONE_PEER: f64 = 1.0;
+
 fn seen(page: &Page, token: &str, before: f64) -> String {
     let seen = answer(crdt_wasm::seen(page.doc, token.as_bytes(), before, page.now, 1.79e12 + page.now));
     String::from_utf8(seen[9..].to_vec()).unwrap()
@@ -30,7 +45,7 @@ fn a_token_leads_from_a_native_replica_to_a_page_and_back_byte_for_byte() {
     ok(crdt_wasm::ask(page.doc, text.as_bytes(), 0, -1.0, 100.0, page.now, 1.79e12 + page.now));
     assert!(page.poll().answers.is_empty(), "the page lacks what the client has seen");
     page.merge(&native.state().encode()).unwrap();
-    assert_eq!(page.poll().answers, [0]);
+    assert_eq!(page.poll().answers, [HERE]);
     assert_eq!(seen(&page, &text, READS), text, "it has seen the same, and the same bytes say so");
 
     page.begin();
@@ -51,11 +66,13 @@ fn what_is_no_token_of_this_document_is_refused() {
     let empty = seen(&page, "", READS);
     let join = |token: &[u8]| crdt_wasm::join(page.doc, token, empty.as_bytes())[0];
     let elsewhere = Token::new(ScopeId::from_bytes([8; 16])).to_string();
-    assert_eq!(
-        [join(empty.as_bytes()), join(b""), join(b"x"), join(&[0xff]), join(elsewhere.as_bytes())],
-        [0, 0, 5, 5, 11]
-    );
-    assert_eq!(join(&[b'A'; 5_000]), 7);
+
+    assert_eq!(join(empty.as_bytes()), ACCEPTED);
+    assert_eq!(join(b""), ACCEPTED, "no bytes stand for a client that has seen nothing");
+    assert_eq!(join(b"x"), BAD_BYTES);
+    assert_eq!(join(&[0xff]), BAD_BYTES, "a token is UTF-8");
+    assert_eq!(join(elsewhere.as_bytes()), WRONG_DOCUMENT);
+    assert_eq!(join(&[b'A'; 5_000]), TOO_LARGE);
 }
 
 #[test]
@@ -63,9 +80,9 @@ fn a_question_is_answered_when_its_time_is_over_and_needs_voters_where_they_deci
     let mut page = Page::open(1, MEMORY);
     let acknowledge =
         |page: &Page, ack: f64| crdt_wasm::acknowledge(page.doc, &[], 0.0, ack, 50.0, page.now, 1.79e12 + page.now);
-    assert_eq!(acknowledge(&page, -1.0), -14.0);
-    ok(acknowledge(&page, 1.0));
+    assert_eq!(acknowledge(&page, MAJORITY), -f64::from(UNAVAILABLE));
+    ok(acknowledge(&page, ONE_PEER));
     assert!(page.poll().answers.is_empty());
     page.now += 50.0;
-    assert_eq!(page.poll().answers, [5]);
+    assert_eq!(page.poll().answers, [UNKNOWN]);
 }
