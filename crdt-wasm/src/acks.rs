@@ -1,4 +1,4 @@
-//! Which edits of this device a permanent replica has confirmed.
+//! Tracks which edits of this device a permanent replica has confirmed.
 //!
 //! A writer is local if it is an id of this document, of another one on the same store, or of a linked tab. Its
 //! confirmed counter only grows, so what stores and tabs say is joined by the highest.
@@ -22,19 +22,22 @@ struct Writer {
     last: u64,
     /// Up to this counter a permanent replica has its edits.
     acked: u64,
-    /// What the store and the other tabs were told of that.
+    /// The value of `acked` that the store has, if it knows this writer.
     stored: Option<u64>,
-    told: Option<u64>,
-    /// Whether this document has made the entry to mark an imported writer. It is stored and told although it has no edits.
+    /// The value of `acked` that was last sent to the other tabs.
+    announced: Option<u64>,
+    /// Whether this document has made the entry to mark an imported writer. It is stored and announced although it has
+    /// no edits.
     is_mark: bool,
 }
 
+/// Returns the id of the second entry that marks a writer as imported: the bitwise complement of its id.
 fn import_mark(id: ReplicaId) -> ReplicaId {
     ReplicaId::from_bytes((!u128::from_be_bytes(id.to_bytes())).to_be_bytes())
 }
 
 impl Acks {
-    /// Counts the edits of a writer of imported data.
+    /// Starts to track a writer of imported data, and marks it as imported. A known writer stays as it is.
     pub(crate) fn import(&mut self, id: ReplicaId) {
         if !self.has(id) {
             self.note(id, 0);
@@ -42,7 +45,8 @@ impl Acks {
         }
     }
 
-    /// Whether this writer has made its edits on this device. The present id may be a lent one, whose earlier edits were imported.
+    /// Returns whether a writer has made its edits on this device. The present id `me` always counts: it may be a lent
+    /// one, whose earlier edits were imported.
     pub(crate) fn is_own(&self, id: ReplicaId, me: ReplicaId) -> bool {
         id == me || self.has(id) && !self.has(import_mark(id))
     }
@@ -51,22 +55,23 @@ impl Acks {
         self.0.iter().any(|writer| writer.id == id)
     }
 
-    /// A writer is local, and its edits are confirmed at least this far.
+    /// Records that a writer is local, and that its edits are confirmed at least up to `acked`.
     pub(crate) fn note(&mut self, id: ReplicaId, acked: u64) {
         let writer = self.writer(id);
         writer.acked = writer.acked.max(acked);
     }
 
-    /// The same, as a row of the store says.
+    /// Records a confirmation that was read from the store, so that it is not stored again.
     pub(crate) fn note_stored(&mut self, id: ReplicaId, acked: u64) {
         let writer = self.writer(id);
         writer.acked = writer.acked.max(acked);
         writer.stored = writer.stored.max(Some(acked));
     }
 
+    /// Returns the entry of a writer, which it adds if there is none.
     fn writer(&mut self, id: ReplicaId) -> &mut Writer {
         let at = self.0.binary_search_by_key(&id, |writer| writer.id).unwrap_or_else(|at| {
-            self.0.insert(at, Writer { id, last: 0, acked: 0, stored: None, told: None, is_mark: false });
+            self.0.insert(at, Writer { id, last: 0, acked: 0, stored: None, announced: None, is_mark: false });
             at
         });
         &mut self.0[at]
@@ -76,7 +81,8 @@ impl Acks {
         self.0.iter().map(|writer| (writer.id, writer.acked))
     }
 
-    /// Looks at what the replica has, and what it knows of its permanent peers.
+    /// Refreshes each writer's last counter from the replica's state, and its confirmed counter from the edits that
+    /// active peers are known to have.
     pub(crate) fn update(&mut self, replica: &Replica<Document>) {
         for writer in &mut self.0 {
             writer.last = replica.state().seen().last(writer.id);
@@ -94,6 +100,7 @@ impl Acks {
         }
     }
 
+    /// Counts the edits of local writers that are not confirmed.
     pub(crate) fn unacked(&self) -> u64 {
         self.0.iter().map(|writer| writer.last.saturating_sub(writer.acked)).fold(0, u64::saturating_add)
     }
@@ -107,7 +114,7 @@ impl Acks {
         dots
     }
 
-    /// Takes in what [`tell`](Self::tell) wrote in another tab.
+    /// Takes in what [`announce`](Self::announce) wrote in another tab.
     pub(crate) fn join(&mut self, acks: &[u8]) -> Result<(), Code> {
         if !acks.len().is_multiple_of(ACK_BYTES) {
             return Err(Code::BadBytes);
@@ -118,17 +125,19 @@ impl Acks {
         Ok(())
     }
 
-    /// Writes what other tabs were not told yet, or all. They hear of the present id before its first edit.
-    pub(crate) fn tell(&mut self, me: ReplicaId, all: bool, out: &mut Out) {
+    /// Writes the confirmed counters for other tabs: those that have changed since the last call, or `all`. The present
+    /// id `me` is announced even before its first edit.
+    pub(crate) fn announce(&mut self, me: ReplicaId, all: bool, out: &mut Out) {
         for writer in self.0.iter_mut().filter(|writer| writer.last > 0 || writer.is_mark || writer.id == me) {
-            if writer.told.replace(writer.acked) != Some(writer.acked) || all {
+            if writer.announced.replace(writer.acked) != Some(writer.acked) || all {
                 out.id(writer.id);
                 out.raw(&writer.acked.to_le_bytes());
             }
         }
     }
 
-    /// Hands out what the store lacks. Ids without an edit leave no trace there.
+    /// Calls `put` with each confirmed counter that the store lacks, and counts it as stored. Ids without an edit leave
+    /// no trace there.
     pub(crate) fn store(&mut self, mut put: impl FnMut(ReplicaId, u64)) {
         for writer in self.0.iter_mut().filter(|writer| writer.last > 0 || writer.is_mark) {
             if writer.stored.replace(writer.acked) != Some(writer.acked) {
@@ -137,7 +146,7 @@ impl Acks {
         }
     }
 
-    /// The same, only for the writers of these edits of whom the store knows nothing yet.
+    /// Calls `put` for each writer of `edits` of whom the store knows nothing yet, and counts it as stored.
     pub(crate) fn store_new(&mut self, edits: &DotSet, mut put: impl FnMut(ReplicaId, u64)) {
         for writer in self.0.iter_mut().filter(|writer| writer.stored.is_none() && edits.last(writer.id) > 0) {
             writer.stored = Some(writer.acked);
@@ -146,7 +155,8 @@ impl Acks {
     }
 }
 
-/// Up to which counter all dots of a replica are there. A version vector would bring the code of a tree along.
+/// Returns the counter up to which `dots` has all dots of a replica. A version vector would bring the code of a tree
+/// along.
 pub(crate) fn without_gap(dots: &DotSet, replica: ReplicaId) -> u64 {
     // Listing the runs sorts them, and mostly there is no gap.
     let last = dots.last(replica);

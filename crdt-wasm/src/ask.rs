@@ -1,4 +1,6 @@
-//! What a client may rely on: its token, levels of reads, and who has its edits.
+//! Serves the consistency guarantees of a client: session tokens, read levels, and acknowledgements of its edits.
+//!
+//! A question that needs other replicas starts a [`Call`], whose [`Outcome`] comes later as an event.
 
 use core::time::Duration;
 
@@ -11,7 +13,8 @@ use crate::read::Place;
 use crate::replica::Doc;
 use crate::tables::{Acker, End, Quorum};
 
-/// What is in a document's configuration of voters: how fresh it is kept, and their ids.
+/// Reads the options for voters into `config`: `keep_fresh` in milliseconds as an f64, where 0 turns it off, and then
+/// the ids of the voters. Empty bytes set nothing.
 pub(crate) fn set_voters(config: &mut Config, bytes: &[u8]) -> Result<(), Code> {
     if bytes.is_empty() {
         return Ok(());
@@ -27,7 +30,7 @@ pub(crate) fn set_voters(config: &mut Config, bytes: &[u8]) -> Result<(), Code> 
 }
 
 impl Doc {
-    /// What a client has shown; without bytes, one that has seen nothing.
+    /// Parses and validates a client's token. Empty bytes stand for a client that has seen nothing.
     fn token(&self, text: &[u8]) -> Result<Token, Code> {
         if text.is_empty() {
             return Ok(Token::new(self.scope()));
@@ -41,7 +44,7 @@ impl Doc {
         Session::open(&self.replica, Some(self.token(token)?), Guarantees::ALL).map_err(|_| Code::BadBytes)
     }
 
-    /// One token of two; the first alone, if nobody would read both.
+    /// Writes the union of two tokens, or the first alone if the union would be too long to be read back.
     pub(crate) fn join(&self, first: &[u8], second: &[u8], out: &mut Out) -> Result<(), Code> {
         let first = self.token(first)?;
         let mut both = first.clone();
@@ -51,8 +54,8 @@ impl Doc {
         Ok(())
     }
 
-    /// The client has read all that is here, and has made the edits of this replica above a counter; without one,
-    /// a commit.
+    /// Writes the token of a client that has read the current state. It has also made this replica's edits above the
+    /// counter `before`, or without a counter the newest commit.
     pub(crate) fn seen(&mut self, token: &[u8], before: Option<u64>, out: &mut Out) -> Result<(), Code> {
         let mut session = self.session(token)?;
         session.read_anyway(&mut self.replica, |_| ());
@@ -71,7 +74,8 @@ impl Doc {
         Ok(())
     }
 
-    /// Asks for a level, for a client with this token.
+    /// Starts a call that ends when this replica can serve a read level to the client with this token. The level is
+    /// `quorum`, and also bounds the staleness to `age_ms` unless that is negative.
     pub(crate) fn ask(&mut self, token: &[u8], quorum: u32, age_ms: f64, within_ms: u64) -> Result<Call, Code> {
         let session = self.session(token)?;
         let mut level = match Quorum::of(quorum).ok_or(Code::OutOfRange)? {
@@ -94,6 +98,8 @@ impl Doc {
             [] => self.replica.newest(),
             id => Dot::new(convert::id(id)?, last).into_iter().collect(),
         };
+
+        // Zero and negative numbers name a group of replicas. A positive one is a count of peers.
         let ack = match u32::try_from(ack.saturating_neg()).ok().and_then(Acker::of) {
             Some(Acker::All) => Ack::All,
             Some(Acker::Majority) => Ack::Majority,
@@ -119,16 +125,20 @@ impl Doc {
         Ok(call)
     }
 
+    /// Returns the deadline that lies `within_ms` from now.
     pub(crate) fn by(&self, within_ms: u64) -> Steady {
         self.now.steady + Duration::from_millis(within_ms)
     }
 }
 
-/// The answer to a call. All is here that the voters had at a steady time.
+/// Encodes the outcome of a call: its number, how it ended, the guarantees that were achieved as bits, and the replicas
+/// that confirmed it.
+///
+/// `since` is a steady time. This replica has all that the voters had then.
 pub(crate) fn write_answer(call: Call, outcome: Outcome, since: f64, out: &mut Out) {
     let none = Achieved::default();
-    let (code, got, by) = match &outcome {
-        Outcome::Here(got) => (End::Here, got, &got.quorum),
+    let (code, achieved, confirmers) = match &outcome {
+        Outcome::Here(achieved) => (End::Here, achieved, &achieved.quorum),
         Outcome::NotYet { best, .. } => (End::NotYet, best, &none.quorum),
         Outcome::TooOld { best, .. } => (End::TooOld, best, &none.quorum),
         Outcome::NoMajority { best, .. } => (End::NoMajority, best, &none.quorum),
@@ -143,16 +153,16 @@ pub(crate) fn write_answer(call: Call, outcome: Outcome, since: f64, out: &mut O
         _ => (End::Busy, &none, &none.quorum),
     };
 
-    let session = got.guarantees == Guarantees::ALL;
+    let session = achieved.guarantees == Guarantees::ALL;
     out.count(call.number());
     out.u8(code as u8);
     out.u8(u8::from(session)
-        | u8::from(got.committed) << 1
-        | u8::from(got.stable) << 2
-        | u8::from(got.linearizable) << 3);
+        | u8::from(achieved.committed) << 1
+        | u8::from(achieved.stable) << 2
+        | u8::from(achieved.linearizable) << 3);
     out.f64(since);
-    out.u32(by.len());
-    by.iter().for_each(|id| out.id(*id));
+    out.u32(confirmers.len());
+    confirmers.iter().for_each(|id| out.id(*id));
     if let Outcome::Rights { here, elsewhere } = outcome {
         out.f64(here as f64);
         out.f64(elsewhere as f64);

@@ -1,5 +1,7 @@
 //! Makes the edits that crdt-core has planned for some plain data.
 //!
+//! A path step is *new* if it names an item that the same patch creates, and whose real id is not known yet.
+//!
 //! JavaScript only says when: it writes rich texts itself, and chooses the history that records an edit. So a plan is cut into runs
 //! at each rich text, and where another history may take over. Mostly it is one run, which the call that plans it also writes.
 
@@ -33,41 +35,48 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    /// Tells JavaScript the runs of a patch. The first `scope` steps of a path decide on the history. It is none for a new item.
+    /// Cuts a patch into runs, and writes the plan's entries for JavaScript to `out`. Returns `None` if there is no
+    /// run.
+    ///
+    /// The first `scope` steps of a path decide which undo history records a write. `scope` is `None` for the content
+    /// of a new item. `number` is the number by which JavaScript names the plan.
     pub(crate) fn new(patch: Patch, scope: Option<usize>, number: usize, out: &mut Out) -> Result<Option<Self>, Code> {
         let mut plan = Self { runs: Vec::new(), created: Vec::new(), has_rich_text: false };
         // How the paths of the last run begin, and whether a rich text is written after it.
-        let mut start = None::<Path>;
-        let mut is_followed = false;
+        let mut run_prefix = None::<Path>;
+        let mut has_rich_text_after = false;
 
         // The list or tree to which the last run adds items. Their rich texts are written after all of them.
         let mut adding = None::<Path>;
         for (path, op) in patch.writes {
-            check(&op)?;
+            check_amount(&op)?;
+
+            // JavaScript handles rich texts and dropped values itself, so these belong to no run.
             if let plain::Op::Foreign(..) | plain::Op::Dropped(..) = op {
-                is_followed |= matches!(op, plain::Op::Foreign(..));
-                plan.has_rich_text |= is_followed;
+                has_rich_text_after |= matches!(op, plain::Op::Foreign(..));
+                plan.has_rich_text |= has_rich_text_after;
                 out.planned(&path, &|out| out.op(&op));
                 continue;
             }
 
             // All of a new item belongs to the history of its list.
-            let known = path.iter().position(is_new);
-            let old = &path[..known.unwrap_or(path.len())];
-            let head = &old[..old.len().min(scope.unwrap_or(0))];
-            let is_adding = known.is_some() || op.creation().is_some();
-            let adds = scope.is_none() || is_adding && adding.as_deref() == Some(old);
-            if !adds {
-                adding = is_adding.then(|| old.to_vec());
+            let first_new = path.iter().position(is_new);
+            let existing = &path[..first_new.unwrap_or(path.len())];
+            let prefix = &existing[..existing.len().min(scope.unwrap_or(0))];
+            let is_adding = first_new.is_some() || op.creation().is_some();
+            let continues_adding = scope.is_none() || is_adding && adding.as_deref() == Some(existing);
+            if !continues_adding {
+                adding = is_adding.then(|| existing.to_vec());
             }
 
-            if start.as_deref() != Some(head) || is_followed && !adds {
-                out.planned(head, &|out| {
+            // A run ends where another history may take over, or where a rich text has to be written first.
+            if run_prefix.as_deref() != Some(prefix) || has_rich_text_after && !continues_adding {
+                out.planned(prefix, &|out| {
                     out.u8(PlanOp::Run as u8);
                     out.u32(number);
                 });
-                start = Some(head.to_vec());
-                is_followed = false;
+                run_prefix = Some(prefix.to_vec());
+                has_rich_text_after = false;
                 plan.runs.push(Vec::new());
             }
             plan.runs.last_mut().ok_or(Code::Schema)?.push((path, op));
@@ -78,17 +87,18 @@ impl Plan {
     }
 }
 
-/// JavaScript counts with 53 bits.
-fn check(op: &plain::Op) -> Result<(), Code> {
+/// Refuses an addition to a counter whose amount JavaScript cannot hold exactly in its 53 bits.
+fn check_amount(op: &plain::Op) -> Result<(), Code> {
     if let plain::Op::Add(by) = op { convert::integer(*by as f64).map(drop) } else { Ok(()) }
 }
 
-/// Whether a patch has edits, and leaves nothing to JavaScript.
+/// Returns whether a patch has edits, and leaves no rich text or dropped value to JavaScript.
 pub(crate) fn is_one_run(patch: &Patch) -> bool {
     let is_left = |(_, op): &Write| matches!(op, plain::Op::Foreign(..) | plain::Op::Dropped(..));
     !patch.writes.is_empty() && !patch.writes.iter().any(is_left)
 }
 
+/// Returns whether a step names an item that the patch itself creates.
 fn is_new(step: &Step) -> bool {
     matches!(step, Step::Item { id, .. } if id.replica() == Patch::NEW)
 }
@@ -114,7 +124,8 @@ pub fn write_planned(doc: u32, handle: u32, plan: u32, runs: u32) -> Vec<u8> {
     })
 }
 
-/// The shape at the end of a path, or that of the JSON that it leads into. And how many steps lead there.
+/// Follows a path through a shape. Returns the shape that it reaches, and the number of steps taken. It stops early at
+/// a field of JSON, as the schema describes nothing inside that.
 pub(crate) fn shape_at<'s>(mut shape: &'s Shape, path: &[Step]) -> Result<(&'s Shape, usize), Code> {
     for (steps, step) in path.iter().enumerate() {
         if shape.is_json() {
@@ -125,11 +136,13 @@ pub(crate) fn shape_at<'s>(mut shape: &'s Shape, path: &[Step]) -> Result<(&'s S
     Ok((shape, path.len()))
 }
 
+/// Returns whether a path leads to a place inside a field of JSON, and not just to the field.
 pub(crate) fn is_in_json(root: &Shape, path: &[Step]) -> bool {
     shape_at(root, path).is_ok_and(|(_, steps)| steps < path.len())
 }
 
-/// Such an edit is told by itself, and takes a dot of its own if it writes nothing.
+/// Returns whether an operation may remove data without writing any. It needs an edit to itself: it is reported
+/// separately, and takes a dot of its own if it writes nothing.
 fn may_only_remove(op: &plain::Op) -> bool {
     match op {
         plain::Op::Splice(splices) => splices.iter().all(|splice| splice.text.is_empty()),
@@ -139,6 +152,7 @@ fn may_only_remove(op: &plain::Op) -> bool {
     }
 }
 
+/// Classifies what an operation removes from its container, which decides the order of its changes in the report.
 fn removes_of(op: &plain::Op, container: &Shape) -> Removes {
     match (op, container.kind()) {
         (plain::Op::Remove(_), Some(Kind::Tree)) => Removes::Nodes,
@@ -147,6 +161,7 @@ fn removes_of(op: &plain::Op, container: &Shape) -> Removes {
     }
 }
 
+/// Estimates the encoded size of a write, so that a run can be divided into edits of bounded size.
 fn bytes_of((path, op): &Write) -> usize {
     let of_value = |value: &Value| value.weigh(usize::MAX).unwrap_or(EDIT_BYTES);
     let of_step = |step: &Step| if let Step::Key(key) = step { of_value(key) } else { 0 };
@@ -160,12 +175,15 @@ fn bytes_of((path, op): &Write) -> usize {
 }
 
 impl Doc {
+    /// Validates and applies a patch that is a single run, without keeping a plan. Answers [`Planned::Written`].
     pub(crate) fn write_at_once(&mut self, handle: u32, patch: Patch, out: &mut Out) -> Result<(), Code> {
-        patch.writes.iter().try_for_each(|(_, op)| check(op))?;
+        patch.writes.iter().try_for_each(|(_, op)| check_amount(op))?;
         out.u8(Planned::Written as u8);
         self.write_run(handle, patch.writes, &mut Vec::new()).map(drop)
     }
 
+    /// Encodes the plan entry for a loss: a place where saving a form overwrites an edit that came after the form's
+    /// base. The entry has the lost data, its writer and author if they are known, and the rich texts in it.
     pub(crate) fn write_loss(&self, loss: &Loss, out: &mut Out) {
         out.planned(&loss.path, &|out| {
             out.u8(PlanOp::Loss as u8);
@@ -184,6 +202,9 @@ impl Doc {
         });
     }
 
+    /// Applies a run below `handle`. If that takes several edits, an undo history records them as one.
+    ///
+    /// Adds the ids of new items and nodes to `created`. Returns whether the last write in JSON has removed a value.
     pub(crate) fn write_run(&mut self, handle: u32, run: Vec<Write>, created: &mut Vec<Dot>) -> Result<bool, Code> {
         self.edit_parts = EditParts::First;
         let done = self.write_in_parts(handle, run, created);
@@ -191,6 +212,10 @@ impl Doc {
         done
     }
 
+    /// Does the work of [`write_run`](Self::write_run), in as few edits of bounded size as it can.
+    ///
+    /// Ordinary writes are collected into one edit. Rows, writes in existing JSON, and writes that may only remove data
+    /// each need an edit to themselves.
     fn write_in_parts(&mut self, handle: u32, run: Vec<Write>, created: &mut Vec<Dot>) -> Result<bool, Code> {
         let root = self.shape.clone();
         let above = self.handles.path(handle)?;
@@ -207,6 +232,9 @@ impl Doc {
             let is_json = shape.is_json() && !is_in_new;
             let is_alone = is_json || !is_in_new && may_only_remove(&write.1);
             let more = bytes_of(&write);
+
+            // Apply the collected writes first if this one cannot join them. A new item may take more room, so that it
+            // stays in one edit.
             let ends_edit = is_alone || bytes + more > if is_in_new { ITEM_BYTES } else { EDIT_BYTES };
             if ends_edit || has_rows {
                 self.write_together(core::mem::take(&mut together), Removes::Nothing, created)?;
@@ -217,6 +245,7 @@ impl Doc {
             }
             bytes += more;
 
+            // The paths of a run start at the handle, but edits start at the root.
             let mut below = core::mem::replace(&mut write.0, above.to_vec());
             write.0.append(&mut below);
             self.spell_keys(&mut write, above.len() + steps);
@@ -241,6 +270,7 @@ impl Doc {
         Ok(has_removed)
     }
 
+    /// Applies writes with their timestamps in one edit. `removes` says what they take away.
     fn write_together(
         &mut self,
         mut writes: Vec<(Write, Timestamp)>,
@@ -260,14 +290,19 @@ impl Doc {
         .map(drop)
     }
 
-    /// Gives the numbers among the keys of an edit the spelling that they are stored in. After `steps` steps, JSON begins.
+    /// Replaces each integer key of a write by the equal float, if the map stores the key as that. JavaScript cannot
+    /// tell the two apart. Only the first `steps` steps of the path are looked at, as JSON begins after them.
     fn spell_keys(&self, (path, op): &mut Write, steps: usize) {
-        let is_whole = steps == path.len();
-        let last = if let plain::Op::Remove(step) = op { Some(step).filter(|_| is_whole) } else { None };
-        let mut all: Vec<_> = path[..steps].iter_mut().chain(last).peekable().collect();
-        all.truncate(all.iter().rposition(|step| matches!(step, Step::Key(Value::Int(_)))).map_or(0, |at| at + 1));
+        let is_outside_json = steps == path.len();
+        let removed_key = if let plain::Op::Remove(step) = op { Some(step).filter(|_| is_outside_json) } else { None };
+        let mut outside_json: Vec<_> = path[..steps].iter_mut().chain(removed_key).peekable().collect();
+
+        // The data need only be followed as far as the last integer key.
+        outside_json.truncate(
+            outside_json.iter().rposition(|step| matches!(step, Step::Key(Value::Int(_)))).map_or(0, |at| at + 1),
+        );
         let mut view = Some(View::new(&self.shape, Stored::Record(self.data())));
-        for step in all {
+        for step in outside_json {
             if let (Some(Stored::Map(map)), Step::Key(key)) = (view.map(|view| view.stored), &mut *step)
                 && let Some(stored) = spelled_key(map, key)
             {
@@ -277,7 +312,8 @@ impl Doc {
         }
     }
 
-    /// Writes in the JSON that so many steps lead to. Its report is the path of what it wrote. Answers whether it removed a value.
+    /// Applies a write inside the field of JSON that the first `steps` steps of its path lead to. The batch reports
+    /// only the path of what it wrote. Returns whether it removed a value.
     fn write_json(&mut self, (mut path, op): Write, steps: usize, stamp: Timestamp) -> Result<bool, Code> {
         let write = (path.split_off(steps), op);
         let handle = self.handle_at(&path)?;

@@ -1,4 +1,7 @@
-//! Changes as bytes.
+//! Encodes changes and the steps of their paths for JavaScript.
+//!
+//! A change has a path, and what a reader observed there before and after. Its *class* says what sort of thing that is.
+//! The path alone does not tell, as two fields of different kinds may have one name.
 
 use crdt_sync::crdt_core::{Change, Kind, Observed, Path, Step};
 
@@ -6,7 +9,7 @@ use crate::convert::Out;
 use crate::handle::Handles;
 use crate::tables::{Observation, StepType};
 
-/// What sort of thing is seen at a place, as two fields may have one name.
+// The classes of changes.
 const FLAG: u8 = 0;
 const NUMBER: u8 = 1;
 pub(crate) const VALUES: u8 = 2;
@@ -14,10 +17,12 @@ pub(crate) const PRESENCE: u8 = 3;
 const LENGTH: u8 = 4;
 pub(crate) const REVISION: u8 = 5;
 
+/// Returns the class of a change, or `None` if the place shows nothing both before and after.
 pub(crate) fn class_of_change(change: &Change) -> Option<u8> {
     class(&change.before).or_else(|| class(&change.after))
 }
 
+/// Returns the class of an observation, or `None` if nothing is observed.
 fn class(observed: &Observed) -> Option<u8> {
     match observed {
         Observed::Present | Observed::Index(_) | Observed::Node { .. } => Some(PRESENCE),
@@ -30,7 +35,7 @@ fn class(observed: &Observed) -> Option<u8> {
     }
 }
 
-/// What a place of this kind shows; none of one that shows only what is below it.
+/// Returns the class that a place of this kind shows, or `None` if it shows only what is below it.
 fn class_of(kind: Kind) -> Option<u8> {
     match kind {
         Kind::EwFlag | Kind::DwFlag => Some(FLAG),
@@ -42,17 +47,19 @@ fn class_of(kind: Kind) -> Option<u8> {
     }
 }
 
-/// Says only that something at a place may be different.
+/// Makes a change without values, which says only that something at a path may be different.
 pub(crate) fn at(path: Path) -> Change {
     Change { path, before: Observed::Absent, after: Observed::Absent, splices: Vec::new() }
 }
 
-/// Writes changes, each with the deepest open handle on its way.
+/// Encodes a count and then the changes.
 pub(crate) fn write(changes: &[Change], handles: &Handles, out: &mut Out) {
     out.u32(changes.len());
     changes.iter().for_each(|change| write_one(change, handles, out));
 }
 
+/// Encodes one change: the deepest open handle on its path, the rest of the path, the observation before, and the
+/// observation after or the splices of a text.
 pub(crate) fn write_one(change: &Change, handles: &Handles, out: &mut Out) {
     let class = class_of_change(change);
     // A place of which nothing more is said may be of any kind.
@@ -73,6 +80,7 @@ pub(crate) fn write_one(change: &Change, handles: &Handles, out: &mut Out) {
     }
 }
 
+/// Encodes one step of a path: its type, and the name, key, id or element.
 pub(crate) fn write_step(step: &Step, out: &mut Out) {
     match step {
         Step::Field(name) => {
@@ -94,6 +102,7 @@ pub(crate) fn write_step(step: &Step, out: &mut Out) {
     }
 }
 
+/// Encodes an observation as a tag and its data. The length of a text is not sent, and counts as absent.
 fn write_observed(observed: &Observed, out: &mut Out) {
     match observed {
         Observed::Present | Observed::Node { .. } => out.u8(Observation::Present as u8),

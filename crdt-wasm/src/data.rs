@@ -20,6 +20,7 @@ impl In<'_> {
         Ok(str::from_utf8(self.bytes()?).map_err(|_| Code::BadValue)?.into())
     }
 
+    /// Reads a tagged value. Short ones take an inlined path that needs no decoder.
     #[inline]
     fn value(&mut self) -> Result<Value, Code> {
         let Some((value, len)) = short_value(self.left()) else { return self.long_value() };
@@ -27,6 +28,7 @@ impl In<'_> {
         Ok(value)
     }
 
+    /// Reads a value of any form with the general decoder. It is not inlined, to keep the path for short values small.
     #[inline(never)]
     fn long_value(&mut self) -> Result<Value, Code> {
         let no_ids = Ids::default();
@@ -36,10 +38,12 @@ impl In<'_> {
         Ok(value)
     }
 
+    /// Reads the id of an item: 16 bytes of a replica id, and the counter as an f64.
     pub(crate) fn dot(&mut self) -> Result<Dot, Code> {
         convert::dot(self.raw(24)?)
     }
 
+    /// Reads a shape that is nested `levels` deep.
     pub(crate) fn shape(&mut self, levels: usize) -> Result<Shape, Code> {
         let [code, keys, is_red] = convert::array(self.raw(3)?)?;
         let others = [Type::WholeList, Type::WholeMap, Type::Json, Type::WholeJson];
@@ -64,13 +68,16 @@ impl In<'_> {
         Ok(shape)
     }
 
+    /// Reads plain data that is nested `levels` deep. Its first byte is the tag of a value, or a higher one of a
+    /// [`Form`].
     #[inline]
     pub(crate) fn data(&mut self, levels: usize) -> Result<Snapshot, Code> {
         let is_value = self.left().first().is_none_or(|tag| *tag < Form::Absent as u8);
         if is_value { Ok(self.value()?.into()) } else { self.form(levels) }
     }
 
-    /// Reads data that is not one value.
+    /// Reads plain data that begins with the tag of a [`Form`], such as a list or a map. Refuses data that nests too
+    /// deeply.
     fn form(&mut self, levels: usize) -> Result<Snapshot, Code> {
         Ok(match Form::of(self.u8()?.into()).ok_or(Code::BadBytes)? {
             _ if levels > LEVELS_MAX => return Err(Code::BadValue),
@@ -84,6 +91,8 @@ impl In<'_> {
                 for _ in 0..count {
                     entries.push((self.value()?, self.data(levels + 1)?));
                 }
+
+                // The keys of a struct ascend already, so only those of a map need sorting.
                 if tag == Form::Map { Snapshot::map(entries) } else { Snapshot::Map(entries) }
             }
             tag @ (Form::List | Form::Packed) => {
@@ -93,6 +102,8 @@ impl In<'_> {
                 for _ in 0..count {
                     items.push(self.data(levels + 1)?);
                 }
+
+                // A packed list leaves out its ids, as they follow from the indexes.
                 for index in 0..if tag == Form::List { self.u32()? } else { items.len() } {
                     ids.push(if tag == Form::List { self.dot()? } else { packed_id(index) });
                 }
@@ -101,6 +112,7 @@ impl In<'_> {
         })
     }
 
+    /// Reads one step of a path. A type other than field or item is read as a key.
     fn step(&mut self) -> Result<Step, Code> {
         Ok(match StepType::of(self.u8()?.into()) {
             Some(StepType::Field) => Step::Field(self.text()?),
@@ -119,6 +131,7 @@ impl In<'_> {
 }
 
 impl Out {
+    /// Encodes plain data. A list whose ids are those of a packed array leaves them out.
     pub(crate) fn data(&mut self, data: &Snapshot) {
         match data {
             Snapshot::Scalar(Value::Text(text)) => {
@@ -158,7 +171,7 @@ impl Out {
         self.u32(index.unwrap_or(usize::MAX));
     }
 
-    /// An entry of a plan: a path, and a block.
+    /// Encodes an entry of a plan: a path, and then the bytes of `write` with their length before them.
     pub(crate) fn planned(&mut self, path: &[Step], write: &dyn Fn(&mut Self)) {
         self.path(path);
         let block = self.later();
@@ -166,7 +179,8 @@ impl Out {
         self.set_len(block);
     }
 
-    /// An edit that is left to JavaScript.
+    /// Encodes a planned operation that JavaScript has to handle: a dropped value, or a rich text with its numbers in
+    /// the base and in the new data. Writes nothing for other operations.
     pub(crate) fn op(&mut self, op: &Op) {
         match op {
             Op::Dropped(step, value) => {

@@ -11,7 +11,7 @@ pub(crate) struct Trial {
     /// It holds the state of the replica, until somebody needs that.
     draft: Option<Box<Draft<Document>>>,
     /// An edit that was refused may be half done, so nothing is proposed after it.
-    sound: Result<(), Code>,
+    validity: Result<(), Code>,
 }
 
 impl Doc {
@@ -35,23 +35,24 @@ impl Doc {
     pub(crate) fn draft(&mut self) -> Result<ReplicaId, Code> {
         let draft = Box::new(self.replica.draft(self.now)?);
         let group = draft.writer().id();
-        self.trial = Some(Trial { draft: Some(draft), sound: Ok(()) });
+        self.trial = Some(Trial { draft: Some(draft), validity: Ok(()) });
         Ok(group)
     }
 
-    /// Makes one edit in the draft; says whether anything changed.
+    /// Makes one edit in the draft, and returns whether anything changed and the report that is `wanted`. After one
+    /// edit has failed, all later ones fail with its code.
     pub(crate) fn edit_draft(
         &mut self,
         wanted: Option<Reporting>,
         edit: &mut Editor<'_>,
     ) -> Result<(bool, Report), Code> {
-        let Some(Trial { draft: Some(draft), sound }) = &mut self.trial else { return Err(Code::AsyncEdit) };
-        (*sound)?;
+        let Some(Trial { draft: Some(draft), validity }) = &mut self.trial else { return Err(Code::AsyncEdit) };
+        (*validity)?;
         let edited = match draft.edit_reporting(wanted, |root| edit(root, &self.handles)) {
             Ok((done, changed, report)) => done.map(|()| (changed, report)),
             Err(error) => Err(crdt_sync::EditError::from(error).into()),
         };
-        *sound = edited.as_ref().map(drop).map_err(|code| *code);
+        *validity = edited.as_ref().map(drop).map_err(|code| *code);
         edited
     }
 
@@ -63,17 +64,18 @@ impl Doc {
         }
     }
 
-    /// Ends the draft, and proposes it if there is a time for that. There is no call if it changed nothing.
+    /// Ends the draft, and proposes it to the voters with a timeout. Without a timeout, or after a failed edit, it only
+    /// discards the draft. Returns the call, or `None` if nothing was proposed, as when the draft changed nothing.
     pub(crate) fn propose(&mut self, within_ms: Option<u64>) -> Result<Option<Call>, Code> {
         self.plans.clear();
         self.batch.clear();
-        let Some(Trial { draft: Some(draft), sound }) = self.trial.take() else { return Err(Code::AsyncEdit) };
-        let call = match within_ms.filter(|_| sound.is_ok()) {
+        let Some(Trial { draft: Some(draft), validity }) = self.trial.take() else { return Err(Code::AsyncEdit) };
+        let call = match within_ms.filter(|_| validity.is_ok()) {
             Some(within_ms) => self.replica.propose_draft(*draft, self.by(within_ms), self.now),
             None => self.replica.end_draft(*draft).map(|_| None),
         };
         self.settle();
-        sound?;
+        validity?;
         Ok(call?)
     }
 

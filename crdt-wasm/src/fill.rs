@@ -1,5 +1,8 @@
 //! Writes new items, nodes and keys from their [`Rows`], and describes that in place of a report.
 //!
+//! Such an edit is a *fill*. Rows are the encoded content of new items, nodes or keys, one row for each, which
+//! crdt-core writes in bulk. A report is *outlined* if it names a new item or value and leaves out its content.
+//!
 //! JavaScript makes its changes from the rows when a listener reads them. Only if somebody needs the report after all, the rows are
 //! written once more, into an empty document.
 //!
@@ -31,6 +34,7 @@ use crate::seam::{bytes, with_overwrites};
 /// The outlines by their numbers in a description.
 const OUTLINES: [Outline; 3] = [Outline::Nothing, Outline::Items, Outline::ItemsAndValues];
 
+/// Up to so many outlined rows, a report is smaller than a description.
 const FEW_ROWS: usize = 4;
 
 /// Rows that an edit has written.
@@ -45,6 +49,7 @@ pub(crate) struct Fill {
     is_content: bool,
     /// The index of the first one, in a list or an array.
     index: usize,
+    /// The first dot of the edit, from which the ids of all its items follow.
     first: Dot,
     rows: Rows,
 }
@@ -64,7 +69,8 @@ pub fn expand_fill(doc: u32, description: &[u8]) -> Vec<u8> {
 }
 
 impl Doc {
-    /// Makes an edit that has rows, with a path from the root. Adds the ids of its items or nodes to `created`.
+    /// Applies a write that has rows, and a path from the root. Adds the ids of its items or nodes to `created`. It
+    /// writes a fill if it can, and otherwise an ordinary edit with a report.
     pub(crate) fn write_rows(&mut self, mut write: Write, created: &mut Vec<Dot>) -> Result<(), Code> {
         Patch::rename(&mut write, created);
         let (Op::Rows(.., rows) | Op::Fill(rows)) = &write.1 else { return Err(Code::Schema) };
@@ -83,7 +89,8 @@ impl Doc {
         .map(drop)
     }
 
-    /// Takes so many timestamps, and returns the first.
+    /// Takes `count` timestamps from the replica's clock, and returns the first. For a count of 0 it returns the
+    /// default.
     pub(crate) fn take_stamps(&mut self, count: u64) -> Timestamp {
         let mut stamps = (0..count).map(|_| self.replica.stamp(self.now));
         let first = stamps.next();
@@ -91,7 +98,8 @@ impl Doc {
         first.unwrap_or_default()
     }
 
-    /// Returns false, and writes nothing, if the rows find no room between their neighbours.
+    /// Writes rows without computing their changes, and adds a [`Fill`] to the batch if that is reported. Returns
+    /// false, and writes nothing, if the rows find no room between their neighbours.
     fn write_unreported(&mut self, write: &Write, stamp: Timestamp, created: &mut Vec<Dot>) -> Result<bool, Code> {
         let (path, op) = write;
         let (Op::Rows(.., rows) | Op::Fill(rows)) = op else { return Err(Code::Schema) };
@@ -140,11 +148,12 @@ impl Fill {
         self.rows.tag().is_json()
     }
 
+    /// Returns whether any of its rows holds JSON, at any depth.
     pub(crate) fn has_json(&self) -> bool {
         self.rows.starts().last().is_some_and(|end| end.json_dots > 0)
     }
 
-    /// Returns whether its container is a map.
+    /// Returns whether its rows are new keys of a map outside JSON.
     pub(crate) fn adds_keys(&self) -> bool {
         !self.is_content && !self.is_in_json() && !self.rows.tag().has_ids()
     }
@@ -177,7 +186,8 @@ impl Fill {
         }
     }
 
-    /// Returns the report that its edit would have made. JSON is told by its places.
+    /// Computes the report that its edit would have made. For JSON that has only the paths that were written, without
+    /// values.
     pub(crate) fn report(&self, seed: u64) -> Report {
         let mut report = Report::default();
         if self.is_in_json() {
@@ -201,6 +211,7 @@ impl Fill {
         let root = Shape::record(vec![(String::new(), shape)]);
         let write = (vec![Step::Field(String::new())], Op::Rows(Parent::Root, 0, self.rows.clone()));
 
+        // With the same writer and counter, the items get the ids that they have in the real document.
         let reporting = Some(Reporting { outline: self.outline, is_in_order: true, has_paths: false });
         let options = EditOptions { reporting, has_entries: false, has_removed: false, unchecked_max: usize::MAX };
         let mut writer = Writer::resume(self.first.replica(), self.first.counter() - 1);
@@ -212,6 +223,7 @@ impl Fill {
             &|_| Ok::<(), EditError>(()),
         )?;
 
+        // Move the changes to the real container: shift the indexes of its items, and replace the start of each path.
         let container_len = 1 + usize::from(self.is_content);
         for Change { path, after, .. } in &mut changes {
             if let (Observed::Index(index), [_, _]) = (after, &path[..]) {
@@ -222,6 +234,7 @@ impl Fill {
         Ok(changes)
     }
 
+    /// Encodes the fill for JavaScript, in the layout that the module's documentation gives.
     pub(crate) fn write(&self, handles: &Handles, out: &mut Out) {
         let kind = shape_at(&self.root, &self.path).ok().and_then(|(shape, _)| shape.kind());
         let (handle, taken) = handles.resolve(&self.path, |other| Some(other) == kind);
@@ -241,6 +254,7 @@ impl Fill {
         out.dot(self.first);
         out.bytes(self.rows.bytes());
 
+        // The starts take nine bytes for each row, and the items four bytes each.
         out.u32(9 * self.rows.count());
         for (start, end) in starts.iter().zip(&starts[1..]) {
             out.u32(start.offset);
@@ -252,6 +266,7 @@ impl Fill {
         out.set_len(description);
     }
 
+    /// Decodes a description that [`write`](Self::write) has encoded and JavaScript passes back to have it expanded.
     fn read(root: Rc<Shape>, mut from: In<'_>) -> Result<Self, Code> {
         let path = from.path()?;
         let [outline, is_content, tag] = convert::array(from.raw(3)?)?;

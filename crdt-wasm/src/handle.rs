@@ -1,4 +1,8 @@
-//! Which place of a document a handle stands for.
+//! Handles: the numbers by which JavaScript names the places of a document.
+//!
+//! A handle has a parent, a name in that parent, and a kind. An *open* handle lasts as long as the document. A
+//! *passing* one is temporary. The *way* of a handle is the chain of handles from the root to it. A list or map is
+//! *whole* if each of its items is removed as a whole, with all edits inside.
 
 use crdt_sync::crdt_core::small::BTreeMap;
 use crdt_sync::crdt_core::{Canonical, Dot, Kind, Path, Step, Value};
@@ -16,7 +20,8 @@ const DEPTH_MAX: usize = 32;
 /// Added to the kind of a list or map whose items are whole.
 const WHOLE: u32 = 0x100;
 
-/// Returns the kind with a number, and whether its items are whole.
+/// Decodes the number by which JavaScript names a kind. Returns the kind, and whether it is a list or map of whole
+/// items.
 pub(crate) fn kind_of(number: u32) -> Result<(Kind, bool), Code> {
     let is_whole = [Kind::List, Kind::OrMap].into_iter().any(|known| known as u32 + WHOLE == number);
     let code = if is_whole { number - WHOLE } else { number };
@@ -73,6 +78,7 @@ pub(crate) struct Handle {
     below_map: bool,
 }
 
+/// Converts a chain of handles into the path of its last one.
 pub(crate) fn path_of(way: &[&Handle]) -> Path {
     way.iter().map(|handle| handle.name.step()).collect()
 }
@@ -132,6 +138,8 @@ impl Handles {
         Ok(number)
     }
 
+    /// Builds the handle of a child. Refuses one that lies too deep, or that cannot be removed but would stand below a
+    /// key or an item.
     fn child(&self, parent: u32, name: Name, kind: Kind, is_whole: bool) -> Result<Handle, Code> {
         let above = self.get(parent)?;
         let below_map = above.below_map || matches!(above.kind, Kind::OrMap | Kind::List | Kind::Tree);

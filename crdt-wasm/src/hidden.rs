@@ -113,6 +113,8 @@ pub fn encode_shown(doc: u32) -> Vec<u8> {
 }
 
 impl Doc {
+    /// Encodes conflicts for JavaScript. Each has its kind and path, the data that was written and the data that shows,
+    /// the writer, the authors of the loser and the winner, and the edit that can write it again.
     pub(crate) fn write_conflicts(&self, conflicts: &[Conflict], out: &mut Out) {
         let authors = self.authors();
         out.u32(conflicts.len());
@@ -128,6 +130,9 @@ impl Doc {
                 .into_iter()
                 .for_each(|dot| out.value(author(dot).unwrap_or(&Value::Null)));
             out.bytes(&conflict.edit);
+
+            // Three flags follow: the losing edit is still stored, it covers a whole field, and the schema lacks that
+            // field.
             out.u8(self.replica.state().is_live(conflict.dot).into());
             let is_whole = conflict.is_whole_field::<Document>();
             out.u8(is_whole.into());

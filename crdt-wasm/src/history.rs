@@ -12,8 +12,10 @@ impl Doc {
         self.histories.insert(History::new(steps_max)).ok_or(Code::TooLarge)
     }
 
-    /// Has a history record the edits that follow, or none.
+    /// Chooses the history that records the edits that follow. A number that names none stops recording. With `joins`
+    /// the edits extend its current undo step, and otherwise they begin a new one.
     pub(crate) fn history_record(&mut self, history: u32, joins: bool) {
+        // Overwrites that still wait belong to the old history or step.
         if history != self.recording || !joins && self.histories.get(history).is_some() {
             self.make_overwrites();
         }
@@ -23,7 +25,8 @@ impl Doc {
         }
     }
 
-    /// Bit 0: there is a step to undo. Bit 1: there is one to redo. The other bits change when a step has grown.
+    /// Returns the state of a history as bits. Bit 0: there is a step to undo. Bit 1: there is one to redo. The other
+    /// bits change when a step has grown.
     pub(crate) fn history_can(&self, history: u32) -> Result<u32, Code> {
         let history = self.histories.get(history).ok_or(Code::Disposed)?;
         Ok(u32::from(history.can_undo()) | u32::from(history.can_redo()) << 1 | history.growth() << 2)

@@ -1,4 +1,5 @@
-//! States and deltas in bytes, by no link.
+//! Encodes and merges states and deltas that the application carries itself, outside any link. The first byte tells the
+//! form:
 //!
 //! ```text
 //! 0xC1 …                                     a bare state, as any Rust program writes it
@@ -116,6 +117,8 @@ impl Doc {
         Ok(())
     }
 
+    /// Merges a full state by reducing it to the delta that this replica lacks. `frontier` has the newest dots of that
+    /// state, as far as they are known.
     fn merge_whole(&mut self, state: &Causal<Document>, frontier: &DotSet) -> Result<(), Code> {
         // A removal that has lost shows only in the dots that both sides have retired.
         let here = self.replica.state();

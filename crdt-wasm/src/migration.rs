@@ -9,6 +9,7 @@ use crate::rows::dots;
 use crate::seam::{bytes, with};
 use crate::tables::MigrationQuery;
 
+/// Reads the name of a migration, which identifies it.
 fn read_migration(from: &mut In<'_>) -> Result<Migration, Code> {
     Ok(Migration::named(str::from_utf8(from.bytes()?).map_err(|_| Code::BadValue)?))
 }

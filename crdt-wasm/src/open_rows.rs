@@ -56,6 +56,8 @@ pub fn open_rows(doc: u32, handle: u32, name: &[u8], index: u32) -> Vec<u8> {
     })
 }
 
+/// Returns whether a path has so few steps and such short keys that no write below it can be refused for its depth or
+/// size.
 fn is_short(path: &[Step]) -> bool {
     let is_long =
         |step: &Step| matches!(step, Step::Key(key) if key.weigh(1).is_none_or(|bytes| bytes > KEY_BYTES_MAX));

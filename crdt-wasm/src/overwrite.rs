@@ -1,5 +1,8 @@
 //! The short path for writes to registers that have a value.
 //!
+//! A *way* is the encoded path from a handle to a register. A [`Turn`] is the position of an edit in the report of its
+//! batch. JavaScript notes its overwrites itself, so a summary can stand in for their changes in that report.
+//!
 //! An overwrite waits until another call looks at the document, and all that have waited are then one edit. It waits only if it is
 //! too small and too shallow to be refused later. It leaves a short description, of which the undo entry and the report are made.
 //!
@@ -40,24 +43,28 @@ const WAITING_MAX: usize = 1_024;
 /// The overwrites of a batch that its [report](crate::batch::Batch) does not have.
 #[derive(Default)]
 pub(crate) struct Overwrites {
+    /// The overwrites that were applied to the replica.
     made: Vec<Overwrite>,
+    /// The overwrites that were accepted but not applied yet.
     waiting: Vec<Waiting>,
     /// The dots that the waiting ones will retire.
-    going: DotSet,
+    to_retire: DotSet,
     /// The places of those that are made, and then of those that wait.
     targets: Vec<Target>,
+    /// The ways of all targets, one after the other.
     ways: Vec<u8>,
     /// Whether a summary would be wrong: the report has some of them, or the batch has written one of their registers before.
     needs_report: bool,
 }
 
+/// An overwrite that is not applied yet. It replaces the write with the dot `old`.
 struct Waiting {
     old: Dot,
     stamp: Timestamp,
     value: Value,
 }
 
-/// Where a register is.
+/// The location of an overwritten register, which is turned into a path only if a report needs it.
 struct Target {
     turn: Turn,
     handle: u32,
@@ -67,10 +74,12 @@ struct Target {
     in_json: Path,
 }
 
-/// A write that can be overwritten.
+/// The current write of a register, which an overwrite can replace.
 struct Found {
     dot: Dot,
+    /// Whether the overwrite needs a timestamp.
     has_time: bool,
+    /// Whether the register has the new value already.
     is_equal: bool,
     in_json: Path,
 }
@@ -92,21 +101,26 @@ pub fn overwrite_json(doc: u32, handle: u32, way: &[u8], is_whole: u32, data: &[
     answer(with_overwrites(doc, |doc| doc.overwrite_json(handle, way, is_whole != 0, data)))
 }
 
+/// Encodes the result of an overwrite for JavaScript: the number of an [`Overwritten`], or the negated code of a
+/// refusal.
 fn answer(done: Result<Overwritten, Code>) -> f64 {
     number(done.map(|done| f64::from(done as u8)))
 }
 
-/// Returns whether a value fits an entry for certain, so many steps from the root.
+/// Returns whether a value that lies `steps` steps from the root is certainly within the limits of an entry on depth
+/// and size.
 fn fits(value: &Value, steps: usize) -> bool {
     let levels = LEVELS_MAX.checked_sub(LEVELS_PER_STEP * steps);
     levels.and_then(|levels| value.weigh(levels)).is_some_and(|bytes| bytes <= VALUE_BYTES_MAX)
 }
 
+/// Returns whether a value is `[]` or `{}`.
 fn is_empty_container(value: &Value) -> bool {
     matches!(value, Value::List(items) if items.is_empty())
         || matches!(value, Value::Record(fields) if fields.is_empty())
 }
 
+/// Decodes values until the bytes end.
 fn read_values(bytes: &[u8]) -> Result<Vec<Value>, Code> {
     let no_ids = Ids::default();
     let mut from = Decoder::new(bytes, &no_ids);
@@ -118,6 +132,8 @@ fn read_values(bytes: &[u8]) -> Result<Vec<Value>, Code> {
 }
 
 impl Doc {
+    /// Writes a register at the end of a way. It queues an overwrite if it can. Otherwise it makes an ordinary edit,
+    /// and returns [`Overwritten::No`].
     fn write_at(&mut self, handle: u32, way: &[u8], value: Value) -> Result<Overwritten, Code> {
         let found = self.find_write(way, &|doc, _| {
             let register = doc.reach(handle, way).filter(|register| fits(&value, register.depth))?;
@@ -140,12 +156,14 @@ impl Doc {
         Ok(Overwritten::No)
     }
 
-    /// Writes a register as any other edit.
+    /// Writes a register in an ordinary edit, and returns whether that changed anything.
     pub(crate) fn write(&mut self, handle: u32, value: &Value) -> Result<bool, Code> {
         let stamp = self.stamp(handle)?;
         self.edit(handle, &Op::Write(value, stamp))
     }
 
+    /// Queues the overwrite of an existing scalar in a field of JSON. `data` has the keys and indexes that lead to it,
+    /// and then the new value. Returns [`Overwritten::No`], and writes nothing, if the short path does not apply.
     fn overwrite_json(&mut self, handle: u32, way: &[u8], is_whole: bool, data: &[u8]) -> Result<Overwritten, Code> {
         let mut names = read_values(data)?;
         let is_scalar = |value: &Value| !matches!(value, Value::List(_) | Value::Record(_) | Value::Bytes(_));
@@ -169,21 +187,26 @@ impl Doc {
         })
     }
 
-    /// Finds the write that a value replaces, if that edit can wait. `find` gets the dot that the edit will take.
+    /// Finds the write that a new value replaces, or returns `None` if that overwrite cannot wait. `find` does the
+    /// lookup, and gets the dot that the overwrite will take.
     fn find_write(&mut self, way: &[u8], find: &dyn Fn(&Self, Dot) -> Option<Found>) -> Option<Found> {
         if way.len() > WAY_BYTES_MAX {
             return None;
         }
         loop {
             let found = find(self, self.next_overwrite()?)?;
-            if !self.overwrites.going.contains(found.dot) && self.overwrites.waiting.len() < WAITING_MAX {
+            if !self.overwrites.to_retire.contains(found.dot) && self.overwrites.waiting.len() < WAITING_MAX {
                 return Some(found);
             }
+
+            // The queue is full, or already replaces this write. Apply it, and look again.
             self.make_overwrites();
         }
     }
 
-    /// Returns the dot of the next overwrite, if nothing can refuse that.
+    /// Returns the dot that the next overwrite will take, or `None` if the replica might refuse the edit. It might
+    /// during a draft, after its store has failed, when a new batch finds the window full, or when its counters run
+    /// out.
     fn next_overwrite(&self) -> Option<Dot> {
         let last = self.replica.last_issued();
         let waiting = self.overwrites.waiting.len() as u64;
@@ -197,22 +220,24 @@ impl Doc {
         Dot::new(self.replica.id(), last + waiting + 1).filter(|_| is_certain)
     }
 
+    /// Queues an overwrite of the write that was `found`, and begins the batch if this is its first edit.
     fn add_overwrite(&mut self, handle: u32, way: &[u8], found: Found, value: Value) {
         let before = self.before.unwrap_or_else(|| self.own_last());
         self.before = Some(before);
         let stamp = self.take_stamps(found.has_time.into());
 
-        let all = &mut self.overwrites;
-        all.needs_report |= found.dot.counter() > before && found.dot.replica() == self.replica.id();
-        all.going.insert(found.dot);
-        all.waiting.push(Waiting { old: found.dot, stamp, value });
+        // A summary cannot combine two writes to one register in the same batch.
+        let overwrites = &mut self.overwrites;
+        overwrites.needs_report |= found.dot.counter() > before && found.dot.replica() == self.replica.id();
+        overwrites.to_retire.insert(found.dot);
+        overwrites.waiting.push(Waiting { old: found.dot, stamp, value });
 
-        let start = all.ways.len();
-        all.ways.extend_from_slice(way);
-        all.targets.push(Target {
+        let start = overwrites.ways.len();
+        overwrites.ways.extend_from_slice(way);
+        overwrites.targets.push(Target {
             turn: self.batch.turn(),
             handle,
-            way: start..all.ways.len(),
+            way: start..overwrites.ways.len(),
             in_json: found.in_json,
         });
 
@@ -228,7 +253,7 @@ impl Doc {
             return Ok(false);
         }
         let Some(crate::read::Place::Leaf(node)) = self.place(handle)? else { return Ok(false) };
-        Ok(node.overwritable().is_some_and(|(dot, _)| self.overwrites.going.contains(dot)))
+        Ok(node.overwritable().is_some_and(|(dot, _)| self.overwrites.to_retire.contains(dot)))
     }
 
     /// Makes the overwrites that wait, in one edit.
@@ -239,11 +264,13 @@ impl Doc {
         }
     }
 
+    /// Applies all waiting overwrites in one edit, and records them for undo. It is the slow half of
+    /// [`make_overwrites`](Self::make_overwrites), kept out of line because most calls begin with that.
     #[inline(never)]
     fn make_waiting_overwrites(&mut self) {
-        let Overwrites { made, waiting, going, .. } = &mut self.overwrites;
+        let Overwrites { made, waiting, to_retire, .. } = &mut self.overwrites;
         let known = made.len();
-        *going = DotSet::new();
+        *to_retire = DotSet::new();
         made.reserve(waiting.len());
         let edited = self.replica.try_edit_reporting(self.now, None, |root| {
             for Waiting { old, stamp, value } in waiting.drain(..) {
@@ -269,6 +296,8 @@ impl Doc {
         }
     }
 
+    /// Converts the applied overwrites into ordinary changes of the batch, and rules out a summary for the rest of it.
+    /// It is the slow half of [`report_overwrites`](Self::report_overwrites).
     #[inline(never)]
     fn report_made_overwrites(&mut self) {
         let fresh = Overwrites { needs_report: true, ..Overwrites::default() };
@@ -288,7 +317,8 @@ impl Doc {
         }
     }
 
-    /// Returns whether a summary tells what the report would. `noted` is the number of overwrites that the caller knows of.
+    /// Returns whether a summary can stand in for the changes of the overwrites. `noted` is the number of overwrites
+    /// that JavaScript has noted as changing something.
     pub(crate) fn can_summarise_overwrites(&self, noted: usize) -> bool {
         let Overwrites { made, targets, needs_report, .. } = &self.overwrites;
 
@@ -301,18 +331,21 @@ impl Doc {
     }
 }
 
+/// Returns whether an overwrite has written another value than the register had.
 fn has_changed(overwrite: &Overwrite) -> bool {
     overwrite.before.1 != overwrite.after.1
 }
 
 impl Overwrites {
-    /// Returns whether some of these dots may be those of overwrites.
+    /// Returns whether `dots` may include the dot of an applied overwrite. An edit that retires one has touched the
+    /// same register, so the overwrites then need a report.
     pub(crate) fn may_be_among(&self, dots: &DotSet) -> bool {
         self.made.first().is_some_and(|first| dots.last(first.new.replica()) >= first.new.counter())
     }
 
-    /// Writes their summary, for a batch whose other edits are told thus.
-    pub(crate) fn summarise(&self, told: &BatchReport, out: &mut Out) {
+    /// Encodes the summary of the applied overwrites. `report` has the other edits of the batch, and gives the position
+    /// of each run.
+    pub(crate) fn summarise(&self, report: &BatchReport, out: &mut Out) {
         let ids = out.later();
         for step in self.targets.iter().flat_map(|target| &target.in_json) {
             if let Step::Item { id, .. } = step {
@@ -321,6 +354,7 @@ impl Overwrites {
         }
         out.set_len(ids);
 
+        // Consecutive registers with the same turn form one run.
         let values = out.later();
         let mut runs = Vec::<(Turn, usize)>::new();
         for (overwrite, target) in self.made.iter().zip(&self.targets) {
@@ -337,7 +371,7 @@ impl Overwrites {
 
         out.u32(runs.len());
         for (turn, count) in runs {
-            out.u32(told.position(Section::Places, turn));
+            out.u32(report.position(Section::Places, turn));
             out.u32(turn.number());
             out.u32(count);
         }

@@ -1,4 +1,7 @@
 //! The functions of the seam for plain data. crdt-core decides all; these only translate.
+//!
+//! Plain data is the content of a document as ordinary lists, maps and scalars. To *plan* is to compare new plain data
+//! with the document and find the edits that lead to it. A *row* is the encoded content of one new item, node or key.
 
 use crdt_sync::crdt_core::plain::{self, Patch, PlainError, PlainErrorKind, Planner, Snapshot, Stored, Type, View};
 use crdt_sync::crdt_core::{Kind, Parent, Step, Value};
@@ -71,31 +74,39 @@ pub fn insert_row(doc: u32, handle: u32, at: &[u8], index: u32, data: &[u8]) -> 
 }
 
 impl Doc {
-    /// Returns `None` if the data has no row, or if its place is not there.
+    /// Plans the insertion of one item, node or key into the container at `handle`, as a single row. `at` is the parent
+    /// of a node, or the key. Returns `None` if the data cannot be a row, or if its place is not there.
     fn plan_row(&self, handle: u32, at: &[u8], index: usize, data: &Snapshot) -> Result<Option<Patch>, Code> {
         let mut planner = Planner::new(self.trial.is_some());
-        let mut now = View::new(&self.shape, Stored::Record(self.data()));
+
+        // Find the container. It may still be empty, but the items around it must exist.
+        let mut current = View::new(&self.shape, Stored::Record(self.data()));
         for step in self.handles.path(handle)? {
-            let must_exist = matches!(step, Step::Item { .. }) || now.shape.of == Type::WholeMap;
-            let below = now.below(&step).or_else(|| now.empty_below(&step).filter(|_| !must_exist));
+            let must_exist = matches!(step, Step::Item { .. }) || current.shape.of == Type::WholeMap;
+            let below = current.below(&step).or_else(|| current.empty_below(&step).filter(|_| !must_exist));
             let Some(below) = below else { return Ok(None) };
-            now = below;
+            current = below;
         }
 
-        let is_planned = match now.shape.kind() {
-            Some(Kind::List) => index <= now.count() && planner.insert_row(now, Parent::Root, index, data),
+        let is_planned = match current.shape.kind() {
+            Some(Kind::List) => index <= current.count() && planner.insert_row(current, Parent::Root, index, data),
             Some(Kind::Tree) => {
                 let parent = parent_of(at)?;
                 let tree = self.tree(handle)?;
                 let is_there = !matches!(parent, Parent::Node(node) if !tree.is_some_and(|tree| tree.contains(node)));
                 let count = tree.map_or(0, |tree| tree.child_count(parent));
-                is_there && index <= count && planner.insert_row(now, parent, index, data)
+                is_there && index <= count && planner.insert_row(current, parent, index, data)
             }
-            _ => planner.add_key_row(now, &self.stored_as(handle, at)?, data),
+            _ => planner.add_key_row(current, &self.stored_as(handle, at)?, data),
         };
         Ok(is_planned.then(|| planner.finish()))
     }
 
+    /// Plans the edits that turn the place at `handle` into the data `next`, and writes the answer for JavaScript.
+    /// `base` is the data that the caller started from, or for [`Wish::SetIn`] the keys and indexes of the place.
+    ///
+    /// Bad data is answered with a code, a reason and a path. A patch that needs nothing from JavaScript is applied at
+    /// once if `may_write` is set. Any other is kept for `write_planned`.
     fn plan(
         &mut self,
         handle: u32,
@@ -105,7 +116,7 @@ impl Doc {
         [base, next]: [&[u8]; 2],
         out: &mut Out,
     ) -> Result<(), Code> {
-        let now = self.view(handle)?;
+        let current = self.view(handle)?;
         let mut from = In::new(base);
         let base = if base.is_empty() { None } else { Some(from.data(0)?) };
         let mut planner = Planner::new(self.trial.is_some());
@@ -113,16 +124,22 @@ impl Doc {
         planner.knows_absent = true;
         planner.writer = Some(self.replica.id());
 
-        let now =
-            if wish == Wish::NewItem { now.empty_below(&Step::Key(Value::Null)).ok_or(Code::Schema)? } else { now };
+        let current = if wish == Wish::NewItem {
+            current.empty_below(&Step::Key(Value::Null)).ok_or(Code::Schema)?
+        } else {
+            current
+        };
         let planned = match (wish, &base) {
-            (Wish::NewItem, _) => planner.fill(now, &next),
-            (Wish::Assign, _) => planner.assign(now, base.as_ref(), &next),
-            (Wish::Save, Some(base)) => planner.save(now, base, &next),
-            (Wish::SetIn, Some(Snapshot::List(names, _))) => set_in(&mut planner, now, names, &next),
-            (Wish::Again | Wish::MoveAgain, Some(shown)) => {
-                planner.write_again(now, &steps_of(now, &from.data(0)?)?, wish == Wish::MoveAgain, [&next, shown])
-            }
+            (Wish::NewItem, _) => planner.fill(current, &next),
+            (Wish::Assign, _) => planner.assign(current, base.as_ref(), &next),
+            (Wish::Save, Some(base)) => planner.save(current, base, &next),
+            (Wish::SetIn, Some(Snapshot::List(names, _))) => set_in(&mut planner, current, names, &next),
+            (Wish::Again | Wish::MoveAgain, Some(shown)) => planner.write_again(
+                current,
+                &steps_of(current, &from.data(0)?)?,
+                wish == Wish::MoveAgain,
+                [&next, shown],
+            ),
             _ => return Err(Code::BadBytes),
         };
 
@@ -147,7 +164,8 @@ impl Doc {
     }
 }
 
-/// Returns the steps that the names, keys and ids of a report's path stand for. Its places may be gone.
+/// Converts a path as JavaScript has it in a report, a list of names, keys and ids, into steps from `root`. The places
+/// on it may have been removed since.
 pub(crate) fn steps_of(root: View<'_>, names: &Snapshot) -> Result<Vec<Step>, Code> {
     let Value::List(names) = names.to_value() else { return Err(Code::BadBytes) };
     let mut at = root;

@@ -1,4 +1,6 @@
-//! What is at a place, as an answer to JavaScript.
+//! Finds the data at a place of a document, and encodes it for JavaScript.
+//!
+//! A *way* is the chain of handles that leads to the place, each with a name and a kind.
 
 use crdt_sync::crdt_core::{Document, DocumentList, DocumentMap, DocumentTree, Kind, Node, ReplicaId, Value};
 
@@ -6,7 +8,7 @@ use crate::code::Code;
 use crate::convert::Out;
 use crate::handle::{Handle, Name};
 
-/// Where a way leads.
+/// The stored data at a place: a container that a way can lead through, or a leaf.
 #[derive(Clone, Copy)]
 pub(crate) enum Place<'s> {
     Record(&'s Document),
@@ -28,12 +30,12 @@ impl<'s> Place<'s> {
         }
     }
 
-    /// What is at the end of the way; none where there is nothing yet.
+    /// Follows a way from the root. Returns `None` if nothing is stored there yet.
     pub(crate) fn at(root: &'s Document, way: &[&Handle]) -> Option<Self> {
         Self::Record(root).below(way)
     }
 
-    /// The same for a way that begins here.
+    /// Follows a way from this place. Returns `None` if nothing is stored there yet.
     pub(crate) fn below(self, way: &[&Handle]) -> Option<Self> {
         let mut place = self;
         for handle in way {
@@ -97,6 +99,8 @@ impl<'s> Place<'s> {
         }
     }
 
+    /// Encodes the content of this place as the answer of `read`. A container lists only the names, keys or ids of its
+    /// children. `me` is the replica whose rights a bounded counter reports.
     fn write(self, me: ReplicaId, out: &mut Out) {
         match self {
             Self::Record(record) => {
@@ -136,9 +140,9 @@ impl<'s> Place<'s> {
                 }
             }
             Self::Leaf(Node::EwFlag(_) | Node::DwFlag(_)) => out.u8(u8::from(self.flag())),
-            Self::Leaf(Node::GSet(set)) => items(set.iter(), out),
-            Self::Leaf(Node::OrSet(set)) => items(set.iter(), out),
-            Self::Leaf(Node::RwSet(set)) => items(set.iter(), out),
+            Self::Leaf(Node::GSet(set)) => write_elements(set.iter(), out),
+            Self::Leaf(Node::OrSet(set)) => write_elements(set.iter(), out),
+            Self::Leaf(Node::RwSet(set)) => write_elements(set.iter(), out),
             Self::Leaf(Node::LwwMap(map)) => {
                 let entries: Vec<_> = map.iter().collect();
                 out.u32(entries.len());
@@ -156,8 +160,9 @@ impl<'s> Place<'s> {
     }
 }
 
-/// Texts in one run, as that is how JavaScript reads many of them soonest.
-fn items<'v>(items: impl Iterator<Item = &'v Value>, out: &mut Out) {
+/// Encodes the elements of a set. If all are texts, it writes their lengths and then their bytes in one run, which
+/// JavaScript decodes fastest.
+fn write_elements<'v>(items: impl Iterator<Item = &'v Value>, out: &mut Out) {
     let items: Vec<&Value> = items.collect();
     let texts: Vec<&str> =
         items.iter().filter_map(|item| if let Value::Text(text) = item { Some(&**text) } else { None }).collect();
@@ -186,7 +191,7 @@ pub(crate) fn read(place: Option<Place<'_>>, kind: Kind, me: ReplicaId, out: &mu
                 out.u8(0);
             }
             Kind::EwFlag | Kind::DwFlag => out.u8(0),
-            Kind::GSet | Kind::OrSet | Kind::RwSet => items(core::iter::empty(), out),
+            Kind::GSet | Kind::OrSet | Kind::RwSet => write_elements(core::iter::empty(), out),
             Kind::MvRegister | Kind::OrMap | Kind::GMap | Kind::LwwMap | Kind::Record => out.u32(0),
             Kind::Text | Kind::List | Kind::Tree => {}
             _ => return Err(Code::Schema),

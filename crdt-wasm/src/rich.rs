@@ -1,4 +1,7 @@
-//! Rich text. Positions count UTF-16 code units.
+//! The exported functions that edit and read rich text. Positions count UTF-16 code units.
+//!
+//! A rich text consists of *flows*, which are texts with marks, blocks and embeds, and of tables. The rows and columns
+//! of a table are its *tracks*.
 
 use core::ops::Range;
 
@@ -75,6 +78,7 @@ fn flow_id(id: &str) -> Result<FlowId, Code> {
     FlowId::new(id).ok_or(Code::BadValue)
 }
 
+/// Clears a rich text, inserts or removes tracks of one of its tables, or edits one of its flows.
 pub(crate) fn edit(all: &mut Edit<'_, RichText>, op: &Op<'_>) -> Result<(), Code> {
     match *op {
         Op::Clear(_) => all.clear(),
@@ -90,6 +94,8 @@ pub(crate) fn edit(all: &mut Edit<'_, RichText>, op: &Op<'_>) -> Result<(), Code
     Ok(())
 }
 
+/// Applies an action to a flow, at the `count` code units from `at`. The payload is the new text, the size of a new
+/// table, or an attribute.
 fn edit_flow(all: &mut Edit<'_, RichText>, op: &RichOp<'_>) -> Result<(), Code> {
     let mut flow = all.flow(flow_id(op.id)?);
     let now = Some(flow.view().text());
@@ -102,6 +108,7 @@ fn edit_flow(all: &mut Edit<'_, RichText>, op: &RichOp<'_>) -> Result<(), Code> 
             flow.insert_table(start, size.u32()?, size.u32()?);
         }
         action => {
+            // An attribute is `is text u32 · key length u32 · key · value`. A text value is bare UTF-8.
             let mut from = convert::In::new(op.payload);
             let is_text = from.u32()? != 0;
             let key_bytes = from.u32()?;
@@ -127,6 +134,7 @@ fn edit_flow(all: &mut Edit<'_, RichText>, op: &RichOp<'_>) -> Result<(), Code> 
     Ok(())
 }
 
+/// Returns the kind of rewrite that an action asks of a block's attribute. Refuses all other actions.
 fn rewrite_of(action: RichAction) -> Result<Rewrite, Code> {
     Ok(match action {
         RichAction::Rewrite => Rewrite::Changed,
@@ -201,6 +209,8 @@ fn write_changes(all: &RichText, since: u64, out: &mut Out) {
     }
 }
 
+/// Encodes the ids of a table's rows and of its columns. Then it encodes, row by row, how many rows and columns each
+/// cell spans.
 fn write_table(all: &RichText, id: &str, out: &mut Out) {
     let table = all.table(id);
     let [height, width] = [Axis::Rows, Axis::Columns].map(|axis| {

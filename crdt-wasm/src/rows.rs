@@ -1,4 +1,7 @@
-//! What a browser's store keeps: rows that several tabs append to, and that mean the same in any order.
+//! Encodes and loads the rows of a browser's store. Several tabs append rows, and they mean the same in any order.
+//!
+//! A *run* is one opening of a document, and a *ticket* numbers its writes to the store. To *fold* is to compact many
+//! rows into few.
 //!
 //! ```text
 //! 'r' · id · first u64 · last u64 (big-endian)  →  the canonical bytes of that record
@@ -114,7 +117,8 @@ impl Stored {
         }
     }
 
-    /// Takes in some of the rows. After a refusal it is of no use any more.
+    /// Merges a slice of stored rows, each by the kind that its key tells. After a refusal this load is of no use any
+    /// more.
     pub(crate) fn take(&mut self, rows: &[u8]) -> Result<(), Code> {
         // What was folded is not all any more.
         self.left = None;
@@ -123,20 +127,24 @@ impl Stored {
             let key = from.bytes()?;
             let value = from.bytes()?;
             let row = verified(value);
-            let blame = if value.starts_with(&[CHECKED]) { Code::of_checked } else { Code::of_unchecked };
+
+            // A row with a valid check that makes no sense is from a newer version. One without a check is damaged.
+            let classify_error = if value.starts_with(&[CHECKED]) { Code::of_checked } else { Code::of_unchecked };
             match key {
                 [DELTA, ..] if row.is_err() => return row.map(drop),
-                [SNAPSHOT, name @ ..] if name.len() == 40 => self.take_checkpoint(name, row?).map_err(blame)?,
-                [SNAPSHOT, hash @ .., COVERED] if hash.len() == 8 => self.take_aside(row?).map_err(blame)?,
+                [SNAPSHOT, name @ ..] if name.len() == 40 => {
+                    self.take_checkpoint(name, row?).map_err(classify_error)?
+                }
+                [SNAPSHOT, hash @ .., COVERED] if hash.len() == 8 => self.take_aside(row?).map_err(classify_error)?,
                 [META, name @ ..] if name.len() == 32 => {
                     self.checkpoints.mark_left(row.and(read_name(&mut In::new(name)))?)
                 }
                 [DELTA, name @ ..] if self.copied_run.is_some_and(|run| name.starts_with(&run.to_be_bytes())) => {}
-                [RECORD, ..] => self.take_record(row?).map_err(blame)?,
-                [DELTA | SNAPSHOT, ..] => self.take_delta(row?).map_err(blame)?,
-                [META, name @ ..] if name.len() == 24 => self.take_ack(name, row?).map_err(blame)?,
-                [META, name @ ..] if name.len() == 17 => self.take_time_bound(name, row?).map_err(blame)?,
-                [META, ..] => self.take_meta(row?).map_err(blame)?,
+                [RECORD, ..] => self.take_record(row?).map_err(classify_error)?,
+                [DELTA | SNAPSHOT, ..] => self.take_delta(row?).map_err(classify_error)?,
+                [META, name @ ..] if name.len() == 24 => self.take_ack(name, row?).map_err(classify_error)?,
+                [META, name @ ..] if name.len() == 17 => self.take_time_bound(name, row?).map_err(classify_error)?,
+                [META, ..] => self.take_meta(row?).map_err(classify_error)?,
                 _ => return Err(Code::UnsupportedFormat),
             }
         }
@@ -206,6 +214,8 @@ impl Stored {
         Ok(())
     }
 
+    /// Reads a row 'm' with a bound on timestamps that nobody can lower, and with retired replicas and their last
+    /// counters.
     fn take_meta(&mut self, row: &[u8]) -> Result<(), Code> {
         let mut from = format(row)?;
         self.time_bounds.add_fixed(from.u64()?);
@@ -217,6 +227,7 @@ impl Stored {
         from.end()
     }
 
+    /// Reads a row 'm' with one run's bound on timestamps, which a later row of that run may lower.
     fn take_time_bound(&mut self, name: &[u8], row: &[u8]) -> Result<(), Code> {
         self.time_bounds.add(crate::convert::array(name)?, format(row)?.u64()?);
         Ok(())
@@ -240,7 +251,8 @@ impl Stored {
         last.filter(|dot| !self.covered.contains(*dot)).collect()
     }
 
-    /// The state, and what a replica has to know beside it. The writer is a fresh one, so the identity is nobody's.
+    /// Converts the rows into the state and the metadata that a replica opens with. The metadata names the unused id
+    /// `fresh`, so the replica continues no earlier writer.
     pub(crate) fn into_loaded(mut self, scope: ScopeId, fresh: ReplicaId) -> (Causal<Document>, Loaded) {
         let meta = Meta {
             scope,
@@ -273,7 +285,8 @@ impl Stored {
         (self.state, loaded)
     }
 
-    /// The same in few rows, some of them: none when all were said.
+    /// Writes the next compacted rows: one piece of the state for each call, and with the first piece all metadata. It
+    /// writes no rows when the whole state is done.
     pub(crate) fn fold(&mut self, out: &mut Out) -> Result<(), Code> {
         let is_first = self.left.is_none();
         if is_first {
@@ -299,6 +312,7 @@ impl Stored {
             rows.put_snapshot(&received, &delta);
         }
 
+        // The metadata goes with the first piece.
         let time_hi = if is_first { self.time_bounds.fold(|name, bound| rows.put_time_bound(name, bound)) } else { 0 };
         if is_first && (time_hi > 0 || !self.retired.is_empty()) {
             // Of a writer that nobody is, so that no tab writes the same.
@@ -396,6 +410,7 @@ struct Rows<'o> {
 }
 
 impl<'o> Rows<'o> {
+    /// Begins a list of rows in `out`. [`end`](Self::end) fills in their count.
     fn new(out: &'o mut Out) -> Self {
         let at = out.later();
         Self { out, at, count: 0 }
@@ -428,6 +443,7 @@ impl<'o> Rows<'o> {
         self.put(&[&[SNAPSHOT][..], &hash(&row).to_be_bytes(), &[COVERED]].concat(), &row);
     }
 
+    /// Writes the row with one run's bound on timestamps.
     fn put_time_bound(&mut self, name: &time_bounds::Name, bound: u64) {
         self.put(&[&[META][..], name].concat(), &meta_row(bound, &[]));
     }
@@ -476,7 +492,8 @@ pub(crate) struct Written {
     pub(crate) uncovered: DotSet,
 }
 
-/// A batch of a replica as rows. `run` tells this run of the document from all others.
+/// Encodes one write of the replica to its store as rows: its records or one delta, and then the metadata that has
+/// changed. `run` tells this run of the document from all others.
 pub(crate) fn write(
     persist: &Persist,
     replica: &Replica<Document>,
@@ -525,6 +542,7 @@ pub(crate) fn write(
         staged.iter().for_each(|(_, entries)| rows.put_aside(&DotSet::new(), entries));
     }
 
+    // Store which dots are causes of others only once there are many, so that the next opening finds a small frontier.
     uncovered.subtract(&batch.withdrawn);
     uncovered.union_with(&batch.received);
     if let Some(frontier) = &batch.frontier
@@ -557,6 +575,7 @@ pub(crate) fn write_acks(acks: &mut Acks, out: &mut Out) {
     rows.end();
 }
 
+/// Wraps a row for the store: a first byte, the row, and a check.
 fn checked(row: &[u8]) -> Vec<u8> {
     let mut value = Vec::with_capacity(row.len() + 5);
     value.push(CHECKED);
@@ -564,7 +583,8 @@ fn checked(row: &[u8]) -> Vec<u8> {
     with_check(value)
 }
 
-/// The row in a stored value.
+/// Validates the check of a stored value, and returns the row inside. A value of the first release has no check and
+/// passes as it is. An unknown form with a valid check is from a newer version, and all else is damage.
 fn verified(value: &[u8]) -> Result<&[u8], Code> {
     match value {
         [FORMAT, ..] => Ok(value),
@@ -574,6 +594,7 @@ fn verified(value: &[u8]) -> Result<&[u8], Code> {
     }
 }
 
+/// Reads the version of a row, and returns a reader for the rest.
 fn format(row: &[u8]) -> Result<In<'_>, Code> {
     let mut from = In::new(row);
     if from.u8()? == FORMAT { Ok(from) } else { Err(Code::UnsupportedFormat) }

@@ -17,6 +17,7 @@ pub(crate) struct TimeBounds {
     runs: Vec<(Name, u64)>,
 }
 
+/// Builds the name of the row that a run writes with a ticket. `is_released` says that the row lowers the run's bound.
 pub(crate) fn name(run: u64, ticket: u64, is_released: bool) -> Name {
     let mut name = [u8::from(is_released); 17];
     name[..8].copy_from_slice(&run.to_be_bytes());
@@ -25,11 +26,14 @@ pub(crate) fn name(run: u64, ticket: u64, is_released: bool) -> Name {
 }
 
 impl TimeBounds {
+    /// Raises the bound that no run can lower.
     pub(crate) fn add_fixed(&mut self, bound: u64) {
         self.fixed = self.fixed.max(bound);
     }
 
+    /// Records the bound from one row of a run, unless a later row of that run is known. It replaces an earlier one.
     pub(crate) fn add(&mut self, name: Name, bound: u64) {
+        // The first eight bytes of a name are its run.
         self.runs.retain(|(other, _)| other[..8] != name[..8] || *other > name);
         if self.runs.iter().all(|(other, _)| other[..8] != name[..8]) {
             let at = self.runs.partition_point(|(other, its_bound)| (*its_bound, *other) > (bound, name));
@@ -37,17 +41,20 @@ impl TimeBounds {
         }
     }
 
+    /// Returns the bound above which no run has used a timestamp.
     pub(crate) fn highest(&self) -> u64 {
         self.runs.first().map_or(0, |(_, bound)| *bound).max(self.fixed)
     }
 
-    /// Hands out the reservations that a fold has to keep, and returns one bound for all else.
+    /// Compacts the bounds. Calls `keep` with the few highest reservations that their runs may still give back, and
+    /// returns one fixed bound that covers all others.
     pub(crate) fn fold(&self, mut keep: impl FnMut(&Name, u64)) -> u64 {
         let mut fixed = self.fixed;
         let mut room = RESERVATIONS_MAX;
         for (name, bound) in &self.runs {
             // A reservation below a fixed bound has nothing to give back.
-            if name[16] == 0 && *bound > fixed && room > 0 {
+            let is_released = name[16] != 0;
+            if !is_released && *bound > fixed && room > 0 {
                 keep(name, *bound);
                 room -= 1;
             } else {

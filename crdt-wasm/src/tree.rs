@@ -71,6 +71,7 @@ pub fn tree_read(doc: u32, handle: u32, question: u32, about: &[u8]) -> Vec<u8> 
     })
 }
 
+/// Decodes a parent: one byte for the root, the bin or the strays, or else the id of a node.
 pub(crate) fn parent_of(bytes: &[u8]) -> Result<Parent, Code> {
     match bytes {
         [top] => TOPS.iter().find(|it| it.0 as u8 == *top).map(|it| it.1).ok_or(Code::BadBytes),
@@ -78,6 +79,7 @@ pub(crate) fn parent_of(bytes: &[u8]) -> Result<Parent, Code> {
     }
 }
 
+/// Encodes a parent as the tag of a [`Top`], followed by the id if it is a node. Writes nothing for `None`.
 fn write_parent(parent: Option<Parent>, out: &mut Out) {
     let Some(parent) = parent else { return };
     out.u8(TOPS.iter().find(|it| it.1 == parent).map_or(Top::Node, |it| it.0) as u8);
@@ -110,7 +112,7 @@ impl Doc {
         })
     }
 
-    /// The node that an edit has just created.
+    /// Returns the id of the node that `op` has just created, or `None` if it is no creation.
     fn created(&self, handle: u32, op: TreeOp) -> Result<Option<Dot>, Code> {
         let TreeOp::Create(parent, index) = op else { return Ok(None) };
         Ok(self.tree(handle)?.and_then(|tree| match parent {

@@ -1,5 +1,8 @@
 //! What a store knows of edits that were not sent: where they begin, and whether they have left since.
 //!
+//! A *checkpoint* marks the first dot of some unsent edits. If a peer turns out to have other edits under those dots,
+//! the replica can move its own to a fresh id, but only while they have not *left*: reached anybody else.
+//!
 //! Whoever takes another tab's unsent edits from the store marks them as left, before it sends anything.
 
 use crdt_sync::crdt_core::{Delta, Document, Dot, DotSet, ReplicaId};
@@ -85,6 +88,8 @@ pub(crate) struct Ledger {
 }
 
 impl Ledger {
+    /// Starts a ledger from the stored checkpoints. It drops those whose edits are confirmed, and numbers new ones
+    /// after the rest.
     pub(crate) fn new(mut loaded: Checkpoints, acks: &Acks) -> Self {
         loaded.drop_confirmed(acks);
         let unconfirmed: Vec<_> = acks.iter().filter_map(|(id, acked)| Dot::new(id, acked.checked_add(1)?)).collect();
@@ -92,7 +97,8 @@ impl Ledger {
         Self { loaded, unconfirmed, own: Vec::new(), leaving: Vec::new(), next }
     }
 
-    /// Hands the replica its checkpoints. In a shared store, it owns only those of these ids.
+    /// Hands the replica the stored checkpoints, and has it watch the unconfirmed edits for a clash with a peer's. In a
+    /// store that tabs share, it owns only the edits of `ids`.
     pub(crate) fn guard(&mut self, replica: &mut Replica<Document>, ids: &[ReplicaId], is_shared: bool) {
         let loaded = core::mem::take(&mut self.loaded);
         let is_own = |first: &Dot| !is_shared || ids.contains(&first.replica());
@@ -102,6 +108,8 @@ impl Ledger {
         for first in self.unconfirmed.drain(..).filter(is_own) {
             replica.watch_edits(first, loaded.records.iter().find(|(dot, _)| *dot == first).map(|(_, hash)| *hash));
         }
+
+        // The replica takes the checkpoints only if none of them belongs to another tab.
         let owns_all = loaded.unsent().all(|unsent| is_own(&unsent.first));
         let unsent: Vec<_> = loaded.unsent().filter(|_| owns_all).cloned().collect();
         // The next batch marks those that the replica has not taken.

@@ -175,6 +175,7 @@ impl Doc {
         DecodeLimits { seed: self.seed, ..DecodeLimits::of_len(bytes.len()) }
     }
 
+    /// Decodes a state, such as a saved version, within limits that follow from its length.
     pub(crate) fn decode(&self, state: &[u8]) -> Result<Causal<Document>, Code> {
         Ok(Causal::decode_within(state, self.limits(state))?)
     }
@@ -217,6 +218,8 @@ impl Doc {
         Ok(changes)
     }
 
+    /// Makes one undoable edit after which the document looks like the earlier state `old`. Writes the places that it
+    /// had to skip, and then the changes.
     fn restore(&mut self, old: &Causal<Document>, out: &mut Out) -> Result<(), Code> {
         // Its edits would arrive later, and be there twice. Or it is no version of this document at all.
         if !old.seen().is_subset(self.replica.state().seen()) {

@@ -1,5 +1,8 @@
 //! Finds a frontier in bytes that hold none.
 //!
+//! A *frontier* is a set of dots whose causes include all other dots. A *visit* is one opening of a document under a
+//! new id.
+//!
 //! A state does not say which edit came after which. So the first edit of its reader would have to name every writer as a cause.
 //! But a visit that starts from bytes takes a new id, and that id can say what the visit had before its first edit:
 //!
@@ -29,7 +32,8 @@ pub(crate) fn id_after(dots: &DotSet, random: ReplicaId) -> Option<ReplicaId> {
     })
 }
 
-/// Dots that cover all of these. It is empty if the ids do not tell.
+/// Derives a frontier of `dots` from the ids of their writers. It is empty if there are few writers, or if the ids do
+/// not tell.
 pub(crate) fn frontier_of(dots: &DotSet) -> DotSet {
     let mut writers = dots.replica_count();
     let mut frontier = DotSet::new();
@@ -37,11 +41,13 @@ pub(crate) fn frontier_of(dots: &DotSet) -> DotSet {
         return frontier;
     }
 
+    // Only a visit that started from nearly all writers can be one of the latest.
     let recent = start(writers.saturating_sub(OVERLAP_MAX), 0)..start(writers, 0);
     let mut visits: Vec<_> = dots.runs().map(|(id, ..)| id).filter(|id| recent.contains(&start_in(*id))).collect();
     visits.dedup();
     visits.order_by_key(|id| start_in(*id));
 
+    // Take away the latest visits until the rest matches the start that the last one has in its id.
     let mut digest = dots.digest();
     for id in visits.into_iter().rev().take(OVERLAP_MAX) {
         let mut own = DotSet::new();
@@ -57,11 +63,13 @@ pub(crate) fn frontier_of(dots: &DotSet) -> DotSet {
     DotSet::new()
 }
 
+/// Packs a count of writers and a digest of their dots into the 56 bits that an id says about the start of its visit.
 fn start(writers: usize, digest: u64) -> u64 {
     ((writers as u64) << 32) | (digest >> 32)
 }
 
-/// The mask spreads ids evenly: their order breaks ties, and people tell them apart by their first digits.
+/// Extracts the start of a visit from its id. The mask spreads ids evenly: their order breaks ties, and people tell
+/// them apart by their first digits.
 fn start_in(id: ReplicaId) -> u64 {
     let bits = u128::from_be_bytes(id.to_bytes());
     (bits >> RANDOM_BITS) as u64 ^ ((bits as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (RANDOM_BITS - 64))

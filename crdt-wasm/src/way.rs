@@ -1,4 +1,5 @@
-//! The way from a lasting handle to a place, as one call carries it.
+//! Decodes and follows *ways*. A way is the path from a lasting handle to a place, encoded so that one call can carry
+//! it and needs no handle for each step.
 //!
 //! ```text
 //! way := (step type u8 · kind u32 · key bytes)*      kind and key as `pass` takes them
@@ -22,11 +23,13 @@ struct Hop<'b> {
 }
 
 impl<'b> Hop<'b> {
+    /// Reads the next step of a way.
     fn read(from: &mut In<'b>) -> Result<Self, Code> {
         let of = StepType::of(from.u8()?.into()).ok_or(Code::BadBytes)?;
         Ok(Self { of, kind: from.u32()? as u32, key: from.bytes()? })
     }
 
+    /// Decodes the key by the type of the step, and returns the step of a path.
     fn step(&self) -> Result<Step, Code> {
         Ok(match self.of {
             StepType::Field => Step::Field(str::from_utf8(self.key).map_err(|_| Code::BadValue)?.into()),
@@ -43,8 +46,9 @@ pub(crate) struct Reached<'s> {
     pub(crate) depth: usize,
 }
 
-/// Returns what is under a key, unless a last-writer register and a container lie there together. That may be a tag of JSON with its
-/// content, which a map and an undo have to watch.
+/// Returns the node of a kind under a key, or `None` if a last-writer register and a container lie there together. That
+/// may be a tag of JSON with its content, which a map and an undo have to watch, so a write there must be an ordinary
+/// edit.
 fn untagged<'s, K: Name>(nodes: &'s Nodes<K>, key: &K, kind: Kind) -> Option<&'s Node> {
     let has = |kind| nodes.stored(key, kind).is_some();
     let node = nodes.stored(key, kind)?;
@@ -59,7 +63,8 @@ fn untagged<'s, K: Name>(nodes: &'s Nodes<K>, key: &K, kind: Kind) -> Option<&'s
 }
 
 impl Doc {
-    /// Follows a way through the data. Returns `None` if nothing is there, or if only its handles can tell.
+    /// Follows a way through the stored data without making handles, for the short path of overwrites. Returns `None`
+    /// if nothing is there, or in a special case that needs handles, such as a key that is stored in another spelling.
     pub(crate) fn reach(&self, handle: u32, way: &[u8]) -> Option<Reached<'_>> {
         let mut reached = if handle == ROOT { None } else { Some(self.reach_lasting(handle)?) };
         let mut is_in_whole = self.handles.get(handle).ok()?.is_whole;
@@ -79,6 +84,7 @@ impl Doc {
                 (Place::Map(map), StepType::Key) => {
                     let key: Value = convert::value(hop.key).ok().filter(|key| spelled_key(map, key).is_none())?;
                     if is_in_whole {
+                        // A whole map keeps each value as the item of a list under its key.
                         untagged(untagged(map, &key, Kind::List)?.as_whole()??, &().into(), kind)?
                     } else {
                         untagged(map, &key, kind)?
@@ -93,7 +99,8 @@ impl Doc {
         reached
     }
 
-    /// Finds a field that lies in nothing but structs.
+    /// Finds the node of a lasting handle. Returns `None` if it is not stored, or if anything but structs lies between
+    /// it and the root.
     fn reach_lasting(&self, number: u32) -> Option<Reached<'_>> {
         let handle = self.handles.get(number).ok().filter(|_| number < crate::table::NEVER)?;
         let HandleName::Field(name) = &handle.name else { return None };
@@ -104,7 +111,7 @@ impl Doc {
         Some(Reached { node: record.stored(name, handle.kind)?, depth: depth + 1 })
     }
 
-    /// Returns a handle for the end of a way, for what comes next.
+    /// Makes a temporary handle for each step of a way, and returns the last.
     pub(crate) fn pass_way(&mut self, mut handle: u32, way: &[u8]) -> Result<u32, Code> {
         let mut from = In::new(way);
         while !from.left().is_empty() {
@@ -114,7 +121,7 @@ impl Doc {
         Ok(handle)
     }
 
-    /// Returns the path of the end of a way.
+    /// Returns the path from the root to the end of a way, for a report.
     pub(crate) fn path_of_way(&self, handle: u32, way: &[u8]) -> Result<Path, Code> {
         let mut path = self.handles.path(handle)?;
         let mut from = In::new(way);

@@ -1,4 +1,5 @@
-//! What differs in lists and maps of whole items.
+//! Edits and reads lists and maps of *whole* items, where these differ from ordinary ones. A whole item is removed as a
+//! unit, with all edits inside it.
 
 use crdt_sync::crdt_core::{DocumentList, DocumentMap, Edit, Value};
 
@@ -6,6 +7,7 @@ use crate::code::Code;
 use crate::convert::Out;
 use crate::edit::{self, Op};
 
+/// Applies an operation to a list of whole items. Only an insertion differs from an ordinary list.
 pub(crate) fn edit_list(list: &mut Edit<'_, DocumentList>, op: &Op<'_>) -> Result<(), Code> {
     match *op {
         Op::Arrange { from: None, to: Some(to) } => _ = list.insert_whole(to),
@@ -30,6 +32,7 @@ pub(crate) fn write_keys(map: &DocumentMap, out: &mut Out) {
     keys.iter().for_each(|key| out.value(key));
 }
 
+/// Returns the keys under which a map holds a whole item that is not removed.
 fn keys(map: &DocumentMap) -> Vec<Value> {
     map.iter().filter(|(_, node)| node.as_whole().flatten().is_some()).map(|(key, _)| key.clone()).collect()
 }

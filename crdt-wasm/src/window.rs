@@ -1,4 +1,4 @@
-//! How far a document's own edits may run ahead of the others.
+//! Limits how far a document's own edits may run ahead of the other replicas.
 //!
 //! The rule is that of `Config::window`. That option would refuse a write in the middle of a batch, because each write is
 //! an edit of the replica. Here only the first write of a batch can be refused, so the window never cuts one in half.
@@ -40,12 +40,15 @@ impl Doc {
         self.window.as_ref().is_some_and(|window| self.unconfirmed(window) >= window.writes_max)
     }
 
+    /// Returns the dots that count against the window: this replica's own, and the earlier ones of this device.
     fn written(&self) -> DotSet {
         let mut own = self.replica.written();
         self.window.iter().for_each(|window| _ = own.union_with(&window.earlier.intersection(self.replica.received())));
         own
     }
 
+    /// Counts the own writes that are not confirmed. Without voters, these are the writes that the slowest active peer
+    /// lacks. With voters, they are those that a majority is not known to have.
     fn unconfirmed(&self, window: &Window) -> u64 {
         let own = self.written();
         let lacking = |known: &DotSet| own.difference(known).len();
@@ -54,10 +57,12 @@ impl Doc {
             return others.map(|(_, known)| lacking(&known)).max().unwrap_or(0);
         };
         // What linked voters have said counts, too: the store remembers that over a restart.
-        let mut each: Vec<u64> = others.filter(|(id, _)| voters.contains(*id)).map(|(_, has)| lacking(&has)).collect();
-        each.extend(self.replica.votes().then_some(0));
-        let holds_for_most = |most: &u64| each.iter().filter(|one| *one <= most).count() >= voters.majority();
-        each.iter().copied().filter(holds_for_most).fold(lacking(&window.confirmed), u64::min)
+        let mut lacked_by_voter: Vec<u64> =
+            others.filter(|(id, _)| voters.contains(*id)).map(|(_, has)| lacking(&has)).collect();
+        lacked_by_voter.extend(self.replica.votes().then_some(0));
+        let covers_majority =
+            |bound: &u64| lacked_by_voter.iter().filter(|one| *one <= bound).count() >= voters.majority();
+        lacked_by_voter.iter().copied().filter(covers_majority).fold(lacking(&window.confirmed), u64::min)
     }
 
     /// Asks the voters to confirm new writes, one question at a time. Voters behind a relay say nothing unless they are asked.

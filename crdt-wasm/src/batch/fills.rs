@@ -1,4 +1,7 @@
 //! Keeps the fills of a batch without reports, as long as no other edit touches what they have made.
+//!
+//! A [fill](crate::fill) writes new items, nodes or keys without computing their changes. To *expand* it is to compute
+//! them after all and add them to the batch, so that they combine with those of a later edit.
 
 use crdt_sync::crdt_core::Step;
 use crdt_sync::crdt_core::small::{BTreeMap, BTreeSet, hash_of};
@@ -9,34 +12,40 @@ use crate::fill::Fill;
 /// The fills of a batch. Its indexes are made only when a later edit asks.
 #[derive(Default)]
 pub(super) struct Fills {
-    /// One that was expanded leaves a gap.
+    /// The fills with their turns, in order. One that was expanded leaves a gap.
     all: Vec<Option<(Turn, Fill)>>,
-    /// How many of them the fields know of.
-    told: usize,
-    /// The number of the fill that has made each item or key, by the hash of its path. It covers so many fills.
+    /// The number of fills that [`news`](Self::news) has handed to JavaScript.
+    announced: usize,
+    /// The number of the fill that has made each item or key, by the hash of its path.
     makers: BTreeMap<u64, usize>,
+    /// The number of fills that `makers` covers.
     indexed: usize,
-    /// The hashes of all keys on the paths of reported changes. It covers so many places, and so many written ones.
+    /// The hashes of all keys on the paths of reported changes.
     reported_keys: BTreeSet<u64>,
-    scanned: [usize; 2],
+    /// The numbers of the batch's places, and of its written paths, that `reported_keys` covers.
+    scanned_places: usize,
+    scanned_written: usize,
 }
 
 impl Fills {
+    /// Returns whether any fill that is not expanded has written JSON.
     pub(super) fn have_json(&self) -> bool {
         self.all.iter().flatten().any(|(_, fill)| fill.has_json())
     }
 
-    /// Returns those that were added since the last call.
+    /// Returns the fills that were added since the last call, and are not expanded.
     pub(super) fn news(&mut self) -> Vec<(Turn, Fill)> {
-        let told = core::mem::replace(&mut self.told, self.all.len());
-        self.all[told..].iter().flatten().cloned().collect()
+        let announced = core::mem::replace(&mut self.announced, self.all.len());
+        self.all[announced..].iter().flatten().cloned().collect()
     }
 
+    /// Returns the fills that were never expanded, for the final report of the batch.
     pub(super) fn end(self) -> Vec<(Turn, Fill)> {
         self.all.into_iter().flatten().collect()
     }
 
-    /// Returns the number of the fill that has made the place at a path, or something around that.
+    /// Returns the number of the unexpanded fill that has made the place at a path, or an item or key around that. It
+    /// first indexes the fills that are new since the last call.
     fn maker_of(&mut self, path: &[Step], seed: u64) -> Option<usize> {
         for number in core::mem::replace(&mut self.indexed, self.all.len())..self.all.len() {
             // The mirror of a field of JSON sorts out by itself what was written in it.
@@ -52,11 +61,12 @@ impl Fills {
 }
 
 impl Batch {
-    /// Adds an edit that has made no report.
+    /// Adds a fill to the batch. It is expanded at once if its report is shorter than its description, or has to
+    /// combine with an earlier removal of its keys.
     pub(crate) fn add_fill(&mut self, mut fill: Fill) {
         forget_indexes(&mut fill.path);
         self.expand_fill_around(&fill.path);
-        if self.absorbs(&fill.path, None) {
+        if self.is_inside_outlined(&fill.path, None) {
             return;
         }
 
@@ -68,10 +78,13 @@ impl Batch {
         }
     }
 
-    /// Returns whether the batch has changed something under the keys of a fill before. Then it has removed them.
+    /// Returns whether the batch already has a change at or below a key that a fill adds. Then an earlier edit has
+    /// removed that key.
     fn has_reported_keys_of(&mut self, fill: &Fill) -> bool {
-        let Fills { reported_keys, scanned, .. } = &mut self.fills;
-        let [places, written] = core::mem::replace(scanned, [self.places.len(), self.written.len()]);
+        // Index the keys of the changes that have come since the last call.
+        let Fills { reported_keys, scanned_places, scanned_written, .. } = &mut self.fills;
+        let places = core::mem::replace(scanned_places, self.places.len());
+        let written = core::mem::replace(scanned_written, self.written.len());
         let places = self.places[places..].iter().map(|place| &place.change.path);
         for path in places.chain(self.written[written..].iter().map(|(_, change)| &change.path)) {
             let ends = (1..=path.len()).filter(|end| matches!(path[end - 1], Step::Key(_)));
@@ -85,7 +98,7 @@ impl Batch {
         is_reported
     }
 
-    /// Makes the report of the fill that a place lies in, if there is one.
+    /// Expands the fill that a path leads into, if there is one, because another edit is about to be reported there.
     #[inline]
     pub(super) fn expand_fill_around(&mut self, path: &[Step]) {
         if !self.fills.all.is_empty()
@@ -100,16 +113,18 @@ impl Batch {
         (0..self.fills.all.len()).for_each(|number| self.expand_fill(number));
     }
 
+    /// Replaces a fill by its changes, at its original turn. Does nothing if it was expanded before.
     fn expand_fill(&mut self, number: usize) {
         let Some((turn, fill)) = self.fills.all[number].take() else { return };
         let known = self.places.len();
-        let untold = self.untold.0.len();
+        let unannounced = self.unannounced_places.len();
         self.add_at(turn, fill.report(self.seed), Removes::Nothing, fill.outline);
 
-        if number < self.fills.told {
-            self.untold.0.truncate(untold);
+        // JavaScript has had this fill already, so its changes are no news.
+        if number < self.fills.announced {
+            self.unannounced_places.truncate(unannounced);
             for place in &mut self.places[known..] {
-                place.is_told = true;
+                place.is_announced = true;
                 place.is_outlined = false;
             }
         }

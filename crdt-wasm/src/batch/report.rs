@@ -1,5 +1,8 @@
 //! The report of a batch, as JavaScript gets it.
 //!
+//! A [`Turn`] orders the edits of a batch. A [`Fill`] describes new items or keys in place of their changes, which
+//! JavaScript derives when a listener reads them.
+//!
 //! ```text
 //! told := changes · u32 n · n × (turn u32 · 3 × position u32 · fill)
 //! ```
@@ -33,6 +36,7 @@ pub(crate) struct BatchReport {
 }
 
 impl BatchReport {
+    /// Builds a report from the changes of each [`Section`], which it sorts by turn.
     pub(super) fn new(sections: [Vec<(Turn, Change)>; 3], fills: Vec<(Turn, Fill)>) -> Self {
         Self { sections: sections.map(by_turn), fills }
     }
@@ -43,6 +47,8 @@ impl BatchReport {
         before + self.sections[section as usize].partition_point(|(other, _)| *other < turn)
     }
 
+    /// Encodes the report: the changes of all sections as one list, and then each fill with the positions at which its
+    /// changes belong.
     pub(crate) fn write(&self, handles: &Handles, out: &mut Out) {
         out.u32(self.sections.iter().map(Vec::len).sum());
         for (_, change) in self.sections.iter().flatten() {
@@ -59,7 +65,7 @@ impl BatchReport {
         }
     }
 
-    /// Writes the changes of each section by themselves.
+    /// Encodes each section as a list of its own, without the fills. This is the answer of `expand_fill`.
     pub(crate) fn write_sections(&self, handles: &Handles, out: &mut Out) {
         for changes in &self.sections {
             out.u32(changes.len());
@@ -68,7 +74,8 @@ impl BatchReport {
     }
 }
 
-/// Puts the changes that were added late into their places. Those of one turn keep their order.
+/// Sorts changes by turn, as those of fills and overwrites may have been added late. Those of one turn keep their
+/// order.
 fn by_turn(changes: Vec<(Turn, Change)>) -> Vec<(Turn, Change)> {
     if changes.is_sorted_by_key(|(turn, _)| *turn) {
         return changes;

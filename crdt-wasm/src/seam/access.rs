@@ -16,13 +16,14 @@ thread_local! {
     pub(super) static DOCS: RefCell<Table<Box<Doc>>> = const { RefCell::new(Table::new()) };
 }
 
-/// For calls that know of the [overwrites](crate::overwrite) which the document does not hold yet. No overwrite changes which items
-/// and keys there are.
+/// Runs `f` on a document, and leaves its waiting overwrites and its draft alone. It is for calls that take such
+/// overwrites into account, or do not depend on them: no overwrite changes which items and keys there are.
 pub(crate) fn with_overwrites<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
     DOCS.with_borrow_mut(|docs| f(enter(docs, doc).ok_or(Code::Disposed)?))
 }
 
-/// For calls that may be part of a draft: they do not need the replica to have its state.
+/// Applies the waiting overwrites and then runs `f`. It is for calls that may be part of a draft, as they do not need
+/// the replica to have its state.
 pub(crate) fn with_draft<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
     with_overwrites(doc, |doc| {
         doc.make_overwrites();
@@ -30,7 +31,8 @@ pub(crate) fn with_draft<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code
     })
 }
 
-/// For all other calls.
+/// Applies the waiting overwrites, discards any draft, and then runs `f`. It is for calls that need the replica to have
+/// its state.
 pub(crate) fn with<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
     with_draft(doc, |doc| {
         doc.spoil_draft();
@@ -38,7 +40,7 @@ pub(crate) fn with<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> 
     })
 }
 
-/// The same at a later time.
+/// Runs `f` as [`with`] does, after it has set the document's time to the caller's steady and wall clocks.
 pub(super) fn at<R>(
     doc: u32,
     (steady, wall): (f64, f64),
@@ -50,6 +52,7 @@ pub(super) fn at<R>(
     })
 }
 
+/// Looks up a document at the start of a call, and lets the wasm memory grow ahead of need.
 #[inline(never)]
 fn enter(docs: &mut Table<Box<Doc>>, doc: u32) -> Option<&mut Doc> {
     #[cfg(target_arch = "wasm32")]

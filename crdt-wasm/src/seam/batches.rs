@@ -23,7 +23,7 @@ pub fn commit(doc: u32, flags: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| doc.commit(flags & 1 != 0, flags as usize >> 1, out)))
 }
 
-/// Ends a batch of edits of which nothing is to be told.
+/// Ends a batch of edits without a report. Answers the counter of its last edit, or 0 if it made none.
 #[wasm_bindgen]
 pub fn end(doc: u32) -> f64 {
     number(with(doc, |doc| Ok(doc.end() as f64)))
@@ -39,7 +39,7 @@ pub fn flush(doc: u32, steady: f64, wall: f64) -> f64 {
     number(at(doc, (steady, wall), flush))
 }
 
-/// What the edits of this batch have changed since the last call.
+/// Reports the places that the edits of this batch have changed since the last call.
 #[wasm_bindgen]
 pub fn changes_so_far(doc: u32) -> Vec<u8> {
     bytes(|out| {

@@ -12,13 +12,13 @@ use super::count;
 use crate::code::Code;
 use crate::convert;
 
-/// One token of two.
+/// Combines two session tokens into one.
 #[wasm_bindgen]
 pub fn join(doc: u32, first: &[u8], second: &[u8]) -> Vec<u8> {
     bytes(|out| with(doc, |doc| doc.join(first, second, out)))
 }
 
-/// The token of a client that has read what is here, and made the edits since a counter.
+/// Answers the token of a client that has read the current state, and made the edits above the counter `before`.
 #[wasm_bindgen]
 pub fn seen(doc: u32, token: &[u8], before: f64, steady: f64, wall: f64) -> Vec<u8> {
     bytes(|out| at(doc, (steady, wall), |doc| doc.seen(token, count(before).ok(), out)))
@@ -35,7 +35,7 @@ pub fn seek_voters(doc: u32, homes: u32, steady: f64, wall: f64) -> f64 {
     }))
 }
 
-/// Asks for a level.
+/// Asks for a read level, for the client with this token.
 #[wasm_bindgen]
 pub fn ask(doc: u32, token: &[u8], quorum: u32, age: f64, within: f64, steady: f64, wall: f64) -> f64 {
     call(at(doc, (steady, wall), |doc| doc.ask(token, quorum, age, count(within)?)))
@@ -53,7 +53,7 @@ pub fn draft(doc: u32, steady: f64, wall: f64) -> Vec<u8> {
     bytes(|out| at(doc, (steady, wall), |doc| Ok(out.id(doc.draft()?))))
 }
 
-/// Ends it, and puts it to the voters.
+/// Ends the draft, and proposes it to the voters. Answers the number of the call plus 1, or 0 if nothing was proposed.
 #[wasm_bindgen]
 pub fn propose(doc: u32, within: f64, steady: f64, wall: f64) -> f64 {
     number(with_draft(doc, |doc| {
@@ -74,6 +74,7 @@ pub fn rights(doc: u32, handle: u32, amount: f64, within: f64, steady: f64, wall
     call(at(doc, (steady, wall), |doc| doc.rights(handle, count(amount)?, count(within)?)))
 }
 
+/// Answers the number of a call, or the negated code of the refusal.
 fn call(answer: Result<Call, Code>) -> f64 {
     number(answer.map(|call| call.number() as f64))
 }

@@ -64,6 +64,8 @@ pub fn remove(doc: u32, handle: u32, value: &[u8]) -> f64 {
         let stored = doc.stored_as(handle, value)?;
         let given = convert::value(value)?;
         let stamp = doc.stamp(handle)?;
+
+        // A number may be stored both as a float and as an integer, so remove both spellings.
         Ok((stored != given && doc.edit(handle, &Op::Remove(&stored, stamp))?)
             | doc.edit(handle, &Op::Remove(&given, stamp))?)
     }))
@@ -75,14 +77,15 @@ pub fn splice(doc: u32, handle: u32, splices: &[u8]) -> f64 {
     changed(with_draft(doc, |doc| doc.edit(handle, &Op::Splice(&convert::splices(splices)?))))
 }
 
-/// Puts a new item into a list, takes one out, or moves one.
+/// Inserts an item into a list if `from` is negative, removes one if `to` is, and otherwise moves one. An insertion
+/// answers the counter of the new id.
 #[wasm_bindgen]
 pub fn arrange(doc: u32, handle: u32, from: f64, to: f64) -> f64 {
     let index = |at: f64| if at < 0.0 { Ok(None) } else { count(at).map(|at| Some(at as usize)) };
     number(with_draft(doc, |doc| doc.arrange(handle, index(from)?, index(to)?)).map(|answer| answer as f64))
 }
 
-/// Takes out all that can be taken out.
+/// Removes all removable content of a place.
 #[wasm_bindgen]
 pub fn clear(doc: u32, handle: u32) -> f64 {
     changed(with_draft(doc, |doc| {

@@ -24,7 +24,8 @@ pub fn history_record(doc: u32, history: u32, joins: u32) -> f64 {
     done(with_overwrites(doc, |doc| Ok(doc.history_record(history, joins != 0))))
 }
 
-/// Whether a history has steps to undo and to redo.
+/// Answers in bits 0 and 1 whether a history has steps to undo and to redo. The other bits change when a step has
+/// grown.
 #[wasm_bindgen]
 pub fn history_can(doc: u32, history: u32) -> f64 {
     number(with_draft(doc, |doc| doc.history_can(history)).map(f64::from))

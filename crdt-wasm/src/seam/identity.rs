@@ -9,7 +9,7 @@ use super::{count, peer};
 use crate::code::Code;
 use crate::convert;
 
-/// The scope with a name.
+/// Answers the id of the scope with this name.
 #[wasm_bindgen]
 pub fn scope_of(name: &[u8]) -> Vec<u8> {
     bytes(|out| {
@@ -19,13 +19,14 @@ pub fn scope_of(name: &[u8]) -> Vec<u8> {
     })
 }
 
-/// Who writes.
+/// Answers the replica id under which the document writes.
 #[wasm_bindgen]
 pub fn replica(doc: u32) -> Vec<u8> {
     bytes(|out| with_draft(doc, |doc| Ok(out.id(doc.replica.id()))))
 }
 
-/// A new id that says what this document has now. Nothing if a random one will do.
+/// Answers a new id that [encodes](crate::visits) which edits this document has now, or nothing if a random one will
+/// do.
 #[wasm_bindgen]
 pub fn id_after(doc: u32) -> Vec<u8> {
     bytes(|out| {
@@ -35,7 +36,7 @@ pub fn id_after(doc: u32) -> Vec<u8> {
     })
 }
 
-/// Goes on under another id.
+/// Continues under another id, with `next` as the lowest counter of its next edit.
 #[wasm_bindgen]
 pub fn adopt(doc: u32, id: &[u8], next: f64, steady: f64, wall: f64) -> f64 {
     done(at(doc, (steady, wall), |doc| {
@@ -45,7 +46,7 @@ pub fn adopt(doc: u32, id: &[u8], next: f64, steady: f64, wall: f64) -> f64 {
     }))
 }
 
-/// Asks a home for an id.
+/// Asks the home server at the other end of a link to lend an id.
 #[wasm_bindgen]
 pub fn borrow(doc: u32, link: u32) -> f64 {
     done(with(doc, |doc| Ok(doc.replica.borrow_id(peer(link)))))

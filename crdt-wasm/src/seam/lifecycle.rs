@@ -22,14 +22,14 @@ thread_local! {
     static LOADS: RefCell<Table<Box<Stored>>> = const { RefCell::new(Table::new()) };
 }
 
-/// Begins to read the rows of a document.
+/// Begins to read the rows of a document, and answers the number of the load. `seed` keys its hash tables.
 #[wasm_bindgen]
 pub fn load_begin(seed: f64) -> f64 {
     let stored = Box::new(Stored::new(seed.to_bits()));
     number(LOADS.with_borrow_mut(|loads| loads.insert(stored)).map(f64::from).ok_or(Code::TooLarge))
 }
 
-/// Reads some of them.
+/// Adds a slice of the stored rows to a load.
 #[wasm_bindgen]
 pub fn load(load: u32, rows: &[u8]) -> f64 {
     done(LOADS.with_borrow_mut(|loads| loads.get_mut(load).ok_or(Code::Disposed)?.take(rows)))
@@ -46,7 +46,7 @@ pub fn load_copy(load: u32, doc: u32, steady: f64, wall: f64) -> f64 {
     }))
 }
 
-/// Merges what was read into a document that is open.
+/// Merges the rows of a load into an open document.
 #[wasm_bindgen]
 pub fn load_merge(load: u32, doc: u32, steady: f64, wall: f64) -> f64 {
     done(at(doc, (steady, wall), |doc| {
@@ -54,7 +54,7 @@ pub fn load_merge(load: u32, doc: u32, steady: f64, wall: f64) -> f64 {
     }))
 }
 
-/// Forgets the dots of a withdrawal in what was read.
+/// Removes the dots of a withdrawal from a load. Their edits have moved to another id.
 #[wasm_bindgen]
 pub fn load_withdraw(load: u32, withdrawal: &[u8]) -> f64 {
     done(LOADS.with_borrow_mut(|loads| loads.get_mut(load).ok_or(Code::Disposed)?.withdraw(withdrawal)))
@@ -68,19 +68,21 @@ pub fn load_readers(load: u32, doc: u32, steady: f64, wall: f64) -> f64 {
     }))
 }
 
-/// Some of the same in fewer rows.
+/// Answers the next compacted rows of a load, which replace the loaded ones. It answers no rows when it has finished.
 #[wasm_bindgen]
 pub fn fold(load: u32) -> Vec<u8> {
     bytes(|out| LOADS.with_borrow_mut(|loads| loads.get_mut(load).ok_or(Code::Disposed)?.fold(out)))
 }
 
-/// Forgets what was read.
+/// Frees a load without opening it.
 #[wasm_bindgen]
 pub fn load_drop(load: u32) -> f64 {
     done(LOADS.with_borrow_mut(|loads| loads.remove(load)).map(drop).ok_or(Code::Disposed))
 }
 
-/// Opens a document from what was read.
+/// Opens a document from a load, which it uses up, and answers the document's number.
+///
+/// `about` has the scope and the voters, `fresh` an unused replica id, and `seed` 32 random bytes.
 #[wasm_bindgen]
 pub fn open(about: &[u8], fresh: &[u8], seed: &[u8], flags: u32, load: u32, steady: f64, wall: f64) -> f64 {
     let opened = || {
@@ -99,7 +101,7 @@ pub fn dispose(doc: u32) -> f64 {
     done(DOCS.with_borrow_mut(|docs| docs.remove(doc)).map(drop).ok_or(Code::Disposed))
 }
 
-/// Begins to keep unsent edits safe.
+/// Begins to track unsent edits, so that they can move to a fresh id if a peer has other edits under their dots.
 #[wasm_bindgen]
 pub fn guard(doc: u32, ids: &[u8]) -> f64 {
     done(with(doc, |doc| doc.guard(ids)))
@@ -111,7 +113,7 @@ pub fn show(doc: u32, steady: f64, wall: f64) -> f64 {
     done(at(doc, (steady, wall), |doc| Ok(doc.show())))
 }
 
-/// Rows up to this ticket are stored.
+/// Reports that the rows up to this ticket are stored.
 #[wasm_bindgen]
 pub fn durable(doc: u32, ticket: f64, steady: f64, wall: f64) -> f64 {
     done(at(doc, (steady, wall), |doc| {
@@ -122,7 +124,7 @@ pub fn durable(doc: u32, ticket: f64, steady: f64, wall: f64) -> f64 {
     }))
 }
 
-/// Rows could not be stored.
+/// Reports that the store has failed for good.
 #[wasm_bindgen]
 pub fn store_failed(doc: u32) -> f64 {
     done(with(doc, |doc| Ok(doc.replica.persist_failed(Ticket(0)))))

@@ -10,7 +10,7 @@ use super::peer;
 use crate::code::Code;
 use crate::tables::LinkType;
 
-/// A link is up.
+/// Registers a link that has come up, and answers its number.
 #[wasm_bindgen]
 pub fn link_open(doc: u32, kind: u32, steady: f64, wall: f64) -> f64 {
     number(at(doc, (steady, wall), |doc| {
@@ -23,13 +23,13 @@ pub fn link_open(doc: u32, kind: u32, steady: f64, wall: f64) -> f64 {
     }))
 }
 
-/// A frame came.
+/// Handles a frame that has arrived on a link.
 #[wasm_bindgen]
 pub fn link_receive(doc: u32, link: u32, frame: &[u8], steady: f64, wall: f64) -> f64 {
     done(at(doc, (steady, wall), |doc| doc.link_receive(link, frame)))
 }
 
-/// A link is down.
+/// Reports that a link is down.
 #[wasm_bindgen]
 pub fn link_close(doc: u32, link: u32, steady: f64, wall: f64) -> f64 {
     done(at(doc, (steady, wall), |doc| {
@@ -39,19 +39,20 @@ pub fn link_close(doc: u32, link: u32, steady: f64, wall: f64) -> f64 {
     }))
 }
 
-/// How much still waits to be sent.
+/// Reports how many bytes still wait to be sent on a link.
 #[wasm_bindgen]
 pub fn link_backlog(doc: u32, link: u32, bytes: f64) -> f64 {
     done(with(doc, |doc| Ok(doc.replica.set_backlog(peer(link), bytes as usize))))
 }
 
-/// No frame to there may be longer.
+/// Limits the length of the frames that are sent on a link.
 #[wasm_bindgen]
 pub fn link_frames(doc: u32, link: u32, bytes_max: f64) -> f64 {
     done(with(doc, |doc| Ok(doc.replica.limit_frames(peer(link), bytes_max as usize))))
 }
 
-/// Opens a repair there, which the peer has to answer. On a stream that has just come up, it follows the introduction at once.
+/// Opens a repair on a link, which the peer has to answer. On a stream that has just come up, it follows the
+/// introduction at once.
 #[wasm_bindgen]
 pub fn link_repair(doc: u32, link: u32, steady: f64, wall: f64) -> f64 {
     done(at(doc, (steady, wall), |doc| {
@@ -62,7 +63,7 @@ pub fn link_repair(doc: u32, link: u32, steady: f64, wall: f64) -> f64 {
     }))
 }
 
-/// Periodic repairs there may pause.
+/// Allows the periodic repairs on a link to pause.
 #[wasm_bindgen]
 pub fn link_rests(doc: u32, link: u32) -> f64 {
     done(with(doc, |doc| Ok(doc.replica.let_rest(peer(link)))))
@@ -74,7 +75,8 @@ pub fn gossip(doc: u32, link: u32, bytes: &[u8]) -> f64 {
     done(with_draft(doc, |doc| Ok(doc.replica.gossip(peer(link), bytes.to_vec()))))
 }
 
-/// All that has gathered.
+/// Runs the timers that are due. Answers the next deadline, and the frames, rows, deltas, changes and events since the
+/// last call.
 #[wasm_bindgen]
 pub fn poll(doc: u32, steady: f64, wall: f64) -> Vec<u8> {
     bytes(|out| at(doc, (steady, wall), |doc| Ok(doc.poll(out))))

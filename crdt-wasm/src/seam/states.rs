@@ -6,19 +6,19 @@ use super::access::{at, with};
 use super::answer::{bytes, done};
 use crate::rows;
 
-/// The bare state.
+/// Encodes the bare state.
 #[wasm_bindgen]
 pub fn state(doc: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| Ok(out.raw(&doc.replica.state().encode()))))
 }
 
-/// The state, with the name of its scope.
+/// Encodes the state with the id of its scope.
 #[wasm_bindgen]
 pub fn encode(doc: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| Ok(doc.encode(out))))
 }
 
-/// The digests by which replicas compare what they have.
+/// Answers the digests of the dots and of the content, by which replicas compare their states.
 #[wasm_bindgen]
 pub fn digest(doc: u32) -> Vec<u8> {
     bytes(|out| {
@@ -29,19 +29,19 @@ pub fn digest(doc: u32) -> Vec<u8> {
     })
 }
 
-/// What was seen.
+/// Answers the dots that the document has seen.
 #[wasm_bindgen]
 pub fn version(doc: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| Ok(out.raw(&rows::dots_to_bytes(doc.replica.state().seen())))))
 }
 
-/// What somebody at that version lacks.
+/// Encodes the edits that a replica at this version lacks.
 #[wasm_bindgen]
 pub fn delta_since(doc: u32, version: &[u8]) -> Vec<u8> {
     bytes(|out| with(doc, |doc| doc.delta_since(version, out)))
 }
 
-/// Takes in what was encoded somewhere.
+/// Merges an encoded state, delta or frame.
 #[wasm_bindgen]
 pub fn merge(doc: u32, encoded: &[u8], steady: f64, wall: f64) -> Vec<u8> {
     bytes(|out| at(doc, (steady, wall), |doc| doc.merge(encoded, out)))

@@ -7,31 +7,31 @@ use super::answer::{bytes, done, number};
 use crate::convert;
 use crate::rows;
 
-/// What a document knows of itself and others.
+/// Answers which edits the document and its active peers have, and figures of its traffic and size.
 #[wasm_bindgen]
 pub fn inspect(doc: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| Ok(doc.inspect(out))))
 }
 
-/// Whether a document can do its work.
+/// Reports whether the document accepts edits, and which peers and voters it reaches.
 #[wasm_bindgen]
 pub fn health(doc: u32, steady: f64, wall: f64) -> Vec<u8> {
     bytes(|out| at(doc, (steady, wall), |doc| Ok(doc.health(out))))
 }
 
-/// How many edits of local writers no permanent replica is known to have.
+/// Counts the edits of local writers that no permanent replica is known to have.
 #[wasm_bindgen]
 pub fn unacked(doc: u32) -> f64 {
     number(with_draft(doc, |doc| Ok(doc.present_acks().unacked() as f64)))
 }
 
-/// The confirmations that this has not answered before, or all.
+/// Answers the confirmations for other tabs: those that it has not answered before, or all.
 #[wasm_bindgen]
 pub fn acks(doc: u32, all: u32) -> Vec<u8> {
     bytes(|out| {
         with_draft(doc, |doc| {
             let me = doc.replica.id();
-            Ok(doc.present_acks().tell(me, all != 0, out))
+            Ok(doc.present_acks().announce(me, all != 0, out))
         })
     })
 }
@@ -48,7 +48,7 @@ pub fn acks_import(doc: u32, id: &[u8]) -> f64 {
     done(with_draft(doc, |doc| convert::id(id).map(|id| doc.acks.import(id))))
 }
 
-/// The confirmations that the store lacks.
+/// Answers the confirmations that the store lacks, as rows.
 #[wasm_bindgen]
 pub fn acks_rows(doc: u32) -> Vec<u8> {
     bytes(|out| with_draft(doc, |doc| Ok(rows::write_acks(doc.present_acks(), out))))

@@ -17,6 +17,8 @@ struct Answer {
     state: Vec<u8>,
 }
 
+/// The result of the exchange for one type. Each function that returns it merges the delta into the state, reads the
+/// value, and makes one edit that the JavaScript test expects.
 type Outcome = Result<Answer, Box<dyn Error>>;
 
 fn main() -> Result<(), Box<dyn Error>> {

@@ -64,6 +64,7 @@ impl MvRegister {
         self.edit(|register| _ = register.clear())
     }
 
+    /// Runs an edit under this replica's id, and returns its encoded delta.
     fn edit(&mut self, edit: impl FnOnce(&mut Edit<'_, Siblings>)) -> Result<Vec<u8>, CrdtError> {
         let (delta, ()) = self.state.try_edit(&mut self.writer, |register| {
             edit(register);

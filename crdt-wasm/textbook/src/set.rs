@@ -58,6 +58,7 @@ impl OrSet {
         self.edit(|set| _ = set.clear())
     }
 
+    /// Runs an edit under this replica's id, and returns its encoded delta.
     fn edit(&mut self, edit: impl FnOnce(&mut Edit<'_, Set>)) -> Result<Vec<u8>, CrdtError> {
         let (delta, ()) = self.state.try_edit(&mut self.writer, |set| {
             edit(set);

@@ -83,6 +83,8 @@ pub(crate) fn merge_bytes<S: State>(state: &mut S, bytes: &[u8], seed: u64) -> R
     })
 }
 
+/// Builds the error for bytes that are not of the `expected` class. It tries each class to name the one that they
+/// belong to.
 fn wrong_type(expected: &str, bytes: &[u8], seed: u64) -> CrdtError {
     let found = name_if_valid::<VersionVector>(bytes, seed)
         .or_else(|| name_if_valid::<GCounter>(bytes, seed))
