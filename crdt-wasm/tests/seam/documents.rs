@@ -20,6 +20,11 @@ const RECORD: u32 = 14;
 const GROW_MAP: u32 = 15;
 
 const DISPOSED: f64 = -2.0;
+const BAD_BYTES: f64 = -5.0;
+const UNSUPPORTED_FORMAT: f64 = -6.0;
+const TOO_LARGE: f64 = -7.0;
+const BAD_VALUE: f64 = -8.0;
+const OUT_OF_RANGE: f64 = -9.0;
 const SCHEMA: f64 = -10.0;
 
 crdt_core::fields! { struct Line { qty: Counter, note: MvRegister<String> } }
@@ -250,7 +255,7 @@ fn a_large_document_is_folded_into_pieces_and_opened_slice_by_slice() {
         }
         let doc = ok(crdt_wasm::open(&[7; 16], &[9; 16], &[3; 32], 0, load, 1e6, 1.79e12));
         assert_eq!(answer(crdt_wasm::state(doc)), page.state());
-        assert_eq!(crdt_wasm::load(load, &pack(&rows)), -2.0, "it was opened");
+        assert_eq!(crdt_wasm::load(load, &pack(&rows)), DISPOSED, "it was opened");
         ok(crdt_wasm::dispose(doc));
     }
     // Folded again it is the same, piece by piece: a compaction rewrites nothing of it.
@@ -291,9 +296,9 @@ fn what_is_damaged_or_not_all_there_is_not_opened() {
     page.now += 50.0;
     page.poll();
     let load = ok(crdt_wasm::load_begin(3.0));
-    assert_eq!(crdt_wasm::load(load, &[1, 0, 0, 0, 1]), -5.0);
+    assert_eq!(crdt_wasm::load(load, &[1, 0, 0, 0, 1]), BAD_BYTES);
     ok(crdt_wasm::load_drop(load));
-    assert_eq!(crdt_wasm::load_drop(load), -2.0);
+    assert_eq!(crdt_wasm::load_drop(load), DISPOSED);
     // A row that says that something was received which no row has.
     let seen = decode::<Causal<Document>>(&page.state()).unwrap().seen().clone();
     let received = Delta::<Document>::retiring(seen, Default::default()).encode();
@@ -304,8 +309,8 @@ fn what_is_damaged_or_not_all_there_is_not_opened() {
     let load = ok(crdt_wasm::load_begin(3.0));
     ok(crdt_wasm::load(load, &pack(&[(key, row)].into())));
     assert_eq!(crdt_wasm::fold(load), [5]);
-    assert_eq!(crdt_wasm::open(&[7; 16], &[9; 16], &[3; 32], 0, load, 1e6, 1.79e12), -5.0);
-    assert_eq!(crdt_wasm::load_drop(load), -2.0, "and nothing of it is left");
+    assert_eq!(crdt_wasm::open(&[7; 16], &[9; 16], &[3; 32], 0, load, 1e6, 1.79e12), BAD_BYTES);
+    assert_eq!(crdt_wasm::load_drop(load), DISPOSED, "and nothing of it is left");
 }
 
 /// A flipped bit in a value was read as another value, and sent to peers.
@@ -320,7 +325,7 @@ fn a_row_with_any_flipped_bit_is_refused() {
             let mut damaged = row.clone();
             damaged[bit / 8] ^= 1 << (bit % 8);
             let load = ok(crdt_wasm::load_begin(3.0));
-            assert_eq!(crdt_wasm::load(load, &pack(&[(key.clone(), damaged)].into())), -5.0, "bit {bit}");
+            assert_eq!(crdt_wasm::load(load, &pack(&[(key.clone(), damaged)].into())), BAD_BYTES, "bit {bit}");
             ok(crdt_wasm::load_drop(load));
         }
     }
@@ -332,7 +337,7 @@ fn a_row_whose_check_fits_is_never_called_damaged() {
     for (key, value) in b"rdsmx".iter().flat_map(|key| newer.map(|value| (*key, value))) {
         let rows = pack(&[(vec![key], crdt_sync::with_check(value.to_vec()))].into());
         let load = ok(crdt_wasm::load_begin(3.0));
-        assert_eq!(crdt_wasm::load(load, &rows), -6.0, "{key} {value:?}");
+        assert_eq!(crdt_wasm::load(load, &rows), UNSUPPORTED_FORMAT, "{key} {value:?}");
         ok(crdt_wasm::load_drop(load));
     }
 }
@@ -447,21 +452,21 @@ fn what_does_not_fit_a_place_is_refused_and_changes_nothing() {
     assert_eq!(crdt_wasm::field(doc, stock, b"x", COUNTER), SCHEMA);
     assert_eq!(crdt_wasm::field(doc, 0, b"x", 99), SCHEMA);
     for by in [0.5, f64::NAN, f64::INFINITY, 9_007_199_254_740_992.0] {
-        assert_eq!(crdt_wasm::add(doc, stock, by), -9.0);
+        assert_eq!(crdt_wasm::add(doc, stock, by), OUT_OF_RANGE);
     }
     // No UTF-8, two spellings of a number, an unfinished text, a NaN.
     for bytes in [&[6, 1, 0xFF][..], &[3, 0x80, 0], &[6, 9, b'a'], &[5, 0, 0, 0, 0, 0, 0, 0xF8, 0x7F], &[], &[0, 0]] {
-        assert_eq!(crdt_wasm::insert(doc, tags, bytes), -8.0, "{bytes:?}");
+        assert_eq!(crdt_wasm::insert(doc, tags, bytes), BAD_VALUE, "{bytes:?}");
     }
     let mut deep = Value::Null;
     for _ in 0..31 {
         deep = Value::List(vec![deep]);
     }
     let long = Value::Text("x".repeat(512 * 1024 + 1));
-    assert_eq!(crdt_wasm::insert(doc, tags, &value(long)), -7.0);
+    assert_eq!(crdt_wasm::insert(doc, tags, &value(long)), TOO_LARGE);
     assert_eq!(page.state(), before);
     assert_eq!(crdt_wasm::insert(doc, tags, &value(deep.clone())), 1.0);
-    assert_eq!(crdt_wasm::insert(doc, tags, &value(Value::List(vec![deep]))), -8.0);
+    assert_eq!(crdt_wasm::insert(doc, tags, &value(Value::List(vec![deep]))), BAD_VALUE);
 }
 
 #[test]

@@ -8,6 +8,8 @@ const RECORD: u32 = 14;
 const TEXT: u32 = 16;
 const LIST: u32 = 17;
 
+const OUT_OF_RANGE: f64 = -9.0;
+
 /// The ids of the items, as they are written.
 fn ids(page: &Page, list: u32) -> Vec<Vec<u8>> {
     answer(crdt_wasm::read(page.doc, list)).chunks(24).map(<[u8]>::to_vec).collect()
@@ -48,9 +50,9 @@ fn items_are_put_in_moved_and_taken_out_and_readers_are_told() {
     assert_eq!(page.commit().len(), 3);
     assert_eq!(ids(page, todo), [c, b]);
     // Beyond the end, and in an item that is gone.
-    assert_eq!([arrange(2.0, 0.0), arrange(-1.0, 3.0), arrange(2.0, -1.0)], [-9.0; 3]);
+    assert_eq!([arrange(2.0, 0.0), arrange(-1.0, 3.0), arrange(2.0, -1.0)], [OUT_OF_RANGE; 3]);
     let gone = ok(crdt_wasm::field(page.doc, todo, &a, TEXT));
-    assert_eq!(crdt_wasm::splice(page.doc, gone, &splices(&[(0, 0, "x")])), -9.0);
+    assert_eq!(crdt_wasm::splice(page.doc, gone, &splices(&[(0, 0, "x")])), OUT_OF_RANGE);
     assert!(answer(crdt_wasm::read(page.doc, gone)).is_empty());
     page.commit();
 

@@ -6,6 +6,9 @@ const OR_MAP: u32 = 12;
 const TEXT: u32 = 16;
 
 const OUT_OF_RANGE: f64 = -9.0;
+const BAD_BYTES: f64 = -5.0;
+const BAD_VALUE: f64 = -8.0;
+const SCHEMA: f64 = -10.0;
 
 fn read(page: &Page, text: u32) -> String {
     String::from_utf8(answer(crdt_wasm::read(page.doc, text))).unwrap()
@@ -31,9 +34,9 @@ fn positions_count_utf16_and_a_wrong_one_undoes_the_whole_call() {
     for wrong in [&[(6, 0, "x")][..], &[(0, 6, "")], &[(2, 0, "x")], &[(0, 2, "")], &[(0, 1, "y"), (9, 0, "x")]] {
         assert_eq!(splice(wrong), OUT_OF_RANGE, "{wrong:?}");
     }
-    assert_eq!(crdt_wasm::splice(page.doc, body, &[0, 0, 1, 0xFF]), -8.0, "no UTF-8");
-    assert_eq!(crdt_wasm::splice(page.doc, body, &[0, 0, 9]), -5.0, "cut off");
-    assert_eq!(crdt_wasm::splice(page.doc, 0, &splices(&[(0, 0, "x")])), -10.0, "no text");
+    assert_eq!(crdt_wasm::splice(page.doc, body, &[0, 0, 1, 0xFF]), BAD_VALUE, "no UTF-8");
+    assert_eq!(crdt_wasm::splice(page.doc, body, &[0, 0, 9]), BAD_BYTES, "cut off");
+    assert_eq!(crdt_wasm::splice(page.doc, 0, &splices(&[(0, 0, "x")])), SCHEMA, "no text");
     assert_eq!(page.state(), before);
     assert_eq!((splice(&[(0, 0, "")]), crdt_wasm::clear(page.doc, body)), (0.0, 1.0));
     assert_eq!(read(&page, body), "");
