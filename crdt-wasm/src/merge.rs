@@ -83,6 +83,7 @@ impl Doc {
         Ok(())
     }
 
+    /// Checks the scope that follows the first byte, and returns a reader for the rest.
     fn of_this_scope<'b>(&self, bytes: &'b [u8]) -> Result<In<'b>, Code> {
         let mut from = In::new(bytes);
         from.u8()?;
@@ -136,6 +137,7 @@ impl Doc {
         }
     }
 
+    /// Merges a delta that builds on the dots `seen`. If some of those are missing, it keeps the delta for a retry.
     fn merge_since(&mut self, delta: Delta<Document>, seen: DotSet) -> Result<(), Code> {
         let mut all = seen.clone();
         all.union_with(delta.own());
@@ -166,6 +168,7 @@ impl Doc {
         }
     }
 
+    /// Merges a frame that stands alone, through the link for deltas or a temporary one.
     fn merge_frame(&mut self, frame: &[u8]) -> Result<(), Code> {
         let link = match self.deltas {
             Some(link) => link,
@@ -185,7 +188,8 @@ impl Doc {
         Ok(result?)
     }
 
-    /// The application's own bytes are no link, and what happened to them was the answer.
+    /// Writes all pending events, but for the errors of this link. The application's own bytes are no link, and the
+    /// call has answered those errors already.
     fn forget_events_of(&mut self, link: PeerId) {
         while let Some(event) = self.replica.poll_event() {
             let of_it = match &event {

@@ -247,7 +247,7 @@ impl Doc {
         }
     }
 
-    /// Whether a handle leads to a register that an overwrite waits for.
+    /// Returns whether a handle leads to a register whose overwrite is not applied yet.
     pub(crate) fn awaits_overwrite(&self, handle: u32) -> Result<bool, Code> {
         if self.overwrites.waiting.is_empty() {
             return Ok(false);

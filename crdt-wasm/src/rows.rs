@@ -88,6 +88,7 @@ pub(crate) struct Stored {
 }
 
 impl Stored {
+    /// Begins an empty load. `seed` keys the hash tables of its state.
     pub(crate) fn new(seed: u64) -> Self {
         let state = Causal::with_seed(seed);
         let received = DotSet::with_seed(seed);
@@ -156,6 +157,7 @@ impl Stored {
         if self.received.is_subset(self.state.seen()) { Ok(()) } else { Err(Code::BadBytes) }
     }
 
+    /// Merges a row 'r': one record, with the retirement that it may carry.
     fn take_record(&mut self, row: &[u8]) -> Result<(), Code> {
         // The limits guard against peers. A store must open with whatever it has accepted.
         let set_runs_max = usize::MAX;
@@ -173,6 +175,7 @@ impl Stored {
         Ok(())
     }
 
+    /// Merges a row 'd' or 's': a delta, and the dots that were received with it.
     fn take_delta(&mut self, row: &[u8]) -> Result<(), Code> {
         let (received, delta) = read_delta_row(row)?;
         self.received.union_with(received.as_ref().unwrap_or(delta.own()));
@@ -189,6 +192,7 @@ impl Stored {
         Ok(())
     }
 
+    /// Reads a row that marks where unsent edits begin.
     fn take_checkpoint(&mut self, name: &[u8], row: &[u8]) -> Result<(), Code> {
         let mut from = In::new(name);
         let (first, hash) = read_name(&mut from)?;
@@ -351,7 +355,7 @@ impl Left {
         left
     }
 
-    /// Some of the dots, counted from the end.
+    /// Returns the dots at these positions, counted from the end.
     fn last(&self, which: Range<usize>) -> DotSet {
         let start = self.len - which.end;
         let end = self.len - which.start;
@@ -422,7 +426,7 @@ impl<'o> Rows<'o> {
         self.count += 1;
     }
 
-    /// Under a name that is its content's.
+    /// Writes a row 's' under the hash of its content, so that equal folds write equal rows.
     fn put_snapshot(&mut self, received: &DotSet, delta: &Delta<Document>) {
         let row = delta_row(received, delta);
         let mut key = vec![SNAPSHOT];

@@ -16,8 +16,8 @@ pub fn begin(doc: u32, steady: f64, wall: f64) -> f64 {
     done(at(doc, (steady, wall), |doc| Ok(doc.write_events())))
 }
 
-/// Ends a batch of edits. Bit 0 of the flags closes its record. The other bits count the overwrites that the caller has noted. If there
-/// are any, the answer ends with whether it has a [summary](crate::overwrite) of them.
+/// Ends a batch of edits. Bit 0 of the flags closes its record. The other bits count the overwrites that the caller has
+/// noted. If there are any, the answer ends with whether it has a [summary](crate::overwrite) of them.
 #[wasm_bindgen]
 pub fn commit(doc: u32, flags: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| doc.commit(flags & 1 != 0, flags as usize >> 1, out)))
