@@ -1,5 +1,8 @@
-//! The replica behind a lock, and what comes out of it handed on: batches to the disk, frames to links, events to
-//! whoever waits.
+//! The [`Driver`], which runs a replica on threads. The replica itself does no I/O.
+//!
+//! An *input* is one call of the replica under the driver's lock. After each input the driver *drains* the replica: it
+//! hands batches to the disk, frames to links, and events to whoever waits, and sets the timer. In a relay, an idle
+//! replica may *sleep*: it drops its data from memory, and keeps its links.
 
 pub(crate) mod any;
 #[cfg(feature = "relay")]
@@ -66,6 +69,7 @@ pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync +
 
 impl<S: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static> Data for S {}
 
+/// The part of a node that its handles, links and threads share.
 pub(crate) struct Driver {
     /// The thread that holds the lock, as `lock.rs` names it; 0 for none.
     holder: AtomicUsize,
@@ -96,11 +100,12 @@ pub(crate) struct Driver {
     machine: Mutex<Machine>,
 }
 
+/// The replica, and all else that is changed under the driver's lock.
 struct Machine {
     links: BTreeMap<PeerId, Outgoing>,
     turns: Turns,
-    /// Who said last that it is there.
-    ends: BTreeMap<PeerId, ReplicaId>,
+    /// The replica that has last introduced itself on each link.
+    remote_ids: BTreeMap<PeerId, ReplicaId>,
     next_peer: u64,
     subscribers: Vec<Weak<Watch<Events>>>,
     followers: Followers,
@@ -111,18 +116,18 @@ struct Machine {
     /// Signs of a restored store, kept for the first subscriber.
     opening: Vec<Event>,
     /// The newest batch that the disk was given.
-    given: Ticket,
+    last_queued: Ticket,
     /// When the disk counts as stalled, unless it answers before.
     stalls_at: Option<Steady>,
     /// Somebody waits for the record that is open: it is closed as soon as the disk is idle.
-    urged: bool,
+    is_flush_wanted: bool,
     /// The batch that closes the store. Links can still cause later ones, which a stopped disk never writes.
     last_batch: Option<Ticket>,
     #[cfg(feature = "metrics")]
     meter: meter::Meter,
-    /// What it had done when that was last told.
+    /// The replica's statistics at the end of the previous input, so that only changes are logged.
     #[cfg(feature = "tracing")]
-    told: crate::wire::Stats,
+    logged_stats: crate::wire::Stats,
     /// `None` unless it may sleep.
     #[cfg(feature = "relay")]
     idle: Option<sleep::Idle>,
@@ -133,6 +138,7 @@ struct Machine {
 }
 
 impl Driver {
+    /// Wraps an opened replica and its store in a driver that runs on `workers`. Its steady time counts from `started`.
     pub(crate) fn new(replica: AnyReplica, started: Instant, storage: Box<dyn Store>, workers: &Workers) -> Arc<Self> {
         // Without a disk nothing is waited for, and no ticket is ever said to be durable.
         let has_disk = replica.config().durability != Durability::Memory;
@@ -150,7 +156,7 @@ impl Driver {
                 replica,
                 links: BTreeMap::new(),
                 turns,
-                ends: BTreeMap::new(),
+                remote_ids: BTreeMap::new(),
                 next_peer: 0,
                 subscribers: Vec::new(),
                 followers: Followers::default(),
@@ -158,14 +164,14 @@ impl Driver {
                 clock: Clock::default(),
                 observers: Vec::new(),
                 opening: Vec::new(),
-                given: Ticket(0),
+                last_queued: Ticket(0),
                 stalls_at: None,
-                urged: false,
+                is_flush_wanted: false,
                 last_batch: None,
                 #[cfg(feature = "metrics")]
                 meter: meter::Meter::new(workers.load.is_some()),
                 #[cfg(feature = "tracing")]
-                told: crate::wire::Stats::default(),
+                logged_stats: crate::wire::Stats::default(),
             }),
             holder: AtomicUsize::new(0),
             closed: AtomicBool::new(false),
@@ -187,16 +193,17 @@ impl Driver {
         })
     }
 
-    /// One input, then everything that comes out of it.
+    /// Locks the machine, wakes the replica if it sleeps, runs `f`, and drains the output.
     fn input<R>(&self, f: impl FnOnce(&mut Machine, Now) -> R) -> R {
         self.run_input(&mut self.lock(), f)
     }
 
-    /// The same for an input that a sleeping replica takes, too.
-    fn input_as_it_is<R>(&self, f: impl FnOnce(&mut Machine, Now) -> R) -> R {
-        self.run_input(&mut self.lock_as_it_is(), f)
+    /// Runs an input that a sleeping replica can handle, too, and so does not load its data.
+    fn input_without_waking<R>(&self, f: impl FnOnce(&mut Machine, Now) -> R) -> R {
+        self.run_input(&mut self.lock_without_waking(), f)
     }
 
+    /// Runs `f` on a locked machine with the current time, and then drains the output.
     fn run_input<R>(&self, machine: &mut Machine, f: impl FnOnce(&mut Machine, Now) -> R) -> R {
         let now = self.begin(machine);
         let answer = f(machine, now);
@@ -204,6 +211,7 @@ impl Driver {
         answer
     }
 
+    /// Prepares an input: cancels the calls for which nobody waits any more, and returns the time.
     fn begin(&self, machine: &mut Machine) -> Now {
         while let Some(call) = machine.calls.next_dropped() {
             machine.replica.cancel(call);
@@ -211,6 +219,8 @@ impl Driver {
         self.now()
     }
 
+    /// Queues a frame on its link, and reports the link's backlog to the replica. The frame is dropped if the link is
+    /// gone, and the link is cut if too much waits on it.
     fn transmit(&self, machine: &mut Machine, transmit: crate::replica::Transmit) {
         let Some(link) = machine.links.get(&transmit.peer) else { return };
         // Twice what the machine allows itself, beside what one repair may send at once: it keeps below that
@@ -220,15 +230,17 @@ impl Driver {
         machine.replica.set_backlog(transmit.peer, self.backlog(waits));
     }
 
+    /// Hands on all output of the replica, wakes those who wait for it, and sets the timer to the earliest deadline.
     fn drain(&self, machine: &mut Machine) {
         #[cfg(feature = "relay")]
         if machine.replica.is_asleep() && self.drain_asleep(machine) {
             return;
         }
 
+        // Handling an event may call the replica again, so poll for all other output after each one.
         loop {
             while let Some(persist) = machine.replica.poll_persist() {
-                machine.given = persist.ticket;
+                machine.last_queued = persist.ticket;
                 machine.observers.iter_mut().for_each(|observer| observer.storing(&machine.replica));
                 self.disk.push(Task::Commit(Box::new(persist)));
                 self.expect_disk(machine);
@@ -243,24 +255,31 @@ impl Driver {
             }
 
             let Some(event) = machine.replica.poll_event() else { break };
-            self.hear(machine, event);
+            self.handle_event(machine, event);
         }
 
         let gossip_due = self.end_turn(machine);
         machine.followers.wake_touched(&mut machine.replica);
-        let beat = machine.observers.iter_mut().filter_map(|observer| observer.settled(&machine.replica)).min();
-        let due =
-            machine.replica.poll_timeout().into_iter().chain(machine.stalls_at).chain(beat).chain(gossip_due).min();
+        let observers_due =
+            machine.observers.iter_mut().filter_map(|observer| observer.settled(&machine.replica)).min();
+        let due = machine
+            .replica
+            .poll_timeout()
+            .into_iter()
+            .chain(machine.stalls_at)
+            .chain(observers_due)
+            .chain(gossip_due)
+            .min();
         #[cfg(feature = "tracing")]
         {
             let stats = machine.replica.stats();
-            tell::parked(machine.replica.id(), &machine.told, &stats);
-            machine.told = stats;
+            tell::parked(machine.replica.id(), &machine.logged_stats, &stats);
+            machine.logged_stats = stats;
         }
 
         #[cfg(feature = "metrics")]
         let due = {
-            machine.meter.tell(&machine.replica, machine.links.len(), self.now());
+            machine.meter.report(&machine.replica, machine.links.len(), self.now());
             due.into_iter().chain(machine.meter.due()).min()
         };
         #[cfg(feature = "relay")]
@@ -268,7 +287,7 @@ impl Driver {
         self.set_clock(&mut machine.clock, due);
     }
 
-    /// A call that is answered at this time.
+    /// Starts a call that is answered at the time `at`, so that a caller can wait on the node's own clock.
     pub(crate) fn alarm(&self, at: Steady) -> Result<Answering, NodeError> {
         self.input(|machine, now| {
             self.check_open()?;

@@ -81,6 +81,7 @@ impl Documents {
         Self::start(folder.as_ref(), server.into())
     }
 
+    /// Starts a runtime of its own, opens the store, and spawns the task that sends the edits of closed documents.
     fn start(folder: &Path, server: Option<Endpoint>) -> Result<Self, Error> {
         let mut builder = Builder::new_multi_thread();
         let runtime = builder
@@ -184,6 +185,8 @@ impl Documents {
         self.spawn(|documents| documents.remove(None, true).map(drop))
     }
 
+    /// Closes and deletes one document, or all. Unless it `discards` unsent edits, it deletes nothing if one of them
+    /// has some.
     fn remove(&self, only: Option<String>, discards: bool) -> Result<Removal, Error> {
         let registry = self.registry();
         let names = only.map_or_else(|| self.list(), |name| Ok(vec![name]))?;
@@ -214,6 +217,8 @@ impl Documents {
         &self.0.registry
     }
 
+    /// Waits until the status that `status` picks from the registry is synced, or shows that waiting will not help.
+    /// Fails as offline after `within`.
     fn when_synced(&self, within: Duration, status: impl Fn(&State) -> Status + Send + Sync + 'static) -> Promise<()> {
         let registry = Arc::clone(self.registry());
         self.run(async move {
@@ -227,24 +232,28 @@ impl Documents {
         })
     }
 
-    /// Runs what blocks on a thread of its own.
+    /// Runs blocking work on a thread of the runtime's blocking pool, and returns a promise of its result.
     fn spawn<T: Send + 'static>(&self, work: impl FnOnce(&Self) -> Result<T, Error> + Send + 'static) -> Promise<T> {
         downcast(self.spawn_boxed(Box::new(|documents| Ok(Box::new(work(documents)?)))))
     }
 
+    /// Runs a future on the documents' own runtime, and returns a promise of its result.
     fn run<T: Send + 'static>(&self, work: impl Future<Output = Result<T, Error>> + Send + 'static) -> Promise<T> {
         downcast(self.run_boxed(Box::pin(async { Ok(Box::new(work.await?) as _) })))
     }
 
+    /// Does the part of [`spawn`](Self::spawn) that is not generic, and so is compiled only once.
     fn spawn_boxed(&self, work: Box<BlockingWork>) -> Promise<Boxed> {
         let this = self.clone();
         self.join(self.registry().runtime.spawn_blocking(move || work(&this)))
     }
 
+    /// Does the part of [`run`](Self::run) that is not generic, and so is compiled only once.
     fn run_boxed(&self, work: Pin<Box<dyn Future<Output = Result<Boxed, Error>> + Send>>) -> Promise<Boxed> {
         self.join(self.registry().runtime.spawn(work))
     }
 
+    /// Turns a task into a promise, which keeps the runtime alive and passes on a panic of the task.
     fn join(&self, task: tokio::task::JoinHandle<Result<Boxed, Error>>) -> Promise<Boxed> {
         let this = self.clone();
         // A caller who blocks inside a task of tokio would never get that task's budget back.
@@ -259,6 +268,7 @@ impl Documents {
 type Boxed = Box<dyn Any + Send>;
 type BlockingWork = dyn FnOnce(&Documents) -> Result<Boxed, Error> + Send;
 
+/// Restores the type of a task's result, which was boxed as a `T`.
 fn downcast<T: 'static>(task: Promise<Boxed>) -> Promise<T> {
     Later::new(async { Ok(*task.await?.downcast().expect("the task has boxed a T")) })
 }

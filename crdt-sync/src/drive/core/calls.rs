@@ -1,4 +1,4 @@
-//! Calls of this process that have no answer yet.
+//! Tracks the calls that wait for an answer of the replica, such as a quorum read or an acknowledgement.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;

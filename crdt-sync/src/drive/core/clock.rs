@@ -6,8 +6,10 @@ use super::Driver;
 use super::pool::Timer;
 use crate::types::{Now, Steady, Wall};
 
+/// The one timer of a node.
 #[derive(Default)]
 pub(super) struct Clock {
+    /// The deadline for which the timer is set.
     set: Option<(Steady, Timer)>,
     pub(super) stopped: bool,
 }
@@ -46,8 +48,10 @@ impl Driver {
         });
     }
 
+    /// Handles the node's timer. It marks the store as stalled if that has not answered in time, runs the replica's
+    /// timeouts, lets observers gossip, and may put an idle replica to sleep.
     fn wake(&self) {
-        self.input_as_it_is(|machine, now| {
+        self.input_without_waking(|machine, now| {
             self.set_clock(&mut machine.clock, None);
             if machine.stalls_at.take_if(|at| *at <= now.steady).is_some() {
                 self.durable.update(|durable| durable.is_stalled = true);

@@ -1,4 +1,7 @@
-//! The store of a node: batches in, one flush for all that wait.
+//! Queues the work for a node's store, and runs it on a thread of a pool. All batches that wait share one flush.
+//!
+//! Only one thread has the store at a time. It lies in the queue while it is idle, and whoever adds work takes it from
+//! there.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -97,7 +100,8 @@ impl Disk {
         Self { waiting: Arc::new(Watch::new(Waiting { idle: Some(storage), ..Waiting::default() })), threads, report }
     }
 
-    /// Queues a task. After [`stop`](Self::stop), it is dropped.
+    /// Queues a task, and starts a thread for it if the store is idle. A commit that would not block starts on the
+    /// caller's thread. After [`stop`](Self::stop), a queued task is dropped.
     pub(super) fn push(&self, task: Task) {
         let bytes = task.len();
         let is_commit = matches!(task, Task::Commit(_));
@@ -112,7 +116,7 @@ impl Disk {
 
         // An errand may own a node, so it is dropped outside the lock.
         let mut task = Some(task);
-        self.change(|waiting| {
+        self.update_and_start(|waiting| {
             if let Some(task) = task.take_if(|_| !waiting.stopped) {
                 waiting.bytes += bytes;
                 waiting.tasks.push_back(task);
@@ -120,7 +124,7 @@ impl Disk {
         });
     }
 
-    /// About how many bytes the store was given since it was opened.
+    /// Returns about how many bytes the store was given since it was opened.
     #[cfg(feature = "relay")]
     pub(crate) fn bytes_written(&self) -> u64 {
         self.waiting.read(|waiting| waiting.bytes_written)
@@ -132,7 +136,7 @@ impl Disk {
 
     /// Releases the store once it has done what waits.
     pub(super) fn stop(&self) {
-        self.change(|waiting| waiting.stopped = true);
+        self.update_and_start(|waiting| waiting.stopped = true);
     }
 
     pub(crate) fn wait_released(&self) {
@@ -143,17 +147,19 @@ impl Disk {
         self.waiting.poll(context, |waiting| waiting.is_released.then_some(()))
     }
 
-    /// Whether no more than this waits: readers of links stop above it, so a slow disk slows the peers down instead of
-    /// filling memory.
+    /// Returns `Some` if links may read on: at most `bytes_max` wait and links are not paused, or the store has
+    /// stopped. So a slow disk slows the peers down instead of filling memory.
     fn has_room(waiting: &Waiting, bytes_max: usize) -> Option<()> {
         (waiting.bytes <= bytes_max && !waiting.are_links_paused || waiting.stopped).then_some(())
     }
 
+    /// Stops or resumes the readers of all links, while a sleeping replica waits for its data.
     #[cfg(feature = "relay")]
     pub(super) fn pause_links(&self, are_paused: bool) {
         self.waiting.update(|waiting| waiting.are_links_paused = are_paused);
     }
 
+    /// Waits until links may read on; see [`has_room`](Self::has_room).
     pub(crate) async fn room(&self, bytes_max: usize) {
         self.waiting.when(move |waiting| Self::has_room(waiting, bytes_max)).await;
     }
@@ -162,26 +168,29 @@ impl Disk {
         self.waiting.wait(None, |waiting| Self::has_room(waiting, bytes_max));
     }
 
-    fn change(&self, f: impl FnOnce(&mut Waiting)) {
+    /// Changes the queue, and hands the store to a thread if it was idle.
+    fn update_and_start(&self, f: impl FnOnce(&mut Waiting)) {
         let idle = self.waiting.update(|waiting| {
             f(waiting);
             waiting.idle.take()
         });
         if let Some(storage) = idle {
-            self.call_thread(storage);
+            self.spawn_serve(storage);
         }
     }
 
+    /// Starts a commit that does not block on the caller's thread, and puts the store back. A thread of the pool takes
+    /// over if more work has come, or to drop a store that has panicked.
     fn commit_here(&self, mut storage: Box<dyn Store>, commit: Task) {
         if !self.try_work(&mut *storage, VecDeque::from([commit])) {
             let disk = self.clone();
             self.threads.spawn(move || disk.release(storage));
-        } else if let Some(needed) = self.waiting.update(|waiting| waiting.rest(storage)) {
-            self.call_thread(needed);
+        } else if let Some(needed) = self.waiting.update(|waiting| waiting.put_back(storage)) {
+            self.spawn_serve(needed);
         }
     }
 
-    /// Returns false if the store has panicked.
+    /// Runs tasks on the store. If that panics, it reports a failure to the node and returns false.
     fn try_work(&self, storage: &mut dyn Store, tasks: VecDeque<Task>) -> bool {
         let is_done = catch_unwind(AssertUnwindSafe(|| work(storage, tasks, &self.report))).is_ok();
         if !is_done {
@@ -190,11 +199,13 @@ impl Disk {
         is_done
     }
 
-    fn call_thread(&self, storage: Box<dyn Store>) {
+    fn spawn_serve(&self, storage: Box<dyn Store>) {
         let disk = self.clone();
         self.threads.spawn(move || disk.serve(storage));
     }
 
+    /// Works off the queue on a thread of the pool, until it is empty or stopped.
+    ///
     /// Whatever was waiting while a flush ran shares the next one: under load the disk sets the pace, and without load
     /// nothing waits for company.
     fn serve(&self, mut storage: Box<dyn Store>) {
@@ -203,14 +214,17 @@ impl Disk {
             if !self.try_work(&mut *storage, tasks) || is_last {
                 return self.release(storage);
             }
-            let Some(needed) = self.waiting.update(|waiting| waiting.rest(storage)) else { return };
+            let Some(needed) = self.waiting.update(|waiting| waiting.put_back(storage)) else { return };
+
+            // Other stores wait for a thread, so go to the back of the pool's queue.
             if self.threads.is_wanted() {
-                return self.call_thread(needed);
+                return self.spawn_serve(needed);
             }
             storage = needed;
         }
     }
 
+    /// Drops the store, so that it can be opened again, and discards the tasks that still wait.
     fn release(&self, storage: Box<dyn Store>) {
         let _ = catch_unwind(AssertUnwindSafe(|| drop(storage)));
         let _undone = self.waiting.update(|waiting| {
@@ -227,13 +241,15 @@ impl Waiting {
         std::mem::take(&mut self.tasks)
     }
 
-    /// Keeps the store, unless there is more to do.
-    fn rest(&mut self, storage: Box<dyn Store>) -> Option<Box<dyn Store>> {
+    /// Leaves the store in the queue as idle. Returns it instead if tasks wait, or if it has to be released.
+    fn put_back(&mut self, storage: Box<dyn Store>) -> Option<Box<dyn Store>> {
         self.idle = Some(storage);
         self.idle.take_if(|_| self.stopped || !self.tasks.is_empty())
     }
 }
 
+/// Runs tasks in order, and reports their results. Consecutive commits are written as one, which is started before any
+/// other kind of task.
 fn work(storage: &mut dyn Store, tasks: VecDeque<Task>, report: &Report) {
     let mut batches: Vec<Batch> = Vec::new();
     let mut newest = None;
@@ -266,6 +282,7 @@ fn work(storage: &mut dyn Store, tasks: VecDeque<Task>, report: &Report) {
     flush(storage, &mut batches, newest, report);
 }
 
+/// Starts one commit of the collected batches, whose last ticket is `newest`. Does nothing if there are none.
 fn flush(storage: &mut dyn Store, batches: &mut Vec<Batch>, newest: Option<Ticket>, report: &Report) {
     let Some(ticket) = newest else { return };
     let report = Arc::clone(report);
@@ -275,7 +292,8 @@ fn flush(storage: &mut dyn Store, batches: &mut Vec<Batch>, newest: Option<Ticke
 }
 
 impl Task {
-    /// About how much memory it holds.
+    /// Estimates the bytes of memory that a task holds, for back-pressure on links. Only commits count. The constants
+    /// stand for the overhead of a row, a dot and a record.
     fn len(&self) -> usize {
         let Self::Commit(persist) = self else { return 0 };
         let batch = &persist.batch;

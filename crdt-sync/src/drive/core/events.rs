@@ -1,4 +1,4 @@
-//! Events of the replica: what the node does about each, and who else hears of it.
+//! Handles the events of the replica: the driver reacts to each, and passes it on to observers and subscribers.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -31,7 +31,9 @@ impl Events {
 }
 
 impl Driver {
-    pub(super) fn hear(&self, machine: &mut Machine, event: Event) {
+    /// Handles one event of the replica. The answer to a call goes only to its caller. Any other event goes to the
+    /// observers, updates the driver's state or its links, and is then queued for each subscriber.
+    pub(super) fn handle_event(&self, machine: &mut Machine, event: Event) {
         // Nobody but the one who asked knows the call.
         if let Event::Answered { call, outcome } = event {
             return machine.calls.answered(call, outcome);
@@ -48,12 +50,14 @@ impl Driver {
                     durable.ticket = durable.ticket.max(*ticket);
                     durable.is_stalled = false;
                 });
+
+                // The store has answered, so its time for the remaining batches starts anew.
                 machine.stalls_at = None;
-                if *ticket < machine.given {
+                if *ticket < machine.last_queued {
                     self.expect_disk(machine);
                 }
-                if machine.urged && *ticket >= machine.given {
-                    machine.urged = false;
+                if machine.is_flush_wanted && *ticket >= machine.last_queued {
+                    machine.is_flush_wanted = false;
                     machine.replica.flush(self.now());
                 }
             }
@@ -64,7 +68,7 @@ impl Driver {
                     .for_each(|observer| observer.link_opened(*peer, *replica, self.now().steady));
                 machine.send_addressed();
                 self.refusal.update(Option::take);
-                machine.ends.insert(*peer, *replica);
+                machine.remote_ids.insert(*peer, *replica);
                 self.confirmations.update(|count| *count += 1);
             }
             Event::PeerHas { .. } => self.confirmations.update(|count| *count += 1),
@@ -94,6 +98,7 @@ impl Driver {
             _ => {}
         }
 
+        // Signs of a restored store may come before anybody can subscribe, so keep them for the first subscriber.
         let is_kept = matches!(event, Event::RolledBack { .. } | Event::Reissued { .. } | Event::Contested { .. });
         if is_kept && machine.subscribers.is_empty() {
             machine.opening.push(event.clone());

@@ -1,4 +1,6 @@
 //! The followers of a node, indexed by their paths.
+//!
+//! A follower watches one path of the data, and is woken when an edit or a merge writes at, above or below it.
 
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -49,11 +51,13 @@ impl Followers {
         self.indexed == 0
     }
 
+    /// Wakes every follower, so that it notices that the node has ended.
     pub(super) fn wake_all(&self) {
         self.by_path.values().flatten().for_each(wake);
     }
 
-    /// Passes over the index only when most of it is dropped, so a follower costs amortised constant time here.
+    /// Removes the signals of dropped followers. It passes over the index only when most of it is dropped, so a
+    /// follower costs amortised constant time here.
     fn remove_dropped(&mut self) {
         if self.indexed > 2 * (Arc::strong_count(&self.alive) - 1) {
             self.by_path.retain(|_, signals| {
@@ -65,6 +69,7 @@ impl Followers {
     }
 }
 
+/// Counts a write in a follower's signal, which wakes it, unless the follower was dropped.
 fn wake(signal: &Weak<Signal>) {
     if let Some(signal) = signal.upgrade() {
         signal.writes.update(|count| *count += 1);

@@ -13,6 +13,7 @@ impl Driver {
         ExpectedHome(Arc::clone(self))
     }
 
+    /// Adds `change` to the number of servers for whose voters the replica waits.
     fn add_homes(&self, change: isize) {
         let replica = &mut self.lock().replica;
         let homes = replica.homes_expected().saturating_add_signed(change);

@@ -1,4 +1,7 @@
 //! The calls by which a node reaches its replica.
+//!
+//! An *input* runs a closure under the node's lock, and then hands on the batches, frames and events that it has
+//! caused.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -18,9 +21,11 @@ impl Driver {
         self.input(|machine, now| self.add_link(machine).inspect(|(peer, _)| up(&mut machine.replica, *peer, now)))
     }
 
-    /// An edit. The caller sets `returned` once the application's closure has returned. If that closure panics, the replica has
-    /// undone what it did, and the panic goes on. A panic after it is a fault of this library, and may leave the state half-way:
-    /// then nothing more is shown or stored.
+    /// Runs an edit, unless the node is closed or its store has failed or stalled.
+    ///
+    /// The caller sets `returned` once the application's closure has returned. If that closure panics, the replica has
+    /// undone what it did, and the panic goes on. A panic after it is a fault of this library, and may leave the state
+    /// half-way: then nothing more is shown or stored.
     pub(crate) fn edit<R>(
         &self,
         returned: &Cell<bool>,
@@ -53,7 +58,7 @@ impl Driver {
         outcome.unwrap_or_else(|panic| resume_unwind(panic))
     }
 
-    /// A change that runs no closure of the application.
+    /// Runs an edit that calls no closure of the application, with the checks of [`edit`](Self::edit).
     #[cfg(any(feature = "documents", feature = "relay"))]
     pub(crate) fn change<R>(
         &self,
@@ -62,7 +67,8 @@ impl Driver {
         self.edit(&Cell::new(false), f)
     }
 
-    /// A parcel made or taken in.
+    /// Exports or imports a parcel, which is a file of edits that travels outside any link. The outer error concerns
+    /// the parcel or a failed store. The inner one says that the node is closed.
     pub(crate) fn carry<R>(
         &self,
         f: impl FnOnce(&mut AnyReplica, Now) -> Result<R, ParcelError>,
@@ -76,7 +82,8 @@ impl Driver {
         })
     }
 
-    /// Puts questions to the replica. Their answers come to whoever expects them.
+    /// Lets `f` start calls that need an answer from other replicas, and register them in [`Calls`] to await that.
+    /// Fails if the node is closed or its store has failed.
     pub(crate) fn ask<R>(&self, f: impl FnOnce(&mut AnyReplica, &mut Calls, Now) -> R) -> Result<R, NodeError> {
         self.input(|machine, now| {
             self.check_open()?;
@@ -89,15 +96,17 @@ impl Driver {
         f(&self.lock().replica)
     }
 
-    /// A timestamp above all that this node has issued or followed.
+    /// Issues a timestamp above all that this node has issued or followed.
     pub(crate) fn stamp(&self) -> Timestamp {
         self.input(|machine, now| machine.replica.stamp(now))
     }
 
+    /// Runs `f` on the replica as an input, without checking that the node is open.
     pub(crate) fn with_replica<R>(&self, f: impl FnOnce(&mut AnyReplica, Now) -> R) -> R {
         self.input(|machine, now| f(&mut machine.replica, now))
     }
 
+    /// Makes the replica write under the id that it had before the restart again, if it has one.
     pub(crate) fn take_former_id(&self) {
         self.input(|machine, now| machine.replica.take_former_id(now));
     }

@@ -1,4 +1,6 @@
-//! What one link has still to send.
+//! The queue of frames that one link has still to send.
+//!
+//! To *close* a link lets the queued frames leave. To *cut* it drops them.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -56,6 +58,7 @@ impl Outgoing {
         }
     }
 
+    /// Frees the spare capacity of the queue, as the link of a sleeping document sends little.
     #[cfg(feature = "relay")]
     pub(super) fn shrink(&self) {
         self.queue.update(|queue| queue.frames.shrink_to_fit());
@@ -108,6 +111,8 @@ impl Outgoing {
 }
 
 impl Queue {
+    /// Appends a frame, and returns how many bytes wait. Above `bytes_max` it cuts the link. A link that is closed or
+    /// cut drops the frame, and returns 0.
     fn push(&mut self, frame: Vec<u8>, bytes_max: usize) -> usize {
         if self.closed {
             return 0;

@@ -1,4 +1,4 @@
-//! Links that come and go, and the frames on them.
+//! Adds and removes the links of a node, and passes their frames to the replica.
 
 use super::any::AnyReplica;
 use super::link::Outgoing;
@@ -6,8 +6,8 @@ use super::{Driver, Machine};
 use crate::types::{FrameError, LinkKind, Now, PeerId};
 
 impl Driver {
-    /// A stream came up, and `prepare` tells the replica more about it. Returns `None` if there are too many links, or
-    /// nothing more comes of the node.
+    /// Adds a link over a stream, and lets `prepare` configure it in the replica. Returns its id and its outgoing
+    /// queue, or `None` if there are too many links or the node has ended.
     pub(crate) fn link_up(&self, prepare: impl FnOnce(&mut AnyReplica, PeerId, Now)) -> Option<(PeerId, Outgoing)> {
         self.input(|machine, now| {
             let (peer, link) = self.add_link(machine)?;
@@ -17,6 +17,7 @@ impl Driver {
         })
     }
 
+    /// Registers an outgoing queue under a new peer id. Returns `None` if the node has ended or has too many links.
     pub(super) fn add_link(&self, machine: &mut Machine) -> Option<(PeerId, Outgoing)> {
         if self.is_closed() || machine.links.len() >= self.limits.links_max {
             return None;
@@ -28,22 +29,26 @@ impl Driver {
         Some((peer, link))
     }
 
+    /// Removes a link and drops its queue. Reports that to the replica and the observers.
     pub(crate) fn link_down(&self, peer: PeerId) {
-        self.input_as_it_is(|machine, now| {
+        self.input_without_waking(|machine, now| {
             let Some(link) = machine.links.remove(&peer) else { return };
             link.cut();
             machine.replica.peer_down(peer, now);
-            let end = machine.ends.remove(&peer);
-            let is_linked = |replica| machine.ends.values().any(|end| *end == replica);
-            let is_lost = |replica| machine.ends.is_empty() || end == Some(replica) && !is_linked(replica);
+
+            // A replica is cut off if this was the last direct link to it, or the last link of all.
+            let end = machine.remote_ids.remove(&peer);
+            let is_linked = |replica| machine.remote_ids.values().any(|end| *end == replica);
+            let is_lost = |replica| machine.remote_ids.is_empty() || end == Some(replica) && !is_linked(replica);
             machine.observers.iter_mut().for_each(|observer| observer.link_down(peer, &is_lost));
             machine.send_addressed();
         });
     }
 
-    /// A frame came in.
+    /// Hands a frame that has arrived on a link to the replica. Fails if the link is gone, or the replica refuses the
+    /// frame.
     pub(crate) fn receive(&self, peer: PeerId, frame: &[u8]) -> Result<(), FrameError> {
-        self.input_as_it_is(|machine, now| {
+        self.input_without_waking(|machine, now| {
             if !machine.links.contains_key(&peer) {
                 return Err(FrameError::Closed);
             }
@@ -51,18 +56,19 @@ impl Driver {
         })
     }
 
-    /// How many new records have come on a link.
+    /// Counts the new records that have come on a link.
     #[cfg(feature = "tcp")]
     pub(crate) fn records_from(&self, peer: PeerId) -> u64 {
-        self.lock_as_it_is().replica.records_from(peer)
+        self.lock_without_waking().replica.records_from(peer)
     }
 
-    /// Frames to there are kept this short, as far as single entries are.
+    /// Limits the length of the frames on a link. A single entry may still be longer.
     pub(crate) fn limit_frames(&self, peer: PeerId, bytes_max: usize) {
         self.lock().replica.limit_frames(peer, bytes_max);
     }
 
-    /// A frame was written: as much less waits on that link.
+    /// Reports a link's smaller backlog to the replica, after its writer has sent a frame. It does not wait for the
+    /// lock: if that is taken, the update is posted to the node.
     pub(crate) fn sent(&self, peer: PeerId) {
         let note = move |core: &Self, machine: &mut Machine| {
             if let Some(waits) = machine.links.get(&peer).map(Outgoing::bytes) {
@@ -73,7 +79,7 @@ impl Driver {
         if let Ok(mut machine) = self.machine.try_lock() {
             note(self, &mut machine);
         } else if let Some(core) = self.this.upgrade() {
-            core.post(move |core| note(core, &mut core.lock_as_it_is()));
+            core.post(move |core| note(core, &mut core.lock_without_waking()));
         }
     }
 
@@ -83,9 +89,9 @@ impl Driver {
         self.input(|machine, _| machine.replica.gossip(peer, bytes));
     }
 
-    /// The open links, each with the replica at its other end.
+    /// Lists the open links, each with the replica at its other end.
     #[cfg(feature = "foca")]
     pub(crate) fn ends(&self) -> Vec<(PeerId, crdt_core::ReplicaId)> {
-        self.lock().ends.iter().map(|(peer, replica)| (*peer, *replica)).collect()
+        self.lock().remote_ids.iter().map(|(peer, replica)| (*peer, *replica)).collect()
     }
 }

@@ -48,7 +48,7 @@ impl Driver {
     /// Takes the lock, and wakes the replica if it sleeps.
     #[inline]
     pub(super) fn lock(&self) -> Locked<'_> {
-        let machine = self.lock_as_it_is();
+        let machine = self.lock_without_waking();
         #[cfg(feature = "relay")]
         if machine.replica.is_asleep() {
             return self.wait_awake(machine);
@@ -56,12 +56,12 @@ impl Driver {
         machine
     }
 
-    /// Takes the lock.
+    /// Takes the lock, and leaves a sleeping replica asleep.
     ///
     /// # Panics
     /// If this thread holds it: a closure that the node runs calls the node again. It would wait for itself for ever, and
     /// all links with it.
-    pub(super) fn lock_as_it_is(&self) -> Locked<'_> {
+    pub(super) fn lock_without_waking(&self) -> Locked<'_> {
         // Only this thread writes its own number, so it always sees whether it did.
         let here = this_thread();
         assert!(

@@ -43,25 +43,27 @@ fn by_kind(violations: Violations) -> [(&'static str, u64); 4] {
     ]
 }
 
-/// A gauge to which this node contributes.
+/// This node's share of a gauge. All nodes of a process add to the same gauge, so each reports differences.
 struct Level {
     gauge: Gauge,
-    told: f64,
+    /// The share that the gauge has from this node.
+    reported: f64,
 }
 
 impl Level {
     fn new(gauge: Gauge) -> Self {
-        Self { gauge, told: 0.0 }
+        Self { gauge, reported: 0.0 }
     }
 
     fn set(&mut self, value: u64) {
         self.set_exactly(value as f64);
     }
 
+    /// Changes this node's share of the gauge to `value`.
     fn set_exactly(&mut self, value: f64) {
-        if value != self.told {
-            self.gauge.increment(value - self.told);
-            self.told = value;
+        if value != self.reported {
+            self.gauge.increment(value - self.reported);
+            self.reported = value;
         }
     }
 }
@@ -73,16 +75,16 @@ impl Drop for Level {
 }
 
 /// Bytes and messages of one direction.
-struct Ways {
+struct Traffic {
     bytes: [Counter; 3],
     messages: [Counter; 3],
 }
 
-/// All that one node tells a recorder, and what it told last.
+/// The metrics of one node, with the statistics that it has last reported.
 pub(super) struct Meter {
-    told: Stats,
-    sent: Ways,
-    received: Ways,
+    reported: Stats,
+    sent: Traffic,
+    received: Traffic,
     repairs: [Counter; 5],
     repairs_failed: Counter,
     records: [Counter; 3],
@@ -108,7 +110,7 @@ impl Meter {
     /// Registers the metrics with whichever recorder is installed now.
     pub(super) fn new(is_in_relay: bool) -> Self {
         describe();
-        let ways = |direction: &'static str| Ways {
+        let traffic = |direction: &'static str| Traffic {
             bytes: Tier::ALL
                 .map(|tier| counter!("crdt_sync_traffic_bytes", "direction" => direction, "tier" => tier_name(tier))),
             messages: Tier::ALL.map(
@@ -116,9 +118,9 @@ impl Meter {
             ),
         };
         Self {
-            told: Stats::default(),
-            sent: ways("sent"),
-            received: ways("received"),
+            reported: Stats::default(),
+            sent: traffic("sent"),
+            received: traffic("received"),
             repairs: RepairTier::ALL.map(|tier| counter!("crdt_sync_repairs", "outcome" => outcome_name(tier))),
             repairs_failed: counter!("crdt_sync_repairs", "outcome" => "failed"),
             records: ["pushed", "fresh", "repeated"].map(|what| counter!("crdt_sync_records", "what" => what)),
@@ -140,9 +142,10 @@ impl Meter {
         }
     }
 
-    /// Tells what has changed since the last time.
-    pub(super) fn tell(&mut self, replica: &AnyReplica, links: usize, now: Now) {
-        self.tell_stats(replica.stats(), links);
+    /// Updates all metrics after an input. The lag and the health are costly, and are updated at most once in
+    /// `lag_every`.
+    pub(super) fn report(&mut self, replica: &AnyReplica, links: usize, now: Now) {
+        self.report_stats(replica.stats(), links);
         self.lag_stale = now.steady < self.lag_due;
         if !self.lag_stale {
             self.lag_due = now.steady + self.lag_every;
@@ -167,33 +170,35 @@ impl Meter {
         }
     }
 
-    /// The part of that which needs no look at the replica.
-    pub(super) fn tell_stats(&mut self, stats: Stats, links: usize) {
-        let told = &self.told;
-        let ways = [(&self.sent, &stats.sent, &told.sent), (&self.received, &stats.received, &told.received)];
-        for (ways, new, old) in ways {
+    /// Updates the metrics that follow from `stats` and the number of links. It needs no replica, so it also serves a
+    /// sleeping one. Counters grow by the difference to the previous call.
+    pub(super) fn report_stats(&mut self, stats: Stats, links: usize) {
+        let reported = &self.reported;
+        let traffic =
+            [(&self.sent, &stats.sent, &reported.sent), (&self.received, &stats.received, &reported.received)];
+        for (traffic, new, old) in traffic {
             for tier in Tier::ALL.map(|tier| tier as usize) {
-                add(&ways.bytes[tier], new[tier].bytes, old[tier].bytes);
-                add(&ways.messages[tier], new[tier].messages, old[tier].messages);
+                add(&traffic.bytes[tier], new[tier].bytes, old[tier].bytes);
+                add(&traffic.messages[tier], new[tier].messages, old[tier].messages);
             }
         }
 
-        for (counter, (new, old)) in self.repairs.iter().zip(stats.repairs.iter().zip(told.repairs)) {
+        for (counter, (new, old)) in self.repairs.iter().zip(stats.repairs.iter().zip(reported.repairs)) {
             add(counter, *new, old);
         }
 
-        add(&self.repairs_failed, stats.repairs_failed, told.repairs_failed);
+        add(&self.repairs_failed, stats.repairs_failed, reported.repairs_failed);
         let [pushed, fresh, repeated] = &self.records;
-        add(pushed, stats.records_pushed, told.records_pushed);
-        add(fresh, stats.records_fresh, told.records_fresh);
-        add(repeated, stats.records_repeated, told.records_repeated);
+        add(pushed, stats.records_pushed, reported.records_pushed);
+        add(fresh, stats.records_fresh, reported.records_fresh);
+        add(repeated, stats.records_repeated, reported.records_repeated);
 
         let [push, parked] = &self.dropped;
-        add(push, stats.pushes_dropped, told.pushes_dropped);
-        add(parked, stats.parked_dropped, told.parked_dropped);
-        add(&self.frames_refused, stats.frames_refused, told.frames_refused);
+        add(push, stats.pushes_dropped, reported.pushes_dropped);
+        add(parked, stats.parked_dropped, reported.parked_dropped);
+        add(&self.frames_refused, stats.frames_refused, reported.frames_refused);
 
-        let violations = by_kind(stats.violations).into_iter().zip(by_kind(told.violations));
+        let violations = by_kind(stats.violations).into_iter().zip(by_kind(reported.violations));
         for (counter, ((_, new), (_, old))) in self.violations.iter().zip(violations) {
             add(counter, new, old);
         }
@@ -204,7 +209,7 @@ impl Meter {
         self.log_bytes.set(stats.log_bytes as u64);
         self.held_bytes.set(stats.held_bytes as u64);
         self.links.set(links as u64);
-        self.told = stats;
+        self.reported = stats;
     }
 
     /// When to look at the lag again. While it is low, it changes only with an input.
@@ -224,6 +229,7 @@ fn add(counter: &Counter, new: u64, old: u64) {
     }
 }
 
+/// Registers the unit and the help text of each metric with the recorder.
 fn describe() {
     describe_counter!("crdt_sync_traffic_bytes", Unit::Bytes, "Bytes of frames, by direction and by what they serve.");
     describe_counter!("crdt_sync_traffic_messages", Unit::Count, "Frames, by direction and by what they serve.");

@@ -1,4 +1,7 @@
-//! How the layers above follow a node, without the core knowing them.
+//! Lets higher layers, such as presence, follow a node without the driver knowing them.
+//!
+//! Observers may exchange *gossip*: bytes of their own that travel on the node's links, and are neither stored nor sent
+//! again.
 
 use std::any::Any;
 
@@ -43,7 +46,8 @@ pub(crate) trait Observer: Any + Send {
         Vec::new()
     }
 
-    /// A timer is due, perhaps that of somebody else. Returns gossip for all links, and a link to leave out.
+    /// Polls the observer when a timer is due, perhaps that of somebody else. Returns gossip for all links, and a link
+    /// to leave out.
     fn speak(&mut self, _me: ReplicaId, _now: Steady) -> Option<(Vec<u8>, Option<PeerId>)> {
         None
     }
@@ -92,7 +96,7 @@ impl Driver {
         self.input(|machine, _| machine.observers.retain(|other| !is::<O>(&**other)));
     }
 
-    /// Lets the observers speak without waiting for a timer.
+    /// Polls the observers for gossip and sends it, without waiting for a timer.
     pub(crate) fn speak(&self) {
         self.input(|machine, now| machine.speak(now.steady));
     }
@@ -103,18 +107,21 @@ fn is<O: Observer>(observer: &dyn Any) -> bool {
 }
 
 impl Machine {
+    /// Polls each observer for gossip, and broadcasts it.
     pub(super) fn speak(&mut self, now: Steady) {
         let me = self.replica.id();
         let said: Vec<_> = self.observers.iter_mut().filter_map(|observer| observer.speak(me, now)).collect();
-        said.iter().for_each(|(bytes, except)| self.tell_links(bytes, *except));
+        said.iter().for_each(|(bytes, except)| self.broadcast_gossip(bytes, *except));
     }
 
+    /// Passes incoming gossip to all observers. Forwards it to the other links if the first observer with an opinion
+    /// says so, and then sends what they have for single links.
     pub(super) fn hear_gossip(&mut self, from: PeerId, bytes: &[u8], now: Steady) {
         let mut opinions = self.observers.iter_mut().filter_map(|observer| observer.hear(from, bytes, now));
         let first = opinions.next();
         let further = opinions.count();
         if first == Some(true) {
-            self.tell_links(bytes, Some(from));
+            self.broadcast_gossip(bytes, Some(from));
         }
         if further == 0 {
             self.observers.iter_mut().for_each(|observer| observer.heard_alone());
@@ -122,6 +129,7 @@ impl Machine {
         self.send_addressed();
     }
 
+    /// Sends the gossip that observers have for single links. A congested link gets only what is essential.
     pub(super) fn send_addressed(&mut self) {
         for gossip in self.observers.iter_mut().flat_map(|observer| observer.take_addressed()) {
             if self.links.get(&gossip.to).is_some_and(|link| gossip.is_essential || link.bytes() <= WAITING_BYTES_MAX) {
@@ -130,12 +138,14 @@ impl Machine {
         }
     }
 
-    pub(super) fn tell_stopped(&mut self) {
+    /// Notifies observers and followers that the node is closed, or that its store has failed.
+    pub(super) fn notify_stopped(&mut self) {
         self.observers.iter_mut().for_each(|observer| observer.stopped());
         self.followers.wake_all();
     }
 
-    fn tell_links(&mut self, bytes: &[u8], except: Option<PeerId>) {
+    /// Sends gossip on all links that are not congested, but for `except`.
+    fn broadcast_gossip(&mut self, bytes: &[u8], except: Option<PeerId>) {
         for (to, link) in &self.links {
             if Some(*to) != except && link.bytes() <= WAITING_BYTES_MAX {
                 self.replica.gossip(*to, bytes.to_vec());

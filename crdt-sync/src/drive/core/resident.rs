@@ -1,4 +1,7 @@
 //! The replica of a node, awake or asleep.
+//!
+//! A relay lets an idle replica sleep: it drops its data from memory, and keeps its links. The methods here are the
+//! inputs that work in both states. Each forwards to the method of the same name.
 
 use std::ops::{Deref, DerefMut};
 
@@ -9,8 +12,8 @@ use crate::model::Erased;
 use crate::replica::Sleeping;
 use crate::types::{FrameError, Now, PeerId};
 
-/// `Driver::lock` wakes it, so its callers can treat it as a replica. After `Driver::lock_as_it_is`, only the methods here may be
-/// called.
+/// The replica in either state. `Driver::lock` wakes it, so its callers can treat it as a replica. After
+/// `Driver::lock_without_waking`, only the methods here may be called.
 pub(super) enum Resident {
     Awake(Box<AnyReplica>),
     Asleep(Box<Sleeping<Erased>>),
@@ -57,6 +60,7 @@ impl Resident {
         }
     }
 
+    /// Counts the new records that have come from a peer.
     pub(super) fn records_from(&self, peer: PeerId) -> u64 {
         match self {
             Self::Asleep(sleeping) => sleeping.records_from(peer),
@@ -64,6 +68,7 @@ impl Resident {
         }
     }
 
+    /// Handles a frame from a peer. A sleeping replica defers one that needs its data, and so returns no error.
     pub(super) fn handle_message(&mut self, from: PeerId, frame: &[u8], now: Now) -> Result<(), FrameError> {
         let Self::Asleep(sleeping) = self else { return AnyReplica::handle_message(self, from, frame, now) };
         sleeping.handle_message(from, frame, now);
@@ -91,6 +96,7 @@ impl Resident {
         }
     }
 
+    /// Sets the limits on the document's stored bytes and on its memory.
     pub(super) fn set_quota(&mut self, bytes_max: u64, memory_max: u64) {
         match self {
             Self::Asleep(sleeping) => sleeping.set_quota(bytes_max, memory_max),
@@ -101,6 +107,7 @@ impl Resident {
         }
     }
 
+    /// Reports how many bytes wait to be sent to a peer.
     pub(super) fn set_backlog(&mut self, peer: PeerId, bytes: usize) {
         match self {
             Self::Asleep(sleeping) => sleeping.set_backlog(peer, bytes),

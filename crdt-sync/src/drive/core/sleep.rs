@@ -1,4 +1,5 @@
-//! When the replica of a relay's document falls asleep, and how it wakes.
+//! Puts the idle replica of a relay's document to sleep, and wakes it. A sleeping replica has dropped its data from
+//! memory, and keeps its links.
 //!
 //! ```text
 //!   awake ── idle, and nobody holds it ──► asleep ── an input needs the data ──► the store's thread loads ──► awake
@@ -69,10 +70,13 @@ pub(super) struct Idle {
 }
 
 impl Idle {
+    /// Returns how long the replica must be idle before it sleeps, or `None` if it is to stay awake. A request to sleep
+    /// shortens that time.
     fn pause(&self) -> Option<Duration> {
         (self.after)().into_iter().chain(self.is_asked.then_some(SHORT_PAUSE)).min()
     }
 
+    /// Returns when to try to fall asleep: after the idle time, and not before the next retry.
     fn due(&self) -> Option<Steady> {
         Some(self.retry_at.max(self.since + self.pause()?))
     }
@@ -89,12 +93,13 @@ impl Drop for Loading {
         let Some(core) = self.core.upgrade() else { return };
         let loaded = self.loaded.take().unwrap_or_else(|| Err("the store has stopped".to_owned()));
         core.sleep.update(|status| status.loaded = status.is_loading.then_some(loaded));
-        core.post(|core| core.input_as_it_is(|_, _| ()));
+        core.post(|core| core.input_without_waking(|_, _| ()));
     }
 }
 
 impl Driver {
-    /// Lets the replica sleep from now on.
+    /// Lets the replica sleep from now on. `after` gives the idle time, and `on_need` is called when a sleeping replica
+    /// needs its data.
     pub(crate) fn allow_sleep(&self, after: IdleTime, on_need: OnNeed) {
         self.input(|machine, now| {
             let since = now.steady;
@@ -113,7 +118,7 @@ impl Driver {
         });
         if is_new {
             self.post(|core| {
-                core.input_as_it_is(|machine, now| {
+                core.input_without_waking(|machine, now| {
                     let is_asked = core.sleep.read(|status| status.asked_at.is_some());
                     machine.idle.iter_mut().for_each(|idle| (idle.is_asked, idle.retry_at) = (is_asked, now.steady));
                 });
@@ -122,16 +127,18 @@ impl Driver {
         asked_at.is_none_or(|at| now < at + 2 * SHORT_PAUSE)
     }
 
-    /// Sets the timer anew, after the [`IdleTime`] has changed.
+    /// Sets the timer anew, after the [`IdleTime`] has changed. An empty input does that.
     pub(crate) fn plan_sleep(self: &Arc<Self>) {
-        self.post(|core| core.input_as_it_is(|_, _| ()));
+        self.post(|core| core.input_without_waking(|_, _| ()));
     }
 
+    /// Sets the limits on the document's stored bytes and on its memory, without waking it.
     pub(crate) fn set_quota(&self, bytes_max: u64, memory_max: u64) {
-        self.input_as_it_is(|machine, _| machine.replica.set_quota(bytes_max, memory_max));
+        self.input_without_waking(|machine, _| machine.replica.set_quota(bytes_max, memory_max));
     }
 
-    /// Keeps the turn of a frame for as long as frames wait for the data. So only few are answered when the replica wakes.
+    /// Holds the permit under which a frame was read until the replica wakes, if frames wait for its data. So only few
+    /// frames pile up to be answered then.
     pub(crate) fn keep_while_deferred(&self, mut turn: Option<OwnedSemaphorePermit>) {
         if turn.is_some() {
             self.sleep.update_quietly(|status| status.turns.extend(turn.take_if(|_| status.is_needed)));
@@ -142,7 +149,7 @@ impl Driver {
     pub(crate) async fn wake_for_link(self: &Arc<Self>) -> Awake {
         let awake = self.hold_awake();
         if self.is_asleep() {
-            self.post(|core| core.ask_for_data(&core.lock_as_it_is()));
+            self.post(|core| core.ask_for_data(&core.lock_without_waking()));
             self.sleep.when(|status| (!status.is_asleep).then_some(())).await;
         }
         awake
@@ -154,7 +161,7 @@ impl Driver {
 
     /// Reads the replica, unless that would wake it.
     pub(crate) fn read_if_awake<R>(&self, f: impl FnOnce(&AnyReplica) -> R) -> Option<R> {
-        let machine = self.lock_as_it_is();
+        let machine = self.lock_without_waking();
         (!machine.replica.is_asleep()).then(|| f(&machine.replica))
     }
 
@@ -174,7 +181,7 @@ impl Driver {
     pub(crate) async fn keep_awake(self: &Arc<Self>) -> Result<Awake, NodeError> {
         let awake = self.hold_awake();
         if self.is_asleep() {
-            self.post(|core| core.input_as_it_is(|machine, _| core.begin_load(machine)));
+            self.post(|core| core.input_without_waking(|machine, _| core.begin_load(machine)));
             self.sleep.when(|status| (!status.is_asleep).then_some(())).await;
         }
         if self.has_failed() { Err(self.end()) } else { Ok(awake) }
@@ -192,10 +199,11 @@ impl Driver {
             drop(machine);
             let has_answer = |status: &mut Status| (status.loaded.is_some() || !status.is_loading).then_some(());
             aside::run(|| self.sleep.wait(None, has_answer));
-            machine = self.lock_as_it_is();
+            machine = self.lock_without_waking();
         }
     }
 
+    /// Pauses the links, and asks the owner to wake the replica. It does so only once in each sleep.
     fn ask_for_data(&self, machine: &Machine) {
         if self.sleep.update(|status| status.is_asleep && !std::mem::replace(&mut status.is_needed, true)) {
             self.disk.pause_links(true);
@@ -203,6 +211,8 @@ impl Driver {
         }
     }
 
+    /// Pauses the links, and queues a load of the data on the store's thread. Does nothing if the replica is awake, a
+    /// load is under way, or the store has failed.
     fn begin_load(&self, machine: &Machine) {
         let is_needed = machine.replica.is_asleep() && !self.has_failed();
         if is_needed && !self.sleep.update(|status| std::mem::replace(&mut status.is_loading, true)) {
@@ -227,11 +237,11 @@ impl Driver {
             if let Some(transmit) = sleeping.poll_transmit() {
                 self.transmit(machine, transmit);
             } else if let Some(event) = sleeping.poll_event() {
-                self.hear(machine, event);
+                self.handle_event(machine, event);
             } else {
                 let needs_data = sleeping.needs_data();
                 let due = sleeping.poll_timeout();
-                machine.meter.tell_stats(sleeping.stats(), machine.links.len());
+                machine.meter.report_stats(sleeping.stats(), machine.links.len());
                 let beat = machine.observers.iter_mut().filter_map(|observer| observer.settled_asleep()).min();
                 let gossip_due = self.end_turn(machine);
                 self.set_clock(&mut machine.clock, due.into_iter().chain(beat).chain(gossip_due).min());
@@ -244,6 +254,8 @@ impl Driver {
         true
     }
 
+    /// Wakes the replica with the result of a load, resumes the links, and handles the deferred frames. If the load has
+    /// failed or does not restore the replica's state, the node fails.
     fn wake_with(&self, machine: &mut Machine, loaded: Result<Box<Loaded>, String>) {
         let Resident::Asleep(sleeping) = std::mem::replace(&mut machine.replica, Resident::Moving) else {
             unreachable!("only a sleeping replica wakes")
@@ -280,7 +292,8 @@ impl Driver {
         deferred.into_iter().for_each(|deferred| machine.replica.resume(deferred, now));
     }
 
-    /// When the replica, which is awake, tries to fall asleep.
+    /// Returns when the replica, which is awake, should try to fall asleep. It restarts the idle time if the data has
+    /// changed since the last call.
     pub(super) fn sleep_due(&self, machine: &mut Machine) -> Option<Steady> {
         let idle = machine.idle.as_mut().filter(|_| !self.was_closed())?;
         let changes = self.changes.read(|count| *count);
@@ -291,12 +304,15 @@ impl Driver {
         idle.due()
     }
 
+    /// Tries to put the replica to sleep if its idle time has passed, and otherwise leaves it alone. A failed attempt
+    /// schedules the next.
     pub(super) fn sleep_if_due(&self, machine: &mut Machine, now: Now) {
         let is_due = |machine: &mut Machine| self.sleep_due(machine).is_some_and(|due| due <= now.steady);
         if machine.replica.is_asleep() || !is_due(machine) {
             return;
         }
 
+        // Pending output may change the data, and a recent hold counts as activity. So check again after both.
         self.drain(machine);
         let (held_at, is_held) = self.sleep.read(|status| (status.held_at, status.is_held()));
         machine.idle.iter_mut().for_each(|idle| idle.since = idle.since.max(held_at));
@@ -310,6 +326,8 @@ impl Driver {
         }
     }
 
+    /// Drops the replica's data from memory, and has the store compacted. Returns false if something still needs the
+    /// data: a call, a follower, a holder of [`Awake`], or the replica's own unfinished work.
     fn try_to_sleep(&self, machine: &mut Machine, now: Now) -> bool {
         if !machine.calls.is_empty() || !machine.followers.is_empty() || self.is_closed() {
             return false;
@@ -336,11 +354,12 @@ impl Driver {
         machine.links.values().for_each(super::link::Outgoing::shrink);
         self.disk.push(Task::CompactIdle);
 
+        // This task runs after the compaction, so the observers hear of the sleep only when that has freed its memory.
         let core = self.this.clone();
         let sleep = machine.sleeps();
         self.disk.run(Box::new(move |_| {
             if let Some(core) = core.upgrade() {
-                core.post(move |core| core.lock_as_it_is().tell_asleep(sleep));
+                core.post(move |core| core.lock_without_waking().notify_asleep(sleep));
             }
         }));
         true
@@ -348,12 +367,14 @@ impl Driver {
 }
 
 impl Machine {
+    /// Counts how often the replica has fallen asleep. The count identifies the current sleep.
     fn sleeps(&self) -> u64 {
         self.idle.as_ref().map_or(0, |idle| idle.sleeps)
     }
 
-    /// The compaction after the beginning of this sleep has returned its memory.
-    fn tell_asleep(&mut self, sleep: u64) {
+    /// Reports the sleeping replica's memory to the observers, after the compaction has returned its own. Does nothing
+    /// if the sleep with the number `sleep` has ended meanwhile.
+    fn notify_asleep(&mut self, sleep: u64) {
         if let (Resident::Asleep(sleeping), true) = (&self.replica, self.sleeps() == sleep) {
             let bytes = sleeping.memory_bytes();
             self.observers.iter_mut().for_each(|observer| observer.fell_asleep(bytes));
@@ -362,6 +383,7 @@ impl Machine {
 }
 
 impl Status {
+    /// Returns whether anybody holds an [`Awake`], besides the one that is kept here.
     fn is_held(&self) -> bool {
         Arc::strong_count(&self.awake.0) > 1
     }

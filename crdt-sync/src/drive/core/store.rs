@@ -1,4 +1,7 @@
-//! How far the store is, and what happens when it stalls, fails or closes.
+//! Tracks which writes of a node are durable, and handles a store that stalls, fails or closes.
+//!
+//! Each batch for the store has a [`Ticket`], and tickets become durable in order. A store is *stalled* if it has had
+//! work for a long time without answering.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
@@ -30,7 +33,8 @@ impl Durable {
     }
 }
 
-/// How the answers of a store reach its node.
+/// Makes the callback by which the store's thread reports a result. It posts the result to the node, or to the runtime
+/// that waits for it. It drops the result if the node is gone.
 pub(crate) fn reporter(core: Weak<Driver>) -> Report {
     Arc::new(move |done| {
         let Some(core) = core.upgrade() else { return };
@@ -49,7 +53,7 @@ pub(crate) fn reporter(core: Weak<Driver>) -> Report {
 }
 
 impl Driver {
-    /// The disk has work. Its time runs from now, unless it runs already.
+    /// Starts the time after which the store counts as stalled, unless that runs already.
     pub(super) fn expect_disk(&self, machine: &mut Machine) {
         let patience = machine.replica.config().timing.store_stalled_after;
         machine.stalls_at.get_or_insert_with(|| self.now().steady + patience);
@@ -63,23 +67,25 @@ impl Driver {
         self.durable.when(|durable| durable.reached_or_stalled(ticket)).await
     }
 
-    /// All that was edited until now is on its way to the disk.
+    /// Closes the open record, so that all edits until now are on their way to the disk.
     pub(crate) fn flush(&self) {
         self.input(|machine, now| machine.replica.flush(now));
     }
 
-    /// Somebody waits for a ticket: what is open is closed now, or as soon as the disk has done what it is at.
+    /// Hurries the open record, because somebody waits for its ticket. It is closed now if the disk is idle, and
+    /// otherwise as soon as that has finished its work.
     pub(crate) fn urge(&self) {
         self.input(|machine, now| {
-            if self.durable.read(|durable| durable.ticket) >= machine.given {
+            if self.durable.read(|durable| durable.ticket) >= machine.last_queued {
                 machine.replica.flush(now);
             } else {
-                machine.urged = true;
+                machine.is_flush_wanted = true;
             }
         });
     }
 
-    /// The store's answers.
+    /// Passes a result of the store to the replica: a durable ticket, fetched records, or a failure, which ends the
+    /// node.
     pub(crate) fn done(&self, done: Done) {
         // A sleeping replica must not wait for a store that has failed.
         #[cfg(feature = "relay")]
@@ -93,15 +99,18 @@ impl Driver {
         });
     }
 
-    /// Nothing is shown or stored from now on, and every link ends.
+    /// Ends the node after a failure: nothing is shown or stored from now on, and every link is cut. The first reason
+    /// is kept.
     pub(super) fn fail(&self, machine: &mut Machine, reason: String) {
         self.durable.update(|durable| durable.failed.get_or_insert(reason).len());
-        machine.replica.persist_failed(machine.given);
-        machine.tell_stopped();
+        machine.replica.persist_failed(machine.last_queued);
+        machine.notify_stopped();
         machine.links.values().for_each(Outgoing::cut);
         self.has_ended.update(|has_ended| *has_ended = true);
     }
 
+    /// Returns whether the node was closed or stopped. Unlike [`is_closed`](Self::is_closed), it does not count a
+    /// failed store.
     #[inline]
     pub(crate) fn was_closed(&self) -> bool {
         self.closed.load(Ordering::SeqCst)
@@ -120,26 +129,27 @@ impl Driver {
         if self.is_closed() { Err(self.end()) } else { Ok(()) }
     }
 
-    /// Why nothing more comes of this node.
+    /// Returns the error that says why the node has ended: its store has failed, or else it was closed.
     pub(crate) fn end(&self) -> NodeError {
         let failed = self.durable.read(|durable| durable.failed.clone());
         failed.map_or(NodeError::Closed, NodeError::StoreFailed)
     }
 
-    /// The last batch, which marks the store as cleanly closed. Links end here.
+    /// Closes the replica, and returns the ticket of the last batch, which marks the store as cleanly closed. Links end
+    /// here. A further call returns the same ticket.
     pub(crate) fn close(&self) -> Ticket {
         self.input(|machine, now| {
             if !self.was_closed() {
                 self.closed.store(true, Ordering::SeqCst);
-                machine.tell_stopped();
+                machine.notify_stopped();
                 machine.replica.close(now);
                 machine.calls.end();
                 while let Some(persist) = machine.replica.poll_persist() {
-                    machine.given = persist.ticket;
+                    machine.last_queued = persist.ticket;
                     self.disk.push(Task::Commit(Box::new(persist)));
                 }
             }
-            *machine.last_batch.get_or_insert(machine.given)
+            *machine.last_batch.get_or_insert(machine.last_queued)
         })
     }
 
@@ -151,7 +161,7 @@ impl Driver {
         }
 
         self.closed.store(true, Ordering::SeqCst);
-        machine.tell_stopped();
+        machine.notify_stopped();
         machine.links.values().for_each(Outgoing::cut);
         machine.calls.end();
         for subscriber in machine.subscribers.iter().filter_map(Weak::upgrade) {

@@ -1,5 +1,7 @@
 //! Wakes each link of a relay's document once for all that an input has to tell it, so that its socket is written once.
 //!
+//! A *turn* is one input of the replica with all its output. A *push* is a frame with new edits.
+//!
 //! ```text
 //! socket's thread: read, merge, queue the batch ─► store's writer: flush ─► socket's thread: encode, write each socket
 //! ```
@@ -49,11 +51,13 @@ pub(super) struct Turns {
 }
 
 impl Turns {
+    /// Makes the state for one document. Without the relay's `load` there are no turns.
     pub(super) fn new(load: Option<Arc<Watch<Load>>>, scope: ScopeId) -> Self {
         Self { load: load.map(|load| (load, scope)), ..Self::default() }
     }
 
-    /// Queues a frame as [`Outgoing::push`] does.
+    /// Queues a frame as [`Outgoing::push`] does, and returns how many bytes wait. With turns, it wakes the link's
+    /// writer only if much waits. Otherwise the link is woken at the end of the turn, or for gossip when that is due.
     pub(super) fn push(&mut self, link: &Outgoing, frame: Vec<u8>, bytes_max: usize) -> usize {
         if self.load.is_none() {
             return link.push(frame, bytes_max);
@@ -75,7 +79,8 @@ impl Turns {
         waits
     }
 
-    /// Judges the load after a turn with pushes, and returns how long the next batch has to wait.
+    /// Updates the estimate of the load after a turn with pushes. Returns how long the next batch has to wait, which is
+    /// zero unless there was load recently.
     fn pause_after_push(&mut self, is_loaded: bool, now: Steady) -> Duration {
         if now >= self.counts_since + BATCH_EVERY {
             self.counts_since = now;
@@ -112,7 +117,8 @@ impl Driver {
         turns.gossip_due
     }
 
-    /// The backlog of a link on which so many bytes wait. Those of a turn are none, so their write need not be reported.
+    /// Returns the backlog to report to the replica for a link on which `bytes` wait. The few bytes of one turn count
+    /// as none, so their write need not be reported.
     pub(crate) fn backlog(&self, bytes: usize) -> usize {
         if self.takes_turns && bytes <= GATHERED_BYTES_MAX { 0 } else { bytes }
     }

@@ -66,7 +66,8 @@ impl Workers {
         })
     }
 
-    /// Lets the nodes write to their links in [turns](super::turns).
+    /// Lets the nodes gather the frames of each input, and write each link once for all of them; see
+    /// [turns](super::turns).
     #[cfg_attr(not(feature = "relay"), allow(dead_code, reason = "only the documents of a relay take turns"))]
     pub(crate) fn in_turns(self) -> Self {
         Self { load: Some(Arc::new(Watch::new(Load::new()))), ..self }

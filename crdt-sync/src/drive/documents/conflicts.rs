@@ -6,10 +6,12 @@ use crdt_core::{Conflict, Document};
 /// An application that never watches would else fill the store. Whole fields are few, and always have room.
 const EDITS_MAX: usize = 1_000;
 
+/// The conflicts that no application has been told of yet.
 #[derive(Default)]
 pub(super) struct Unheard {
     /// The [edits](Conflict::edit) of their reports.
     edits: Vec<Vec<u8>>,
+    /// Whether the edits differ from the stored ones.
     is_changed: bool,
 }
 
@@ -31,6 +33,8 @@ impl Unheard {
         std::mem::take(&mut self.is_changed).then(|| self.edits.iter().flat_map(framed).collect())
     }
 
+    /// Remembers the edits of conflicts that are not known yet. Beyond [`EDITS_MAX`] it keeps only those of whole
+    /// fields.
     pub(super) fn add(&mut self, conflicts: &[Conflict]) {
         for conflict in conflicts {
             let has_room = self.edits.len() < EDITS_MAX || conflict.is_whole_field::<Document>();
@@ -41,7 +45,8 @@ impl Unheard {
         }
     }
 
-    /// Replaces each edit by a more complete one.
+    /// Replaces each edit by the result of `complete`, which adds the removed items around it. Only the open replica
+    /// remembers those, so this is done before it closes.
     pub(super) fn complete(&mut self, complete: impl Fn(&[u8]) -> Vec<u8>) {
         for edit in &mut self.edits {
             let whole = complete(edit);
@@ -50,7 +55,8 @@ impl Unheard {
         }
     }
 
-    /// Leaves those whose fields the shape lacks.
+    /// Removes and returns the edits of the fields that `shape` has. The others stay for an application whose schema
+    /// has their fields.
     pub(super) fn take(&mut self, shape: &Shape) -> Vec<Vec<u8>> {
         let taken = Vec::from_iter(self.edits.extract_if(.., |edit| !Conflict::is_outside(shape, edit)));
         self.is_changed |= !taken.is_empty();

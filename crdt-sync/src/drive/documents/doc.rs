@@ -60,6 +60,8 @@ enum Step {
 type Closure<'f, S> = dyn FnMut(&mut <S as DotStore>::Cursor<'_>, Timestamp) -> Result<(), Error> + 'f;
 
 impl<S: Schema> Doc<S> {
+    /// Opens a document, or returns a further handle if it is open already. It blocks, and fails if the document is
+    /// open as another type.
     pub(super) fn open(documents: &Documents, name: &str) -> Result<Self, Error> {
         let (running, node) = match documents.registry().claim(name, true)? {
             Found::Free(claim) => Running::start(claim, data_type::<S, _>())?,
@@ -265,6 +267,9 @@ impl<S: Schema> Doc<S> {
         Later::new(async { stored.await.map(|_| answer.expect("the closure of a stored edit has run")) })
     }
 
+    /// Makes an edit with `f`, or undoes or redoes one, and records that in the history. The promise resolves when it
+    /// is on disk.
+    ///
     /// All of it happens while the replica is held, so subscribers hear of changes in their order.
     fn change(&self, step: Step, f: &mut Closure<'_, S>) -> Promise<bool> {
         let origin = if matches!(step, Step::Undo | Step::Redo) { Origin::Undo } else { Origin::Local };
@@ -292,7 +297,8 @@ impl<S: Schema> Doc<S> {
     }
 }
 
-/// Merges a whole state into a replica that has nothing yet.
+/// Merges a seed into a replica that has received nothing yet. Returns whether it did, and the ticket to wait for. It
+/// is not generic, so that it is compiled only once.
 fn plant(core: &Driver, seed: &dyn Fn() -> ErasedDelta) -> Result<(bool, Ticket), NodeError> {
     core.change(|replica, now| {
         let seed = replica.received().is_empty().then(seed).filter(|seed| !seed.is_empty());

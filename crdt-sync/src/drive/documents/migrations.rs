@@ -76,6 +76,8 @@ impl<S: Schema> Doc<S> {
         }
     }
 
+    /// Runs all known migrations on a saved version, in order, and returns the result. `adapt` configures each migrator
+    /// first, as for a restore.
     pub(super) fn migrated(
         &self,
         mut version: Causal<S>,
@@ -88,6 +90,7 @@ impl<S: Schema> Doc<S> {
         Ok(version)
     }
 
+    /// Returns the migrator of a migration, if [`migrate`](Self::migrate) was called with this name.
     fn migrator(&self, name: &str) -> Option<Migrator> {
         self.migrations().iter().find(|known| known.migration == Migration::named(name)).map(|it| it.migrator.clone())
     }

@@ -1,4 +1,7 @@
-//! The node of an open document, with its link and its status.
+//! Runs the node of an open document, connects it to the server, and derives its status.
+//!
+//! A document is opened by the application, or in the background by the *sender*, which delivers the unsent edits of
+//! closed documents.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -55,7 +58,8 @@ pub(super) struct Tracker {
 }
 
 impl Running {
-    /// Call [`register`](Self::register) next.
+    /// Opens the store and starts the node of a claimed document, with a tracker for its status. It is not connected
+    /// until you call [`register`](Self::register).
     pub(super) fn start(claim: Claim, data: DataType<Erased>) -> Result<(Arc<Self>, AnyNode), Error> {
         let registry = Arc::clone(&claim.registry);
         let name = claim.name.clone();
@@ -76,13 +80,16 @@ impl Running {
         }));
 
         let node = AnyNode::start(data, &registry.workers, Box::new(storage), Config::new(ScopeId::named(&name)))?;
+
+        // Events of the opening came before the tracker could observe the node.
         let mut opening = node.core.subscription();
         std::iter::from_fn(|| opening.wait(Duration::ZERO)).for_each(|event| tracker.event(&event));
         Driver::observe(&node.core.driver(), Arc::clone(&tracker))?;
         Ok((Arc::new(Self { tracker, registry, name, node: Watch::new(Some((node.clone(), None))) }), node))
     }
 
-    /// Keeps the conflicts from now on for whoever watches the document next.
+    /// Marks the document as opened in the background, and stores its conflicts from now on for whoever watches it
+    /// next.
     pub(super) fn keep_conflicts(&self, node: &AnyNode) {
         self.tracker.update(|tracker| tracker.is_in_background = true);
         node.core.with_replica(|replica, _| replica.watch_conflicts(Some(Shape::new(Type::Any))));
@@ -94,13 +101,15 @@ impl Running {
         replica.watch_conflicts_with(shape, &kept)
     }
 
-    /// Is not generic, so that an application does not compile the replica's part of it.
+    /// Adds the removed items that the replica remembers to the edit of a conflict. It is not generic, so that an
+    /// application does not compile the replica's part of it.
     #[inline(never)]
     pub(super) fn complete(replica: &AnyReplica, edit: &[u8]) -> Vec<u8> {
         replica.complete_conflict(edit)
     }
 
-    /// Is not generic, for the same reason as [`complete`](Self::complete).
+    /// Returns an edit that brings back the removed items around a path, if the replica remembers any. It is not
+    /// generic, for the same reason as [`complete`](Self::complete).
     #[inline(never)]
     pub(super) fn removed_around(replica: &AnyReplica, path: &[crdt_core::Step]) -> Option<Vec<u8>> {
         replica.removed_around(path)
@@ -117,7 +126,8 @@ impl Running {
         self.relink();
     }
 
-    /// Ends the link in a pause. Otherwise it replaces one that does not work.
+    /// Brings the link to the server in line with the settings. It ends the link during a pause, keeps one that works,
+    /// and otherwise dials anew.
     pub(super) fn relink(&self) {
         self.node.update(|node| {
             let Some((node, link)) = node else { return };
@@ -144,7 +154,8 @@ impl Running {
         });
     }
 
-    /// Blocks until all is written, and the document is free.
+    /// Ends the link and closes the node. Blocks until all is written, and the document can be opened again. In the
+    /// background it first stores the pending conflicts.
     pub(super) fn close(&self) -> Result<(), Error> {
         let closed = self.node.update(Option::take).map_or(Ok(()), |(node, _link)| {
             if let Some(unheard) = self.tracker.read(|it| it.is_in_background.then(|| Arc::clone(&it.unheard))) {
@@ -182,6 +193,8 @@ impl Tracker {
         self.set(status, self.is_unsent);
     }
 
+    /// Combines the link's status with whether edits are unsent, and publishes a change to the registry and the
+    /// subscribers.
     fn set(&mut self, link: Status, is_unsent: bool) {
         // Another node may have the name by now.
         if self.status == Status::Closed {
@@ -213,7 +226,9 @@ impl Tracker {
         }
     }
 
-    fn hear(&mut self, event: &Event) {
+    /// Passes changes, conflicts and notices of the node on to the subscribers, and updates the status from the events
+    /// of its links to the server and of its store.
+    fn handle_event(&mut self, event: &Event) {
         let link = match event {
             Event::Changed { changes, .. } => return self.subscribers.tell_changes(changes.clone(), Origin::Remote),
             Event::Conflicts(all) if self.is_in_background => return self.unheard.update(|unheard| unheard.add(all)),
@@ -251,7 +266,7 @@ impl Tracker {
 
 impl Observer for Arc<Watch<Tracker>> {
     fn event(&mut self, event: &Event) {
-        self.update(|tracker| tracker.hear(event));
+        self.update(|tracker| tracker.handle_event(event));
     }
 
     fn link_down(&mut self, peer: PeerId, _: &dyn Fn(ReplicaId) -> bool) {

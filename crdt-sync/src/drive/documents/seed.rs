@@ -74,7 +74,11 @@ impl Seed<'_> {
         Ok(())
     }
 
-    /// The writer is named after the bytes, not after the data: a release that writes the data differently must use other dots.
+    /// Writes one part of the seed, as `plan` gives it at `path`, on top of the state `around`. Adds the result to the
+    /// seed, and returns it.
+    ///
+    /// The writer's id is a hash of the part, so equal parts get equal dots on all devices. It is named after the
+    /// bytes, not after the data: a release that writes the data differently must use other dots.
     fn write(
         &mut self,
         around: &Causal<Document>,
@@ -84,7 +88,7 @@ impl Seed<'_> {
         let mut planner = Planner::new(false);
         planner.path = path.to_vec();
         let patch = plan(&mut planner).map(|()| planner.finish())?;
-        let by = |writer| {
+        let write_as = |writer| {
             let mut state = around.clone();
             let written = state.try_edit(&mut Writer::new(ReplicaId::from_bytes(writer)), |root| {
                 // At time zero, so any other write wins. The clock ticks for each write that needs it.
@@ -100,10 +104,11 @@ impl Seed<'_> {
             written.map(|_| state)
         };
 
-        let draft = String::from_iter(by([1; 16])?.encode().iter().map(|byte| format!("{byte:02x}")));
+        // Write once under a fixed id to get the bytes, and again under the id that is derived from them.
+        let draft = String::from_iter(write_as([1; 16])?.encode().iter().map(|byte| format!("{byte:02x}")));
         let mut writer = ScopeId::named(&draft).to_bytes();
         writer[..LOW_BYTES].fill(0);
-        Ok(by(writer).inspect(|part| _ = self.all.merge(part))?)
+        Ok(write_as(writer).inspect(|part| _ = self.all.merge(part))?)
     }
 }
 

@@ -22,6 +22,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(60);
 /// After this, the next document gets its turn.
 const ATTEMPT_MAX: Duration = Duration::from_secs(600);
 
+/// Sends the unsent documents that are closed, a few at a time, for as long as the runtime lives. It retries failed
+/// ones with a growing pause.
 pub(super) async fn run(registry: Arc<Registry>) {
     let mut pause = PAUSE;
     let mut retry_at = Instant::now();
@@ -55,7 +57,8 @@ pub(super) async fn run(registry: Arc<Registry>) {
     }
 }
 
-/// Those that were tried last come last, so none keeps the others from their turn.
+/// Lists the closed documents to send, with those that have failed only if `retries` is set. Those that were tried last
+/// come last, so none keeps the others from their turn.
 fn waiting(state: &State, retries: bool) -> Vec<String> {
     let closed = state.unsent.iter().filter(|(name, _)| !state.is_paused && !state.open.contains_key(*name));
     let mut waiting = Vec::from_iter(closed.filter(|(_, failed)| retries || failed.is_none()));
@@ -63,8 +66,10 @@ fn waiting(state: &State, retries: bool) -> Vec<String> {
     waiting.into_iter().map(|(name, _)| name.clone()).collect()
 }
 
-/// Syncs until the server has all edits, or will not get them now. It also takes what the server has, so it finds the conflicts
-/// of these edits before others sweep them away.
+/// Opens a closed document, syncs until the server has all edits or will not get them now, and closes it. Returns the
+/// final status, or `None` if the document needs no sending or somebody else has taken it.
+///
+/// It also takes what the server has, so it finds the conflicts of these edits before others sweep them away.
 async fn send(registry: &Arc<Registry>, name: String) -> Option<Status> {
     let all = Arc::clone(registry);
     let named = name.clone();
@@ -84,6 +89,8 @@ async fn send(registry: &Arc<Registry>, name: String) -> Option<Status> {
         Some(running) => timeout(ATTEMPT_MAX, end_of(running)).await.unwrap_or(Some(Status::Syncing))?,
         None => Status::StorageFailed,
     };
+
+    // If the document is still unsent, note when and why this attempt has failed.
     registry.state.update(|state| {
         state.unsent.get_mut(&name).map(|failed| *failed = Some((Instant::now(), end.max(Status::Syncing))))
     });
@@ -91,7 +98,8 @@ async fn send(registry: &Arc<Registry>, name: String) -> Option<Status> {
     Some(end)
 }
 
-/// None if somebody has taken the document over.
+/// Waits until a document is synced or can't be, and returns that status. Returns `None` if somebody has taken the
+/// document over.
 async fn end_of(running: &Running) -> Option<Status> {
     let mut events = running.tracker.update(|tracker| tracker.subscribers.add(tracker.status));
     loop {

@@ -1,4 +1,7 @@
-//! The documents in their store. Its table of what is due holds a mark for each one that is unsent.
+//! Stores the documents of a device in one SQLite file, and tracks which of them are *unsent*: have edits that the
+//! server lacks.
+//!
+//! Each unsent document has a *mark* in the store's table of what is due, so that it is sent after a restart, too.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -27,13 +30,15 @@ pub(super) struct Store {
 }
 
 impl Store {
+    /// Creates the folder if necessary, and opens the file at once, so that a failure shows here.
     pub(super) fn open(folder: &Path) -> Result<Self, Error> {
         std::fs::create_dir_all(folder).map_err(|error| StorageError::from(error).at(folder))?;
         let store = Self { path: file::path_in(folder), sqlite: Watch::default() };
         store.ask(|_| Ok(())).map(|()| store)
     }
 
-    /// After a failed flush, as on a full disk, this opens the file anew.
+    /// Runs `f` on the database, and adds the file's path to an error. After a failed flush, as on a full disk, it
+    /// opens the file anew.
     pub(super) fn ask<T>(&self, f: impl FnOnce(Arc<Sqlite>) -> Stored<T>) -> Result<T, Error> {
         let sqlite = self.sqlite.update(|open| {
             open.take_if(|sqlite| sqlite.has_failed()).inspect(|failed| failed.close());
@@ -102,6 +107,7 @@ pub(super) struct MarkingStorage {
 }
 
 impl MarkingStorage {
+    /// Opens the storage of a claimed document. A new one is created with its name, by which it is listed.
     pub(super) fn open(claim: Claim) -> Result<Self, Error> {
         let id = ScopeId::named(&claim.name);
         let is_marked = claim.registry.state.read(|state| state.unsent.contains_key(&claim.name));
@@ -123,7 +129,8 @@ impl MarkingStorage {
         Ok(Self { storage, sent, unheard: Arc::default(), claim })
     }
 
-    /// An edit and its mark are one transaction. What the server has supplied needs no mark.
+    /// Commits batches, and in the same transaction the mark that the document is unsent. Edits that the server has
+    /// supplied need no mark.
     fn write(&mut self, batches: Vec<Batch>, done: Done<()>) {
         self.write_unheard();
         let marks = self.sent.read(|sent| batches.iter().any(|batch| !batch.received.is_subset(&sent.dots)));
@@ -135,7 +142,8 @@ impl MarkingStorage {
         self.storage.commit(batches, WriteMetadata { claims: None, due: marks.then_some(MARK) }, Box::new(done));
     }
 
-    /// Reports are stored before the merges that have made them, as the document may keep no trace of their edits.
+    /// Stores the conflicts that nobody has heard of yet, if they have changed. They are stored before the merges that
+    /// have made them, as the document may keep no trace of their edits.
     fn write_unheard(&mut self) {
         if let Some(bytes) = self.unheard.update(Unheard::take_bytes) {
             self.storage.set_cursor(&bytes);

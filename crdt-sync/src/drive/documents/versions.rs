@@ -109,6 +109,7 @@ impl<S: Schema> Versions<S> {
         self.spawn(async |doc| doc.migrated(saved.await?, |migrator| migrator))
     }
 
+    /// Loads the state of a version as it was saved, without migrations, from the relay or from this device.
     fn saved(&self, id: u64) -> Promise<Causal<S>> {
         if self.is_at_relay {
             return self.spawn(async move |doc| {
@@ -150,6 +151,8 @@ impl<S: Schema> Versions<S> {
         self.doc.0.documents.run(work(self.doc.clone()))
     }
 
+    /// Runs `work` on the device's archive of versions, on a blocking thread and one call at a time. Stores the archive
+    /// afterwards if it `writes`.
     fn locally<T: Send + 'static>(
         &self,
         writes: bool,
@@ -179,6 +182,7 @@ fn not_found() -> Error {
     Error::new(ErrorKind::NotFound, "there is no such version")
 }
 
+/// Sends a request about a document's versions to the relay; see [`request`].
 fn ask<'a, S: Schema>(
     doc: &'a Doc<S>,
     method: &'a str,
@@ -188,6 +192,7 @@ fn ask<'a, S: Schema>(
     ask_relay(&doc.0.documents, doc.name(), method, below, body)
 }
 
+/// Boxes the future of [`request`] in a function that is not generic, so that applications do not compile it again.
 fn ask_relay<'a>(
     documents: &'a Documents,
     name: &'a str,
@@ -198,9 +203,11 @@ fn ask_relay<'a>(
     Later::new(request(documents, name, method, below, body))
 }
 
+/// Sends an HTTP request to the relay's API for the versions of a document, and returns the body of a successful
+/// answer. `below` is the rest of the URL after `/versions`. Any other answer becomes an error of the matching kind.
 async fn request(
     documents: &Documents,
-    plain: &str,
+    document: &str,
     method: &str,
     below: &str,
     body: String,
@@ -210,10 +217,10 @@ async fn request(
         .server
         .as_ref()
         .ok_or_else(|| Error::new(ErrorKind::Offline, "there is no server: pass one to `Documents::new`"))?;
-    let name = utf8_percent_encode(plain, NON_ALPHANUMERIC);
+    let name = utf8_percent_encode(document, NON_ALPHANUMERIC);
 
     // A proxy may decode these in a path. Older relays lack the parameter, so other names do without it.
-    let path = if plain.contains('/') || matches!(plain, "." | "..") {
+    let path = if document.contains('/') || matches!(document, "." | "..") {
         format!("/v1/documents/-/versions{below}{}name={name}", if below.contains('?') { '&' } else { '?' })
     } else {
         format!("/v1/documents/{name}/versions{below}")
@@ -244,6 +251,7 @@ async fn request(
     ))
 }
 
+/// Parses the relay's JSON description of a version.
 fn described(json: &Json) -> Result<SavedVersion, Error> {
     let time = json["time"].as_str().and_then(|time| OffsetDateTime::parse(time, &Rfc3339).ok());
     let (id, time) = json["id"]

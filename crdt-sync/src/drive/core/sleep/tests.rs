@@ -83,7 +83,8 @@ struct Room {
 }
 
 impl Room {
-    /// Two clients, of which one has added 1. The server sleeps only when it is asked to.
+    /// Builds a sleeping server with two synced clients, of which the first has added 1. The server sleeps only when it
+    /// is asked to.
     fn asleep() -> Self {
         let mut config = Config::new(ScopeId::named("room"));
         let store = Arc::<Controls>::default();
@@ -93,7 +94,8 @@ impl Room {
         let server = AnyNode::start(data_type::<Set, _>(), &workers, storage, config.clone()).unwrap().typed::<Set>();
         server.core.observe(PassesGossipOn).unwrap();
 
-        let load = |core: &Arc<Driver>| core.post(|core| core.input_as_it_is(|machine, _| core.begin_load(machine)));
+        let load =
+            |core: &Arc<Driver>| core.post(|core| core.input_without_waking(|machine, _| core.begin_load(machine)));
         server.core.allow_sleep(Box::new(|| None), Box::new(load));
         let join = |_| {
             let node = Node::<Set>::open(MemoryStorage::new(), config.clone()).unwrap();
@@ -108,6 +110,7 @@ impl Room {
         room
     }
 
+    /// Asks the server to sleep, and carries frames until it does and its store is compacted.
     fn sleep(&self) {
         let before = self.store.compactions.load(Ordering::SeqCst);
         self.until(|| {

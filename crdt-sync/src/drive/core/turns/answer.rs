@@ -12,6 +12,8 @@ use crate::types::Ticket;
 struct Answer(Option<Arc<Driver>>, Ticket);
 
 impl Answer {
+    /// Reports the durable ticket to the node, at most once. With `in_place` it may do so on this thread, and otherwise
+    /// a worker does.
     fn deliver(&mut self, in_place: bool) {
         let ticket = self.1;
         if let Some(core) = self.0.take() {
@@ -34,7 +36,8 @@ impl Driver {
         self.answer_on.update(|answer_on| *answer_on = runtime);
     }
 
-    /// Returns false if no runtime expects the answer.
+    /// Spawns a task that delivers a durable ticket on the runtime that expects it. Returns false if none does, and the
+    /// caller has to deliver it.
     pub(in crate::drive::core) fn answer_on_runtime(self: &Arc<Self>, ticket: Ticket) -> bool {
         let Some(runtime) = self.answer_on.update(Option::take) else { return false };
         let mut answer = Answer(Some(Arc::clone(self)), ticket);
