@@ -74,7 +74,8 @@ pub fn ride<S: Data>(node: &Node<S>, engine: impl Engine, ride: Ride) -> Result<
     start(&node.core, Box::new(engine), ride, Buffers::default())
 }
 
-/// Parcels that have arrived in part count in `buffers`.
+/// Starts a ride: opens a link of the node for the log, and spawns the task that reads and appends. It is the part of
+/// [`ride`] that is not generic. Parcels that have arrived in part count in `buffers`.
 pub(crate) fn start(
     core: &Arc<Shared>,
     engine: Box<dyn Engine>,

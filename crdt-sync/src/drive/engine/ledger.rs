@@ -1,4 +1,4 @@
-//! What the log holds, as far as one node has read it.
+//! Tracks which edits the log holds, as far as one node has read it.
 //!
 //! The ledger plays a replica that reads only the log and keeps only dots. A record counts once its causes count. What the
 //! node has beyond these dots is what it has to append.
@@ -59,11 +59,14 @@ impl Ledger {
         self.cursor.log_bytes = self.cursor.log_bytes.saturating_add(message.len() as u64);
     }
 
+    /// Records that the node has missed or could not use the message with this number.
     pub(super) fn miss(&mut self, number: u64) {
         let (last, _) = self.missed.get_or_insert_with(|| (number, Instant::now()));
         *last = number.max(*last);
     }
 
+    /// Accounts for a record that was read from the log. Its dots count as logged if all its causes do. Otherwise it
+    /// waits for them, and its dots are noted as wanted.
     pub(super) fn record(&mut self, record: Arc<Record<Erased>>, config: &Config) {
         if record.own.is_within(&self.cursor.logged) {
             return;
@@ -109,6 +112,8 @@ impl Ledger {
         self.waiting = Inbox::new();
     }
 
+    /// Notes dots that the log has named and the node may lack. If there are too many runs of them, it records a missed
+    /// message instead.
     pub(super) fn want(&mut self, dots: &DotSet) {
         if self.wanted.run_count() < WANTED_RUNS_MAX {
             self.wanted.union_with(dots);
@@ -127,6 +132,7 @@ impl Ledger {
         self.unread.is_none() && self.oversized.is_none()
     }
 
+    /// Counts dots as logged, and then those of all waiting records whose causes are complete now.
     fn count(&mut self, dots: DotSet, config: &Config) {
         let mut arrived = vec![dots];
         while let Some(dots) = arrived.pop() {

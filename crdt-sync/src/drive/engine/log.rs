@@ -67,6 +67,7 @@ impl EngineError {
         Self { is_full: true, ..Self::new(reason) }
     }
 
+    /// Makes the error for a read that the node had no memory for, although the engine works.
     pub(crate) fn without_memory(reason: &str) -> Self {
         Self { lacks_memory: true, ..Self::new(reason) }
     }

@@ -72,6 +72,8 @@ impl Nats {
         Self::of(Vec::new(), Some(client))
     }
 
+    /// Builds the engine with default settings. Without a `client`, it connects to `servers` on first use, with the
+    /// credentials of the first address.
     fn of(servers: Vec<ServerAddr>, client: Option<Client>) -> Self {
         let options = Arc::new(credentials::of_address(servers.first()).name("crdt-sync").ping_interval(ANSWER_WITHIN));
         let client = Arc::new(OnceCell::new_with(client));
@@ -114,7 +116,7 @@ impl Nats {
         Self { copies, ..self }
     }
 
-    /// Counts the messages that were pulled and not yet merged.
+    /// Charges the messages that were pulled and not yet merged to the memory budget `buffers`.
     #[cfg(feature = "relay")]
     pub(crate) fn counting_in(self, buffers: Buffers) -> Self {
         Self { buffers, ..self }

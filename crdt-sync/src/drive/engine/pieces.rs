@@ -1,4 +1,5 @@
-//! Notes of which some pieces have come. Pieces of several nodes may alternate, and a node may die half-way.
+//! Reassembles notes from their pieces. A *note* is what a node appends to the log. One that is too long for a message
+//! is cut into pieces. Pieces of several nodes may alternate, and a node may die half-way.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -69,6 +70,7 @@ impl Pieces {
         joined
     }
 
+    /// Returns about how much memory the incomplete notes take.
     pub(super) fn bytes(&self) -> usize {
         self.notes.iter().map(|note| note.bytes).sum()
     }

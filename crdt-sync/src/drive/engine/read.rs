@@ -1,4 +1,7 @@
-//! Messages of the log go to the node and to its ledger.
+//! Applies the messages of the log to the node, and accounts for them in its ledger.
+//!
+//! The [`Ledger`] tracks which edits the log holds, and how far the node has read. A message has frames with records,
+//! or a piece of a [`Note`]. A note is a parcel of edits, or a request for those that some node lacks.
 
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -14,8 +17,10 @@ use crate::types::{FrameError, Now};
 use crate::wire::ParcelError;
 
 impl Rider {
-    /// Many small messages share one turn at the node's lock and one batch, as a batch costs more than a record.
+    /// Applies a page of numbered messages, and advances the cursor. Many small messages share one turn at the node's
+    /// lock and one batch, as a batch costs more than a record.
     pub(super) async fn read(&self, messages: &[(u64, Vec<u8>)], progress: &mut Progress) -> Result<(), EngineError> {
+        // A deliberate fault for tests: the cursor is stored before the edits that it covers.
         if faulty!(self.config, CursorBeforeBatch)
             && let Some((number, last)) = messages.last()
         {
@@ -35,7 +40,7 @@ impl Rider {
                     {
                         bytes += message.len();
                         progress.ledger.advance(*number, message);
-                        refused += usize::from(!self.take_message(message, replica, progress, now));
+                        refused += usize::from(!self.apply_message(message, replica, progress, now));
                     }
                     replica.end_hints(now);
                 })
@@ -49,8 +54,9 @@ impl Rider {
         Ok(())
     }
 
-    /// Returns whether the node could use all of it.
-    fn take_message(&self, message: &[u8], replica: &mut AnyReplica, progress: &mut Progress, now: Now) -> bool {
+    /// Applies one message: its frames, or its piece of a note and then the note if that is complete. Returns whether
+    /// the node could use all of it. If not, the ledger records a gap, or a message that must be kept.
+    fn apply_message(&self, message: &[u8], replica: &mut AnyReplica, progress: &mut Progress, now: Now) -> bool {
         let ledger = &mut progress.ledger;
         let is_intact = match Message::read(message) {
             Some(Message::Frames(frames)) => frames.into_iter().all(|frame| {
@@ -72,7 +78,7 @@ impl Rider {
                         return false;
                     };
                     // To ask again for a note that is intact and of no use would only bring the same.
-                    let is_used = self.take_note(note, replica, progress, now);
+                    let is_used = self.apply_note(note, replica, progress, now);
                     if is_used {
                         progress.repair.read_back(piece.note);
                     }
@@ -98,11 +104,17 @@ impl Rider {
         is_intact
     }
 
-    fn take_note(&self, note: Note<'_>, replica: &mut AnyReplica, progress: &mut Progress, now: Now) -> bool {
+    /// Applies a complete note, and returns false if its parcel was refused.
+    ///
+    /// A request says which dots its author could get from the log, so the ledger counts only those as logged from now
+    /// on. A parcel is imported. If it is a snapshot, it also takes the place of the older messages.
+    fn apply_note(&self, note: Note<'_>, replica: &mut AnyReplica, progress: &mut Progress, now: Now) -> bool {
         let ledger = &mut progress.ledger;
         match note {
             Note::Request(dots) => {
                 ledger.request(&dots);
+
+                // This node has all that the requester has, so the answer will fill its own gaps, too.
                 if dots.is_subset(replica.received()) {
                     ledger.forget_gaps();
                     progress.repair.requested();
@@ -141,12 +153,15 @@ impl Rider {
         true
     }
 
-    /// The message is intact, and other nodes can use it.
+    /// Marks the current message as unreadable here, and reports `why`. It is intact and other nodes can use it, so
+    /// this node must neither delete nor skip it.
     fn keep_unread(&self, ledger: &mut Ledger, why: &str) {
         ledger.unread = Some(ledger.cursor.number);
         self.report.failed(EngineError::new(why));
     }
 
+    /// Marks the current message as too large for this node, so that it is not deleted, and reports which `limit` to
+    /// raise.
     fn keep_oversized(&self, ledger: &mut Ledger, limit: &str) {
         ledger.oversized = Some(ledger.cursor.number);
         self.report

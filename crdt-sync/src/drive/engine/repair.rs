@@ -1,4 +1,7 @@
-//! What a node appends beside its records: parcels with what the log lacks, requests for what the node lacks, and snapshots.
+//! Repairs the log. Beside its records, a node appends three kinds of *notes*: parcels with the edits that the log
+//! lacks, requests for those that the node lacks, and snapshots that replace the older messages.
+//!
+//! The [`Ledger`] tracks which edits the log holds. All waits are multiples of the ride's *patience*.
 
 use std::time::{Duration, Instant};
 
@@ -23,8 +26,10 @@ pub(super) struct Repair {
     awaited: Option<(u128, u64)>,
     /// The log has an own snapshot that replaces the messages up to this one.
     replaced: Option<u64>,
-    /// Notes in a row that the node has not read back, and when it tried the last one.
-    attempts: (u32, Instant),
+    /// The number of notes in a row that the node has not read back.
+    attempts: u32,
+    /// When it tried the last one.
+    attempted_at: Instant,
     /// The engine had no room for the last note, and nobody has made room since.
     is_full: bool,
 }
@@ -39,7 +44,8 @@ impl Repair {
             requested: now,
             awaited: None,
             replaced: None,
-            attempts: (0, now),
+            attempts: 0,
+            attempted_at: now,
             is_full: false,
         }
     }
@@ -47,7 +53,7 @@ impl Repair {
     /// The node has read the whole note with this hash.
     pub(super) fn read_back(&mut self, note: u128) {
         if let Some((_, replaces)) = self.awaited.take_if(|(own, _)| *own == note) {
-            self.attempts.0 = 0;
+            self.attempts = 0;
             self.replaced = (replaces > 0).then_some(replaces);
         }
     }
@@ -61,15 +67,15 @@ impl Repair {
         self.requested = Instant::now();
     }
 
-    /// The pause doubles with each note that has no effect: an export may cost as much as the whole state.
+    /// Returns whether the next note has to wait. The pause doubles with each note that has no effect: an export may
+    /// cost as much as the whole state.
     fn is_pausing(&self, patience: Duration) -> bool {
-        let (count, last) = self.attempts;
-        count > 0 && last.elapsed() < patience * (2 << count.min(6))
+        self.attempts > 0 && self.attempted_at.elapsed() < patience * (2 << self.attempts.min(6))
     }
 }
 
 impl Rider {
-    /// Compares the node with its ledger.
+    /// Updates which durable edits the log lacks, which edits of the log the node lacks, and since when.
     pub(super) fn compare(&self, Progress { ledger, repair, .. }: &mut Progress) {
         self.hint.core.read(|replica| {
             repair.unsent.update(replica.durably_received().difference(&ledger.cursor.logged));
@@ -79,11 +85,14 @@ impl Rider {
         self.report.behind(repair.unsent.since);
     }
 
-    /// Appends at most one note.
+    /// Runs one round of repair, and appends at most one note. In order of urgency, that is a parcel with overdue
+    /// edits, a request for a gap or a periodic check, or a snapshot if the log has grown long.
     pub(super) async fn repair(&self, progress: &mut Progress) -> Result<(), EngineError> {
         self.compare(progress);
         let Progress { ledger, repair, .. } = progress;
         let patience = self.ride.patience;
+
+        // The node has read its own snapshot back, so the messages before it can go.
         if let Some(through) = repair.replaced.take() {
             in_time(self.engine.trim(self.report.scope, through)).await?;
             self.report.count(Count::Snapshots, 1);
@@ -142,7 +151,8 @@ impl Rider {
         Ok(true)
     }
 
-    /// A snapshot waits for as many bytes as the last one had. So all snapshots together cost a small multiple of the edits.
+    /// Returns whether the log has grown enough for a snapshot. A snapshot waits for as many bytes as the last one had.
+    /// So all snapshots together cost a small multiple of the edits.
     fn is_long(&self, cursor: &Cursor) -> bool {
         cursor.log_bytes.saturating_sub(cursor.state_bytes) > cursor.state_bytes.max(self.ride.snapshot_after_bytes)
     }
@@ -181,7 +191,8 @@ impl Rider {
             Ok(messages) => self.append(messages).await,
             Err(error) => Err(error),
         };
-        repair.attempts = (repair.attempts.0.saturating_add(1), Instant::now());
+        repair.attempts = repair.attempts.saturating_add(1);
+        repair.attempted_at = Instant::now();
         repair.is_full = appended.as_ref().is_err_and(EngineError::is_full);
         appended
     }

@@ -1,4 +1,8 @@
-//! The task of one ride. It appends the node's frames and follows the log, each at its own pace.
+//! The task of one *ride*, which connects a node to the log of a message system. It appends the node's frames and
+//! follows the log, each at its own pace.
+//!
+//! The [`Cursor`] is the node's place in the log. The [`Ledger`] tracks which edits the log holds. A long *note*, such
+//! as a snapshot, arrives in *pieces*.
 
 use std::time::{Duration, Instant};
 
@@ -38,8 +42,9 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// A refusal has the account make room, so it asks again for a while.
-    async fn count_pieces(&mut self) -> Result<(), &'static str> {
+    /// Charges the pieces of incomplete notes to the memory account. A refusal has the account make room, so it retries
+    /// after a few pauses before it returns the reason.
+    async fn charge_pieces(&mut self) -> Result<(), &'static str> {
         let mut pauses = ROOM_PAUSES.into_iter();
         while let Err(reason) = self.memory.resize(self.ledger.pieces.bytes()) {
             sleep(pauses.next().ok_or(reason)?).await;
@@ -49,6 +54,7 @@ impl Progress {
 }
 
 impl Rider {
+    /// Builds the task's state, with the ride's patience clamped to its documented range.
     pub(super) fn new(
         hint: AnyHint,
         engine: Box<dyn Engine>,
@@ -88,6 +94,7 @@ impl Rider {
         }
     }
 
+    /// Returns how many bytes of content fit one message of the engine.
     pub(super) fn room(&self) -> usize {
         wire::room(self.engine.message_bytes_max())
     }
@@ -101,6 +108,8 @@ impl Rider {
         Ok(())
     }
 
+    /// Follows the log for ever. It starts from the beginning if the log was replaced, and retries with backoff after
+    /// an error.
     async fn follow_always(&self) {
         let mut progress = self.start_at(Cursor::load(&self.hint.core).await);
         let mut backoff = Backoff::new();
@@ -122,6 +131,8 @@ impl Rider {
         }
     }
 
+    /// Returns fresh progress at a cursor, which counts as saved. Pieces and pending repairs of an earlier read are
+    /// forgotten.
     fn start_at(&self, cursor: Cursor) -> Progress {
         let saved = (cursor.number, cursor.hash);
         let saved_at = Instant::now();
@@ -134,16 +145,18 @@ impl Rider {
         }
     }
 
-    /// Follows the log until that fails. It reads the message at the cursor again, to see that the log is still the same.
+    /// Reads and applies the log from the cursor on, repairs it while at its end, and saves the cursor. It runs until
+    /// the engine fails, or returns [`Gone`] if the log is another one. To see that, it reads the message at the cursor
+    /// again and compares its hash.
     async fn follow(&self, progress: &mut Progress) -> Result<Gone, EngineError> {
         let Cursor { number, hash, .. } = progress.ledger.cursor;
         let mut pages = self.engine.follow(self.report.scope, number.max(1));
         let mut is_same_log = number == 0;
         let mut is_at_end = false;
         let mut heard = Instant::now();
-        let mut look_at = self.next_look();
+        let mut repair_at = self.next_repair();
         loop {
-            let wake = if is_at_end { look_at.min(heard + ANSWER_WITHIN) } else { heard + ANSWER_WITHIN };
+            let wake = if is_at_end { repair_at.min(heard + ANSWER_WITHIN) } else { heard + ANSWER_WITHIN };
             if let Ok(page) = tokio::time::timeout_at(wake.into(), pages.next()).await {
                 let page = page.ok_or_else(|| EngineError::new("the engine has stopped sending the log"))??;
                 let messages = match page.messages.split_first() {
@@ -154,7 +167,7 @@ impl Rider {
                 };
 
                 self.read(messages, progress).await?;
-                if let Err(reason) = progress.count_pieces().await {
+                if let Err(reason) = progress.charge_pieces().await {
                     // To wait longer with the pieces could block other documents for ever. No stored cursor lies within a note.
                     *progress = self.start_at(Cursor::load(&self.hint.core).await);
                     return Err(EngineError::without_memory(reason));
@@ -173,21 +186,24 @@ impl Rider {
             }
 
             // Only a node that has read all of the log knows what it lacks.
-            if is_at_end && Instant::now() >= look_at {
+            if is_at_end && Instant::now() >= repair_at {
                 let began = Instant::now();
                 self.repair(progress).await.unwrap_or_else(|error| self.report.failed(error));
                 heard = heard + began.elapsed();
-                look_at = self.next_look();
+                repair_at = self.next_repair();
             }
             self.save(progress);
         }
     }
 
-    fn next_look(&self) -> Instant {
+    /// Returns when to run the next round of repair. The jitter keeps nodes from appending the same note at once.
+    fn next_repair(&self) -> Instant {
         let jitter = f64::from(u16::from_le_bytes(random())) / f64::from(u16::MAX);
         Instant::now() + self.ride.patience.mul_f64(0.25 + 0.75 * jitter)
     }
 
+    /// Stores the cursor if it has moved, at most once in `cursor_every`. It waits until the node needs no message
+    /// before the cursor, as a restart would skip those.
     fn save(&self, Progress { ledger, saved, saved_at, .. }: &mut Progress) {
         let place = (ledger.cursor.number, ledger.cursor.hash);
         let is_due = *saved != place && saved_at.elapsed() >= self.ride.cursor_every;

@@ -94,7 +94,8 @@ impl Report {
         self.state.when(move |state| (state.is_at_end || is_enough(&state.status)).then_some(())).await;
     }
 
-    /// The node has read a page.
+    /// Records that the node has read a page, and so is connected. `logged` are the dots that it has found in the log
+    /// so far.
     pub(super) fn read(&self, logged: &DotSet, is_at_end: bool) {
         self.state.update(|state| {
             state.logged.clone_from(logged);

@@ -24,11 +24,13 @@ pub(crate) struct Buffered {
 }
 
 impl Buffers {
+    /// Makes buffers whose memory counts in `account`.
     #[cfg(any(feature = "relay", all(test, feature = "engine")))]
     pub(crate) fn within(account: Arc<dyn Account>) -> Self {
         Self(Some(account))
     }
 
+    /// Makes the counter for a new, empty buffer.
     pub(crate) fn empty(&self) -> Buffered {
         Buffered { buffers: self.clone(), bytes: 0 }
     }
@@ -40,7 +42,8 @@ impl Buffered {
         self.bytes
     }
 
-    /// After an error the count is as before, and the caller has to drop the input.
+    /// Sets the size of the buffer, and takes the difference from the account or gives it back. If the account refuses,
+    /// the count is as before, and the caller has to drop the input.
     pub(crate) fn resize(&mut self, bytes: usize) -> Result<(), &'static str> {
         let more = charged(bytes).saturating_sub(charged(self.bytes));
         if let Some(account) = self.buffers.0.as_ref().filter(|_| more > 0) {
@@ -51,6 +54,7 @@ impl Buffered {
         Ok(())
     }
 
+    /// Lowers the size of the buffer to at most `bytes`, and gives the difference back. It can't fail.
     pub(crate) fn shrink_to(&mut self, bytes: usize) {
         let less = charged(self.bytes).saturating_sub(charged(bytes));
         if let Some(account) = self.buffers.0.as_ref().filter(|_| less > 0) {
@@ -66,6 +70,7 @@ impl Drop for Buffered {
     }
 }
 
+/// Returns how much of a buffer of this size counts in the account.
 fn charged(bytes: usize) -> usize {
     bytes.saturating_sub(FREE_BYTES)
 }

@@ -86,7 +86,8 @@ impl AnyHint {
         Self::open_by(core, frame_bytes_max, |replica, link, now| replica.peer_up(link, LinkKind::Hint, now))
     }
 
-    /// Opens a link that `up` reports to the replica.
+    /// Opens a link with frames of at most `frame_bytes_max`, which `up` reports to the replica. Fails if the node has
+    /// ended or has too many links.
     pub(crate) fn open_by(
         core: &Arc<Shared>,
         frame_bytes_max: usize,
@@ -99,19 +100,22 @@ impl AnyHint {
         Ok(Self { core: Arc::clone(core), peer, outgoing })
     }
 
+    /// Waits for the next frame with records, and skips all others. Returns `None` once the link has ended.
     pub(crate) async fn next(&self) -> Option<Vec<u8>> {
         loop {
-            if let Some(frame) = self.pass(self.outgoing.next().await?) {
+            if let Some(frame) = self.filter_outgoing(self.outgoing.next().await?) {
                 return Some(frame);
             }
         }
     }
 
+    /// Blocks until the next frame with records. Returns `None` after this time, or once the link has ended.
     pub(crate) fn wait(&self, for_at_most: Duration) -> Option<Vec<u8>> {
         let deadline = Instant::now().checked_add(for_at_most);
-        std::iter::from_fn(|| self.outgoing.wait_until(deadline)).find_map(|frame| self.pass(frame))
+        std::iter::from_fn(|| self.outgoing.wait_until(deadline)).find_map(|frame| self.filter_outgoing(frame))
     }
 
+    /// Waits until the disk's queue has room, and then applies a frame from the channel.
     fn receive<'a>(&'a self, frame: &'a [u8]) -> Later<'a, Result<(), FrameError>> {
         Later::new(async move {
             self.room().await;
@@ -122,8 +126,9 @@ impl AnyHint {
         })
     }
 
-    /// Only records go out. Presence, for example, is for links with one peer.
-    fn pass(&self, frame: Vec<u8>) -> Option<Vec<u8>> {
+    /// Reports a frame as sent, and returns it only if it pushes records. Presence, for example, is for links with one
+    /// peer.
+    fn filter_outgoing(&self, frame: Vec<u8>) -> Option<Vec<u8>> {
         self.core.sent(self.peer);
         (frame.get(1) == Some(&PUSH)).then_some(frame)
     }

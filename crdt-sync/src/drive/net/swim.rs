@@ -1,4 +1,5 @@
-//! Who is there: SWIM with suspicion (Das, Gupta, Motivala 2002), as the crate `foca` has it, without I/O.
+//! Detects which members of a group are up, by SWIM with suspicion (Das, Gupta, Motivala 2002). It wraps the crate
+//! `foca`, and does no I/O.
 //!
 //! Bytes and times come in as arguments; bytes to send, changes and the next deadline go out.
 
@@ -107,7 +108,8 @@ pub(super) struct Swim {
 }
 
 impl Swim {
-    /// Nobody is known yet. `since` must be greater than at any earlier run at this address.
+    /// Starts a view in which nobody is known yet, with foca's times for a local network scaled to `probe_every`.
+    /// `since` must be greater than at any earlier run at this address.
     pub(super) fn new(
         addr: SocketAddr,
         since: u64,
@@ -157,12 +159,15 @@ impl Swim {
         self.drain(now);
     }
 
-    /// Takes in what a member says; who it is, if it makes sense.
+    /// Handles a message of a member. Returns the sender's address, or `None` if the message is invalid or there is no
+    /// room for its sender.
     pub(super) fn hear(&mut self, bytes: &[u8], now: Steady) -> Option<SocketAddr> {
         let Admitted { from, bytes, is_farewell } = self.admit(bytes)?;
         self.foca.handle_data(&bytes, &mut self.outcome).ok()?;
         self.heard = now;
         self.drain(now);
+
+        // foca reports a member that leaves as down.
         for change in self.changes.iter_mut().filter(|change| is_farewell && **change == Change::Down(from)) {
             *change = Change::Left(from);
         }
@@ -181,10 +186,12 @@ impl Swim {
         }
 
         let mut admitted = Admitted { from: header.src.addr, bytes: bytes.to_vec(), is_farewell: false };
+
+        // After the header come a count in two bytes and that many members. Copy those that fit, and correct the count.
         let Some((count, mut members)) = rest.split_first_chunk() else { return Some(admitted) };
         let kept = &mut admitted.bytes;
-        let place = bytes.len() - rest.len();
-        kept.truncate(place + 2);
+        let count_at = bytes.len() - rest.len();
+        kept.truncate(count_at + 2);
 
         let mut kept_count = 0_u16;
         for _ in 0..u16::from_be_bytes(*count) {
@@ -199,7 +206,7 @@ impl Swim {
             }
         }
 
-        kept.get_mut(place..place + 2)?.copy_from_slice(&kept_count.to_be_bytes());
+        kept.get_mut(count_at..count_at + 2)?.copy_from_slice(&kept_count.to_be_bytes());
         kept.extend(members);
         Some(admitted)
     }
@@ -230,14 +237,16 @@ impl Swim {
             let ((due, _), timer) = first.remove_entry();
             let late = now - due > self.config.probe_rtt;
             let alone = self.foca.num_members() > 1 && now - self.heard > 2 * self.config.probe_period;
-            self.feel(late || alone);
+            self.adjust_strain(late || alone);
             // An unfinished probe was cut short by a clock that was late.
             let _ = self.foca.handle_timer(timer, &mut self.outcome);
             self.drain(now);
         }
     }
 
-    fn feel(&mut self, strained: bool) {
+    /// Doubles the time of suspicion if this node may be the sick one, and halves it again after a series of calm
+    /// timers.
+    fn adjust_strain(&mut self, strained: bool) {
         let before = self.strain;
         if strained {
             self.strain = (2 * self.strain).min(STRAIN_MAX);
@@ -287,11 +296,13 @@ impl Swim {
         &self.up
     }
 
+    /// Moves foca's output into the queues: messages to send, timers, and members that came or went.
     fn drain(&mut self, now: Steady) {
         while let Some((to, bytes)) = self.outcome.to_send() {
             self.sends.push_back((to.addr, bytes.to_vec()));
         }
         while let Some((after, timer)) = self.outcome.to_schedule() {
+            // A member that is down is forgotten only when its room is needed, and not after a time.
             if let Timer::RemoveDown(life) = timer {
                 self.down.retain(|earlier| earlier.addr != life.addr);
                 self.down.push_back(life);
@@ -300,8 +311,8 @@ impl Swim {
             self.numbered += 1;
             self.timers.insert((now + after, self.numbered), timer);
         }
-        while let Some(told) = self.outcome.to_notify() {
-            match told {
+        while let Some(notification) = self.outcome.to_notify() {
+            match notification {
                 OwnedNotification::MemberUp(member) if self.up.insert(member.addr) => {
                     self.changes.push_back(Change::Up(member.addr));
                 }

@@ -151,6 +151,7 @@ enum Side {
     Client,
 }
 
+/// Does the TLS handshake if there is one, and runs a link on the stream until it ends. `up` hears the id of the link.
 async fn serve(
     core: &Arc<Driver>,
     stream: TcpStream,
@@ -177,6 +178,8 @@ async fn serve(
     }
 }
 
+/// Cuts a stream into frames, and runs a link on them. The replica learns the peer's `certificate` before the first
+/// frame.
 async fn frames(
     core: &Arc<Driver>,
     stream: impl AsyncRead + AsyncWrite + Unpin + Send,
@@ -274,7 +277,8 @@ impl Throttle for () {
     async fn admit(&self, _: &[u8], _: u64) {}
 }
 
-/// Runs one link until it ends, over anything that carries frames.
+/// Runs one link until it ends, over anything that carries frames. It adds the link to the node, reads and writes at
+/// the same time, and removes the link when either fails or the node cuts it.
 pub(crate) async fn run<T: Throttle>(
     core: &Arc<Driver>,
     mut incoming: impl Stream<Item = io::Result<Bytes>> + Unpin,
@@ -291,13 +295,16 @@ pub(crate) async fn run<T: Throttle>(
 
     let peer = up.peer;
     throttle.link_up(&link);
+
+    // Hand each frame to the node, and read the next one meanwhile. The throttle is charged for the records that the
+    // node has counted since the last frame.
     let read = async {
         let mut next = timeout(GREETING_WITHIN, incoming.next()).await.map_err(io::Error::from)?;
-        let mut counted = 0;
-        let mut brought = 0_u64;
+        let mut records_charged = 0;
+        let mut records_received = 0_u64;
         let mut turn = Turn::new(core.shares_workers);
         while let Some(frame) = next.transpose()? {
-            let permit = throttle.admit(&frame, brought.saturating_sub(counted)).await;
+            let permit = throttle.admit(&frame, records_received.saturating_sub(records_charged)).await;
             let began = Instant::now();
             let is_cheap = throttle.is_cheap(&frame);
             if is_cheap && frame.get(1) == Some(&PUSH) {
@@ -319,12 +326,14 @@ pub(crate) async fn run<T: Throttle>(
             next = unconstrained(incoming.next()).await;
 
             // By now the worker is mostly done, and need not wake this task.
-            (counted, brought) = (brought, unconstrained(taken).await.unwrap_or(brought));
+            (records_charged, records_received) =
+                (records_received, unconstrained(taken).await.unwrap_or(records_received));
             core.disk.room(core.limits.held_bytes_max).await;
         }
         Ok(())
     };
 
+    // Flush only when the queue is empty, so that frames share a write.
     let write = async {
         while let Some(frame) = link.next().await {
             let was_backlog = core.backlog(frame.len() + link.bytes()) > 0;

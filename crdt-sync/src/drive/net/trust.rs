@@ -7,7 +7,8 @@ use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
-/// The settings of a client. Its identity is a chain of certificates and their key, in PEM.
+/// Builds the settings of a TLS client that trusts `roots`. Its optional identity is a chain of certificates and their
+/// key, in PEM.
 #[cfg_attr(not(feature = "tls"), allow(dead_code, reason = "PostgreSQL has settings of its own"))]
 pub(crate) fn client(roots: Arc<RootCertStore>, identity: Option<(&[u8], &[u8])>) -> io::Result<ClientConfig> {
     let builder = ClientConfig::builder_with_provider(super::crypto::provider());

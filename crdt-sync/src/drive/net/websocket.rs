@@ -69,6 +69,8 @@ pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener) -> Service {
     keep_listening(node.core.driver(), listener)
 }
 
+/// Spawns the task that accepts sockets, answers their handshakes, and runs a link on each. It is the part of
+/// [`listen`] that is not generic.
 fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> Service {
     Service::spawn(accept(listener, sockets_max(&core.limits), move |mut stream| {
         let core = Arc::clone(&core);
@@ -77,7 +79,7 @@ fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> Service {
             timeout(GREETING_WITHIN, answer_handshake(&mut stream)).await??;
             let bounds = Some(bounds(&core.limits));
             let socket = WebSocketStream::from_raw_socket(Ear::new(stream), Role::Server, bounds).await;
-            frames(&core, Box::new(Alive::new(socket, PACE, &Buffers::default())), false, false, None).await
+            run_link(&core, Box::new(Alive::new(socket, PACE, &Buffers::default())), LinkOptions::default()).await
         }
     }))
 }
@@ -95,7 +97,7 @@ async fn answer_handshake(stream: &mut TcpStream) -> io::Result<()> {
     Err(io_error(error))
 }
 
-/// The status that RFC 6455 asks for.
+/// Returns the HTTP status that RFC 6455 asks for when a handshake is refused with this error.
 pub(crate) fn status_of_invalid_handshake(error: &Error) -> StatusCode {
     let has_other_version = matches!(error, Error::Protocol(ProtocolError::MissingSecWebSocketVersionHeader));
     if has_other_version { StatusCode::UPGRADE_REQUIRED } else { StatusCode::BAD_REQUEST }
@@ -144,6 +146,7 @@ pub fn connect_to<S: Data>(node: &Node<S>, endpoint: Endpoint) -> Service {
     dial_endpoint(node.core.driver(), endpoint)
 }
 
+/// Keeps a node connected to an endpoint. It is the part of [`connect_to`] that is not generic.
 pub(crate) fn dial_endpoint(core: Arc<Driver>, endpoint: Endpoint) -> Service {
     dial(core, endpoint.route.clone(), Box::new(endpoint))
 }
@@ -194,6 +197,11 @@ impl Greeting for Client {
     }
 }
 
+/// Spawns the task that connects to a server, runs the link, and reconnects with backoff, until the node ends or the
+/// greeting gives up.
+///
+/// A *home* is a server that asks the voters for this node. Calls wait for it while the task lives, and its refusals
+/// show in the node's health.
 pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>) -> Service {
     let address = route.address().unwrap_or_default();
     let home = greeting.is_to_home().then(|| core.expect_home());
@@ -208,7 +216,7 @@ pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>)
             was_reached = opened.is_ok();
 
             let ended = match opened {
-                Ok(link) => carry(&core, link, &*greeting).await,
+                Ok(link) => run_dialled(&core, link, &*greeting).await,
                 Err(error) => Err(error),
             };
             let error = ended.as_ref().err().and_then(|error| error.get_ref()?.downcast_ref());
@@ -230,10 +238,13 @@ pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>)
     Service::spawn(link)
 }
 
-async fn carry(core: &Arc<Driver>, link: Link, greeting: &dyn Greeting) -> io::Result<()> {
-    // Between relays it says nothing of who else can be reached there.
+/// Runs a link that this node has opened, with the settings of its greeting, until it ends.
+async fn run_dialled(core: &Arc<Driver>, link: Link, greeting: &dyn Greeting) -> io::Result<()> {
+    // Periodic repairs may pause on a channel to a home server. Between relays, a link says nothing of who else can be
+    // reached there.
     let may_rest = greeting.is_to_home() && greeting.channel().is_some();
-    frames(core, link, greeting.is_to_home(), may_rest, greeting.link_callback()).await
+    let options = LinkOptions { is_to_home: greeting.is_to_home(), may_rest, on_link: greeting.link_callback() };
+    run_link(core, link, options).await
 }
 
 /// Opens a link, and shows the token.
@@ -242,8 +253,10 @@ pub(crate) async fn open(route: &Route, greeting: &dyn Greeting, limits: &Limits
     open_with(route, greeting, limits, false).await
 }
 
-/// If the server `was_reached` last time, the token is fetched during the handshake. During an outage it is fetched afterwards,
-/// so that each failed attempt does not cost the application a request.
+/// Opens a link, and sends the token as its first message.
+///
+/// If the server `was_reached` last time, the token is fetched during the handshake. During an outage it is fetched
+/// afterwards, so that each failed attempt does not cost the application a request.
 async fn open_with(route: &Route, greeting: &dyn Greeting, limits: &Limits, was_reached: bool) -> io::Result<Link> {
     let socket = handshake(route, greeting, limits);
     let token = fetch_token(greeting);
@@ -255,6 +268,8 @@ async fn open_with(route: &Route, greeting: &dyn Greeting, limits: &Limits, was_
     Ok(socket)
 }
 
+/// Opens a socket of the link's own, or a channel on a shared one if the greeting has that. For a channel it also sends
+/// the document's name as a header, in case the server has no channels.
 async fn handshake(route: &Route, greeting: &dyn Greeting, limits: &Limits) -> io::Result<Link> {
     let mut headers = HeaderMap::new();
     greeting.add_headers(&mut headers);
@@ -265,6 +280,7 @@ async fn handshake(route: &Route, greeting: &dyn Greeting, limits: &Limits) -> i
     shared.open(route, headers, label, limits).await
 }
 
+/// Returns the token for this attempt: a new one from the greeting's source, within a timeout, or else its fixed one.
 async fn fetch_token(greeting: &dyn Greeting) -> io::Result<Option<String>> {
     match greeting.token_source() {
         Some(get) => Ok(Some(timeout(GREETING_WITHIN, get()).await??)),
@@ -287,13 +303,20 @@ pub(crate) fn bounds(limits: &Limits) -> WebSocketConfig {
         .max_write_buffer_size(limits.link_bytes_max.max(2 * most))
 }
 
-async fn frames(
-    core: &Arc<Driver>,
-    socket: Link,
+/// The role of a link. The default is that of one which a listener has accepted.
+#[derive(Default)]
+struct LinkOptions {
+    /// Whether the server asks the voters for this node. A repair with it then starts at once.
     is_to_home: bool,
+    /// Whether its periodic repairs may pause.
     may_rest: bool,
+    /// Hears the id of the link when it comes up.
     on_link: Option<Arc<OnLink>>,
-) -> io::Result<()> {
+}
+
+/// Runs a link of the node over an open socket or channel until it ends, with one frame in each message.
+async fn run_link(core: &Arc<Driver>, socket: Link, options: LinkOptions) -> io::Result<()> {
+    let LinkOptions { is_to_home, may_rest, on_link } = options;
     let (outgoing, incoming) = socket.split();
     let prepare: Prepare = Box::new(move |replica, peer, now| {
         replica.limit_frames(peer, FRAME_BYTES);

@@ -66,7 +66,8 @@ struct Reader {
 type Pulled = Result<Message, EngineError>;
 
 impl Reader {
-    /// Returns `None` if there is no stream. The server deletes the consumer when it is idle.
+    /// Creates a consumer that reads the stream of a scope from the message `from` on. Returns `None` if there is no
+    /// stream. The server deletes the consumer when it is idle.
     async fn create(nats: &Nats, client: &Client, scope: ScopeId, from: u64) -> Result<Option<Self>, EngineError> {
         let config = pull::Config {
             deliver_policy: DeliverPolicy::ByStartSequence { start_sequence: from },
@@ -100,8 +101,10 @@ impl Reader {
         }
     }
 
-    /// Waits for one message or the end of a batch, and takes all that has come.
+    /// Returns the next page: it waits for one message or the end of a batch, and takes all that has come. It fails if
+    /// the connection was lost meanwhile, as the log may be another one then.
     async fn page(&mut self, nats: &Nats, client: &Client) -> Result<Page, EngineError> {
+        // The caller is done with the previous page.
         self.memory.update(|memory| memory.shrink_to(memory.bytes() - std::mem::take(&mut self.page_bytes)));
         self.failure.take().map_or(Ok(()), Err)?;
         let is_new = self.batch.is_none();
@@ -134,6 +137,8 @@ impl Reader {
         Ok(Page { messages, is_end: self.left == 0 })
     }
 
+    /// Returns the number in the stream and the payload of a pulled message, and notes how many are left. Fails if the
+    /// consumer's sequence shows that a message was lost.
     fn take(&mut self, message: Message) -> Result<(u64, Vec<u8>), EngineError> {
         self.delivered += 1;
         self.page_bytes += message.length;
@@ -144,7 +149,10 @@ impl Reader {
     }
 }
 
-/// A task takes the batch, because the library drops what is not taken in time, and the ride may be busy for long.
+/// Spawns a task that pulls one batch into a channel, and returns the receiver. The channel closes at the end of the
+/// batch, after an error if there is one.
+///
+/// It takes a task, because the library drops what is not taken in time, and the ride may be busy for long.
 fn start_batch(nats: &Nats, consumer: &PullConsumer, memory: Arc<Watch<Buffered>>) -> UnboundedReceiver<Pulled> {
     let (to, batch) = unbounded_channel();
     let denials = nats.denials.clone();
@@ -163,6 +171,8 @@ fn start_batch(nats: &Nats, consumer: &PullConsumer, memory: Arc<Watch<Buffered>
     batch
 }
 
+/// Requests one batch from the server, charges each message to `memory`, and sends it to `to`. Returns when the batch
+/// is full or has expired. Fails if memory runs out, or the server ends the read or falls silent.
 async fn pull_batch(
     consumer: &PullConsumer,
     to: &UnboundedSender<Pulled>,

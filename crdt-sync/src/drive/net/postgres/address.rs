@@ -19,6 +19,8 @@ pub(crate) struct Address {
 }
 
 impl Address {
+    /// Parses a connection string into the options for TLS and one configuration for each host. Errors never quote the
+    /// password.
     pub(crate) fn parse(address: &str) -> Result<Self, String> {
         let mut tls = Tls::default();
         let mut password = Vec::new();
@@ -35,6 +37,7 @@ impl Address {
             }
         }
 
+        // Take out the options that are handled here, and translate the rest.
         let passfile = options.remove("passfile");
         let checks_peer = options.remove("requirepeer").is_some();
         if let Some(name) = options.remove("fallback_application_name") {
@@ -78,6 +81,8 @@ impl Address {
     }
 }
 
+/// Makes one configuration for each host of the lists in `whole`, with the `shared` settings. Fails if the lists differ
+/// in length.
 fn each_host(whole: &Config, shared: &Config) -> Result<Vec<Config>, String> {
     let hosts = whole.get_hosts();
     let addresses = whole.get_hostaddrs();
@@ -110,7 +115,8 @@ fn each_host(whole: &Config, shared: &Config) -> Result<Vec<Config>, String> {
     Ok((0..count).map(one).collect())
 }
 
-/// Spells an option for `tokio-postgres`. One that changes nothing here gives no text. One that asks for a check is never ignored.
+/// Rewrites an option of libpq as `key='value'` for `tokio-postgres`. One that changes nothing here gives no text. One
+/// that asks for a check is never ignored: if it is not supported, that is an error.
 fn translate(key: &str, value: &str) -> Result<String, String> {
     match (key, value) {
         // Every session has to write, and its texts are always UTF-8.
@@ -134,6 +140,7 @@ fn translate(key: &str, value: &str) -> Result<String, String> {
     }
 }
 
+/// Formats one setting of a connection string, with its value quoted and escaped, and a space after it.
 fn quoted(key: &str, value: &str) -> String {
     format!("{key}='{}' ", value.replace('\\', r"\\").replace('\'', r"\'"))
 }
@@ -142,7 +149,8 @@ fn unsupported(key: &str, advice: &str) -> String {
     format!("the option `{key}` is not supported: {advice}")
 }
 
-/// As in libpq, a missing file has no passwords.
+/// Gives each host the password that a password file has for it. As in libpq, a missing file has no passwords, and a
+/// Unix socket also matches `localhost`.
 fn add_passwords(hosts: &mut [Config], file: &str) -> Result<(), String> {
     let lines = match std::fs::read_to_string(file) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),

@@ -14,6 +14,8 @@ pub(super) fn parse(address: &str) -> Result<Vec<Setting>, &'static str> {
     url.map_or_else(|| of_list(address), of_url).ok_or(FORM)
 }
 
+/// Parses a URL without its scheme: `user:password@host:port,…/database?key=value&…`. A parameter overrides the part of
+/// the same name. Returns `None` if it is malformed.
 fn of_url(url: &str) -> Option<Vec<Setting>> {
     let (login, rest) = split_login(url);
     let (place, query) = rest.split_once('?').unwrap_or((rest, ""));
@@ -31,14 +33,16 @@ fn of_url(url: &str) -> Option<Vec<Setting>> {
         ("dbname", database),
     ];
 
-    let counts = |(key, value): &(&str, &str)| !value.is_empty() && !parameters.iter().any(|(other, _)| other == key);
+    let is_effective =
+        |(key, value): &(&str, &str)| !value.is_empty() && !parameters.iter().any(|(other, _)| other == key);
     let decode = |(key, value): (&str, &str)| -> Setting {
         (percent_decode_str(key).decode_utf8_lossy().into_owned(), percent_decode_str(value).collect())
     };
-    Some(parts.into_iter().filter(counts).chain(parameters.iter().copied()).map(decode).collect())
+    Some(parts.into_iter().filter(is_effective).chain(parameters.iter().copied()).map(decode).collect())
 }
 
-/// In libpq, the login ends at an `@` before the first slash. A slash in a password is taken too, if the URL has no other reading.
+/// Splits a URL into `user:password`, which may be empty, and the rest. In libpq, the login ends at an `@` before the
+/// first slash. A slash in a password is taken too, if the URL has no other reading.
 fn split_login(url: &str) -> (&str, &str) {
     let Some((login, rest)) = url.split_once('@') else { return ("", url) };
     let Some((place, path)) = login.split_once('/') else { return (login, rest) };
@@ -59,6 +63,7 @@ fn split_hosts(hosts: &str) -> Option<Vec<(&str, &str)>> {
     hosts.split(',').map(split).collect()
 }
 
+/// Parses `key=value` pairs that are separated by white space. Returns `None` if the list is malformed.
 fn of_list(list: &str) -> Option<Vec<Setting>> {
     let mut settings = Vec::new();
     let mut rest = list.trim_start();
@@ -72,7 +77,8 @@ fn of_list(list: &str) -> Option<Vec<Setting>> {
     Some(settings)
 }
 
-/// The value with which the text begins, and the rest.
+/// Reads the value with which the text begins, and returns it with the rest. It ends at white space, or at its closing
+/// quote. A backslash escapes the next character. Returns `None` if a quote or an escape is unfinished.
 fn first_value(text: &str) -> Option<(String, &str)> {
     let quoted = text.strip_prefix('\'');
     let mut value = String::new();

@@ -34,7 +34,7 @@ enum Mode {
 }
 
 impl Tls {
-    /// Returns whether this is an option for TLS.
+    /// Records an option if it is one for TLS, and returns whether it is. Fails for a value that is not supported.
     pub(super) fn take(&mut self, key: &str, value: &str) -> Result<bool, String> {
         let file = || (!value.is_empty()).then(|| value.to_owned());
         match (key, value) {
@@ -77,7 +77,7 @@ impl Tls {
         self.authority.is_some() || self.certificate.is_some() || self.key.is_some()
     }
 
-    /// Whether it has options that only the built-in connector can carry out.
+    /// Returns whether it has options that only the built-in connector can carry out.
     pub(crate) fn restricts_handshake(&self) -> bool {
         self.withholds_certificate || self.withholds_name || self.forbids_1_2 || self.forbids_1_3
     }

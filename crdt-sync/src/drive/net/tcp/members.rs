@@ -16,7 +16,7 @@ use tokio::sync::broadcast::{Receiver, Sender};
 
 use super::{Data, Node, Security, Service};
 use crate::drive::core::watch::Watch;
-use group::{Group, Notes};
+use group::{Group, Inputs};
 
 /// Events that wait for one subscriber. The oldest make room for new ones.
 const EVENTS_MAX: usize = 1_024;
@@ -125,7 +125,7 @@ struct Published {
 pub struct Members {
     published: Arc<Watch<Published>>,
     events: Sender<MemberEvent>,
-    notes: Notes,
+    inputs: Inputs,
     _service: Service,
 }
 
@@ -157,7 +157,7 @@ impl Members {
     ///
     /// The others still expect this replica back. If its store goes with the process, call [`Node::leave_for_good`] first.
     pub async fn leave(self) {
-        self.notes.leave();
+        self.inputs.leave();
         self.published.when(|published| published.has_ended.then_some(())).await;
     }
 }

@@ -78,7 +78,8 @@ pub(super) fn certificate_of(chain: Option<&[CertificateDer<'_>]>) -> Option<Vec
     chain?.first().map(|certificate| certificate.as_ref().to_vec())
 }
 
-/// For clients that have no certificate of their own, as browsers.
+/// Builds the TLS acceptor of a relay from a certificate chain and a key in PEM. It asks clients for no certificate, as
+/// browsers have none.
 #[cfg(feature = "relay")]
 pub(crate) fn server(certificate: &str, key: &str) -> io::Result<TlsAcceptor> {
     let key = private_key(key.as_bytes())?;

@@ -26,7 +26,8 @@ pub(super) struct Turn {
 }
 
 impl Turn {
-    /// Shared workers queue the frames themselves, so their links take short turns.
+    /// Starts the first turn of a link. Shared workers queue the frames themselves, so their links take short turns of
+    /// a fixed length.
     pub(super) fn new(shares_workers: bool) -> Self {
         let (length_min, length_max) =
             if shares_workers { (SHARED_LENGTH, SHARED_LENGTH) } else { (Duration::ZERO, LENGTH_MAX) };
@@ -40,6 +41,8 @@ impl Turn {
         self.left = self.left.saturating_sub(took);
         if self.left.is_zero() {
             yield_now().await;
+
+            // The next turn is as long as the tasks other than links have just run.
             let of_links = Duration::from_micros(LINKS_BUSY_MICROS.load(Relaxed) - before);
             self.left = began.elapsed().saturating_sub(took + of_links).clamp(self.length_min, self.length_max);
         }

@@ -1,4 +1,4 @@
-//! Whether anybody is still at the other end of a WebSocket.
+//! Detects whether anybody is still at the other end of a WebSocket.
 //!
 //! A browser lets a page in the background run its timers once a minute, or not at all: that a page says nothing proves
 //! nothing. Its answers to pings come from underneath the page. So the serving side pings, and each byte that comes, of an
@@ -52,11 +52,13 @@ pub(crate) struct Ear<T> {
 }
 
 impl<T> Ear<T> {
+    /// Wraps a connection before its handshake. Its memory counts only once an [`Alive`] takes it over.
     pub(crate) fn new(stream: T) -> Self {
         Self { stream, heard: Instant::now(), buffer: None, refusal: None }
     }
 
-    /// Takes the memory for the messages that these bytes announce. The socket reserves it as soon as it sees them.
+    /// Charges the account for the longest message that the stream has announced so far, as the socket reserves that
+    /// memory as soon as it sees a header. If the account refuses, the read fails, and the reason is kept for the peer.
     fn count(&mut self, bytes: &[u8]) -> io::Result<()> {
         let Some((lengths, buffer)) = &mut self.buffer else { return Ok(()) };
         // The socket of a relay refuses a longer message before it reserves memory.
@@ -111,6 +113,8 @@ enum Due {
 }
 
 impl<T: AsyncRead + AsyncWrite + Unpin> Alive<T> {
+    /// Starts to watch a socket whose handshake is done. From now on the memory of its incoming messages counts in
+    /// `buffers`.
     pub(crate) fn new(mut socket: WebSocketStream<Ear<T>>, pace: Pace, buffers: &Buffers) -> Self {
         socket.get_mut().buffer = Some((Lengths::default(), buffers.empty()));
         Self { socket, tick: Box::pin(sleep(pace.ping_every)), pace, arrived: Instant::now(), due: Due::Nothing }
@@ -121,8 +125,9 @@ impl<T: AsyncRead + AsyncWrite + Unpin> Alive<T> {
         self.socket.get_ref().heard.max(self.arrived) + self.pace.silent_for
     }
 
-    /// Sends why a message was refused, as far as the socket takes it now.
-    fn tell_refusal(&mut self, context: &mut Context<'_>) {
+    /// Sends a close frame that asks the peer to try again later, if a message was refused for lack of memory. It does
+    /// not wait for the socket.
+    fn send_refusal(&mut self, context: &mut Context<'_>) {
         if let Some(reason) = self.socket.get_mut().refusal.take() {
             let why = CloseFrame { code: CloseCode::Again, reason: reason.into() };
             let _ = Pin::new(&mut self.socket).start_send(Message::Close(Some(why)));
@@ -151,7 +156,7 @@ impl<T: AsyncRead + AsyncWrite + Unpin> Stream for Alive<T> {
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         let next = Pin::new(&mut self.socket).poll_next(context);
         if next.is_ready() {
-            self.tell_refusal(context);
+            self.send_refusal(context);
             let due = self.socket.get_ref().heard + self.pace.ping_every;
             self.tick.as_mut().reset(due);
             return next;
@@ -209,6 +214,7 @@ mod tests {
     const FAST: Pace =
         Pace { ping_every: Duration::from_millis(40), silent_for: Duration::from_millis(400), bytes_per_second: 1_000 };
 
+    /// Connects a watched server socket to a plain client in memory.
     async fn pair() -> (Alive<DuplexStream>, WebSocketStream<DuplexStream>) {
         let (here, there) = tokio::io::duplex(1 << 16);
         let server = WebSocketStream::from_raw_socket(Ear::new(here), Role::Server, None).await;

@@ -29,6 +29,7 @@ impl Lengths {
                 return self.longest;
             }
 
+            // A header may arrive in parts, so collect its bytes until it parses.
             let known = self.header_len;
             let more = bytes.len().min(HEADER_BYTES_MAX - self.header_len);
             self.header[known..known + more].copy_from_slice(&bytes[..more]);
@@ -45,6 +46,7 @@ impl Lengths {
         }
     }
 
+    /// Records a complete header whose payload has `length` bytes. The frames of one message add up to its length.
     fn announce(&mut self, header: &FrameHeader, length: u64) {
         let with_earlier = self.message.saturating_add(length);
         self.header_len = 0;

@@ -60,10 +60,12 @@ impl Drop for Running {
 }
 
 impl Mux {
+    /// Makes the end that opens channels. Their incoming messages count in `buffers`.
     pub(super) fn client(buffers: Buffers) -> Arc<Self> {
         Arc::new(Self { switch: Mutex::new(Switch::client(buffers)), ..Self::default() })
     }
 
+    /// Makes the end that accepts channels. Their incoming messages count in `buffers`.
     #[cfg(feature = "relay")]
     pub(crate) fn server(buffers: Buffers) -> Arc<Self> {
         Arc::new(Self { switch: Mutex::new(Switch::server(buffers)), ..Self::default() })
@@ -111,7 +113,8 @@ impl Mux {
         }
     }
 
-    /// An error names the rule that the other end has broken.
+    /// Reads packets and passes them to the switch, until the socket ends. An error names the rule that the other end
+    /// has broken.
     async fn read(
         &self,
         incoming: &mut (impl Stream<Item = Result<Message, Error>> + Unpin),
@@ -143,6 +146,7 @@ impl Mux {
         }
     }
 
+    /// Writes the switch's rounds of packets to the socket, until that is to be closed.
     async fn write(&self, outgoing: &mut (impl Sink<Message, Error = Error> + Unpin)) -> io::Result<()> {
         loop {
             self.until(&self.writer, Switch::has_work).await;
@@ -156,7 +160,8 @@ impl Mux {
         self.switch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Wakes only those for whom the change is of use, as most changes concern one channel.
+    /// Changes the switch under its lock. Wakes only those for whom the change is of use, as most changes concern one
+    /// channel.
     fn update<R>(&self, f: impl FnOnce(&mut Switch) -> R) -> R {
         let mut switch = self.lock();
         let answer = f(&mut switch);
@@ -170,6 +175,7 @@ impl Mux {
         answer
     }
 
+    /// Waits until a condition holds for the switch. [`update`](Self::update) wakes `task` when it may.
     async fn until(&self, task: &AtomicWaker, holds: fn(&Switch) -> bool) {
         let poll = poll_fn(|context| {
             let switch = self.lock();

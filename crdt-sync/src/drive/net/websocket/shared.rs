@@ -1,4 +1,6 @@
 //! One socket for all links to a server, if that server has channels.
+//!
+//! A *channel* carries one link, and is opened with a [`Label`] that names its document.
 
 use std::io;
 use std::sync::Arc;
@@ -32,6 +34,7 @@ enum Dialled {
 }
 
 impl SharedSocket {
+    /// Makes a socket that is not dialled yet, and whose incoming messages count in `buffers`.
     #[cfg(feature = "relay")]
     pub(crate) fn counting_in(buffers: &Buffers) -> Arc<Self> {
         Arc::new(Self { last: Mutex::default(), buffers: buffers.clone() })
@@ -53,6 +56,7 @@ impl SharedSocket {
             return Ok(channel);
         }
 
+        // Share the result of an attempt that has ended while this call waited for the lock.
         match last.as_ref().filter(|(at, _)| *at > asked) {
             Some((_, Dialled::Failed(kind, why))) => return Err(io::Error::new(*kind, why.clone())),
             Some((_, Dialled::Plain)) => {}
@@ -70,7 +74,9 @@ impl SharedSocket {
     }
 }
 
-/// Dials with the offer of channels. There is no result if it takes another attempt without that.
+/// Dials a socket and offers the subprotocol with channels. Returns what that has shown of the server, and the link: a
+/// channel, or the whole socket. The link is `None` if the server has rejected the offer, so that it takes another
+/// attempt without it.
 async fn offer(
     route: &Route,
     mut headers: HeaderMap,

@@ -40,6 +40,8 @@ pub(super) struct Certificate<'a> {
 }
 
 impl<'a> Certificate<'a> {
+    /// Parses a certificate in DER, without verifying it. Fails if it is malformed, or names two different algorithms
+    /// for its signature.
     pub(super) fn parse(bytes: &'a [u8]) -> der::Result<Self> {
         // A signature covers the very bytes that were sent, so these three parts are not decoded and encoded again.
         let (signed, algorithm, signature) = AnyRef::from_der(bytes)?
@@ -71,6 +73,8 @@ impl<'a> Certificate<'a> {
         Ok(certificate)
     }
 
+    /// Records what one extension allows or names. An unknown one is noted if it is critical, so that the verifier can
+    /// refuse it.
     fn read_extension(&mut self, extension: &Extension) -> der::Result<()> {
         let value = extension.extn_value.as_bytes();
         match extension.extn_id {
@@ -103,6 +107,8 @@ impl<'a> Certificate<'a> {
         Ok(())
     }
 
+    /// Returns whether the authority with this `subject` and `key` has issued the certificate: the name matches, and
+    /// one of the `known` algorithms verifies the signature.
     pub(super) fn is_signed_by(
         &self,
         subject: &[u8],

@@ -15,6 +15,8 @@ use crate::drive::net::crypto;
 use crate::drive::net::trust::{self, invalid};
 
 impl Tls {
+    /// Builds the connector: the versions of TLS, the check of the server's certificate that the mode asks for, and the
+    /// client's certificate. Fails if a file can't be read, or the options don't fit together.
     pub(crate) fn connector(&self) -> io::Result<MakeRustlsConnect> {
         let provider = crypto::provider();
         let versions = [(&version::TLS13, !self.forbids_1_3), (&version::TLS12, !self.forbids_1_2)];
@@ -51,7 +53,8 @@ fn read(file: &str) -> io::Result<Vec<u8>> {
     std::fs::read(file).map_err(|error| invalid(format!("{file}: {error}")))
 }
 
-/// Compares the key with the certificate itself, as rustls would refuse one of version 1 for that.
+/// Loads the client's certificate chain and private key from the files `chain` and `key`. It compares the key with the
+/// certificate itself, as rustls would refuse one of version 1 for that.
 fn identity(chain: &str, key: &str, provider: &CryptoProvider) -> io::Result<SingleCertAndKey> {
     let chain = trust::certificates(&read(chain)?)?;
     let key = provider.key_provider.load_private_key(trust::private_key(&read(key)?)?).map_err(invalid)?;

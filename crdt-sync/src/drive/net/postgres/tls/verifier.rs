@@ -31,6 +31,8 @@ fn parse<'a>(bytes: &'a CertificateDer<'_>) -> Result<Certificate<'a>, Certifica
 }
 
 impl Verifier {
+    /// Follows the issuers from the server's certificate through the intermediates in `chain` to one of the `roots`.
+    /// Each certificate must be usable now, and each issuer must be an authority that may sign at its depth.
     fn check_chain(
         &self,
         server: &Certificate<'_>,
@@ -62,6 +64,8 @@ impl Verifier {
     }
 }
 
+/// Refuses a certificate that is outside its validity, is not meant for servers, or has constraints that this file
+/// can't enforce.
 fn check_usable(certificate: &Certificate<'_>, now: UnixTime) -> Result<(), CertificateError> {
     match now.as_secs() {
         now if now < certificate.not_before => Err(CertificateError::NotValidYet),
@@ -74,8 +78,9 @@ fn check_usable(certificate: &Certificate<'_>, now: UnixTime) -> Result<(), Cert
     }
 }
 
-/// The common name counts only without an alternative name of the host's kind. webpki applies name constraints neither to it, nor to
-/// an address among the DNS names. So neither counts where an authority has such constraints.
+/// Checks that the server's certificate names the host, exactly or by a wildcard for its first label. The common name
+/// counts only without an alternative name of the host's kind. webpki applies name constraints neither to it, nor to an
+/// address among the DNS names. So neither counts where an authority has such constraints.
 fn check_name(server: &Certificate<'_>, host: &ServerName<'_>, is_constrained: bool) -> Result<(), CertificateError> {
     let text = host.to_str();
     let address = text.parse().ok().map(|address: IpAddr| match address {

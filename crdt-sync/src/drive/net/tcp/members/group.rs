@@ -1,4 +1,7 @@
 //! The task of a group. It resolves seeds, dials, and passes inputs and actions between the node and the table of members.
+//!
+//! The [`Table`] makes all decisions without I/O. *Seeds* are the host names at which the node looks for the first
+//! members.
 
 use std::cell::Cell;
 use std::io;
@@ -24,61 +27,66 @@ use crate::drive::net::tcp::{Security, Service, Side, serve};
 use crate::types::{PeerId, Steady};
 
 /// Above this many waiting inputs, those that peers can repeat at will are dropped. The protocol expects losses.
-const NOTES_MAX: usize = 4_096;
+const INPUTS_MAX: usize = 4_096;
 
 /// A dead address often answers nothing, and the system would wait for minutes.
 const CONNECT_WITHIN: Duration = Duration::from_secs(5);
 
 /// The inputs that wait for the task.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Notes(Arc<Watch<Vec<Input>>>);
+pub(super) struct Inputs(Arc<Watch<Vec<Input>>>);
 
-impl Notes {
+impl Inputs {
+    /// Asks the task to say farewell to the group and to end.
     pub(super) fn leave(&self) {
         self.push(Input::Leave);
     }
 
+    /// Queues an input that must not be lost.
     fn push(&self, input: Input) {
         self.0.update(|waiting| waiting.push(input));
     }
 
+    /// Queues an input that a peer can repeat at will, or drops it if too many wait.
     fn offer(&self, input: Input) {
-        self.0.update(|waiting| waiting.extend((waiting.len() < NOTES_MAX).then_some(input)));
+        self.0.update(|waiting| waiting.extend((waiting.len() < INPUTS_MAX).then_some(input)));
     }
 
+    /// Waits for at least one input, and takes all.
     async fn take(&self) -> Vec<Input> {
         self.0.when(|waiting| (!waiting.is_empty()).then(|| std::mem::take(waiting))).await
     }
 }
 
-/// Fills the notes for as long as the task lives.
+/// Observes the node, and fills the queue of inputs for as long as the task lives.
 struct Listener(std::sync::Weak<Watch<Vec<Input>>>);
 
 impl Listener {
-    fn notes(&self) -> Option<Notes> {
-        self.0.upgrade().map(Notes)
+    /// Returns the queue of inputs, unless the task has ended.
+    fn queue(&self) -> Option<Inputs> {
+        self.0.upgrade().map(Inputs)
     }
 }
 
 impl Observer for Listener {
     fn link_opened(&mut self, link: PeerId, replica: ReplicaId, _: Steady) {
-        self.notes().inspect(|notes| notes.offer(Input::Opened(link, replica)));
+        self.queue().inspect(|queue| queue.offer(Input::Opened(link, replica)));
     }
 
     fn link_down(&mut self, link: PeerId, _: &dyn Fn(ReplicaId) -> bool) {
-        self.notes().inspect(|notes| notes.push(Input::Closed(link)));
+        self.queue().inspect(|queue| queue.push(Input::Closed(link)));
     }
 
     fn hear(&mut self, from: PeerId, bytes: &[u8], _: Steady) -> Option<bool> {
         // A frame may hold far more than a message of the membership, and many of them may wait.
-        let notes = self.notes().filter(|_| bytes.len() <= BYTES_MAX)?;
-        notes.offer(Input::Heard(from, bytes.to_vec()));
+        let queue = self.queue().filter(|_| bytes.len() <= BYTES_MAX)?;
+        queue.offer(Input::Heard(from, bytes.to_vec()));
         None
     }
 
     /// This only wakes the task, which then ends.
     fn stopped(&mut self) {
-        self.notes().inspect(Notes::leave);
+        self.queue().inspect(Inputs::leave);
     }
 }
 
@@ -86,7 +94,7 @@ pub(super) struct Group {
     core: Arc<Driver>,
     security: Security,
     table: Table,
-    notes: Notes,
+    queue: Inputs,
     /// One task for each seed, and one for each dialled link.
     tasks: JoinSet<()>,
     published: Arc<Watch<Published>>,
@@ -96,17 +104,21 @@ pub(super) struct Group {
 }
 
 impl Group {
+    /// Joins a group: it observes the node's links, builds the table, starts to resolve the seeds, and spawns the task.
+    /// Returns the application's handle.
     pub(super) fn start(core: Arc<Driver>, mut membership: Membership, security: Security) -> Members {
-        let notes = Notes::default();
+        let queue = Inputs::default();
         core.dismiss::<Listener>();
         // The task finds out by itself that a node is closed.
-        let _ = core.observe(Listener(Arc::downgrade(&notes.0)));
+        let _ = core.observe(Listener(Arc::downgrade(&queue.0)));
         core.with_replica(|replica, now| {
             replica.bound_links();
             replica.set_searching(true, now);
         });
 
         membership.members_max = membership.members_max.min(core.limits.links_max);
+
+        // The wall clock makes this run newer than any earlier one at the same address.
         let since = u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(u64::MAX / 2);
         let now = core.now().steady;
         let mut table = Table::new(&membership, since, random(), now);
@@ -116,7 +128,7 @@ impl Group {
         }
         let mut tasks = JoinSet::new();
         for (index, seed) in membership.seeds.into_iter().enumerate() {
-            tasks.spawn(resolve(index, seed, membership.probe_every.saturating_mul(SEEDS_EVERY), notes.clone()));
+            tasks.spawn(resolve(index, seed, membership.probe_every.saturating_mul(SEEDS_EVERY), queue.clone()));
         }
 
         let published = Arc::default();
@@ -125,7 +137,7 @@ impl Group {
             core,
             security,
             table,
-            notes: notes.clone(),
+            queue: queue.clone(),
             tasks,
             published: Arc::clone(&published),
             events: events.clone(),
@@ -133,12 +145,14 @@ impl Group {
             retire_after: membership.retire_after,
         };
         let due = group.act();
-        Members { published, events, notes, _service: Service::spawn(group.run(due)) }
+        Members { published, events, inputs: queue, _service: Service::spawn(group.run(due)) }
     }
 
+    /// Feeds the table with inputs and carries out its actions, until the node has left the group or is closed. `due`
+    /// is the table's next deadline.
     async fn run(mut self, mut due: Option<Steady>) {
         while let Some(at) = due.filter(|_| !self.core.is_closed()) {
-            let inputs = timeout(at - self.core.now().steady, self.notes.take()).await.unwrap_or_default();
+            let inputs = timeout(at - self.core.now().steady, self.queue.take()).await.unwrap_or_default();
             if self.core.is_closed() {
                 return;
             }
@@ -161,7 +175,7 @@ impl Group {
         while let Some(action) = self.table.poll_action() {
             match action {
                 Action::Dial(addr) => {
-                    self.tasks.spawn(dial(Arc::clone(&self.core), self.security.clone(), addr, self.notes.clone()));
+                    self.tasks.spawn(dial(Arc::clone(&self.core), self.security.clone(), addr, self.queue.clone()));
                 }
                 Action::Send(link, bytes) => self.core.gossip(link, bytes),
                 Action::Close(link) => self.core.link_down(link),
@@ -169,7 +183,7 @@ impl Group {
                 Action::Report(event) => {
                     #[cfg(feature = "tracing")]
                     tracing::info!(?event, "membership changed");
-                    self.tell_replica(event);
+                    self.notify_replica(event);
                     let _ = self.events.send(event);
                 }
                 Action::EndSearch { is_first: true } => self.core.with_replica(|replica, now| replica.note_first(now)),
@@ -180,6 +194,7 @@ impl Group {
         due
     }
 
+    /// Publishes the table's members for the application. It wakes those who wait only if they have changed.
     fn publish(&self) {
         let up = self.table.up();
         let members = self.table.members();
@@ -188,7 +203,9 @@ impl Group {
         }
     }
 
-    fn tell_replica(&self, event: MemberEvent) {
+    /// Reports to the replica that a member has joined, left or was lost. While there are members, it also says how
+    /// often to expect their gossip.
+    fn notify_replica(&self, event: MemberEvent) {
         let has_members = self.published.read(|published| !published.members.is_empty());
         self.core.with_replica(|replica, _| {
             match event {
@@ -200,6 +217,8 @@ impl Group {
         });
     }
 
+    /// Retires the replicas that are neither members nor linked, and have been silent for `retire_after` plus `delay`.
+    /// Nobody then waits for them to confirm edits. Does nothing if `retire_after` is not set.
     fn retire_silent(&self, delay: Duration) {
         let Some(after) = self.retire_after.map(|after| after.saturating_add(delay)) else { return };
         let members = self.table.members();
@@ -229,26 +248,29 @@ impl Drop for Group {
     }
 }
 
-async fn resolve(index: usize, seed: String, every: Duration, notes: Notes) {
+/// Looks up the addresses of the seed with this index again and again, and queues them for the table. A failed lookup
+/// counts as none.
+async fn resolve(index: usize, seed: String, every: Duration, queue: Inputs) {
     loop {
         let found = lookup_host(&seed).await.map(Vec::from_iter);
         #[cfg(feature = "tracing")]
         if let Err(error) = &found {
             tracing::debug!(seed, %error, "seed not resolved");
         }
-        notes.push(Input::Resolved(index, found.unwrap_or_default()));
+        queue.push(Input::Resolved(index, found.unwrap_or_default()));
         sleep(every).await;
     }
 }
 
-/// Connects, and runs the link until it ends.
-async fn dial(core: Arc<Driver>, security: Security, addr: SocketAddr, notes: Notes) {
-    let told = notes.clone();
+/// Connects to an address, and runs the link until it ends. Reports the link to the table, and at its end the shortest
+/// pause before the next attempt.
+async fn dial(core: Arc<Driver>, security: Security, addr: SocketAddr, queue: Inputs) {
+    let on_link = queue.clone();
     let link = async {
         let stream = timeout(CONNECT_WITHIN, TcpStream::connect(addr)).await.map_err(io::Error::from)??;
-        serve(&core, stream, &security, Side::Client, move |link| told.push(Input::Dialled(link, addr))).await
+        serve(&core, stream, &security, Side::Client, move |link| on_link.push(Input::Dialled(link, addr))).await
     };
     let ended = link.await;
     crate::drive::net::trace_link(&addr, &ended);
-    notes.push(Input::DialEnded(addr, Backoff::new().ended(&ended)));
+    queue.push(Input::DialEnded(addr, Backoff::new().ended(&ended)));
 }

@@ -29,6 +29,7 @@ pub(super) struct Link {
 }
 
 impl Links {
+    /// Returns the state of a link, which it adds as heard `now` if it is new.
     pub(super) fn entry(&mut self, link: PeerId, now: Steady) -> &mut Link {
         self.0.entry(link).or_insert(Link {
             addr: None,
@@ -48,14 +49,17 @@ impl Links {
         self.0.remove(&link);
     }
 
-    /// The links that fit a condition.
+    /// Returns the links that fit a condition.
     pub(super) fn select(&self, fits: impl Fn(&Link) -> bool) -> Vec<PeerId> {
         self.0.iter().filter(|(_, link)| fits(link)).map(|(id, _)| *id).collect()
     }
 
-    /// The link for each address: a dialled one, or else the newest. An older one is mostly dead, as its peer has come back.
+    /// Chooses the link for each address: a dialled one, or else the newest. An older one is mostly dead, as its peer
+    /// has come back.
     pub(super) fn routes(&self) -> BTreeMap<SocketAddr, (PeerId, Link)> {
         let with = |was_dialled| self.0.iter().filter(move |(_, link)| link.was_dialled == was_dialled);
+
+        // Later entries replace earlier ones, and newer links have higher ids.
         let mut routes = BTreeMap::new();
         routes.extend(with(false).chain(with(true)).filter_map(|(id, link)| Some((link.addr?, (*id, *link)))));
         routes

@@ -8,6 +8,9 @@
 //!
 //! A link is closed when its member is removed, when both ends have dialled, and when its gossip has long stopped.
 //! A seed that only listens never gossips, so its link is closed only if it does not answer the replica.
+//!
+//! [`Swim`] decides by *gossip* who is a member, and probes one member in each interval. A *seed* is a configured
+//! address at which to look for the group. A *lost* member has stopped answering without a farewell.
 
 #[cfg(test)]
 mod tests;
@@ -117,7 +120,8 @@ pub(super) struct Table {
 }
 
 impl Table {
-    /// `since` must be greater than at any earlier run at this address.
+    /// Makes a table without members, which begins its first search. `since` must be greater than at any earlier run at
+    /// this address.
     pub(super) fn new(membership: &Membership, since: u64, seed: [u8; 32], now: Steady) -> Self {
         let me = membership.advertise;
         let members_max = membership.members_max;
@@ -141,21 +145,24 @@ impl Table {
         }
     }
 
+    /// Returns the addresses of the members that are up, ascending.
     pub(super) fn up(&self) -> Vec<SocketAddr> {
         self.entries.iter().filter(|(_, entry)| entry.status == Status::Up).map(|(addr, _)| *addr).collect()
     }
 
+    /// Returns the members whose replica ids are known, and which were reported.
     pub(super) fn members(&self) -> Vec<Member> {
         let member =
             |(address, entry): (&SocketAddr, &Entry)| Some(Member { address: *address, replica: entry.replica? });
         self.entries.iter().filter_map(member).collect()
     }
 
-    /// The links that belong to the group.
+    /// Returns the links that belong to the group: those with a known address.
     pub(super) fn links(&self) -> Vec<PeerId> {
         self.links.select(|link| link.addr.is_some())
     }
 
+    /// Returns whether the members may have changed since the last call.
     pub(super) fn take_has_news(&mut self) -> bool {
         std::mem::take(&mut self.has_news)
     }
@@ -192,6 +199,8 @@ impl Table {
         }
     }
 
+    /// Passes gossip from a link to SWIM. On a link that the peer has dialled, it also learns the peer's address from
+    /// that, and closes a duplicate link.
     fn hear(&mut self, from: PeerId, bytes: &[u8], now: Steady) {
         // What was under way on a link that has been closed since is dropped.
         let Some(link) = self.links.get_mut(from) else { return };
@@ -215,7 +224,7 @@ impl Table {
     pub(super) fn review(&mut self, now: Steady) -> Option<Steady> {
         if let Some(at) = self.leaves_at {
             self.routes = self.links.routes();
-            self.send();
+            self.send_gossip();
             return (now < at && !self.links().is_empty()).then_some(at);
         }
 
@@ -225,14 +234,16 @@ impl Table {
             self.routes = self.links.routes();
         }
 
-        self.send();
-        self.follow_swim(now);
+        self.send_gossip();
+        self.apply_swim_changes(now);
         if self.next_look <= now {
             self.look_at_members(now);
         }
         Some(self.swim.poll_timeout().map_or(self.next_look, |due| due.min(self.next_look)))
     }
 
+    /// Runs the periodic pass over all members: it closes silent links, reports new ids, dials, ends the first search,
+    /// and allows retirements. Then it schedules the next pass.
     fn look_at_members(&mut self, now: Steady) {
         self.has_news = true;
         self.close_silent(now);
@@ -249,6 +260,7 @@ impl Table {
         self.next_look = next_dial.map_or(soon, |dial| dial.min(soon));
     }
 
+    /// Returns the length of `count` intervals between probes.
     fn probes(&self, count: u32) -> Duration {
         self.probe.saturating_mul(count)
     }
@@ -269,12 +281,14 @@ impl Table {
         }
     }
 
-    fn send(&mut self) {
+    /// Turns SWIM's messages into actions. A message to an address without a link is dropped.
+    fn send_gossip(&mut self) {
         while let Some((to, bytes)) = self.swim.poll_send() {
             self.actions.extend(self.routes.get(&to).map(|(link, _)| Action::Send(*link, bytes)));
         }
     }
 
+    /// Forgets the links that fit a condition, and asks the node to close them.
     fn close(&mut self, fits: impl Fn(&Link) -> bool) {
         for link in self.links.select(fits) {
             self.links.remove(link);
@@ -282,7 +296,9 @@ impl Table {
         }
     }
 
-    fn follow_swim(&mut self, now: Steady) {
+    /// Updates the entries for the members that SWIM has found up, down or gone. The lower of two addresses may dial a
+    /// new member at once, and the higher one later.
+    fn apply_swim_changes(&mut self, now: Steady) {
         while let Some(change) = self.swim.poll_change() {
             self.next_look = now;
             match change {
@@ -300,6 +316,8 @@ impl Table {
         }
     }
 
+    /// Gives a former member its new `status`, reports it with `event` if its joining was reported, and closes its
+    /// links.
     fn remove(&mut self, address: SocketAddr, status: Status, event: fn(Member) -> MemberEvent) {
         let entry = self.entries.entry(address).or_default();
         entry.status = status;
@@ -309,8 +327,9 @@ impl Table {
         self.close(|link| link.addr.map_or(replica.is_some() && link.replica == replica, |addr| addr == address));
     }
 
-    /// A member with a dead link stays up, as others answer for it. But each member is probed directly in its turn, so a
-    /// working link is never silent for long.
+    /// Closes the links on which no gossip has come for long. The link of a seed that only listens is checked by the
+    /// replica instead. A member with a dead link stays up, as others answer for it. But each member is probed directly
+    /// in its turn, so a working link is never silent for long.
     fn close_silent(&mut self, now: Steady) {
         let turns = u32::try_from(4 * self.up().len()).unwrap_or(u32::MAX);
         let patience = self.probes(SILENT_FOR.max(turns));
@@ -338,7 +357,8 @@ impl Table {
         }
     }
 
-    /// Adds the addresses of the seeds, evicts the oldest lost members, and drops what is neither. Returns those addresses.
+    /// Adds entries for the addresses of the seeds, evicts the oldest lost members beyond the limit, and drops entries
+    /// that are of no use any more. Returns the addresses of the seeds.
     fn update_entries(&mut self) -> BTreeSet<SocketAddr> {
         let seeds = BTreeSet::from_iter(self.seeds.iter().flatten().flatten().copied().filter(|addr| *addr != self.me));
         let is_lost = |entry: &&mut Entry| matches!(entry.status, Status::Lost(_));
@@ -375,6 +395,8 @@ impl Table {
         next
     }
 
+    /// Schedules the next attempt after one has ended, with jitter and at least `pause_min` from now. A lost member
+    /// waits an eighth of the time since it was lost. For seeds and members, the pause doubles from 100 ms.
     fn plan_dial(&mut self, addr: SocketAddr, pause_min: Duration, now: Steady) {
         let is_seed = self.seeds.iter().flatten().flatten().any(|seed| *seed == addr);
         let probe = self.probe;
@@ -390,6 +412,8 @@ impl Table {
         entry.next_dial = now + self.draw.between(pause / 2, pause).max(pause_min);
     }
 
+    /// Ends the first search for members once all that can be found are identified, if there are no seeds, or when its
+    /// time is over. A node that has found nobody is then the first of its group.
     fn end_search(&mut self, now: Steady) {
         let Some(ends) = self.search_ends else { return };
         let has_members = self.entries.values().any(|entry| entry.replica.is_some());
@@ -406,7 +430,9 @@ impl Table {
         }
     }
 
-    /// A node that hears no gossip retires nobody, as it may be the one that is cut off.
+    /// Allows the retirement of silent replicas once in each interval, after the membership has settled. Members with
+    /// higher addresses get a longer delay, so that only one acts. A node that hears no gossip retires nobody, as it
+    /// may be the one that is cut off.
     fn retire(&mut self, now: Steady) {
         if self.links.select(|link| link.has_gossiped && now - link.heard <= self.probes(SEEDS_EVERY)).is_empty() {
             self.next_retirement = now + self.probes(SILENT_FOR);

@@ -1,4 +1,4 @@
-//! How much of large transfers may be on its way.
+//! Limits how many bytes of large transfers are *in flight* on a shared socket: sent, but not yet confirmed by a pong.
 //!
 //! Taking turns is not enough: a keystroke would still wait behind all that lies in the buffers of systems and proxies. So a
 //! ping follows each large piece, and the limit shrinks when the answers come late, as in LEDBAT (RFC 6817).
@@ -21,9 +21,10 @@ const MISTAKEN_DELAY_MAX: Duration = Duration::from_secs(3);
 
 pub(super) struct Flight {
     pings: VecDeque<Ping>,
+    /// The bytes in flight: those before the pings that have no answer yet.
     bytes: usize,
     limit: usize,
-    /// The shortest one since the line was last empty.
+    /// The shortest round trip since the line was last empty.
     round_trip: Duration,
     /// No answer has come since the line was last empty.
     is_unanswered: bool,
@@ -56,7 +57,8 @@ impl Flight {
         self.bytes <= self.limit
     }
 
-    /// A ping is sent behind so many bytes.
+    /// Records a ping that is sent behind `bytes` further bytes, which are in flight until its answer. The ping that
+    /// fills the first flight is marked to measure the line.
     pub(super) fn ping(&mut self, bytes: usize, at: Instant) {
         self.bytes += bytes;
         self.is_unanswered |= self.pings.is_empty();
@@ -66,7 +68,8 @@ impl Flight {
         self.pings.push_back(Ping { at, bytes, is_first: self.pings.is_empty(), measures });
     }
 
-    /// Returns `None` if no ping waits for this answer.
+    /// Handles the answer to the oldest ping. The limit shrinks if it came late, and grows if it came in time while at
+    /// least half of the limit was in use. Returns `None` if no ping waits for an answer.
     pub(super) fn pong(&mut self, now: Instant) -> Option<()> {
         let ping = self.pings.pop_front()?;
         let took = now - ping.at;
@@ -87,7 +90,9 @@ impl Flight {
         Some(())
     }
 
-    /// The limit for a line on which a ping behind so many bytes took this long.
+    /// Estimates a limit from the first full flight, in which a ping behind `bytes` was answered after `took`. It is
+    /// the bytes that the line carries in a round trip and [`MEASURED_DELAY`], capped in case the line only looked
+    /// fast.
     fn measured_limit(&self, bytes: usize, took: Duration) -> usize {
         let bytes_within = |time: Duration, bytes_took: Duration| {
             (bytes as u128 * time.as_micros() / bytes_took.as_micros().max(1)).min(MEASURED_LIMIT_MAX as u128) as usize
@@ -125,6 +130,7 @@ mod tests {
         (now - start, waited)
     }
 
+    /// Returns a flight that skips the measurement, to compare with.
     fn unmeasured() -> Flight {
         Flight { is_measured: true, ..Flight::default() }
     }

@@ -1,4 +1,7 @@
-//! The queues and the credit of one channel.
+//! The queues and the flow control of one channel on a shared socket.
+//!
+//! Messages travel in *pieces*. Each direction has a window of *credit*: a sender spends it on pieces, and the receiver
+//! gives it back when they are read.
 
 use std::collections::VecDeque;
 use std::task::Waker;
@@ -73,7 +76,8 @@ impl Lane {
         }
     }
 
-    /// If there is no memory for the piece, this ends the channel, and returns what tells the other end.
+    /// Queues a piece that has arrived, and wakes the reader. Fails if the other end has exceeded its credit. If there
+    /// is no memory for the piece, it ends the channel, and returns the packet that tells the other end.
     pub(super) fn receive(&mut self, piece: Piece, bytes: Bytes) -> Result<Option<Packet>, &'static str> {
         self.received += bytes.len() + PIECE_COST;
         if self.received > WINDOW {
@@ -93,6 +97,8 @@ impl Lane {
         Ok(None)
     }
 
+    /// Takes the next piece for the reader, and counts it towards the credit to give back. The memory of a complete
+    /// message is released only at the next call, as the reader holds it until then.
     pub(super) fn read(&mut self) -> Option<(Piece, Bytes)> {
         if std::mem::take(&mut self.has_taken_whole) {
             self.memory.shrink_to(self.memory.bytes() - std::mem::take(&mut self.taken));

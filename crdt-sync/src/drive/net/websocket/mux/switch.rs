@@ -1,4 +1,5 @@
-//! All channels of a socket: where a packet goes, and whose turn it is.
+//! Routes the packets of a shared socket to its channels, and decides which channel sends next. Each channel has a
+//! number and a [`Lane`] with its queues.
 
 use std::collections::{HashMap, VecDeque};
 use std::time::Instant;
@@ -50,6 +51,8 @@ impl Switch {
         self.unaccepted.pop_front()
     }
 
+    /// Opens a channel under the next number, and queues the packet that announces it. Returns `None` if the socket is
+    /// over, or the numbers are used up.
     pub(super) fn open(&mut self, label: Label) -> Option<u32> {
         self.newest = self.newest.checked_add(1).filter(|_| !self.is_over)?;
         self.lanes.insert(self.newest, Lane::new(self.buffers.empty()));
@@ -97,7 +100,8 @@ impl Switch {
         !self.is_server || self.control.len() + self.unaccepted.len() < BACKLOG_MAX
     }
 
-    /// An error names the rule that the other end has broken.
+    /// Decodes a packet and handles it: it opens a channel, answers a ping, or passes data, credit or a close to its
+    /// lane. An error names the rule that the other end has broken.
     pub(super) fn receive(&mut self, bytes: &[u8]) -> Result<(), &'static str> {
         let (channel, packet) = Packet::decode(bytes).ok_or("a packet is malformed")?;
         self.has_sent = false;

@@ -50,6 +50,7 @@ struct World {
 }
 
 impl World {
+    /// Starts `count` processes, and runs until they form one group.
     fn new(seed: u64, count: usize) -> Self {
         let mut key = [0; 32];
         key[..8].copy_from_slice(&seed.to_le_bytes());
@@ -61,6 +62,7 @@ impl World {
         world
     }
 
+    /// Starts a process with a new address and id on one side of the network, and returns its address.
     fn start(&mut self, side: usize) -> SocketAddr {
         self.names += 1;
         // The order of addresses decides who dials, so it must not be that of their age.
@@ -87,30 +89,36 @@ impl World {
         addr
     }
 
+    /// Draws a running process.
     fn any(&mut self) -> SocketAddr {
         *self.processes.keys().nth(self.draw.below(self.processes.len())).unwrap()
     }
 
+    /// Queues an input for a process, if it is still running.
     fn tell(&mut self, addr: SocketAddr, input: Input) {
         self.processes.get_mut(&addr).into_iter().zip([input]).for_each(|(process, input)| process.inputs.push(input));
     }
 
+    /// Silently cuts the connections whose ends fit a condition.
     fn cut_wires(&mut self, fits: impl Fn(&[Option<SocketAddr>; 2]) -> bool) {
         self.wires.values_mut().for_each(|wire| wire.is_cut |= fits(&wire.ends));
     }
 
-    /// The machine vanishes, so its connections just fall silent.
+    /// Ends a process without a farewell. The machine vanishes, so its connections just fall silent.
     fn kill(&mut self, addr: SocketAddr) {
         self.cut_wires(|ends| ends.contains(&Some(addr)));
         self.processes.remove(&addr);
     }
 
+    /// Partitions the processes at random into up to three sides, and cuts the connections between those.
     fn split(&mut self) {
         let sides = BTreeMap::from_iter(self.processes.keys().map(|addr| (*addr, self.draw.below(3))));
         self.processes.iter_mut().for_each(|(addr, process)| process.side = sides[addr]);
         self.cut_wires(|ends| matches!(ends, [Some(a), Some(b)] if sides.get(a) != sides.get(b)));
     }
 
+    /// Connects two processes and reports that to both, or reports a failed attempt if the target is gone or on another
+    /// side.
     fn dial(&mut self, from: SocketAddr, target: SocketAddr) {
         let reached = self.processes.get(&target).filter(|other| other.side == self.processes[&from].side);
         let Some(theirs) = reached.map(|other| other.replica) else {
@@ -124,6 +132,8 @@ impl World {
         self.tell(target, Input::Opened(link, self.processes[&from].replica));
     }
 
+    /// Closes a connection at the end `by`. The other end notices only if the wire is not cut. The end that has dialled
+    /// also hears that its attempt has ended.
     fn close(&mut self, by: SocketAddr, link: PeerId) {
         let Some(mut wire) = self.wires.remove(&link) else { return };
         for index in 0..2 {
@@ -138,6 +148,8 @@ impl World {
         }
     }
 
+    /// Runs one process for one tick: it resolves the seed now and then, handles the inputs unless it is paused, and
+    /// carries out the actions. A process that has left is removed.
     fn step(&mut self, addr: SocketAddr) {
         let now = Steady(self.now);
         let running = Vec::from_iter(self.processes.keys().copied());
@@ -163,6 +175,7 @@ impl World {
         }
     }
 
+    /// Carries out an action of a process in the simulated network, and asserts that its reports are consistent.
     fn act(&mut self, addr: SocketAddr, action: Action) {
         let process = self.processes.get_mut(&addr).unwrap();
         match action {
@@ -189,6 +202,7 @@ impl World {
         }
     }
 
+    /// Runs all processes for so many intervals between probes.
     fn pass(&mut self, probes: u64) {
         for _ in 0..probes * PROBE_MS / TICK_MS {
             self.now += TICK_MS;
@@ -214,6 +228,7 @@ impl World {
         })
     }
 
+    /// Heals all partitions, and asserts that the group becomes whole in time. `story` names the case in a failure.
     fn reunite(&mut self, story: &str) {
         self.processes.values_mut().for_each(|process| process.side = 0);
         let is_whole = (0..200).any(|_| {
@@ -225,6 +240,7 @@ impl World {
         assert!(is_whole, "{story}: the group does not reunite: {views:?}\n{wires:?}");
     }
 
+    /// Ends a random process, with a farewell if `is_clean`, and starts a new one on the same side.
     fn replace(&mut self, is_clean: bool) -> SocketAddr {
         let old = self.any();
         let side = self.processes[&old].side;
@@ -239,6 +255,7 @@ impl World {
         self.start(side)
     }
 
+    /// Suspends a random process for up to 40 intervals.
     fn pause(&mut self) {
         let addr = self.any();
         let until = self.now + PROBE_MS * self.draw.below(40) as u64;
@@ -246,6 +263,7 @@ impl World {
     }
 }
 
+/// Returns the seeds of the random stories, which `SEED` and `MEMBERS_STORIES` can set.
 fn seeds() -> std::ops::Range<u64> {
     let first = env_or("SEED", 0);
     first..first + env_or("MEMBERS_STORIES", few_or_full(2, 12))
