@@ -168,6 +168,8 @@ impl<S: Data> Node<S> {
         }
     }
 
+    /// Wraps the result of an operation in a [`Pending`], which resolves when its ticket is durable, or at once to its
+    /// error.
     pub(crate) fn pending<R>(&self, done: Result<(R, Ticket), NodeError>) -> Pending<R> {
         Pending {
             outcome: Some(done),
@@ -268,13 +270,14 @@ impl<S: Data> Node<S> {
         self.migrate_reporting(migrator, fill).map(|(has_changed, _)| has_changed)
     }
 
-    /// Also returns the states with the results that it has replaced.
+    /// Runs a migration as [`migrate_with`](Self::migrate_with) does. Returns whether the data has changed, and the
+    /// states with the earlier results that it has replaced.
     pub(crate) fn migrate_reporting<E: From<crdt_core::EditError>>(
         &self,
         migrator: Migrator,
         fill: impl Fn(&S, &mut S::Cursor<'_>) -> Result<(), E>,
     ) -> Result<(bool, Vec<Causal<S>>), E> {
-        let migrator = self.core.situate(migrator);
+        let migrator = self.core.configure_migrator(migrator);
         let (filled, replaced) =
             self.read_causal(|state| (migrator.run(state, |new| fill(state, new)), migrator.replaced(state)));
         let filled = filled?;
@@ -284,10 +287,11 @@ impl<S: Data> Node<S> {
 
     /// Says that the edits which a migration has [missed](Migrator::missed) are dealt with, on all replicas.
     pub fn dismiss_missed(&self, migrator: Migrator) {
-        let migrator = self.core.situate(migrator);
+        let migrator = self.core.configure_migrator(migrator);
         self.merge_migration(self.read_causal(|state| migrator.dismiss(state)));
     }
 
+    /// Merges the state that a migrator has written, and returns whether it was new.
     pub(crate) fn merge_migration(&self, written: Causal<S>) -> bool {
         self.core.merge_migration(Erased::from_delta(written.into_delta()))
     }
@@ -346,7 +350,10 @@ impl<S: Data> Node<S> {
     }
 }
 
-/// Lends `run` the editor of an application's closure, and the flag that `Driver::edit` takes.
+/// Runs an application's closure as an edit. It erases the closure's type, and passes it to `run` with the flag that
+/// `Driver::edit` takes, which is set once the closure has returned. That tells its panics from those of this library.
+///
+/// The outer error is the node's refusal, and the inner one is that of the closure.
 fn guarded<S: Data, R, E>(
     f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
     run: impl FnOnce(&mut AnyEditor<'_>, &Cell<bool>) -> Result<Option<Ticket>, NodeError>,

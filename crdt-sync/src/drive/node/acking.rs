@@ -1,4 +1,4 @@
-//! Edits that others confirm.
+//! Waits until other replicas acknowledge that they have edits on disk.
 
 use std::fmt;
 use std::sync::Arc;
@@ -82,6 +82,8 @@ impl Home for Shared {
 }
 
 impl Shared {
+    /// Asks the replicas that `ack` names whether they have these dots on disk. The question leaves at once, and the
+    /// result resolves to the receipt.
     pub(super) fn ask_who_has(
         self: &Arc<Self>,
         dots: &DotSet,
@@ -93,6 +95,7 @@ impl Shared {
         later_in_span!("acked", [ack], async move { receipt(&asked?, &*core).await })
     }
 
+    /// Lets `f` start a call for acknowledgements at the replica, and returns the handle on which its answer arrives.
     pub(super) fn acknowledge(
         &self,
         f: impl FnOnce(&mut AnyReplica, Now) -> Result<Call, LevelError>,

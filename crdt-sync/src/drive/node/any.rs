@@ -24,6 +24,8 @@ pub(crate) struct AnyNode {
 }
 
 impl AnyNode {
+    /// Loads the store, opens the replica for the type `data`, and runs it on `workers`. It also supplies the fresh ids
+    /// that the replica may lend to clients.
     pub(crate) fn start(
         data: DataType<Erased>,
         workers: &Workers,
@@ -39,11 +41,13 @@ impl AnyNode {
         replica.offer_ids(std::iter::repeat_with(fresh_id).take(lendable));
         let core = Arc::new(Shared::new(Driver::new(replica, started, storage, workers)));
         let threads = Arc::new(Threads { core: core.driver(), workers: Mutex::new(Some(workers.clone())) });
+
+        // The first input hands on what the opening has produced.
         core.urge();
         Ok(Self { core, threads })
     }
 
-    /// `S` must be the store that the node was started with.
+    /// Restores the type of the data. `S` must be the type that the node was started with.
     pub(crate) fn typed<S: Data>(self) -> Node<S> {
         Node {
             core: self.core,
@@ -70,6 +74,7 @@ pub(super) struct Threads {
 }
 
 impl Threads {
+    /// Sends the open edits to the store, and ends the links and the timer. It does not wait.
     fn stop(&self) {
         self.core.flush();
         self.core.stop();
@@ -82,6 +87,8 @@ impl Threads {
         outcome.expect("a wait without a deadline has an answer")
     }
 
+    /// Polls for what [`wait_closed`](Self::wait_closed) blocks on: the closing batch is durable, and the store is
+    /// free.
     pub(super) fn poll_closed(&self, ticket: Ticket, context: &mut Context<'_>) -> Poll<Result<(), NodeError>> {
         let outcome = self.core.durable.poll(context, |durable| durable.reached(ticket));
         if outcome.is_ready() {
@@ -92,7 +99,7 @@ impl Threads {
         outcome
     }
 
-    /// Waits until the store is free for the next one who opens it.
+    /// Stops the node, gives up its threads, and waits until the store is free for the next one who opens it.
     fn end(&self) {
         self.stop();
         let workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner).take();

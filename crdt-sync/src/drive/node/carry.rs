@@ -67,21 +67,28 @@ impl<S: Data> Node<S> {
     }
 }
 
+/// The result of an export or import, with the ticket that makes it durable. The inner error says that the node is
+/// closed.
 type Carried<T> = Result<Result<(T, Ticket), NodeError>, ParcelError>;
 
+// These are the parts of the methods above that are not generic, so that they are compiled only once.
 impl Shared {
+    /// Encodes which edits this replica has, for a peer to answer with a parcel.
     fn export_request(&self) -> Carried<Vec<u8>> {
         self.carry(|replica, now| replica.export_request(now))
     }
 
+    /// Encodes a parcel with the edits that the sender of `request` lacks.
     fn export(&self, request: &[u8]) -> Carried<Vec<u8>> {
         self.carry(|replica, now| replica.export(request, now))
     }
 
+    /// Encodes a parcel with all edits.
     fn export_all(&self) -> Carried<Vec<u8>> {
         self.carry(|replica, now| replica.export_all(now))
     }
 
+    /// Merges a parcel, and returns the dots that were new.
     fn import(&self, parcel: &[u8]) -> Carried<DotSet> {
         self.carry(|replica, now| replica.import(parcel, now))
     }

@@ -1,4 +1,7 @@
 //! Commits: edits that take effect only if no other one came first.
+//!
+//! A commit runs its closure on the local state, and *proposes* the edit to the voters or the sequencer. If another
+//! commit wins, the node runs the closure again on the newer state. The commits of one node take turns.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -108,6 +111,7 @@ struct Turn {
 }
 
 impl Turn {
+    /// Joins the queue of commits with a rank. The place lapses at the deadline `by`.
     fn take(core: &Arc<Shared>, by: Steady, rank: Rank) -> Self {
         let place = core.turns.update(|turns| {
             turns.count += 1;
@@ -117,8 +121,8 @@ impl Turn {
         Self { core: Arc::clone(core), place }
     }
 
-    /// Waits until it has come. False if the time is over before.
-    async fn comes(&self, by: Steady) -> Result<bool, NodeError> {
+    /// Waits until no commit is ahead of this one. Returns false if the deadline `by` passes first.
+    async fn wait(&self, by: Steady) -> Result<bool, NodeError> {
         loop {
             let now = self.core.now().steady;
             let Some((other, lapses)) = self.core.turns.read(|turns| turns.before(self.place, now)) else {
@@ -251,7 +255,8 @@ impl<S: Data> Session<S> {
 }
 
 impl CommitError<()> {
-    /// Takes the closure's error from `refusal`, if that is the reason.
+    /// Converts the error to one with the closure's own error type. `refusal` supplies that error, and is called only
+    /// for [`Refused`](Self::Refused).
     fn with<E>(self, refusal: impl FnOnce() -> E) -> CommitError<E> {
         match self {
             Self::Refused(()) => CommitError::Refused(refusal()),
@@ -265,13 +270,14 @@ impl CommitError<()> {
         }
     }
 
+    /// Converts an error that can't be [`Refused`](Self::Refused) to one of any closure's error type.
     fn without_refusal<E>(self) -> CommitError<E> {
         self.with(|| unreachable!("no closure has run"))
     }
 }
 
 impl Shared {
-    /// Waits for all that the session has seen.
+    /// Waits until this replica has all edits that the session has read or written, so that the closure sees them.
     fn before_commit<'a>(
         &'a self,
         session: &'a replica::Session,
@@ -292,7 +298,8 @@ impl Shared {
         })
     }
 
-    /// Notes in the session what the closure has read, and what it has written if the commit has succeeded.
+    /// Notes in the session what the closure has read, and what it has written. `committed` is `None` if the commit has
+    /// failed, and `Some(None)` if it has succeeded without a change.
     fn after_commit(&self, session: &mut replica::Session, committed: Option<Option<Own>>) -> Result<(), NodeError> {
         self.ask(|replica, _, _| {
             session.read_anyway(replica, |_| ());
@@ -304,7 +311,7 @@ impl Shared {
         })
     }
 
-    /// Runs the closure until its commit is decided. It is the last run that counts.
+    /// Runs [`decide`] in a boxed future, which is compiled only once, and counts the result in the metrics.
     fn decide<'a>(
         self: &'a Arc<Self>,
         by: Steady,
@@ -320,6 +327,8 @@ impl Shared {
         })
     }
 
+    /// Asks again what became of an undecided commit. Resolves to true once it has taken effect and is durable, and to
+    /// false if it never will.
     pub(super) fn outcome(
         self: &Arc<Self>,
         commit: Call,
@@ -333,7 +342,7 @@ impl Shared {
                 calls.expect(call)
             });
             match followed.map_err(CommitError::Node)?.outcome().await {
-                Outcome::Committed(_) => core.show_commit().await.map(|()| true).map_err(CommitError::Node),
+                Outcome::Committed(_) => core.wait_commit_durable().await.map(|()| true).map_err(CommitError::Node),
                 Outcome::Passed | Outcome::NoMajority { .. } | Outcome::OverQuota(_) => Ok(false),
                 Outcome::Closed => Err(CommitError::Node(core.end())),
                 _ => Err(CommitError::Unknown { call: commit }),
@@ -341,16 +350,16 @@ impl Shared {
         })
     }
 
-    /// Waits until a crash can't take back what is here.
-    async fn show(&self) -> Result<(), NodeError> {
+    /// Waits until the current state is on disk, so that a crash can't take back what a caller is shown.
+    async fn wait_durable(&self) -> Result<(), NodeError> {
         let ticket = self.ask(|replica, _, _| replica.shown_with())?;
         self.reach(ticket).await
     }
 
-    /// The same after a commit. Most voters have it on disk, so it stands although this disk hangs. An error would make
-    /// its caller commit once more.
-    async fn show_commit(&self) -> Result<(), NodeError> {
-        match self.show().await {
+    /// Waits for the disk after a commit, but accepts a stalled one unless this node is the only voter. Most voters
+    /// have the commit on disk, so it stands although this disk hangs. An error would make its caller commit once more.
+    async fn wait_commit_durable(&self) -> Result<(), NodeError> {
+        match self.wait_durable().await {
             Err(NodeError::StoreStalled) if !self.read(AnyReplica::votes_alone) => Ok(()),
             shown => shown,
         }
@@ -371,6 +380,8 @@ impl Shared {
     }
 }
 
+/// Commits the edit of `f` by the deadline `by`. Returns what its last run returned, and the dots of the commit unless
+/// it changed nothing.
 pub(super) async fn commit<S: Data, R: Send, E: Send>(
     core: &Arc<Shared>,
     by: Steady,
@@ -380,7 +391,7 @@ pub(super) async fn commit<S: Data, R: Send, E: Send>(
     commit_seeing::<S, _, _>(core, by, rank, f, &mut |_| ()).await
 }
 
-/// The same. After each run of `f`, `drafted` sees the replica on whose state it ran.
+/// Commits as [`commit`] does. After each run of `f`, `drafted` sees the replica on whose state it ran.
 pub(super) async fn commit_seeing<S: Data, R: Send, E: Send>(
     core: &Arc<Shared>,
     by: Steady,
@@ -424,6 +435,11 @@ where
     }
 }
 
+/// Waits for this commit's turn, and then runs the closure and proposes its edit until one attempt is decided. It is
+/// the last run that counts. Returns the dots of the commit, or `None` if the closure changed nothing.
+///
+/// A run that fails or changes nothing counts only on a state with all earlier commits. So the node catches up, and
+/// runs the closure once more.
 async fn decide(
     core: &Arc<Shared>,
     by: Steady,
@@ -432,7 +448,7 @@ async fn decide(
     drafted: &mut (dyn FnMut(&AnyReplica) + Send),
 ) -> Result<Option<Own>, CommitError<()>> {
     let turn = Turn::take(core, by, rank);
-    if !turn.comes(by).await.map_err(CommitError::Node)? {
+    if !turn.wait(by).await.map_err(CommitError::Node)? {
         return Err(if core.reaches_majority() {
             CommitError::Contended { times: 0 }
         } else {
@@ -463,7 +479,7 @@ async fn decide(
             Some(Some(proposed)) => proposed,
             // An answer without an edit is that of a read.
             unchanged if is_up_to_date => {
-                core.show().await.map_err(CommitError::Node)?;
+                core.wait_durable().await.map_err(CommitError::Node)?;
                 return unchanged.map(|_| None).ok_or(CommitError::Refused(()));
             }
             _ => {
@@ -475,14 +491,14 @@ async fn decide(
 
         match answering.outcome().await {
             Outcome::Committed(own) => {
-                core.show_commit().await.map_err(CommitError::Node)?;
+                core.wait_commit_durable().await.map_err(CommitError::Node)?;
                 return Ok(Some(own));
             }
             Outcome::Passed => {
-                times = times + 1;
+                times += 1;
                 is_up_to_date = false;
                 // A proposal can't be sent before the disk has its causes. Until then it could only lose, without getting a turn.
-                core.show().await.map_err(CommitError::Node)?;
+                core.wait_durable().await.map_err(CommitError::Node)?;
             }
             Outcome::NoMajority { .. } => return Err(CommitError::NoMajority),
             Outcome::OverQuota(over) => return Err(CommitError::OverQuota(over)),
@@ -497,7 +513,8 @@ async fn decide(
     }
 }
 
-/// Has every commit here that was answered before.
+/// Waits until this replica has every commit that was answered before, by a linearizable read from the sequencer or the
+/// voters.
 async fn catch_up(core: &Shared, by: Steady) -> Result<(), CommitError<()>> {
     let outcome = if core.read(AnyReplica::is_sequenced) {
         core.follow_sequencer(by).await.map_err(CommitError::Node)?

@@ -1,4 +1,6 @@
 //! Removes expired keys in the background.
+//!
+//! Linked nodes take turns in the order of their ids, so that usually only one of them sends the removal of a key.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -84,6 +86,7 @@ impl<S: Data> Node<S> {
 }
 
 impl Shared {
+    /// Returns the time of the wall clock as a timestamp, to compare with the deadlines of keys.
     fn wall_time(&self) -> Timestamp {
         Timestamp::new(self.now().wall.0, 0)
     }
@@ -97,6 +100,7 @@ pub struct Expiry {
 }
 
 impl Expiry {
+    /// Schedules the first round at once, and returns the handle that keeps the task alive.
     fn start(remover: Remover) -> Self {
         let remover = Arc::new(remover);
         remover.schedule(Duration::ZERO);
@@ -114,6 +118,8 @@ struct Remover {
 }
 
 impl Remover {
+    /// Schedules a round of removals after `delay`. Each round schedules the next: at once after a full batch, and
+    /// otherwise after [`PERIOD`]. That ends when the node or the [`Expiry`] is gone.
     fn schedule(self: &Arc<Self>, delay: Duration) {
         let Some(core) = self.core.upgrade().filter(|core| !core.is_closed()) else { return };
         let this = Arc::downgrade(self);
@@ -132,6 +138,8 @@ impl Remover {
         if !has_expired(now) {
             return 0;
         }
+
+        // Leave each key to the linked nodes with smaller ids first, for one turn each.
         let me = core.read(AnyReplica::id);
         let before_me = core.health().linked.iter().filter(|peer| **peer < me).count() as u64;
         let due = Timestamp::new(now.ms().saturating_sub(TURN_MS * TURNS_MAX.min(before_me + 1)), 0);

@@ -91,10 +91,13 @@ impl Shared {
         })
     }
 
+    /// Stores the consumer's cursor, and resolves when that is on disk.
     fn feed_acknowledge(&self, cursor: FeedCursor) -> Later<'_, Result<(), FeedError>> {
         self.once_durable(|replica, now| replica.feed_acknowledge(cursor, now).map(drop))
     }
 
+    /// Waits until the feed has entries after `cursor` or the time is over, and returns at most `count_max` once they
+    /// are on disk.
     fn feed_after(
         &self,
         cursor: FeedCursor,

@@ -65,6 +65,8 @@ impl<S: Data> Node<S> {
     }
 }
 
+/// Checks a path against the shape of the data, and adds a follower for it. Returns the signal that counts the writes
+/// at that path.
 fn register(core: &Driver, shape: &Shape, path: &[Value]) -> Result<Arc<Signal>, Error> {
     let unknown = || Error::new(ErrorKind::InvalidData, format!("the type of the data has no place {path:?}"));
     Ok(core.add_follower(shape.resolve(path).ok_or_else(unknown)?)?)
@@ -120,7 +122,8 @@ impl<R: Send> Follower<'_, R> {
         self.find(None, within, is_wanted)
     }
 
-    /// Reads whenever the signal's count differs from the one that was read last, until a value is wanted.
+    /// Runs the follower's closure whenever the signal's count differs from `last`, the count of the previous read,
+    /// until a value is wanted. Resolves to that value once it is durable, or to `None` after `within`.
     fn find<'f>(
         &'f mut self,
         mut last: Option<u64>,

@@ -252,7 +252,8 @@ impl<F> Place<F> {
         leases.get(&self.name).and_then(|holder| holder.values().first().map(|holder| (*holder).clone()))
     }
 
-    /// Who has it, as far as known here, and when that was known: the lock may take long to come, and others renew meanwhile.
+    /// Reads the holder from the local state, and returns it with the time of that read. The time is taken under the
+    /// node's lock: that may take long to come, and others renew meanwhile.
     fn look<S: Data>(&self, core: &Shared) -> Result<(Option<Holder>, Steady), LeaseError>
     where
         F: for<'a, 'c> Fn(&'a mut S::Cursor<'c>) -> RedCursor<'a, Leases>,
@@ -275,6 +276,8 @@ impl Shared {
     }
 }
 
+/// Acquires a lease by the deadline `by`. It waits until the lease is free or its holder has been silent for too long,
+/// claims it by a commit, and starts the thread that renews it. If another node was faster, it starts over.
 async fn take<S: Data, F>(core: &Arc<Shared>, place: Place<F>, lasts_ms: u32, by: Steady) -> Result<Lease, LeaseError>
 where
     F: for<'a, 'c> Fn(&'a mut S::Cursor<'c>) -> RedCursor<'a, Leases> + Send + Sync + 'static,
@@ -295,6 +298,7 @@ where
             }
         }
 
+        // The claim holds only if nobody has taken or renewed the lease since the look above.
         let mut asked = Moment::now();
         let replica = core.read(AnyReplica::id);
         let claim = |cursor: &mut S::Cursor<'_>| {
@@ -308,13 +312,14 @@ where
             Ok(())
         };
 
+        // The fence is the commit's last counter, on top of the commits of earlier groups of voters.
         let mut before = 0;
         let mut drafted = |replica: &AnyReplica| before = replica.dots_of_earlier_groups();
         match commit_seeing::<S, _, _>(core, by, Rank::Usual, claim, &mut drafted).await {
             Ok(((), own)) => {
                 let lasts = Duration::from_millis(lasts_ms.into());
                 let term = Arc::new(Watch::new(Term::new(asked, lasts)));
-                let keeper = Keeper::<S, F> {
+                let renewer = Renewer::<S, F> {
                     core: Arc::downgrade(core),
                     place,
                     key,
@@ -322,15 +327,17 @@ where
                     data: PhantomData,
                 };
 
-                let keeper = Arc::new(keeper);
+                let renewer = Arc::new(renewer);
                 let fence = before.saturating_add(own.map_or(0, |own| own.last));
                 let thread = thread::Builder::new().name("crdt-sync lease".to_owned());
-                let kept = Arc::clone(&keeper);
-                thread.spawn(move || kept.keep()).map_err(|error| LeaseError::Node(NodeError::Store(error.into())))?;
+                let for_thread = Arc::clone(&renewer);
+                thread
+                    .spawn(move || for_thread.renew_until_over())
+                    .map_err(|error| LeaseError::Node(NodeError::Store(error.into())))?;
 
                 let give_back = Box::new(move |within| {
-                    let keeper = Arc::clone(&keeper);
-                    Later::new(async move { keeper.give_back(within).await })
+                    let renewer = Arc::clone(&renewer);
+                    Later::new(async move { renewer.give_back(within).await })
                 });
                 return Ok(Lease { fence, term, give_back });
             }
@@ -340,7 +347,7 @@ where
     }
 }
 
-/// Waits until the data changes, at most until then.
+/// Waits until the node's count of changes differs from `changes`, or at most until the time `until`.
 async fn wait(core: &Shared, changes: u64, until: Steady) -> Result<(), LeaseError> {
     let time = core.alarm(until).map_err(LeaseError::Node)?;
     poll_fn(|context| match time.poll(context, Option::take) {
@@ -353,7 +360,7 @@ async fn wait(core: &Shared, changes: u64, until: Steady) -> Result<(), LeaseErr
 }
 
 /// Renews a lease, and gives it back.
-struct Keeper<S: Data, F> {
+struct Renewer<S: Data, F> {
     /// The node may be closed meanwhile.
     core: Weak<Shared>,
     place: Place<F>,
@@ -362,11 +369,13 @@ struct Keeper<S: Data, F> {
     data: PhantomData<fn() -> S>,
 }
 
-impl<S: Data, F> Keeper<S, F>
+impl<S: Data, F> Renewer<S, F>
 where
     F: for<'a, 'c> Fn(&'a mut S::Cursor<'c>) -> RedCursor<'a, Leases> + Send + Sync + 'static,
 {
-    fn keep(&self) {
+    /// Renews the lease after each third of its time, and sooner after a failure. Gives it back when it is dropped or
+    /// has run out.
+    fn renew_until_over(&self) {
         let mut pause = self.third();
         let is_over = |term: &mut Term| (!term.is_on(Moment::now())).then_some(());
         while self.term.wait(Some(Instant::now() + pause), is_over).is_none() {
@@ -398,7 +407,7 @@ where
         given.or_else(|error| LeaseError::of(error).map_or(Ok(()), Err))
     }
 
-    /// Changes the lease if it is still this one.
+    /// Commits a change of the lease, ahead of ordinary commits. It is refused if the lease is no longer this one.
     async fn commit(
         &self,
         within: Duration,

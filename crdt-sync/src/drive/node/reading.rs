@@ -1,4 +1,7 @@
-//! Reads that say how much they rely on, and what they got.
+//! Reads at a consistency [`Level`], whose answers say which guarantees they have achieved.
+//!
+//! A read waits until the local data meets the level, and runs its closure. Then it waits for the disk, and for others
+//! to confirm what it has seen if the level asks for that.
 
 use std::fmt;
 use std::sync::Arc;
@@ -262,7 +265,8 @@ impl<S: Data> Node<S> {
 
 const WAS_READ: &str = "a read that has an answer has run its closure";
 
-/// Reads for a client, or for anybody.
+/// Reads at a level, for a session or without one. If the data meets the level already, the closure runs in this call,
+/// and no future is allocated. Otherwise a [`Reader`] waits for it.
 pub(crate) fn read<'a, S: Data, R: Send + 'a>(
     core: &Arc<Shared>,
     level: Level,
@@ -292,6 +296,8 @@ pub(crate) fn read<'a, S: Data, R: Send + 'a>(
 }
 
 impl ReadError<()> {
+    /// Converts the error by applying `f` to its best answer, if it has one. That adds the closure's value, which the
+    /// untyped reader does not carry.
     fn map_best<R>(self, f: impl FnOnce(Answer<()>) -> Answer<R>) -> ReadError<R> {
         let map = |best: Box<Answer<()>>| Box::new(f(*best));
         match self {
@@ -308,6 +314,7 @@ impl ReadError<()> {
 }
 
 impl Shared {
+    /// Calls `f` on the current state without waiting, and returns the guarantees that this read happens to have.
     fn read_labelled(&self, f: &mut dyn FnMut(&AnyState)) -> Achieved {
         let now = self.now();
         self.read(|replica| {
@@ -316,7 +323,9 @@ impl Shared {
         })
     }
 
-    /// Calls `f` if the data meets the level already. Most reads do: they need no future, no deadline and no turn of the machine.
+    /// Calls `f` if the data is durable and meets the level already, and returns what was achieved. Otherwise it
+    /// returns `None` without calling `f`. Most reads take this path: they need no future, no deadline and no turn of
+    /// the machine.
     fn read_at_once(
         &self,
         level: &Level,
@@ -355,6 +364,7 @@ impl Shared {
     }
 }
 
+/// The state of a read that has to wait for its level.
 struct Reader<'s> {
     level: Level,
     /// The level without what a sequencer has answered.
@@ -378,6 +388,7 @@ enum Look {
 type Read = Result<Answer<()>, ReadError<()>>;
 
 impl<'s> Reader<'s> {
+    /// Runs [`read`](Self::read) in a boxed future, which is compiled only once, and counts the result in the metrics.
     fn run<'a>(self, core: &'a Shared, f: &'a mut (dyn FnMut(&AnyState) + Send)) -> Later<'a, Read>
     where
         's: 'a,
@@ -392,7 +403,11 @@ impl<'s> Reader<'s> {
         })
     }
 
+    /// Waits for the level until the deadline, and then calls `f` once, even if the level was missed: the error then
+    /// has that read as its best answer. Before it returns, it waits for the disk and for the confirmations that the
+    /// level needs.
     async fn read(mut self, core: &Shared, f: &mut (dyn FnMut(&AnyState) + Send)) -> Read {
+        // With a sequencer, its log makes a read linearizable, and the voters are asked only for the rest of the level.
         let is_sequenced = |replica: &AnyReplica| replica.is_sequenced() && replica.check_level(&self.level).is_ok();
         if self.level.is_linearizable() && core.read(is_sequenced) {
             match core.follow_sequencer(self.by).await.map_err(ReadError::Node)? {
@@ -443,7 +458,8 @@ impl<'s> Reader<'s> {
         })
     }
 
-    /// Reads if the level is met at this moment, or never will be; else asks for it.
+    /// Makes one attempt under the node's lock. It calls `f` if the level is met or was missed for good, and asks for
+    /// the confirmations that are still needed. Otherwise it starts a call for the level, to be waited for.
     fn look(
         &mut self,
         replica: &mut AnyReplica,

@@ -71,10 +71,12 @@ impl Shared {
         self.read(|replica| replica.replicas(now))
     }
 
+    /// Returns the replicas that a receipt has waited for in vain.
     pub(super) fn unconfirmed(&self, receipt: &Receipt) -> Vec<ReplicaId> {
         self.read(|replica| replica.unconfirmed(receipt))
     }
 
+    /// Starts a round trip to each linked peer. Resolves to whether their edits have all arrived in time.
     fn synced(&self, within: Duration) -> Later<'static, bool> {
         let asked = self.ask(|replica, calls, now| calls.expect(replica.sync(now.steady + within, now)));
         Later::new(async move {
@@ -83,12 +85,15 @@ impl Shared {
         })
     }
 
+    /// Retires another replica in an edit, and returns its ticket. It refuses this node's own id.
     fn retire(&self, other: ReplicaId) -> Result<Ticket, NodeError> {
         self.edit(&Cell::new(false), |replica, now| {
             if other == replica.id() { Err(EditError::InUse) } else { replica.retire(other, now) }
         })
     }
 
+    /// Retires this node's own id, unless an earlier call has. Resolves to whether one peer has confirmed all its edits
+    /// in time.
     fn leave_for_good(self: &Arc<Self>, within: Duration) -> Later<'static, Result<bool, NodeError>> {
         let retired = self.edit(&Cell::new(false), |replica, now| {
             let id = replica.id();

@@ -107,6 +107,8 @@ impl<S: Data> Node<S> {
 }
 
 impl Shared {
+    /// Asks other replicas for rights until `amount` of them are here, and turns the outcome into a result. `find`
+    /// locates the counter in the state. This is the part of [`Node::rights`] that is not generic.
     fn rights(
         self: &Arc<Self>,
         amount: u64,

@@ -71,6 +71,7 @@ impl<S: Data> Node<S> {
         self.open_session(Some(token))
     }
 
+    /// Starts a session at this node, from a client's token if it has one.
     fn open_session(&self, token: Option<Token>) -> Result<Session<S>, SessionError> {
         let inner = self.core.open_session(token)?;
         Ok(Session { node: self.clone(), inner })
@@ -117,7 +118,8 @@ impl<S: Data> Session<S> {
         self.node.core.arrived(self.inner.needs_to_edit(), by).await
     }
 
-    /// Edits the data as it is here, and waits for the disk.
+    /// Edits the data without waiting for what the client has seen elsewhere, records that in the session, and waits
+    /// for the disk. The inner error is that of the closure.
     pub(crate) async fn edit_at_once<R, E>(
         &mut self,
         f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
@@ -147,10 +149,12 @@ impl<S: Data> Session<S> {
 }
 
 impl Shared {
+    /// Validates the token against the replica, and returns the state of a session with all guarantees.
     fn open_session(&self, token: Option<Token>) -> Result<replica::Session, SessionError> {
         self.read(|replica| replica::Session::open(replica, token, Guarantees::ALL))
     }
 
+    /// Waits until the replica has received the dots `need`, at most until `by`. It starts no call if they are here.
     fn arrived(&self, need: DotSet, by: Steady) -> Later<'_, Result<(), WriteError>> {
         Later::new(async move {
             let waiting = self.ask(|replica, calls, now| {
@@ -167,6 +171,8 @@ impl Shared {
         })
     }
 
+    /// Applies an edit, and records it as a write of the session, under one lock. Returns its ticket, or `None` if the
+    /// closure has failed.
     fn edit_in(
         &self,
         session: &mut replica::Session,
@@ -183,10 +189,12 @@ impl Shared {
         })
     }
 
+    /// Counts all edits that are here as writes of the session. That covers a commit whose own dots are not known.
     pub(super) fn note_all_written(&self, session: &mut replica::Session) -> Result<(), NodeError> {
         self.ask(|replica, _, _| session.note_all_written(replica))
     }
 
+    /// Makes the session's token, and resolves to it once all that it names is on disk.
     fn token<'a>(&'a self, session: &'a mut replica::Session) -> Later<'a, Result<Token, NodeError>> {
         Later::new(async move {
             let (token, ticket) = self.ask(|replica, _, now| session.token(replica, now))?;

@@ -1,4 +1,5 @@
-//! What the calls of one node have in common.
+//! The part of a node that does not depend on the type of its data. The generic methods of a node forward to it, so
+//! that this code is compiled only once.
 
 use std::borrow::Cow;
 use std::cell::Cell;
@@ -49,10 +50,13 @@ impl Shared {
         Arc::clone(&self.core)
     }
 
+    /// Returns the node as the trait object through which a pending edit urges the disk and asks for acknowledgements.
     pub(super) fn home(self: &Arc<Self>) -> Arc<dyn Home> {
         Arc::clone(self) as _
     }
 
+    /// Applies a type-erased edit, and returns its ticket, or `None` if its closure has failed. `returned` is the flag
+    /// that [`Driver::edit`] takes.
     pub(super) fn apply_edit(
         &self,
         editor: &mut AnyEditor<'_>,
@@ -61,12 +65,13 @@ impl Shared {
         self.edit(returned, |replica, now| replica.apply_edit(editor, now))
     }
 
+    /// Starts to report conflicts as events, and returns those that the data has now.
     pub(super) fn watch_conflicts(&self, shape: Shape) -> Vec<Conflict> {
         self.with_replica(|replica, _| replica.watch_conflicts(Some(shape)))
     }
 
     /// Tells a migrator the time, and whether this replica may only read.
-    pub(super) fn situate(&self, migrator: Migrator) -> Migrator {
+    pub(super) fn configure_migrator(&self, migrator: Migrator) -> Migrator {
         let migrator = migrator.at(self.now().wall.0);
         match self.read(AnyReplica::readable) {
             Some(at_server) => migrator.read_only(at_server),
@@ -90,11 +95,13 @@ impl Shared {
         self.read(AnyReplica::stats)
     }
 
+    /// Returns the replica's health, with the reason why a server last refused this node, which only the driver knows.
     pub(super) fn health(&self) -> Health {
         let now = self.now();
         Health { refusal: self.refusal.read(|kind| *kind), ..self.read(|replica| replica.health(now)) }
     }
 
+    /// Counts the own edits that the slowest active peer has not acknowledged.
     pub(super) fn behind(&self) -> u64 {
         self.read(AnyReplica::behind)
     }

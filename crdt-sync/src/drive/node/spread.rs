@@ -23,6 +23,8 @@ impl<S: Data> Node<S> {
 }
 
 impl Shared {
+    /// Resolves to whether `peers` peers have confirmed in time all edits that were made here so far. It has the open
+    /// record closed, so that those edits can leave, and then only watches the confirmations that come.
     pub(super) fn spread(self: &Arc<Self>, peers: usize, within: Duration) -> Later<'static, bool> {
         let core = Arc::clone(self);
         let by = self.now().steady + within;

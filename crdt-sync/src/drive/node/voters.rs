@@ -1,4 +1,7 @@
 //! Changes the voters of a running scope.
+//!
+//! A change begins with a commit that *seals* the present revision of the voters and names the new ones. It ends with
+//! the new voters in place, or is abandoned.
 
 use std::fmt;
 use std::sync::Arc;
@@ -98,6 +101,8 @@ struct Operator {
 }
 
 impl Operator {
+    /// Replaces the voters `from` by `to`: it reads the settled voters, seals their revision, and reads again to see
+    /// how that has ended. It succeeds as well if the voters are `to` already, so a call can be repeated.
     async fn change(&self, from: &Voters, to: &Voters) -> Result<(), ChangeError> {
         if self.core.read(AnyReplica::is_sequenced) {
             return Err(ChangeError::Sequenced);
@@ -166,6 +171,8 @@ impl Operator {
         if let Outcome::Acked(_) = acked.await? { Ok(()) } else { Err(ChangeError::Unknown) }
     }
 
+    /// Lets `f` start a call at the replica, and waits for its outcome. A closed node and a refusal to start become
+    /// errors.
     async fn call(
         &self,
         f: impl FnOnce(&mut AnyReplica, Now) -> Result<Call, SealError>,
@@ -187,6 +194,7 @@ fn no_order(_: LevelError) -> SealError {
 }
 
 impl Shared {
+    /// Starts a change of voters with a deadline. This is the part of [`Node::change_voters`] that is not generic.
     fn change_voters(
         self: &Arc<Self>,
         from: &Voters,

@@ -103,6 +103,11 @@ impl<'a, S: Data> Governed<'a, S> {
         if goes_on { CutOff::Wait } else { policy.cut_off }
     }
 
+    /// Reads at each level in turn until one is reached, and returns the result of the last attempt. The remaining time
+    /// is divided among the levels that ask other replicas.
+    ///
+    /// `branch` is what the policy does at this moment. Without a majority, it may refuse at once, or give such levels
+    /// no time.
     async fn try_levels<R: Send>(
         &mut self,
         mut levels: &[Level],

@@ -112,21 +112,24 @@ impl Policy {
         Self { adapt: Some(adapt), ..self }
     }
 
+    /// Validates the policy for a node. The node must be able to serve each level and the writes. Each level must
+    /// include the floor and be weaker than those before it, and the other settings must fit together.
     pub(super) fn check(&self, core: &Driver) -> Result<(), Flaw> {
-        let least = match self.write {
+        // Express what the writes and the rule for a lost majority need of the node as a level.
+        let required = match self.write {
             Write::Acked(Ack::Majority | Ack::All) => Level::quorum(),
             Write::Commit => Level::linearizable(),
             _ if self.cut_off != CutOff::Wait => Level::linearizable(),
             _ => Level::session(),
         };
 
-        if !core.read(|replica| replica.config().voters.is_some()) && least.needs_voters() {
+        if !core.read(|replica| replica.config().voters.is_some()) && required.needs_voters() {
             // Without voters it would take itself for cut off, and never ask. A closed node fails each call anyway.
             let _ = core.ask(|replica, _, now| replica.seek_voters(now));
         }
 
         // Each alone: a sequencer answers linearizable reads where there is no quorum.
-        let mut all = self.levels.iter().chain([&least]);
+        let mut all = self.levels.iter().chain([&required]);
         core.read(|replica| all.try_for_each(|level| replica.check_level(level))).map_err(Flaw::Level)?;
         for (at, level) in self.levels.iter().enumerate() {
             if self.floor.is_some_and(|floor| !includes(level, &floor)) {

@@ -36,11 +36,15 @@ impl Rules {
         self.build_on(&node.core)
     }
 
+    /// Validates the rules for a node, and builds the policies. It is the part of [`build`](Self::build) that is not
+    /// generic.
     fn build_on(self, core: &Driver) -> Result<Policies, PolicyError> {
         if self.0.len() > Self::COUNT_MAX {
             return Err(PolicyError::TooMany);
         }
 
+        // Each rule must have a valid pattern, decide some call that no earlier rule does, and have a policy that the
+        // node can keep.
         let refuse = |at: usize, flaw| PolicyError::Rule { number: at + 1, pattern: self.0[at].0.clone(), flaw };
         for (at, (pattern, policy)) in self.0.iter().enumerate() {
             if !pattern.is_valid() {
@@ -54,10 +58,12 @@ impl Rules {
             policy.check(core).map_err(|flaw| refuse(at, flaw))?;
         }
 
+        // Every call needs a rule.
         if on("*").operations().any(|operation| self.first("*", operation, None).is_none()) {
             return Err(PolicyError::Incomplete);
         }
 
+        // A linearizable read is ordered only among commits, so its data must not be written by plain edits.
         for (Pattern { data, .. }, _) in &self.0 {
             let reader = self.find(data, Operation::Reads, |policy| policy.levels.iter().any(Level::is_linearizable));
             let editor = self.find(data, Operation::Writes, |policy| policy.write != Write::Commit);

@@ -166,6 +166,8 @@ fn without_secrets(url: &str) -> String {
     }
 }
 
+/// Builds the HTTP client, which trusts `roots`. It uses no proxy and follows no redirect. It returns answers with an
+/// error status as they are, as etcd gives the reason in their body.
 fn agent(roots: RootCerts) -> Agent {
     let tls = TlsConfig::builder().unversioned_rustls_crypto_provider(crypto::provider());
     let config = Agent::config_builder().tls_config(tls.root_certs(roots).build());

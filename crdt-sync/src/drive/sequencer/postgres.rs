@@ -95,6 +95,7 @@ impl Postgres {
         Ok(Self::of(address.hosts, move || Ok(tls.clone())))
     }
 
+    /// Builds a sequencer that connects to one of `hosts` on first use, and creates its tables if they are missing.
     /// Each connection calls `connector`, so that it has renewed certificates.
     fn of<T>(hosts: Vec<Config>, connector: impl Fn() -> Result<T, String> + Send + 'static) -> Self
     where
@@ -208,6 +209,7 @@ fn bigint(number: u64) -> i64 {
     number.try_into().unwrap_or(i64::MAX)
 }
 
+/// Describes an error of PostgreSQL, with advice if the user lacks a privilege.
 fn explain(error: &Error) -> String {
     let mut why = postgres::explain(error);
     if error.code() == Some(&SqlState::INSUFFICIENT_PRIVILEGE) {

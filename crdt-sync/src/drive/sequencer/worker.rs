@@ -1,4 +1,8 @@
 //! The thread that talks to the sequencer. It ends soon after its node.
+//!
+//! The sequencer keeps a log with one *entry* for each commit, numbered by the commit's last dot. The *head* is the
+//! highest number. The *slot* after the head goes to the first node that appends for it. This thread appends the
+//! replica's proposals, and applies the entries of others.
 
 use std::sync::Arc;
 use std::thread;
@@ -31,6 +35,8 @@ const PAGE_ENTRIES: u32 = 16;
 /// The sequencer keeps the entries of so many dots although all active replicas have them.
 const KEPT_DOTS: u64 = 4_096;
 
+/// Spawns the thread, and has the node wake it when a proposal waits. The sequencer counts as unavailable until its
+/// first answer.
 pub(super) fn start(core: Arc<Shared>, sequencer: Box<dyn Sequencer>) -> Result<(), NodeError> {
     let scope = core.ask(|replica, _, _| {
         replica.note_sequencer(Err(SequencerError::unavailable("it has not answered yet")));
@@ -42,7 +48,8 @@ pub(super) fn start(core: Arc<Shared>, sequencer: Box<dyn Sequencer>) -> Result<
         core,
         sequencer,
         scope,
-        newest: (0, DotSet::new()),
+        newest_number: 0,
+        newest_past: DotSet::new(),
         trimmed: 0,
         wins: 0,
         yields_until: Instant::now(),
@@ -68,28 +75,35 @@ struct Worker {
     core: Arc<Shared>,
     sequencer: Box<dyn Sequencer>,
     scope: ScopeId,
-    /// The number and the past of the entry that was taken in last.
-    newest: (u64, DotSet),
+    /// The number of the entry that was applied last.
+    newest_number: u64,
+    /// The dots that each replica has which has applied that entry.
+    newest_past: DotSet,
+    /// The number below which the log was last trimmed.
     trimmed: u64,
+    /// The slots that this node has won in a row, modulo [`WINS_MAX`].
     wins: u32,
+    /// Until then, it leaves the log to other nodes.
     yields_until: Instant,
 }
 
 impl Worker {
+    /// Runs rounds until the node has ended: whenever a proposal or a reader waits, and at least once in
+    /// [`READ_EVERY`]. It backs off after an error.
     fn run(mut self) {
         let mut pause = PAUSE_MIN;
         let mut must_read = true;
         loop {
-            let went = self.work(must_read);
+            let outcome = self.work(must_read);
             #[cfg(feature = "tracing")]
-            if let (Err(error), PAUSE_MIN) = (&went, pause) {
+            if let (Err(error), PAUSE_MIN) = (&outcome, pause) {
                 tracing::warn!(scope = %self.scope, %error, "commits wait");
             }
-            if self.with(|replica, _| replica.note_sequencer(went.clone())).is_err() {
+            if self.with_replica(|replica, _| replica.note_sequencer(outcome.clone())).is_err() {
                 return;
             }
 
-            if went.is_ok() {
+            if outcome.is_ok() {
                 let is_wanted = |wishes: &mut Wishes| (wishes.append || wishes.asked > wishes.answered).then_some(());
                 pause = PAUSE_MIN;
                 must_read = self.core.wishes.wait(Some(Instant::now() + READ_EVERY), is_wanted).is_none();
@@ -102,6 +116,8 @@ impl Worker {
         }
     }
 
+    /// Runs one round. It reads the log if `must_read` is set or a reader has asked, settles proposals of unknown fate,
+    /// appends at most one entry, and trims the log.
     fn work(&mut self, must_read: bool) -> Result<(), SequencerError> {
         let is_asked = self.core.wishes.update(|wishes| {
             wishes.append = false;
@@ -111,9 +127,10 @@ impl Worker {
             self.catch_up()?;
         }
 
+        // A slot that came by a repair does not say whose proposal has won it, but its entry does.
         while let Some(first) = self.core.read(AnyReplica::unsettled) {
             self.read_again(first)?;
-            self.with(|replica, now| replica.give_up_slot(first, now))?;
+            self.with_replica(|replica, now| replica.give_up_slot(first, now))?;
         }
 
         if let Some(entry) = self.core.read(AnyReplica::next_entry) {
@@ -122,7 +139,8 @@ impl Worker {
         self.trim()
     }
 
-    /// Takes in all entries up to the present head, and tells that head to the readers that wait.
+    /// Applies all entries up to the present head, and reports that head to the readers that wait. Fails if the log is
+    /// behind this replica, or if its entries bring no progress and a peer has to supply the rest.
     fn catch_up(&mut self) -> Result<(), SequencerError> {
         let asked = self.core.wishes.read(|wishes| wishes.asked);
         let mut here = self.core.read(AnyReplica::head);
@@ -148,22 +166,29 @@ impl Worker {
         }
     }
 
+    /// Tries to append an entry for the open slot, and applies it if it wins. If another node was faster, it catches up
+    /// instead.
     fn append(&mut self, mut entry: Entry<Erased>) -> Result<(), SequencerError> {
         let at = entry.record.own.first - 1;
         let to = entry.record.own.last;
         thread::sleep(self.yields_until.saturating_duration_since(Instant::now()));
+
+        // Pack the edits that the commit depends on and the previous entry lacks, so that any reader of the log can
+        // apply it.
         if !entry.record.after.is_empty() {
-            if self.newest.0 < at {
+            if self.newest_number < at {
                 self.read_again(at)?;
             }
-            let (causes, ticket) = self
-                .with(|replica, now| (replica.pack_causes(&entry.record, &self.newest.1, now), replica.shown_with()))?;
+            let (causes, ticket) = self.with_replica(|replica, now| {
+                (replica.pack_causes(&entry.record, &self.newest_past, now), replica.shown_with())
+            })?;
             entry.causes = causes?;
             // After a crash, this node would use the dots of edits again that were not on its disk.
             Later::new(self.core.reach(ticket)).wait().map_err(SequencerError::unavailable)?;
         }
 
-        if !self.with(|replica, now| replica.let_out(&entry.record, now))? {
+        // The proposal may have been given up meanwhile.
+        if !self.with_replica(|replica, now| replica.let_out(&entry.record, now))? {
             return Ok(());
         }
 
@@ -177,14 +202,14 @@ impl Worker {
         if self.wins == 0 {
             self.yields_until = Instant::now() + PAUSE_MAX.min(YIELD_TRIPS * sent.elapsed());
         }
-        self.take(entry)
+        self.apply(entry)
     }
 
-    /// Takes in a page, and returns the head.
+    /// Reads up to `count` entries from the number `from` on, and applies them. Returns the head.
     fn read(&mut self, from: u64, count: u32) -> Result<u64, SequencerError> {
         let page = self.sequencer.read(self.scope, from, count, ANSWER_WITHIN)?;
         let data = self.core.read(|replica| replica.model_state().data_type());
-        page.entries.iter().try_for_each(|bytes| self.take(Entry::decode(data, bytes, &self.core.limits)?))?;
+        page.entries.iter().try_for_each(|bytes| self.apply(Entry::decode(data, bytes, &self.core.limits)?))?;
         Ok(page.head)
     }
 
@@ -196,12 +221,16 @@ impl Worker {
         }
     }
 
-    fn take(&mut self, entry: Entry<Erased>) -> Result<(), SequencerError> {
-        self.with(|replica, now| replica.take_entry(&entry, now))??;
-        self.newest = (entry.record.own.last, entry.past);
+    /// Hands an entry to the replica, and remembers it as the base for the causes of the next append.
+    fn apply(&mut self, entry: Entry<Erased>) -> Result<(), SequencerError> {
+        self.with_replica(|replica, now| replica.take_entry(&entry, now))??;
+        self.newest_number = entry.record.own.last;
+        self.newest_past = entry.past;
         Ok(())
     }
 
+    /// Deletes the entries that all active replicas have, but for those of the last [`KEPT_DOTS`] dots. It waits until
+    /// an eighth of that has gathered.
     fn trim(&mut self) -> Result<(), SequencerError> {
         let below = self.core.read(AnyReplica::stable_head).saturating_sub(KEPT_DOTS);
         if below < self.trimmed + KEPT_DOTS / 8 {
@@ -212,7 +241,8 @@ impl Worker {
         self.sequencer.trim(self.scope, below, ANSWER_WITHIN)
     }
 
-    fn with<R>(&self, f: impl FnOnce(&mut AnyReplica, Now) -> R) -> Result<R, SequencerError> {
+    /// Runs `f` on the replica. It fails as unavailable once the node has ended.
+    fn with_replica<R>(&self, f: impl FnOnce(&mut AnyReplica, Now) -> R) -> Result<R, SequencerError> {
         self.core.ask(|replica, _, now| f(replica, now)).map_err(SequencerError::unavailable)
     }
 }

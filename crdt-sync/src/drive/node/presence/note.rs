@@ -1,4 +1,6 @@
 //! One message of presence. `PROTOCOL.md` describes its bytes.
+//!
+//! A *run* is one opening of a presence. It repeats its state in *beats*, with growing numbers.
 
 use std::time::Duration;
 
@@ -22,6 +24,8 @@ pub(crate) struct Note {
 }
 
 impl Note {
+    /// Encodes a message as a list of run, number and replica id. If there is a state, it follows, with a silence of 0
+    /// and `is_answer`.
     pub(crate) fn encode(run: &str, number: u64, replica: ReplicaId, state: Option<Value>, is_answer: bool) -> Vec<u8> {
         let replica = format!("{:032x}", u128::from_be_bytes(replica.to_bytes()));
         let shown = state.into_iter().flat_map(|state| [state, Value::Int(0), Value::Bool(is_answer)]);
@@ -33,7 +37,8 @@ impl Note {
         Value::from(run).encode()
     }
 
-    /// Returns `None` for other gossip, such as that of the membership.
+    /// Decodes a message of presence. Returns `None` if it is too long, or is other gossip, such as that of the
+    /// membership.
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         if bytes.len() > 2 * STATE_BYTES_MAX {
             return None;

@@ -1,4 +1,7 @@
-//! Who is present, as one node knows it. Time comes in as an argument.
+//! Tracks who is present, as one node knows it. Time comes in as an argument.
+//!
+//! A *run* is one opening of a presence, with a random name. Each run repeats its state in *beats*, three times within
+//! the timeout, and answers a newcomer early. Whoever is silent for the timeout is forgotten.
 
 #[cfg(test)]
 mod tests;
@@ -76,12 +79,14 @@ impl Room {
         self.due = Steady(0);
     }
 
-    /// If a beat is due, forgets the silent ones and returns what to tell all links.
+    /// Runs a beat if one is due: forgets those who have been silent for too long, and returns the message for all
+    /// links. There is none if this run has neither a state nor news.
     pub(super) fn beat(&mut self, me: ReplicaId, now: Steady) -> Option<Vec<u8>> {
         if now < self.due {
             return None;
         }
 
+        // A beat that comes early without news only answers a newcomer.
         let has_news = std::mem::take(&mut self.has_news);
         let is_answer = !has_news && now < self.repeat_at;
         if !is_answer {
@@ -111,7 +116,8 @@ impl Room {
         is_pause
     }
 
-    /// Takes in a message. Returns whether it is new, so that the other links should get it.
+    /// Applies a message of another run, unless a newer one is known or the room is full. A newcomer brings the next
+    /// beat forward. Returns whether the message is new, so that the other links should get it.
     pub(super) fn hear(&mut self, bytes: &[u8], now: Steady) -> bool {
         let Some(note) = Note::decode(bytes) else { return false };
         if note.run == self.run {
@@ -137,12 +143,14 @@ impl Room {
         true
     }
 
-    /// Forgets the lost replicas, so that the states which a relay has kept count again.
+    /// Handles a new link: announces this run, and forgets the lost replicas, so that the states which a relay has kept
+    /// count again.
     pub(super) fn link_up(&mut self, now: Steady) {
         self.others.retain(|_, other| !other.is_lost);
         self.announce(now);
     }
 
+    /// Schedules a beat soon that is sent even without a state, so that the others notice this run and answer.
     fn announce(&mut self, now: Steady) {
         self.has_news = true;
         self.due = self.due.min(now + PAUSE);
