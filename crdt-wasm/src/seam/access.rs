@@ -1,7 +1,7 @@
 //! Finds the document that a call names, and prepares it for that call.
 //!
 //! A document may have two kinds of unfinished work. [Overwrites](crate::overwrite) are writes to registers that wait
-//! to be applied together. A [draft](crate::draft) holds the edits of a commit, and has borrowed the state of the
+//! to be applied together. A [draft](mod@crate::draft) holds the edits of a commit, and has borrowed the state of the
 //! replica. Each exported function picks the accessor that finishes no more of this work than it must.
 
 use std::cell::RefCell;

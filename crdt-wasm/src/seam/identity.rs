@@ -25,7 +25,7 @@ pub fn replica(doc: u32) -> Vec<u8> {
     bytes(|out| with_draft(doc, |doc| Ok(out.id(doc.replica.id()))))
 }
 
-/// Answers a new id that [encodes](crate::visits) which edits this document has now, or nothing if a random one will
+/// Answers a new id that encodes which edits this document has now, or nothing if a random one will
 /// do.
 #[wasm_bindgen]
 pub fn id_after(doc: u32) -> Vec<u8> {

@@ -1,4 +1,4 @@
-//! The exported functions that report the health of a document, and which of its edits are [confirmed](crate::acks).
+//! The exported functions that report the health of a document, and which of its edits are [confirmed](mod@crate::acks).
 
 use wasm_bindgen::prelude::wasm_bindgen;
 
