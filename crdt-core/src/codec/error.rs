@@ -81,14 +81,14 @@ impl fmt::Display for DecodeErrorKind {
         f.write_str(match self {
             DecodeErrorKind::TooShort => "the bytes end too early",
             DecodeErrorKind::TooLong => "bytes are left over",
-            DecodeErrorKind::NotOurs => "the bytes are not in this format",
+            DecodeErrorKind::NotOurs => "the bytes were not encoded by this library",
             DecodeErrorKind::NewerVersion(version) => {
                 return write!(f, "written in format version {}, which is newer than this reader", u64::from(*version));
             }
             DecodeErrorKind::NewerKind(kind) => {
                 return write!(f, "holds a data type of kind {}, which is newer than this reader", u64::from(*kind));
             }
-            DecodeErrorKind::OtherForm => "the buffer holds something other than was asked for",
+            DecodeErrorKind::OtherForm => "the bytes hold another form, such as a delta in place of a state",
             DecodeErrorKind::OtherKind => "container is of another kind than the type expects",
             DecodeErrorKind::OtherType => "value is of another type than expected",
             DecodeErrorKind::Unknown(code) => return write!(f, "code {} has no meaning here", u64::from(*code)),

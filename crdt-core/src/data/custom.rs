@@ -84,12 +84,12 @@ impl<T: Custom> Element for T {
     /// If the type's own `Serialize` returns an error for this value. Derived implementations never do.
     fn to_value(&self) -> Value {
         self.serialize(spell::Spell { floats_as_text: T::FLOATS_AS_TEXT, marks_structs: false })
-            .expect("a custom element can be written")
+            .expect("the `Serialize` of a `Custom` type must not fail")
     }
 
     fn to_released_value(&self) -> Value {
         self.serialize(spell::Spell { floats_as_text: true, marks_structs: false })
-            .expect("a custom element can be written")
+            .expect("the `Serialize` of a `Custom` type must not fail")
     }
 
     fn from_value(value: Value) -> Option<Self> {

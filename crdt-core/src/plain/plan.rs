@@ -125,7 +125,7 @@ impl Planner {
     /// Here and below: if the data does not fit. Drop the planner then.
     pub fn push(&mut self, now: View<'_>, op: Op) -> Planned {
         if now.is_red && !self.is_commit {
-            return Err(Schema.because("it is red: only a commit edits it"));
+            return Err(Schema.because("this field is red: edit it in a commit"));
         }
         self.close_rows();
         self.patch.writes.push((self.path.clone(), op));
@@ -150,7 +150,9 @@ impl Planner {
         let base = there.map(View::read);
         match step {
             Step::Key(key) => self.plan_key(now, &key, base.as_ref(), next),
-            Step::Item { .. } if there.is_none() => Err(Missing.because("there is no such item")),
+            Step::Item { .. } if there.is_none() => {
+                Err(Missing.because("there is no such item: it may have been removed"))
+            }
             _ => self.plan_child(now, step, there, &base.unwrap_or_default(), next),
         }
     }
@@ -333,7 +335,7 @@ impl Planner {
             self.note_added_row(next, None);
         }
         if !now.shape.shows_key(key) {
-            return Err(BadValue.because("the keys of this map have another type"));
+            return Err(BadValue.because("the key does not fit the key type of this map"));
         }
 
         self.check_size(now, key)?;

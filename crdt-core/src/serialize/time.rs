@@ -17,6 +17,6 @@ impl<'de> Deserialize<'de> for Timestamp {
         let (ms, counter) = Deserialize::deserialize(from)?;
         let stamp = Timestamp::new(ms, counter);
         // What does not fit is cut where a stamp is made; here it is somebody's mistake.
-        if stamp.ms() == ms { Ok(stamp) } else { Err(D::Error::custom("milliseconds above 48 bits")) }
+        if stamp.ms() == ms { Ok(stamp) } else { Err(D::Error::custom("timestamp is above 2^48 - 1 ms")) }
     }
 }

@@ -76,7 +76,7 @@ impl<'a, S: DotStore> Edit<'a, S> {
 
     /// The whole state. Only the cursor that an edit passes to its closure has that.
     pub(crate) fn held(&self) -> &Indexed<S> {
-        self.scope().whole().expect("this needs the cursor that the edit passed to its closure")
+        self.scope().whole().expect("call this on the root cursor of the edit, not on a nested one")
     }
 
     /// Returns the replica that makes this edit.

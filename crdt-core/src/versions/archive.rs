@@ -88,7 +88,7 @@ pub struct ArchiveFull;
 
 impl fmt::Display for ArchiveFull {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("this version and the named ones exceed the limits of the archive")
+        f.write_str("this version and the named ones exceed the limits of the archive: remove one, or raise the limits")
     }
 }
 

@@ -25,20 +25,20 @@ const REFUSED = [
   ["text", "insert", [3, "x"], "OUT_OF_RANGE", "position 3 is beyond the end"],
   ["text", "insert", [0, "\ud800"], "BAD_VALUE", "half a surrogate pair"],
   ["text", "insert", [0, 1], "BAD_VALUE", "not number"],
-  ["text", "delete", [-1, 1], "OUT_OF_RANGE", "-1 is no position"],
+  ["text", "delete", [-1, 1], "OUT_OF_RANGE", "as the position or count, not -1"],
   ["text", "apply", [[{ insert: "a" }, { retain: 5 }, { insert: "b" }]], "OUT_OF_RANGE", "beyond the end"],
   ["text", "anchor", [3, "after"], "OUT_OF_RANGE", "position 3 is beyond the end"],
   ["text", "resolve", [Uint8Array.of(255)], "BAD_BYTES", "damaged"],
   ["list", "insert", [2], "OUT_OF_RANGE", "index 2 is beyond the end of the list: its length is 0"],
   ["list", "remove", [2], "OUT_OF_RANGE", "index 2 is beyond the end"],
-  ["list", "move", [0.5, 0], "OUT_OF_RANGE", "0.5 is no index"],
-  ["list", "get", ["first"], "BAD_VALUE", "no id of an item"],
+  ["list", "move", [0.5, 0], "OUT_OF_RANGE", "as the index, not 0.5"],
+  ["list", "get", ["first"], "BAD_VALUE", 'expected the id of an item, not "first"'],
 ];
 const ONLY_AT_ROOT = [
-  ["up", "increment", [-1], "OUT_OF_RANGE", "-1 is below 0"],
+  ["up", "increment", [-1], "OUT_OF_RANGE", "0 or more, not -1"],
   ["seats", "tryDecrement", [NaN], "OUT_OF_RANGE", "NaN is no safe integer"],
   ["seats", "grant", ["0".repeat(32), 0.5], "OUT_OF_RANGE", "0.5 is no safe integer"],
-  ["seats", "grant", ["Ada", 1], "BAD_VALUE", "no replica id"],
+  ["seats", "grant", ["Ada", 1], "BAD_VALUE", 'replicaId of a document, 32 hex digits, not "Ada"'],
 ];
 
 function refuses(call, code, path, cause) {

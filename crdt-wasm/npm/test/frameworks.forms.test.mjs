@@ -171,5 +171,5 @@ test("useDocument follows another name at once, and tells of bytes that are refu
   await page.render({ documents, documentId: "other" });
   assert.equal(page.text(), "Loading");
   go();
-  await page.shows("CrdtError: these bytes belong to another document");
+  await page.shows("CrdtError: these bytes belong to another document: use the same documentId at both ends");
 });

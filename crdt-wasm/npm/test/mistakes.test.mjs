@@ -15,7 +15,7 @@ for (const [mistake, begins] of [
   [({ cards }) => cards.push({ owner: {} }), "cards[1].owner: the value fails the check"],
   [({ cards }) => cards.push({ title: "a" }, { title: "b" }), "cards: push and insert take one item"],
   [({ cards }) => cards.push(cards.at(0)), "cards[1]: expected a plain object, not a field"],
-  [({ cards }) => cards.insert(Object.create(null)), "cards: an object is no index"],
+  [({ cards }) => cards.insert(Object.create(null)), "cards: expected an integer of 0 or more as the index, not an object"],
   [({ cards }) => cards.assign([], cards.snapshot()), "cards: the second argument must be { base }"],
   [({ cards }) => cards.assign([{ title: 1, more: { a: 1 } }], { base: [{ title: new Date(), more: { a: 1 } }] }), "cards[0].title: value: an instance of Date"],
   [({ notes }) => notes.get("k").update("new", "old"), "notes.k: the second argument"],

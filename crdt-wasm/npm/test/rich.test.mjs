@@ -221,7 +221,7 @@ test("what is refused says why, and changes nothing", () => {
   for (const [call, code, message] of [
     [() => body.insert(4, "x"), "OUT_OF_RANGE", /length is 3/],
     [() => body.insert(1, "x"), "OUT_OF_RANGE", /middle of a character/],
-    [() => body.delete(-1, 1), "OUT_OF_RANGE", /-1 is no position/],
+    [() => body.delete(-1, 1), "OUT_OF_RANGE", /as the position or count, not -1/],
     [() => body.mark(2, 0, "bold"), "OUT_OF_RANGE", /ends before/],
     [() => body.setEmbed(0, { a: 1 }), "OUT_OF_RANGE", /no embed/],
     [() => grid.deleteRows(1), "OUT_OF_RANGE", /fewer than 2 rows/],

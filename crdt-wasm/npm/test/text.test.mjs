@@ -46,7 +46,7 @@ test("a wrong position is refused with a reason, and nothing of the call is done
   refuses(() => body.insert(2, "x"), "OUT_OF_RANGE", /middle of a character/);
   refuses(() => body.delete(0, 2), "OUT_OF_RANGE", /middle of a character/);
   refuses(() => body.apply([{ insert: "new" }, { retain: 9 }, { delete: 1 }]), "OUT_OF_RANGE", /position 13 .* length is 7$/);
-  for (const at of [-1, 1.5, NaN, undefined, "1"]) refuses(() => body.insert(at, "x"), "OUT_OF_RANGE", /no position/);
+  for (const at of [-1, 1.5, NaN, undefined, "1"]) refuses(() => body.insert(at, "x"), "OUT_OF_RANGE", /integer of 0 or more as the position/);
   refuses(() => body.insert(0, "\ud83d"), "BAD_VALUE", /surrogate/);
   refuses(() => body.insert(0, 7), "BAD_VALUE", /not number/);
   refuses(() => body.apply([{ insert: { image: "x" } }]), "BAD_VALUE", /not object/);

@@ -130,7 +130,7 @@ impl<'de> Deserializer<'de> for Read {
             _ => None,
         };
         let read: Option<Vec<_>> = items.into_iter().map(pair).collect();
-        pairs(read.ok_or_else(|| ConvertError::custom("a map is a list of pairs"))?.into_iter(), visitor)
+        pairs(read.ok_or_else(|| ConvertError::custom("expected [key, value] pairs for a map"))?.into_iter(), visitor)
     }
 
     fn deserialize_enum<V: Visitor<'de>>(
@@ -145,7 +145,7 @@ impl<'de> Deserializer<'de> for Read {
                 let only = own_fields(fields).next().map(|(name, content)| Variant { name, content: Some(content) });
                 visitor.visit_enum(only.expect("there is one"))
             }
-            _ => Err(ConvertError::custom("a variant is a name, or a record of one field")),
+            _ => Err(ConvertError::custom("expected a variant: a name, or a record of one field")),
         }
     }
 
@@ -282,7 +282,7 @@ struct Content(Option<Value>);
 
 impl Content {
     fn read(self) -> Result<Read, ConvertError> {
-        self.0.map(Read).ok_or_else(|| ConvertError::custom("the variant has content"))
+        self.0.map(Read).ok_or_else(|| ConvertError::custom("expected a variant with content, not only its name"))
     }
 }
 
@@ -292,7 +292,7 @@ impl<'de> de::VariantAccess<'de> for Content {
     fn unit_variant(self) -> Result<(), ConvertError> {
         match self.0 {
             None => Ok(()),
-            Some(_) => Err(ConvertError::custom("the variant has no content")),
+            Some(_) => Err(ConvertError::custom("expected a unit variant, not one with content")),
         }
     }
 

@@ -178,7 +178,11 @@ impl Planner {
     pub(super) fn checked_value(&self, now: View<'_>, data: &Snapshot) -> Planned<Value> {
         let value = data.to_value();
         self.check_size(now, &value)?;
-        if now.shape.values.takes(&value) { Ok(value) } else { Err(BadValue.because("the value has another type")) }
+        if now.shape.values.takes(&value) {
+            Ok(value)
+        } else {
+            Err(BadValue.because("the value does not fit the type of this field"))
+        }
     }
 
     /// Validates the depth and the size of a key or a value at the current path.

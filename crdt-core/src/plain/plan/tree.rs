@@ -82,7 +82,11 @@ pub(super) fn parse_outlines(data: &Snapshot) -> Planned<Vec<OutlineNode<'_>>> {
             }
 
             if id.is_some_and(|id| !ids.insert(id)) {
-                return Err(placed(BadValue.because("a node is there twice"), top, row));
+                return Err(placed(
+                    BadValue.because("this id is used twice: leave it out to make a copy of the node"),
+                    top,
+                    row,
+                ));
             }
 
             ancestors.truncate(depth + 1);
@@ -211,7 +215,7 @@ impl Planner {
         // Without ids in the base, each node would be there twice afterwards. The small build saves this check, as a
         // page's base is always a snapshot.
         if !cfg!(crdt_small) && base_nodes[TOPS.len()..].iter().any(|node| node.id.is_none()) {
-            return Err(BadValue.because("the nodes of the base need their ids"));
+            return Err(BadValue.because("the nodes of the base need their ids: pass them as they were read"));
         }
 
         let tree = if let Stored::Tree(tree) = now.stored { tree } else { &empty };

@@ -159,7 +159,7 @@ impl Parser {
 fn check_grid(rows: &[Row]) -> Checked<()> {
     let width = rows.first().map_or(0, |row| row.cells.len());
     if width == 0 || rows.iter().any(|row| row.cells.len() != width) {
-        return Err(BadValue.because("a table needs a cell, and equally many in each row"));
+        return Err(BadValue.because("a table needs at least one cell, and equally many in each row"));
     }
     if width > Table::COLUMNS_MAX || width * rows.len() > Table::CELLS_MAX {
         return Err(TooLarge.because("a table has at most 256 columns and 65536 cells"));

@@ -149,7 +149,7 @@ export class Asks {
       const call = ok(ask([steady(), Date.now()]));
       this.#calls.set(call, (ended) => {
         try {
-          if (ended.end === End.Busy) throw new CrdtError("UNAVAILABLE", "too many calls wait for an answer");
+          if (ended.end === End.Busy) throw new CrdtError("UNAVAILABLE", "too many calls wait for an answer: await earlier ones first");
           if (ended.end === End.Closed) throw new CrdtError("STORAGE", "the store failed");
           resolve(take(ended));
         } catch (error) {
@@ -276,7 +276,7 @@ export class Asks {
 
   /** Waits until so many rights are here; false if fewer exist. */
   async rights(counter: BoundedCounter, amount: number, { within }: Within): Promise<boolean> {
-    if (counter.core !== this.core || counter.type.kind !== "boundedCounter") throw new CrdtError("SCHEMA", "not a boundedCounter of this document");
+    if (counter.core !== this.core || counter.type.kind !== "boundedCounter") throw new CrdtError("SCHEMA", "expected a boundedCounter of this document");
     return this.call(
       "fetching rights",
       (now) => counter.ask((doc, handle) => seam.rights(doc, handle, amount, msOf("within", within), ...now)),

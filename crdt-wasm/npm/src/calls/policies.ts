@@ -89,7 +89,7 @@ export class Policies {
    * own.
    */
   of(data: string, { user, session = this.session }: { readonly user?: string; readonly session?: Session } = {}): Governed {
-    if (typeof data !== "string" || !session.isOf?.(this.asks)) throw new CrdtError("BAD_VALUE", "a policy takes a name, and a session of its own document");
+    if (typeof data !== "string" || !session.isOf?.(this.asks)) throw new CrdtError("BAD_VALUE", "expected a string as the name of the data, and a session of the policy's document");
     const stateOf = (operation: "reads" | "writes") => this.#states[deciding(this.#rules, data, operation, user)] as State;
     return {
       read: (options, f) => this.#call(stateOf("reads"), session, options, (call) => read(call, f)),

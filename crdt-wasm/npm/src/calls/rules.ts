@@ -80,20 +80,20 @@ function flawOf(rule: PolicyRule): string | undefined {
   if (typeof rule?.data !== "string" || !/^[^*]*.$/s.test(rule.data)) return "data must be a name, with a * only at its end";
   const { only = "reads", user = "", read, floor, write = "stored", cutOff = "wait", sla, adapt } = rule;
   const unknown = Object.keys(rule).find((key) => !KEYS.includes(key));
-  if (unknown) return `the key ${unknown} is unknown`;
+  if (unknown) return `the key ${unknown} is unknown: expected one of ${KEYS.join(", ")}`;
   if (!isOneOf(only, ...OPERATIONS) || typeof user !== "string") return "only must be reads or writes, and user a string";
-  if (!isOneOf(write, "stored", "majority", "all", "active", "commit") && !(Number.isSafeInteger(write) && Number(write) > 0)) return "this kind of write is unknown";
+  if (!isOneOf(write, "stored", "majority", "all", "active", "commit") && !(Number.isSafeInteger(write) && Number(write) > 0)) return "write must be stored, majority, all, active, commit or an integer above 0";
   if (!isOneOf(cutOff, "wait", "answer", "refuse")) return "cutOff must be wait, answer or refuse";
   if (!Array.isArray(read) || read.length < 1 || read.length > LEVELS_MAX) return `read must list 1 to ${LEVELS_MAX} levels`;
-  if (![...read, floor ?? []].flatMap(partsOf).every(isPart)) return "a level is unknown";
+  if (![...read, floor ?? []].flatMap(partsOf).every(isPart)) return `a level is unknown: expected eventual, session, ${ASKING.join(", ")} or { bounded: ms }`;
   const needs = read.map(needOf);
-  if (!needs.every((need) => includes(need, needOf(floor ?? [])))) return "a level does not include the floor";
-  if (needs.some((need, at) => needs.slice(0, at).some((before) => includes(need, before)))) return "a fallback is no weaker than a level before it";
-  if (cutOff === "answer" && (write === "commit" || needs.slice(-1).some(asksOthers))) return "it can't answer when it is cut off, as it needs others";
+  if (!needs.every((need) => includes(need, needOf(floor ?? [])))) return "each level in read must include the floor";
+  if (needs.some((need, at) => needs.slice(0, at).some((before) => includes(need, before)))) return "each fallback in read must be weaker than the levels before it";
+  if (cutOff === "answer" && (write === "commit" || needs.slice(-1).some(asksOthers))) return 'cutOff "answer" needs a write other than commit, and eventual or session as the last level in read';
   if (adapt && !(adapt.below < adapt.above && Number.isFinite(adapt.above - adapt.below) && adapt.dwell > 0 && floor && needs.length > 1)) {
     return "adapt needs below < above, a dwell, a fallback and a floor";
   }
-  return sla && !(sla.within > 0 && sla.percent > 0 && sla.percent <= 100) ? "an sla needs a time, and a percentage above 0" : undefined;
+  return sla && !(sla.within > 0 && sla.percent > 0 && sla.percent <= 100) ? "sla needs within above 0, and percent above 0 and at most 100" : undefined;
 }
 
 /** @internal */
@@ -104,13 +104,13 @@ export function checkRules(rules: readonly PolicyRule[]): void {
     const flaw = flawOf(rule);
     if (flaw) throw refusal(at, flaw);
     const last = Math.max(...(rule.only ? [rule.only] : OPERATIONS).map((one) => deciding(rules, rule.data, one, rule.user)));
-    if (last < at) throw refusal(at, `rule ${last + 1} comes first, and takes all of its calls`);
+    if (last < at) throw refusal(at, `rule ${last + 1} comes first, and takes all of its calls: put this one before it`);
   }
   if (OPERATIONS.some((one) => deciding(rules, "*", one) < 0)) throw new CrdtError("BAD_VALUE", 'some calls match no rule: add a last one for data "*"');
   for (const { data } of rules) {
     const forAnyUser = (operation: Operation) => rules.map(({ user }) => deciding(rules, data, operation, user));
     const reader = forAnyUser("reads").find((at) => rules[at]?.read.flat().includes("linearizable"));
     const editor = forAnyUser("writes").find((at) => rules[at]?.write !== "commit");
-    if (reader !== undefined && editor !== undefined) throw refusal(reader, `it reads linearizably what rule ${editor + 1} writes without commits`);
+    if (reader !== undefined && editor !== undefined) throw refusal(reader, `it reads linearizably what rule ${editor + 1} writes without commits: give that rule write: "commit"`);
   }
 }

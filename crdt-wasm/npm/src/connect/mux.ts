@@ -44,7 +44,7 @@ export class Mux {
     socket.onmessage = ({ data }: { data: unknown }) => {
       this.#heardMs = steady();
       this.#watchdog.heard();
-      if (!this.#receive(data)) this.end(1_002, new Error("the server has broken the rules of crdt.mux.v1"));
+      if (!this.#receive(data)) this.end(1_002, new Error("the server sent a message that is invalid in crdt.mux.v1"));
       if (this.#heardMs - this.#toldMs < ALIVE_MS) return;
       this.#toldMs = this.#heardMs;
       for (const channel of this.#channels.values()) channel.onalive();

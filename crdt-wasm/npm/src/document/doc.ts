@@ -19,6 +19,7 @@ import type { Notice } from "./notice.js";
 import { openPresence, type Presence, type PresenceOptions } from "./presence.js";
 import { DocRuntime } from "./runtime.js";
 import { type AssignOptions, checkSchema, type Data, type Root, type Schema, type Snapshot } from "../fields/schema.js";
+import { foundOf } from "../fields/spot.js";
 import { Policies } from "../calls/policies.js";
 import type { PolicyRule } from "../calls/rules.js";
 import { Session } from "../calls/session.js";
@@ -503,7 +504,7 @@ const since = (version: Uint8Array) => (doc: number) => seam.delta_since(doc, as
 
 function asBytes(bytes: unknown): Uint8Array {
   if (isBytes(bytes)) return bytes;
-  throw new CrdtError("BAD_BYTES", "not a Uint8Array");
+  throw new CrdtError("BAD_BYTES", `expected a Uint8Array, not ${foundOf(bytes)}`);
 }
 
 /** Options that {@link createDoc} and {@link openDoc} share. */

@@ -99,7 +99,7 @@ const FRAME_BYTES_MAX = 1 << 20;
 const BROKEN = new Uint8Array();
 
 const REASONS: Record<Misfit, string> = {
-  [Misfit.Version]: "other version",
+  [Misfit.Version]: "other version of the protocol: update the older end",
   [Misfit.Schema]: "other schema",
   [Misfit.Mode]: "other delivery mode",
   [Misfit.IdInUse]: "replica id in use",
@@ -123,7 +123,7 @@ export class Links {
 
   constructor(readonly inside: DocRuntime) {
     // Each copy numbers its documents, so this one would link another document.
-    if (!(inside.machine instanceof WasmDoc)) throw new CrdtError("BAD_VALUE", "this document is from another copy of crdt-wasm");
+    if (!(inside.machine instanceof WasmDoc)) throw new CrdtError("BAD_VALUE", "this document is from another copy of crdt-wasm: install and bundle only one");
     this.machine = inside.machine;
     inside.calls.asks.shareWithTabs(this);
     inside.calls.acks.shareWithTabs(this);

@@ -258,7 +258,10 @@ export class DocRuntime implements Outputs {
       case Happened.StoreFailed:
         break;
       default:
-        throw new CrdtError("BAD_BYTES", `an event of unknown kind ${what}`);
+        throw new CrdtError(
+          "BAD_BYTES",
+          `an event of unknown kind ${what}: use the wasm and the scripts of one version`,
+        );
     }
     this.identity.takeLent();
     this.status?.update();
@@ -382,7 +385,10 @@ function votersOf({ voters, keepFresh }: VoterOptions): Uint8Array {
     // Rust prints ids with hyphens.
     const id = String(voter).replaceAll("-", "");
     if (!/^[0-9a-f]{32}$/.test(id))
-      throw new CrdtError("BAD_VALUE", "voters are given by their replicaId, 32 hex digits each");
+      throw new CrdtError(
+        "BAD_VALUE",
+        `the option voters takes a replicaId of 32 hex digits each, not "${String(voter)}"`,
+      );
     to.raw(unhex(id));
   }
   return to.done();

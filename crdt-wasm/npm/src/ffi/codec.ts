@@ -57,7 +57,7 @@ export class DeltaCodec {
     const held = this.#held;
     if (!held) throw new CrdtError("DISPOSED", "the codec was disposed");
     if (held.instance !== currentInstance()) throw new CrdtError("POISONED", "crdt-wasm crashed: both ends need a new codec");
-    if (!isBytes(bytes)) throw new CrdtError("BAD_BYTES", "not a Uint8Array");
+    if (!isBytes(bytes)) throw new CrdtError("BAD_BYTES", "expected a Uint8Array: wrap an ArrayBuffer in one");
     checkTotal(bytes.length);
     return seam.codec_run(held.codec, bytes, unpacks);
   }

@@ -33,7 +33,7 @@ const MESSAGES: Partial<Record<CrdtErrorCode, string>> = {
   OUT_OF_RANGE: "a number is negative, too large, or not an integer",
   SCHEMA: "field type not allowed here",
   UNAUTHORIZED: "the commit is forbidden: this client may only read at its server",
-  WRONG_DOCUMENT: "these bytes belong to another document",
+  WRONG_DOCUMENT: "these bytes belong to another document: use the same documentId at both ends",
   ASYNC_EDIT: "the function of a commit may only read and edit fields",
   UNAVAILABLE: "too many edits wait for the store, the window is full, or commits are stopped",
   STORAGE: "the store failed",

@@ -40,7 +40,7 @@ abstract class Counting extends Base<number | bigint> {
   positive(by: number): number {
     // Not `by` itself: `grant` and `tryDecrement` take what converts to an integer.
     this.#checkInteger(Number(by));
-    if (by < 0) throw this.refusal("OUT_OF_RANGE", `${by} is below 0`);
+    if (by < 0) throw this.refusal("OUT_OF_RANGE", `expected an amount of 0 or more, not ${by}`);
     return by;
   }
 
@@ -133,7 +133,7 @@ export class BoundedCounter extends Counting {
    */
   grant(replicaId: string, amount: number): boolean {
     const to = unhex(replicaId);
-    if (to.length !== 16) throw this.refusal("BAD_VALUE", `"${replicaId}" is no replica id`);
+    if (to.length !== 16) throw this.refusal("BAD_VALUE", `expected the replicaId of a document, 32 hex digits, not "${replicaId}"`);
     return this.#use(this.positive(amount), () => this.edit((doc, handle) => seam.grant(doc, handle, to, amount)));
   }
 }

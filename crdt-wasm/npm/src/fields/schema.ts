@@ -208,16 +208,16 @@ const TAKEN = ["path", "snapshot", "subscribe"];
 /** Refuses a schema that no document could keep. */
 export function checkSchema(schema: Schema, inMap = false, depth = 0): void {
   const wrong = (what: string) => new CrdtError("SCHEMA", what);
-  if (depth > DEPTH_MAX) throw wrong(`nested deeper than ${DEPTH_MAX}`);
-  if (typeof schema !== "object" || schema === null) throw wrong("a schema is an object of field types");
+  if (depth > DEPTH_MAX) throw wrong(`the schema is nested deeper than ${DEPTH_MAX} levels, or contains itself`);
+  if (typeof schema !== "object" || schema === null) throw wrong("a schema is an object of field types, such as { title: t.text() }");
   const keys = new Set<string>();
   for (const [name, field] of Object.entries(schema)) {
     if (depth > 0 && TAKEN.includes(name)) {
       throw wrong(`"${name}" is reserved in structs: rename the field, with { key: "${name}" }`);
     }
-    if (typeof field?.kind !== "string" || !(field.kind in KINDS)) throw wrong(`"${name}" is no field type`);
+    if (typeof field?.kind !== "string" || !(field.kind in KINDS)) throw wrong(`"${name}": expected a field type, such as t.text() or t.struct({ … })`);
     const { key = name } = field;
-    if (keys.has(key)) throw wrong(`two fields are stored as "${key}"`);
+    if (keys.has(key)) throw wrong(`two fields are stored as "${key}": give "${name}" another key`);
     keys.add(key);
     checkType(name, field, inMap, depth);
   }
@@ -225,18 +225,18 @@ export function checkSchema(schema: Schema, inMap = false, depth = 0): void {
 
 function checkType(name: string, field: AnyType, inMap: boolean, depth: number): void {
   if (inMap && !(REMOVABLE as readonly string[]).includes(field.kind)) {
-    throw new CrdtError("SCHEMA", `"${name}": ${field.kind} cannot be used in a map, list or tree`);
+    throw new CrdtError("SCHEMA", `"${name}": ${field.kind} cannot be used in a map, list or tree: use counter, orSet, ewFlag or map there`);
   }
   if (field.red && inMap) throw new CrdtError("SCHEMA", `"${name}": red cannot be used in a map or list: make all of that red, or use a growMap`);
   if (field.red && hasKind(field, ["boundedCounter"])) throw new CrdtError("SCHEMA", `"${name}": a boundedCounter cannot be red`);
-  if (!["text", "number", undefined].includes(field.keys)) throw new CrdtError("SCHEMA", `"${name}": keys are "text" or "number"`);
+  if (!["text", "number", undefined].includes(field.keys)) throw new CrdtError("SCHEMA", `"${name}": the option keys must be "text" or "number"`);
   if (field.fields) checkSchema(field.fields, inMap, depth + 1);
   const hasItems = field.kind === "list" || field.kind === "tree";
   if (hasItems && field.item?.fields && "id" in field.item.fields) {
     throw new CrdtError("SCHEMA", `"${name}": "id" is reserved in items of ${field.kind}s: rename the field, with { key: "id" }`);
   }
   if (field.idKey !== undefined && field.item?.fields && !Object.hasOwn(field.item.fields, field.idKey)) {
-    throw new CrdtError("SCHEMA", `"${name}": the idKey "${field.idKey}" is no field of the items`);
+    throw new CrdtError("SCHEMA", `"${name}": the idKey "${field.idKey}" must name a field of the items`);
   }
   if ((field.item || field.whole || field.kind === "tree") && typeof field.item?.kind !== "string") {
     throw new CrdtError("SCHEMA", `"${name}": its items need a field type, such as t.struct({ … })`);

@@ -116,7 +116,7 @@ export class TextField extends Base<string> {
    * @throws `BAD_BYTES` if the bytes are not an anchor.
    */
   resolve(anchor: Uint8Array): number {
-    if (!isBytes(anchor)) throw this.refusal("BAD_BYTES", "not a Uint8Array");
+    if (!isBytes(anchor)) throw this.refusal("BAD_BYTES", "expected the Uint8Array that anchor returns");
     return this.ask((doc, handle) => seam.resolve(doc, handle, anchor));
   }
 
@@ -219,7 +219,7 @@ export class TextField extends Base<string> {
   }
 }
 
-const noPosition = (at: number) => `${at} is no position in a text`;
+const noPosition = (at: number) => `expected an integer of 0 or more as the position or count, not ${at}`;
 
 /** What was wrong with the positions in a text of this length. */
 function misplaced(pieces: readonly Piece[], length: number): string {

@@ -292,7 +292,7 @@ class Base {
       this.#cuts.add(cut);
       transaction.onabort = () => {
         this.#cuts.delete(cut);
-        reject(why ?? transaction.error ?? new Error("the transaction was given up"));
+        reject(why ?? transaction.error ?? new Error("IndexedDB aborted the transaction"));
       };
       const request = work((name) => transaction.objectStore(name), abort, () => transaction.commit());
       transaction.oncomplete = () => {

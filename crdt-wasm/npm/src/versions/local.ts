@@ -41,8 +41,8 @@ const DAY_MS = 86_400_000;
  */
 export async function openVersions<S extends Schema>(doc: Doc<S>, { store, keep = {} }: VersionsOptions): Promise<Versions<S>> {
   const { count = 100, days = Infinity, bytes = 20e6 } = keep;
-  if (typeof store?.open !== "function") throw new CrdtError("BAD_VALUE", "openVersions needs a store");
-  if (!(count >= 1 && days > 0 && bytes > 0 && bytes <= 200e6)) throw new CrdtError("OUT_OF_RANGE", "count, days and bytes must be above 0, and bytes at most 200 MB");
+  if (typeof store?.open !== "function") throw new CrdtError("BAD_VALUE", "openVersions needs the option store, such as indexedDb()");
+  if (!(count >= 1 && days > 0 && bytes > 0 && bytes <= 200e6)) throw new CrdtError("OUT_OF_RANGE", "in the option keep, count, days and bytes must be above 0, and bytes at most 200 MB");
   const limits = new Writer(24);
   for (const limit of [count, days * DAY_MS, bytes]) limits.float(limit);
   const versions = new Versions(doc, new InStore(doc, store, limits.done()));

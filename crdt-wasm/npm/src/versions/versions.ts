@@ -170,7 +170,7 @@ keepUnwrapped(Versions.prototype, "Versions");
 
 function checked(id: number): number {
   if (Number.isSafeInteger(id)) return id;
-  throw new CrdtError("BAD_VALUE", "the id of a version is a whole number");
+  throw new CrdtError("BAD_VALUE", "expected the id of a version, an integer such as version.id");
 }
 
 /** @internal Rust refuses with a code alone. This adds the cause. */

@@ -245,7 +245,7 @@ test("so does the package", (context) => {
   for (const [what, data] of Object.entries({ ...BROKEN, "a long message": packet(PART, 1, Buffer.alloc(2 << 20)) })) {
     const { sockets, hubs, say } = played(context, 1);
     say(data);
-    assert.ok(sockets[0].isClosed && /broken the rules/.test(hubs[0].status.cause), what);
+    assert.ok(sockets[0].isClosed && /invalid in crdt\.mux\.v1/.test(hubs[0].status.cause), what);
   }
 });
 

@@ -71,7 +71,7 @@ export class Renderer {
 
   private constructor(schema: Schema) {
     const paragraph = paragraphOf(schema);
-    if (!paragraph) throw new CrdtError("SCHEMA", "the editor's schema needs a text block");
+    if (!paragraph) throw new CrdtError("SCHEMA", "the editor's schema needs a text block, such as paragraph");
     [this.#schema, this.#textblocks] = [schema, [paragraph, ...typesOf(schema).filter((type) => type.isTextblock)]];
     this.#idAttrs = idAttrsOf(schema);
   }

@@ -66,7 +66,7 @@ function rowsOf(at: Spot, top: TreeTop, children: unknown, ids: Set<unknown>): R
     const [id, data] = [parts.get("id"), parts.get("data")];
     for (const name of parts.keys()) if (!["id", "data", "children"].includes(name as string)) throw here.refusal(`a node has id, data and children, not ${name}`);
     if (id !== undefined && typeof id !== "string") throw here.expected("a string as the id", id);
-    if (ids.has(id)) throw here.refusal("a node is there twice");
+    if (ids.has(id)) throw here.refusal("this id is used twice: leave it out to make a copy of the node");
     if (id !== undefined) ids.add(id);
     const row: Row = { at: here.shownAs(() => [...here.shownPath, "data"]), id: id && at.core.moves.reduce(movedId, id), depth: open.add(level.given).size - 1 };
     if (data !== undefined || (parts.has("data") && at.type.item?.kind === "lwwRegister")) row.data = data;

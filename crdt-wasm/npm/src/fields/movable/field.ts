@@ -85,7 +85,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   create(parent: TreeParent, data: NonNullable<Plain<F>>, index?: number): Item<F>;
   create(parent: TreeParent, fill?: unknown, index = this.#count(parent)): Item<F> {
     if (typeof index !== "number") throw this.refusal("BAD_VALUE", "create takes a parent, then the data, then an index");
-    if (parent === "strays") throw this.refusal("OUT_OF_RANGE", '"strays" is no parent that takes nodes');
+    if (parent === "strays") throw this.refusal("OUT_OF_RANGE", 'expected "root", "bin" or the id of a node as the parent, not "strays"');
     return this.core.step(() => {
       const data = typeof fill === "function" || fill === undefined || fill === null ? undefined : new ItemData(this, index, fill);
       const counter = data?.addAsRow(this.#bytes(parent), index);
@@ -162,7 +162,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   #change(action: TreeAction, node: string, parent = "root", index = 0): string | undefined {
     const why = () => {
       if (action === TreeAction.Move && !this.has(node)) return `the node ${node} is not in the tree`;
-      if (parent !== "root" && parent !== "bin" && !this.has(parent)) return `${brief(parent)} is no parent that takes nodes: it may have been removed`;
+      if (parent !== "root" && parent !== "bin" && !this.has(parent)) return `expected "root", "bin" or the id of a node as the parent, not "${brief(parent)}": it may have been removed`;
       if (action === TreeAction.Move && !this.canMove(node, parent)) return "a node cannot be moved below itself";
       return `${brief(index)} is no index there: the parent has ${this.#count(parent)} children`;
     };
@@ -238,7 +238,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
 
   /** @internal */
   override bytesOf(id: string): Uint8Array {
-    if (!this.#isId(id)) throw this.refusal("BAD_VALUE", `"${brief(id)}" is no id of a node`);
+    if (!this.#isId(id)) throw this.refusal("BAD_VALUE", `expected the id of a node, not "${brief(id)}"`);
     return bytesOfId(id);
   }
 

@@ -95,7 +95,7 @@ function checkedRows(at: Spot, data: unknown, depth: number): TableRow[] {
   if (depth >= NESTING_MAX) throw at.refusal(`tables nest at most ${NESTING_MAX} deep`);
   const rows = at.array(data).map((row, index) => partsOf(at.below(index), row, "attrs", "cells"));
   const width = at.below(0).below("cells").array(rows[0]?.parts.get("cells")).length;
-  if (width === 0) throw at.refusal("a table needs a cell");
+  if (width === 0) throw at.refusal("a table needs at least one row and one column");
   if (width > COLUMNS_MAX || width * rows.length > CELLS_MAX) throw at.refusal(TABLE_LIMITS, "TOO_LARGE");
   // For each column, the first row that no cell covers yet.
   const free = Array.from({ length: width }, () => 0);

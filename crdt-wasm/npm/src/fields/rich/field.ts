@@ -97,7 +97,7 @@ export class RichTextField extends Base<readonly Block[]> {
 
   /** Inserts an embed that is a table with empty cells. @throws `TOO_LARGE` above 256 columns or 65,536 cells. */
   insertTable(at: number, rows: number, columns: number): RichTable {
-    if (position(this, rows) * position(this, columns) === 0) throw this.refusal("OUT_OF_RANGE", "a table needs a cell");
+    if (position(this, rows) * position(this, columns) === 0) throw this.refusal("OUT_OF_RANGE", "a table needs at least one row and one column");
     return new RichTable(this, this.core.step(() => this.#stored.insertTable(this.#flow, position(this, at), rows, columns)));
   }
 
@@ -118,7 +118,7 @@ export class RichTextField extends Base<readonly Block[]> {
 
   /** Returns the current position of an {@link anchor}. @throws `BAD_BYTES` if the bytes are not an anchor. */
   resolve(anchor: Uint8Array): number {
-    if (!isBytes(anchor) || anchor.length > ANCHOR_BYTES_MAX) throw this.refusal("BAD_BYTES", "not the Uint8Array of an anchor");
+    if (!isBytes(anchor) || anchor.length > ANCHOR_BYTES_MAX) throw this.refusal("BAD_BYTES", "expected the Uint8Array that anchor returns");
     return this.#stored.ask(RichQuestion.Resolve, this.#flow, 0, 0, anchor).u32();
   }
 
@@ -258,5 +258,5 @@ const ANCHOR_BYTES_MAX = 1 << 17;
 
 function position(field: RichTextField, at: number): number {
   if (Number.isInteger(at) && at >= 0 && at <= END) return at;
-  throw field.refusal("OUT_OF_RANGE", `${String(at)} is no position or count`);
+  throw field.refusal("OUT_OF_RANGE", `expected an integer of 0 or more as the position or count, not ${String(at)}`);
 }
