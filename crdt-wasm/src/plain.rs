@@ -190,7 +190,8 @@ pub(crate) fn steps_of(root: View<'_>, names: &Snapshot) -> Result<Vec<Step>, Co
 
 /// Sets or removes the value at some keys and indexes of JSON.
 fn set_in(planner: &mut Planner, now: View<'_>, names: &[Snapshot], next: &Snapshot) -> Result<(), PlainError> {
-    let missing = PlainErrorKind::Missing.because("there is no such place");
+    let missing =
+        PlainErrorKind::Missing.because("missing parent or index: set the parent first, and leave no gap in an array");
     let Some((name, rest)) = names.split_first().map(|(name, rest)| (name.to_value(), rest)) else {
         return Err(missing);
     };

@@ -14,11 +14,11 @@ const open = (initial) => createDoc({ schema, documentId: "d", initial });
 
 /** The field, the call, its arguments, the code, and the cause. */
 const REFUSED = [
-  ["n", "increment", [0.5], "OUT_OF_RANGE", "0.5 is no safe integer"],
-  ["one", "set", [{ task: { dueAt: NaN } }], "BAD_VALUE", "value.task.dueAt: NaN"],
+  ["n", "increment", [0.5], "OUT_OF_RANGE", "expected a safe integer, not the number 0.5"],
+  ["one", "set", [{ task: { dueAt: NaN } }], "BAD_VALUE", "value.task.dueAt: expected a finite number, not NaN"],
   ["one", "set", [{ photo: new Uint8Array(1 << 20) }], "TOO_LARGE", "value.photo: a value of"],
   ["many", "set", [[1, new Date(0)]], "BAD_VALUE", "value[1]: an instance of Date"],
-  ...["add", "has", "delete"].map((call) => ["set", call, [{ "a b": [undefined] }], "BAD_VALUE", 'value["a b"][0]: undefined']),
+  ...["add", "has", "delete"].map((call) => ["set", call, [{ "a b": [undefined] }], "BAD_VALUE", 'value["a b"][0]: expected plain data or null, not undefined']),
   ["names", "set", ["k", 2n ** 200n], "OUT_OF_RANGE", "value: an integer of more than 128 bits"],
   ...["set", "has", "delete"].map((call) => ["names", call, ["\ud800", 1], "BAD_VALUE", "key: text with half"]),
   ...["get", "has", "delete"].map((call) => ["map", call, [1], "BAD_VALUE", "not number"]),
@@ -36,8 +36,8 @@ const REFUSED = [
 ];
 const ONLY_AT_ROOT = [
   ["up", "increment", [-1], "OUT_OF_RANGE", "0 or more, not -1"],
-  ["seats", "tryDecrement", [NaN], "OUT_OF_RANGE", "NaN is no safe integer"],
-  ["seats", "grant", ["0".repeat(32), 0.5], "OUT_OF_RANGE", "0.5 is no safe integer"],
+  ["seats", "tryDecrement", [NaN], "OUT_OF_RANGE", "expected a safe integer, not the number NaN"],
+  ["seats", "grant", ["0".repeat(32), 0.5], "OUT_OF_RANGE", "expected a safe integer, not the number 0.5"],
   ["seats", "grant", ["Ada", 1], "BAD_VALUE", 'replicaId of a document, 32 hex digits, not "Ada"'],
 ];
 

@@ -78,7 +78,7 @@ function bad(what: string): CrdtError {
 /** @throws `BAD_VALUE` for half a surrogate pair. */
 export function checkText(text: string): string {
   // Different halves would all be written as the same replacement character.
-  if (/\p{Surrogate}/u.test(text)) throw bad("text with half a surrogate pair");
+  if (/\p{Surrogate}/u.test(text)) throw bad("text with half a surrogate pair: cut strings between whole characters");
   return text;
 }
 
@@ -134,10 +134,10 @@ export function writeValue(value: Value, to: Writer, way: Way): void {
       return writeText(value, to);
     case "number":
       if (Number.isSafeInteger(value)) return writeInt(value + 0, to);
-      if (!Number.isFinite(value)) throw bad(`${value} is no value`);
+      if (!Number.isFinite(value)) throw bad(`expected a finite number, not ${value}`);
       return writeFloat(value, to);
     case "bigint":
-      if (value >= INT_MAX || value < -INT_MAX) throw new CrdtError("OUT_OF_RANGE", "an integer of more than 128 bits");
+      if (value >= INT_MAX || value < -INT_MAX) throw new CrdtError("OUT_OF_RANGE", "an integer of more than 128 bits: store it as a string");
       return writeInt(narrow(value), to);
     case "boolean":
       return to.byte(value ? Tag.True : Tag.False);
@@ -145,7 +145,7 @@ export function writeValue(value: Value, to: Writer, way: Way): void {
       if (value === null) return to.byte(Tag.Null);
       return writeObject(value, to, way);
     default:
-      throw bad(`${typeof value} is no value`);
+      throw bad(`expected plain data or null, not ${typeof value}`);
   }
 }
 
@@ -169,7 +169,7 @@ function writeObject(value: Exclude<Value & object, null>, to: Writer, way: Way)
   const prototype: unknown = Object.getPrototypeOf(value);
   // A plain object of another window has another prototype, of which nothing is above.
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
-    throw bad(`an instance of ${value.constructor?.name || "a class"} is no value: turn it into plain data`);
+    throw bad(`an instance of ${value.constructor?.name || "a class"} cannot be stored: turn it into plain data`);
   }
   const fields = Object.entries(value).filter(([, field]) => field !== undefined).sort(([left], [right]) => byCodePoint(left, right));
   to.byte(Tag.Record);

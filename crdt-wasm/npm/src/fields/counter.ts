@@ -45,7 +45,7 @@ abstract class Counting extends Base<number | bigint> {
   }
 
   #checkInteger(by: number): void {
-    if (!Number.isSafeInteger(by)) throw this.refusal("OUT_OF_RANGE", `the ${typeof by} ${by} is no safe integer`);
+    if (!Number.isSafeInteger(by)) throw this.refusal("OUT_OF_RANGE", `expected a safe integer, not the ${typeof by} ${by}`);
   }
 }
 

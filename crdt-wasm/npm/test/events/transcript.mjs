@@ -8,6 +8,23 @@ export const CHANNELS = ["events", "values", "bytes", "messages"];
 const CREATORS = new Set(["push", "insert", "create", "set"]);
 const SPELLED_LENGTH_MAX = 300;
 
+/**
+ * The messages that are worded differently than in 2fc81441, each with its text there. The path and the refused value are still
+ * compared.
+ */
+const REWORDED = [
+  [/expected (?:a finite number|plain data or null), not (\S+)$/, "$1 is no value"],
+  [/(an instance of \w+) cannot be stored:/, "$1 is no value:"],
+  [/(half a surrogate pair): cut strings between whole characters$/, "$1"],
+  [/(more than 128 bits): store it as a string$/, "$1"],
+  [/expected a safe integer, not (the \w+ \S+)$/, "$1 is no safe integer"],
+  [/index (\S+) is out of range: the parent/, "$1 is no index there: the parent"],
+  [/expected data in the form of a snapshot, not undefined$/, "undefined is no data"],
+  [/missing parent or index: set the parent first, and leave no gap in an array$/, "there is no such place"],
+];
+
+const asRecorded = (message) => REWORDED.reduce((text, [present, recorded]) => text.replace(present, recorded), message);
+
 export const hashOf = (data) => createHash("sha256").update(data).digest("hex").slice(0, 8);
 
 /** The short hash of each channel. */
@@ -98,7 +115,7 @@ export class Transcript {
       if (!error.code || error.code === "POISONED") this.fault(error.stack);
       this.count(`error ${error.code}`);
       this.note("values", nth, method, { error: error.name, code: error.code });
-      this.step.messages.push(JSON.stringify([nth, method, error.message]));
+      this.step.messages.push(JSON.stringify([nth, method, asRecorded(error.message)]));
       return undefined;
     } finally {
       this.#depth -= 1;

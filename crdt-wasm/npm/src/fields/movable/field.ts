@@ -164,7 +164,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
       if (action === TreeAction.Move && !this.has(node)) return `the node ${node} is not in the tree`;
       if (parent !== "root" && parent !== "bin" && !this.has(parent)) return `expected "root", "bin" or the id of a node as the parent, not "${brief(parent)}": it may have been removed`;
       if (action === TreeAction.Move && !this.canMove(node, parent)) return "a node cannot be moved below itself";
-      return `${brief(index)} is no index there: the parent has ${this.#count(parent)} children`;
+      return `index ${brief(index)} is out of range: the parent has ${this.#count(parent)} children`;
     };
     if (typeof index !== "number" || index !== index >>> 0) throw this.refusal("OUT_OF_RANGE", why());
     const answer = this.change((doc, handle) => seam.tree_edit(doc, handle, action, this.#bytes(node), this.#bytes(parent), index), why);

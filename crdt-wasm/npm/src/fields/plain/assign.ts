@@ -33,7 +33,7 @@ export function assign(field: Base<unknown>, data: unknown, options: AssignOptio
       if (isPlainObject(options) && "base" in options) reportDropped(field, data, options.base);
       throw at.refusal(why, "OUT_OF_RANGE");
     }
-    if (data === undefined && at.type.kind !== "lwwRegister") throw at.refusal("undefined is no data");
+    if (data === undefined && at.type.kind !== "lwwRegister") throw at.refusal("expected data in the form of a snapshot, not undefined");
     // A base that is passed bare would be ignored, and the data would take back what others did.
     if (!isPlainObject(options) || Object.keys(options).some((name) => name !== "base")) throw at.refusal("the second argument must be { base }");
     // An empty register has the snapshot `undefined`. For other fields, that means no base.
