@@ -1,4 +1,6 @@
 // The bytes that the application takes out of a document: on request, and through `onDelta`.
+//
+// Bytes leave only once their edits are stored. A ticket numbers a write to the store, and is durable once that is confirmed.
 import type { Bytes } from "../base/bytes.js";
 import type { Deferred } from "../base/deferred.js";
 import { steady } from "../base/host.js";
@@ -7,6 +9,7 @@ import type { Core } from "../fields/core.js";
 import { bytesOf, ok, seam } from "../ffi/wasm.js";
 import type { PendingWrites } from "./writes.js";
 
+/** Edits that were left out of the deltas, and that a substitute still has to bring to the listeners. */
 interface Owed {
   /** The version before the first of the edits, if it is known. */
   readonly since?: Bytes | undefined;
@@ -27,11 +30,15 @@ export class DeltaExport {
   #substitute: [bytes: Bytes, ticket: number, origin: unknown] | undefined;
   /** Whether the edits that are not passed on yet have several origins. A substitute for one of them holds the later ones, too. */
   #isMixed = false;
+  /** Whether `sendOwed` has run since the latest edit. */
   #isPolled = true;
+  /** The ticket of the latest edit. */
   #ticket = 0;
 
   constructor(core: Core, writes: PendingWrites, deferred: Deferred) {
-    [this.#core, this.#writes, this.#deferred] = [core, writes, deferred];
+    this.#core = core;
+    this.#writes = writes;
+    this.#deferred = deferred;
   }
 
   get hasListeners(): boolean {
@@ -67,17 +74,20 @@ export class DeltaExport {
     return [bytesOf(encode(doc)).slice(), ticket];
   }
 
-  /** The same, once the bytes are stored. */
+  /** Like `take`, but resolves once the bytes are stored. */
   async takeStored(what: string, encode: (doc: number) => Bytes): Promise<Bytes> {
     const [bytes, ticket] = this.take(what, encode);
     await this.#writes.reach(ticket);
     return bytes;
   }
 
+  /** Records the origin and the ticket of a local edit, and whether earlier edits of another origin still wait. */
   edited(origin: unknown, ticket = this.#ticket): void {
     const isAlone = this.#isPolled && this.#writes.isDurable(this.#ticket) && !this.#owed;
     this.#isMixed = !isAlone && (this.#isMixed || origin !== this.origin);
-    [this.origin, this.#ticket, this.#isPolled] = [origin, ticket, false];
+    this.origin = origin;
+    this.#ticket = ticket;
+    this.#isPolled = false;
   }
 
   /** Passes a delta on. */

@@ -37,18 +37,22 @@ export class WriterIdentity {
   #isReturned = false;
 
   constructor(machine: WasmDoc, kept: Kept | undefined, notices: Notices, document: Surroundings) {
-    [this.#machine, this.#kept, this.#notices, this.#document] = [machine, kept, notices, document];
-    this.#takeStored(kept?.id);
-    this.#guard();
-    if (kept?.earlier?.length) this.#earlier = new Earlier(kept.earlier, (id) => this.#known(id));
+    this.#machine = machine;
+    this.#kept = kept;
+    this.#notices = notices;
+    this.#document = document;
+
+    this.#adoptStoredId(kept?.id);
+    this.#guardAgainstReuse();
+    if (kept?.earlier?.length) this.#earlier = new Earlier(kept.earlier, (id) => this.#lastCounters(id));
   }
 
   /** The document was opened again from its store. */
   reopen(): void {
     this.#lent = undefined;
     this.#isReturned = false;
-    this.#takeStored(this.#storedId);
-    this.#guard();
+    this.#adoptStoredId(this.#storedId);
+    this.#guardAgainstReuse();
   }
 
   /** A server has the same data. */
@@ -59,7 +63,7 @@ export class WriterIdentity {
     this.#earlier = undefined;
     if (this.kind !== "stored") return;
     const id = this.#isUnused ? earlier.confirmed : undefined;
-    if (id) this.#takeStored(unhex(id));
+    if (id) this.#adoptStoredId(unhex(id));
     attempt(() => this.#kept?.confirm?.(this.#machine.replica));
     this.#machine.wake();
   }
@@ -74,7 +78,7 @@ export class WriterIdentity {
     if (!this.#lent) return;
     const { id, next } = this.#lent;
     if (this.#isUnused) {
-      if (this.#known(hex(id))[0] < next - 1) return;
+      if (this.#lastCounters(hex(id))[0] < next - 1) return;
       this.#machine.adopt(id, next);
       this.#machine.wake();
       [this.kind, this.made] = ["home", next - 1];
@@ -114,7 +118,7 @@ export class WriterIdentity {
     page.removeEventListener?.("pageshow", this.#replaceReturned);
   }
 
-  /** A page that comes back after it has given its id away needs another one. */
+  /** Takes a new id when a page comes back that has returned its lent one on `pagehide`. */
   readonly #replaceReturned = (): void => {
     if (this.#isReturned && this.#machine.usable) this.replace();
     this.#isReturned = false;
@@ -126,17 +130,20 @@ export class WriterIdentity {
   }
 
   /** Writes under the id that the store gave, if it gave one. */
-  #takeStored(id: Uint8Array | undefined): void {
+  #adoptStoredId(id: Uint8Array | undefined): void {
     [this.kind, this.made, this.#storedId] = ["ephemeral", 0, id];
     if (!id) return;
     // It goes on from where its known edits end: all of them are in the rows.
     this.#machine.adopt(id, 1);
     this.kind = "stored";
-    [this.made] = this.#known(this.#machine.replica);
+    [this.made] = this.#lastCounters(this.#machine.replica);
   }
 
-  /** From now on, unsent edits move to another id if somebody else has used theirs. */
-  #guard(): void {
+  /**
+   * Gives the wasm the present and the earlier ids of this writer. From now on, it moves unsent edits to another id if
+   * somebody else has used theirs.
+   */
+  #guardAgainstReuse(): void {
     const earlier = (this.#kept?.id && this.#kept.earlier) ?? [];
     const ids = this.#machine.replica + earlier.filter((id) => id.length === 32).join("");
     ok(seam.guard(this.#machine.doc, unhex(ids)));
@@ -152,9 +159,13 @@ export class WriterIdentity {
     this.#machine.wake();
   }
 
-  /** Up to where the edits made under an id are here, and up to where somebody else has them. */
-  #known(id: string): [here: number, elsewhere: number] {
+  /**
+   * Returns the counter up to which this replica has all edits of an id, and the highest such counter of any other
+   * replica.
+   */
+  #lastCounters(id: string): [here: number, elsewhere: number] {
     const from = answerOf(seam.inspect(this.#machine.doc));
+    // Reads one set of dots, as runs of counters. Only a run that starts at 1 has no gap before it.
     const upTo = () => {
       let end = 0;
       for (let runs = from.u32(); runs > 0; runs--) {
@@ -164,6 +175,8 @@ export class WriterIdentity {
       }
       return end;
     };
+
+    // The set of this replica comes first, and then that of each peer.
     const here = upTo();
     let elsewhere = 0;
     for (let peers = from.u32(); peers > 0; peers--) {

@@ -20,6 +20,10 @@ export class CrashRecovery {
     this.done = this.done.then(() => this.#reopen(cause));
   }
 
+  /**
+   * Reloads the document from its store into the new wasm instance, with its links paused meanwhile. It is reported as
+   * lost if it has no working store, crashes too often, or fails to load.
+   */
   async #reopen(cause: unknown): Promise<void> {
     const { conflicts, core, deltas, identity, keeper, links, machine, notices, status, writes } = this.#runtime;
     const resume = links?.pause(cause);
@@ -30,6 +34,7 @@ export class CrashRecovery {
       status.update();
     };
     if (!keeper || keeper.failure || ++this.#crashes > CRASHES_MAX) return giveUp();
+
     await keeper.settled();
     try {
       const loaded = await keeper.reload();
@@ -43,6 +48,7 @@ export class CrashRecovery {
       if (CrdtError.is(error) && error.code === "POISONED") return;
       return giveUp();
     }
+
     resume?.();
     notices.tell({ kind: "reopened", cause });
     status.update();

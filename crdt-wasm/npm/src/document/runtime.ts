@@ -1,4 +1,8 @@
-// What stands behind a document. It puts the parts together, and hands each the outputs of the compiled part that concern it.
+// The internals of a document. `DocRuntime` puts the parts together, and hands each the outputs of the wasm that
+// concern it.
+//
+// The machine is the document in the wasm, the core has its field objects, and the keeper writes to its store. A ticket
+// numbers a write to the store. A notice is an event for `onNotice`.
 import { type Bytes, hex, type Reader, unhex, Writer } from "../base/bytes.js";
 import { Deferred } from "../base/deferred.js";
 import { CrdtError } from "../base/errors.js";
@@ -69,41 +73,51 @@ export class DocRuntime implements Outputs {
   #start: DocRuntime | undefined;
 
   constructor(definition: Definition, voters: VoterOptions = {}, stored?: Stored) {
-    const [{ kept, loaded }, { notices }] = [stored ?? ({} as Partial<Stored>), this];
+    const { kept, loaded } = stored ?? ({} as Partial<Stored>);
+    const { notices } = this;
     checkSchema(definition.schema);
     this.definition = definition;
+
     const opening = {
       memory: !kept,
       tab: !kept?.sole,
       heir: kept?.inherits,
       loaded,
-      voters: votersOf(voters),
+      voters: encodeVoters(voters),
       window: windowOf(voters),
     };
     const machine = (this.machine = new WasmDoc(definition.scope, opening));
     machine.outputs(this);
+
     const acks = new Acks(machine, () => this.keeper?.storeAcksSoon());
     for (const id of kept?.earlier ?? []) acks.include(id);
     this.identity = new WriterIdentity(machine, kept, notices, {
       isClosed: () => this.core.closed,
       server: () => this.links?.server,
     });
+
     const core = (this.core = new Core(
       machine,
       definition.schema,
-      (committed, origin) => this.#committed(committed, origin),
+      (committed, origin) => this.#onCommitted(committed, origin),
       (at, value) => notices.tell({ kind: "badValue", path: at.path, value }, JSON.stringify(at.path)),
       (at, found) => notices.tell({ kind: "otherKind", path: at.path, found }, JSON.stringify(at.path)),
     ));
+
     const asks = new Asks(core, voters.voters !== undefined, (ticket) => this.writes.reach(ticket));
     this.conflicts = new Conflicts(core);
     core.onFormConflict = (conflict) => soon(() => core.closed || this.conflicts.listeners.emit(conflict));
     this.calls = { acks, asks, commits: new Commits(asks) };
+
     if (kept) [core.stores, core.inherits] = [true, kept.inherits ?? false];
-    this.writes = new PendingWrites(core, stored && new stored.Keeper(machine, stored.kept, () => this.#stored()));
+    this.writes = new PendingWrites(
+      core,
+      stored && new stored.Keeper(machine, stored.kept, () => this.#onStoreChanged()),
+    );
     this.deltas = new DeltaExport(core, this.writes, this.deferred);
     if (loaded) this.keeper?.loaded(loaded);
-    this.status = new StatusField(() => this.#look(), this.deferred);
+
+    this.status = new StatusField(() => this.#currentStatus(), this.deferred);
     if (kept?.rolledBack) notices.tell({ kind: "rolledBack" });
     this.writes.watchPage();
     machine.poll();
@@ -168,6 +182,7 @@ export class DocRuntime implements Outputs {
     this.identity.takeLent();
   }
 
+  /** Queues the tasks that run after edits have arrived. They are skipped if the document is closed by then. */
   #deferTasks(): void {
     for (const task of this.arrivals.tasks.values()) this.deferred.add(() => this.core.closed || task());
   }
@@ -241,7 +256,7 @@ export class DocRuntime implements Outputs {
         this.calls.asks.answered(from);
         break;
       case Happened.Reissued:
-        this.#moved(from);
+        this.#onReissued(from);
         break;
       case Happened.Contested:
         this.notices.tell({ kind: "contested", edits: from.float(), data: this.#snapshotOf(from.block()) });
@@ -274,7 +289,7 @@ export class DocRuntime implements Outputs {
   startFrom(initial: Uint8Array | undefined): void {
     if (initial) this.merge(initial, undefined);
     if (page.document === undefined) return;
-    this.core.start = (at) => at.twin((this.#start ??= this.#withOnly(initial)).core.root as Base<unknown>);
+    this.core.start = (at) => at.twin((this.#start ??= this.#copyFromState(initial)).core.root as Base<unknown>);
   }
 
   /** Closes the document. Resolves when all edits are stored, and rejects if the last write fails. A later call does nothing. */
@@ -284,6 +299,7 @@ export class DocRuntime implements Outputs {
     if (core.closed) return;
     core.closed = true;
     core.rows = undefined;
+
     // The last edits reach `onDelta`. With a store, they do so once they are stored.
     if (!keeper && this.deltas.hasListeners && !core.isEditing) machine.quietly(() => writes.flush());
     this.calls.asks.end(new CrdtError("DISPOSED", "the document was disposed"));
@@ -294,6 +310,7 @@ export class DocRuntime implements Outputs {
     this.identity.close();
     writes.unwatchPage();
     if (!keeper) return this.#free();
+
     // A failure before this call was reported when it happened. Nobody listens for a later one.
     const wasReported = keeper.failure;
     await this.#recovery.done;
@@ -307,6 +324,7 @@ export class DocRuntime implements Outputs {
     }
   }
 
+  /** Closes the links, and frees the document's memory in the wasm. */
   #free(): void {
     this.links?.closeAll();
     // The status outlives the machine, so it takes a last look.
@@ -314,13 +332,17 @@ export class DocRuntime implements Outputs {
     this.machine.dispose();
   }
 
-  #committed({ last, edits = 0, ticket }: Committed, origin: unknown): void {
+  /**
+   * Passes a finished local edit to the parts that track the writer's counter, unsaved edits and the origins of deltas.
+   */
+  #onCommitted({ last, edits = 0, ticket }: Committed, origin: unknown): void {
     this.identity.made = last;
     if (ticket !== undefined) this.writes.add(ticket, edits);
     if (this.core.eager) this.deltas.edited(origin, ticket);
   }
 
-  #stored(): void {
+  /** Updates the status when the keeper reports. If the store has failed, this also rejects all who wait for it. */
+  #onStoreChanged(): void {
     const failure = this.keeper?.failure;
     if (failure) {
       this.notices.tell({ kind: "storageFailed", cause: failure.cause }, "");
@@ -329,7 +351,8 @@ export class DocRuntime implements Outputs {
     this.status?.update();
   }
 
-  #moved(from: Reader): void {
+  /** Follows the move of unsent edits to a new replica id, which happens when another writer has used theirs. */
+  #onReissued(from: Reader): void {
     const move = readMove(from);
     this.identity.follow(move);
     this.core.moved(move, from, this.arrivals.source);
@@ -337,8 +360,11 @@ export class DocRuntime implements Outputs {
     this.notices.tell({ kind: "reissued", edits: move.count, replicaId: move.to });
   }
 
-  /** The same document in memory, with nothing but this state. */
-  #withOnly(state: Uint8Array | undefined): DocRuntime {
+  /**
+   * Opens a second runtime of this document, in memory, with nothing but this state. The caller must dispose of its
+   * machine.
+   */
+  #copyFromState(state: Uint8Array | undefined): DocRuntime {
     const alone = new DocRuntime(this.definition);
     try {
       if (state) alone.merge(state, undefined);
@@ -349,8 +375,9 @@ export class DocRuntime implements Outputs {
     return alone;
   }
 
+  /** Returns the data that an encoded state shows by itself, using a temporary document. */
   #snapshotOf(state: Uint8Array): unknown {
-    const alone = this.#withOnly(state);
+    const alone = this.#copyFromState(state);
     try {
       return alone.core.root.current();
     } finally {
@@ -358,7 +385,8 @@ export class DocRuntime implements Outputs {
     }
   }
 
-  #look(): Status {
+  /** Computes the status. A server that is in sync counts as `syncing` until it has acknowledged all local edits. */
+  #currentStatus(): Status {
     const { unacked } = this.calls.acks;
     const server = this.links?.serverState ?? "none";
     return {
@@ -374,8 +402,11 @@ export class DocRuntime implements Outputs {
   }
 }
 
-/** As the seam takes them: how fresh to be, and the ids. */
-function votersOf({ voters, keepFresh }: VoterOptions): Uint8Array {
+/**
+ * Validates the options `keepFresh` and `voters`, and encodes them for the wasm: the milliseconds, then 16 bytes for
+ * each id. Returns no bytes if neither applies.
+ */
+function encodeVoters({ voters, keepFresh }: VoterOptions): Uint8Array {
   if (!voters && !(typeof keepFresh === "number" && keepFresh > 0 && keepFresh < 2 ** 31)) return new Uint8Array();
   if (voters?.length === 0) throw new CrdtError("OUT_OF_RANGE", "the option voters needs at least one id");
   const fresh = keepFresh === undefined ? 0 : msOf("keepFresh", keepFresh);
@@ -394,6 +425,7 @@ function votersOf({ voters, keepFresh }: VoterOptions): Uint8Array {
   return to.done();
 }
 
+/** Returns the option `window` after validating it. */
 function windowOf({ window }: VoterOptions): number | undefined {
   if (window === undefined || (Number.isSafeInteger(window) && window > 0)) return window;
   throw new CrdtError("OUT_OF_RANGE", "the option window must be an integer above 0");

@@ -1,4 +1,6 @@
 // The edits of a document that its store has not confirmed yet, and those who wait for them.
+//
+// A ticket numbers a write to the store, and writes are confirmed in that order. The keeper makes the writes.
 import { CrdtError } from "../base/errors.js";
 import { steady } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
@@ -26,7 +28,9 @@ export class PendingWrites {
   #durable = 0;
 
   constructor(core: Core, keeper: Keeper | undefined) {
-    [this.#core, this.#machine, this.keeper] = [core, core.machine, keeper];
+    this.#core = core;
+    this.#machine = core.machine;
+    this.keeper = keeper;
   }
 
   /** Whether a program that ends now would lose edits. */
@@ -108,6 +112,8 @@ export class PendingWrites {
     if (!keeper.failure && ticket > this.#durable) this.flush();
     if (keeper.failure) throw keeper.failure;
     if (ticket <= this.#durable) return;
+
+    // Wait for the newest batch. If the ticket is later than that, add an empty batch for it.
     let last = this.#batches.at(-1);
     if (!last || last.ticket < ticket) this.#batches.push((last = { ticket, edits: 0, done: new Listeners() }));
     const { done } = last;
@@ -132,6 +138,7 @@ export class PendingWrites {
     page.removeEventListener?.("pagehide", this.#leave);
   }
 
+  /** Handles `pagehide`: flushes the last edits, and has the keeper start their write before the page goes. */
   readonly #leave = (): void => {
     const { keeper } = this;
     if (!keeper || keeper.failure || !this.#machine.usable) return;

@@ -1,4 +1,7 @@
 // Keeps reports of conflicts in the catalog, as only they have the removed items around a hidden edit.
+//
+// The catalog is the document that lists all others. Its entry for a document has the encoded edit of each conflict, in one of
+// two sets: `heard` once a listener has got it, and `unheard` before. Large edits lie in a list beside each set.
 import { type Bytes, hex, Writer } from "../base/bytes.js";
 import { attempt } from "../base/host.js";
 import { type Conflict, type StoredConflicts, wholeFields } from "../document/conflicts.js";
@@ -20,6 +23,7 @@ type SetName = (typeof SETS)[number];
 
 const isSame = (one: Bytes, other: Bytes) => one.length === other.length && one.every((byte, at) => byte === other[at]);
 
+/** Returns the large edits of a set, each joined from its pieces. */
 function largeEdits(entry: Entry, set: SetName): Bytes[] {
   return entry[`${set}Large`].snapshot().map((pieces) => {
     const edit = new Writer(Infinity);
@@ -28,6 +32,7 @@ function largeEdits(entry: Entry, set: SetName): Bytes[] {
   });
 }
 
+/** Adds an edit to a set unless it is there. A large one is split into pieces. */
 function insert(entry: Entry, set: SetName, edit: Bytes): void {
   if (edit.length <= PIECE_BYTES) entry[set].add(edit);
   else if (!largeEdits(entry, set).some((other) => isSame(other, edit))) {
@@ -36,10 +41,13 @@ function insert(entry: Entry, set: SetName, edit: Bytes): void {
   }
 }
 
+/** Removes these edits from a set, whether they are stored whole or in pieces. */
 function remove(entry: Entry, set: SetName, edits: readonly Bytes[]): void {
-  const [going, large] = [new Set(edits.map(hex)), largeEdits(entry, set)];
-  for (const edit of entry[set].snapshot()) if (going.has(hex(edit))) entry[set].delete(edit);
-  for (const [at, edit] of [...large.entries()].reverse()) if (going.has(hex(edit))) entry[`${set}Large`].remove(at);
+  const toRemove = new Set(edits.map(hex));
+  const large = largeEdits(entry, set);
+  for (const edit of entry[set].snapshot()) if (toRemove.has(hex(edit))) entry[set].delete(edit);
+  // Go from the back, so that a removal shifts no index that is still needed.
+  for (const [at, edit] of [...large.entries()].reverse()) if (toRemove.has(hex(edit))) entry[`${set}Large`].remove(at);
 }
 
 export class CatalogConflicts implements StoredConflicts {
@@ -113,7 +121,8 @@ export class CatalogConflicts implements StoredConflicts {
 
   /** Keeps the conflicts that arise while a document without a schema syncs. Of some edits of others, only this merge knows. */
   async watch<R>(doc: StoredDoc<Schema>, sync: () => Promise<R>): Promise<R> {
-    const [{ conflicts, keeper }, found] = [doc.inside, [] as Conflict[]];
+    const { conflicts, keeper } = doc.inside;
+    const found: Conflict[] = [];
     this.#keeper = keeper;
     conflicts.all(Watch.Untyped);
     const stop = conflicts.listeners.add((conflict) => {
@@ -136,6 +145,7 @@ export class CatalogConflicts implements StoredConflicts {
     }
   }
 
+  /** Returns all edits of a set without duplicates, or none if the catalog is closed. */
   #edits(set: SetName): readonly Bytes[] {
     const { root, inside } = this.catalog;
     if (inside.core.closed || !root.conflicts.has(this.documentId)) return [];
@@ -147,7 +157,7 @@ export class CatalogConflicts implements StoredConflicts {
     return [...entry[set].snapshot(), ...large];
   }
 
-  /** If the catalog refuses, the document still has the hidden edit. */
+  /** Edits this document's entry in the catalog. A refusal is not thrown, as the document still has the hidden edit. */
   #change(f: (entry: Entry) => void): void {
     attempt(() => this.catalog.edit(() => f(this.catalog.root.conflicts.get(this.documentId))));
   }

@@ -25,13 +25,15 @@ export interface Layout {
 
 const layouts = new WeakMap<AnyType, Layout>();
 
+/** Returns the fields of a struct with their encoded names, which are computed once for each type. */
 export function layoutOf(struct: AnyType): Layout {
   return layouts.get(struct) ?? makeLayout(struct);
 }
 
-/** Half a surrogate pair is stored as the character that replaces it. */
+/** Replaces half a surrogate pair by U+FFFD, as storing the name in UTF-8 does. */
 const wellFormed = (name: string): string => name.replace(/\p{Surrogate}/gu, "\ufffd");
 
+/** Encodes the stored name of each field, sorts the fields by those names, and caches the result. */
 function makeLayout(struct: AnyType): Layout {
   const byName = new Map<string, Part>();
   const byKey = new Map<string, Part>();

@@ -1,5 +1,7 @@
-// The changes of the registers that a batch has overwritten. They are made when somebody reads them.
-// `crdt-wasm/src/overwrite.rs` has the summary that they are made of.
+// Makes the changes for the registers and scalars of JSON that a batch has overwritten, once somebody reads them.
+//
+// For such writes the wasm gives a short summary in place of a full report; `crdt-wasm/src/overwrite.rs` has its bytes.
+// A mirror is the content of a field of JSON as listeners know it, and supplies the old values there.
 import { Reader } from "../base/bytes.js";
 import type { Path } from "../base/field.js";
 import { once } from "../base/once.js";
@@ -25,7 +27,7 @@ interface JsonWrite {
   readonly after: Json;
 }
 
-/** The same once its mirror has taken it, with ids in place of the indexes. */
+/** A `JsonWrite` that its mirror has taken. It has the old value, and ids in place of the indexes. */
 interface JsonChange {
   readonly mirror: JsonMirror;
   readonly path: Path;
@@ -86,6 +88,7 @@ export class Overwrites {
       }
     }
 
+    // The summary divides the registers into runs, each of which belongs at one position of the report.
     const all = once(() => changesOfRegisters(registers, new Reader(values)));
     const placed: Placed[] = [];
     for (let left = summary.u32(), next = 0; left > 0; left--) {
@@ -110,6 +113,10 @@ export class Overwrites {
     return placed;
   }
 
+  /**
+   * Applies one write to its mirror, and appends it to `changes` if the value differs. `ids` gives the id for each
+   * index on its path. Returns the raw change that makes the fields drop what they have cached there.
+   */
   #endInJson({ field, names: given, after }: JsonWrite, ids: Reader, changes: JsonChange[]): RawChange {
     const steps: RawStep[] = [...field.steps];
     const names: string[] = [];
@@ -130,10 +137,12 @@ function registerChange(path: Path, before: Value | undefined, after: Value): Ch
   return { path, kind: "register", before, after, conflict: false };
 }
 
+/** Makes a change for each register from `values`, which has the old and the new value of each in turn. */
 function changesOfRegisters(registers: readonly Address[], values: Reader): Change[] {
   return registers.map(({ path }) => registerChange([...path], readValue(values), readValue(values)));
 }
 
+/** Groups items by a key. The groups are in the order of their first items. */
 function groupBy<T>(all: readonly T[], keyOf: (each: T) => unknown): T[][] {
   const groups = new Map<unknown, T[]>();
   for (const each of all) {

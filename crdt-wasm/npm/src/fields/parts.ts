@@ -1,5 +1,9 @@
-// The report of own edits. Beside single changes, it has parts whose changes are made only when a listener reads them.
-// `crdt-wasm/src/batch/report.rs` has its bytes.
+// Assembles the report of local edits, and updates the field objects from it. `crdt-wasm/src/batch/report.rs` has
+// its bytes.
+//
+// Beside single (raw) changes, a report has parts whose changes are made only when a listener reads them: overwrites of
+// registers, and fills. A fill is a group of new items or keys that were written at once, and its rows are their
+// encoded data. A field "follows" a change by updating or dropping what it has cached.
 import type { Reader } from "../base/bytes.js";
 import { answerOf, seam } from "../ffi/wasm.js";
 import type { Base } from "./base.js";
@@ -52,10 +56,13 @@ export interface ReportedFill {
   readonly fill: Fill;
 }
 
-/** Who wants changes: nobody, somebody who can take them from rows, or somebody who needs them one by one. */
+/**
+ * The kind of listener that a document has: none, one that can take changes from rows, or one that needs single
+ * changes.
+ */
 export type Listener = "none" | "lazy" | "eager";
 
-/** With more rows, a container that keeps no entries reads all again, and needs not hear of each. */
+/** Above this many rows, a container without entry objects drops its cache in place of noting each new row. */
 const NOTED_MAX = 256;
 
 export function readFills(from: Reader): ReportedFill[] {
@@ -69,23 +76,28 @@ export function readFills(from: Reader): ReportedFill[] {
 /** Returns the parts of some fills. The wasm makes single changes of those that somebody needs. */
 export function placeFills(core: Core, fills: readonly ReportedFill[], listener: Listener): Placed[] {
   return fills.flatMap(({ turn, positions, fill }) => {
-    const sections = needsChanges(core, fill, listener) ? expanded(core, fill) : lazyParts(fill);
+    const sections = needsSingleChanges(core, fill, listener) ? expandFill(core, fill) : lazyParts(fill);
     return sections.map((parts, section) => ({ parts, position: positions[section] as number, section, turn }));
   });
 }
 
+/** Returns, for each `Section`, one part that stands for the whole fill, or none if the fill has nothing there. */
 function lazyParts(fill: Fill): ReportPart[][] {
   const isThere = [fill.hasPlaces, fill.hasJson, fill.isList && !fill.isInJson];
   return isThere.map((has, section) => (has ? [{ fill, section }] : []));
 }
 
-function expanded(core: Core, fill: Fill): ReportPart[][] {
+/** Asks the wasm for the single changes of a fill, and returns them for each `Section`. */
+function expandFill(core: Core, fill: Fill): ReportPart[][] {
   const from = answerOf(seam.expand_fill(core.machine.docQuietly, fill.description));
   return [readChanges(from), readChanges(from), readChanges(from)];
 }
 
-/** A field that stands for a new place follows single changes. */
-function needsChanges(core: Core, fill: Fill, listener: Listener): boolean {
+/**
+ * Returns true if a fill must be expanded into single changes. That is so if the listener needs them, or if a field
+ * object exists for one of the new places, as it follows only single changes.
+ */
+function needsSingleChanges(core: Core, fill: Fill, listener: Listener): boolean {
   if (listener === "eager") return true;
   if (fill.isInJson) return false;
 
@@ -133,6 +145,10 @@ export function followParts(core: Core, parts: readonly ReportPart[], visit: Vis
   }
 }
 
+/**
+ * Updates the fields above a fill. Only the first row is followed as a change, which visits each of them once. The
+ * other rows are just noted in their container, unless `isKnown` says that the fields are up to date.
+ */
 function followFill(core: Core, fill: Fill, visit: Visit, isKnown: boolean): void {
   const { handle, steps } = fill;
   const first = { handle, steps: fill.isContent ? steps : [...steps, fill.stepTo(0)], before: ABSENT, after: PRESENT };
@@ -158,14 +174,15 @@ export function batchOf(told: readonly (Change | LazyChanges)[], origin: unknown
   let changes: readonly Change[] | undefined;
   return Object.freeze({
     get changes() {
-      return (changes ??= madeOf(told));
+      return (changes ??= flattenChanges(told));
     },
     origin,
     local,
   });
 }
 
-function madeOf(told: readonly (Change | LazyChanges)[]): Change[] {
+/** Returns all changes in order, calling the functions that stand for lazy ones. */
+function flattenChanges(told: readonly (Change | LazyChanges)[]): Change[] {
   const changes: Change[] = [];
   for (const each of told) {
     if (typeof each !== "function") changes.push(each);

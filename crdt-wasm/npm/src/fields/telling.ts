@@ -1,4 +1,11 @@
-// Says the parts of a report in the application's words.
+// Turns the wasm's report of an edit or a merge into the `Change` events that listeners get. To "tell" means to make
+// these events.
+//
+// - A report consists of parts (see `parts.ts`): raw changes, fills, and overwrites of registers.
+// - A raw change gives a place, by a handle and the steps below it, and what a reader observed there before and after.
+// - A fill is a group of new items or keys that were written at once. Its rows are their encoded data, which is decoded
+//   only when a listener reads the changes.
+// - A mirror is the last known content of a field of JSON. Comparing the field with it gives the changes.
 import { hex } from "../base/bytes.js";
 import type { Path } from "../base/field.js";
 import { once } from "../base/once.js";
@@ -25,9 +32,10 @@ import type { Key } from "./tree.js";
 
 type AnyMap = GrowMap<unknown, unknown, Key>;
 type ListStep = NonNullable<Extract<Change, { kind: "list" }>["steps"]>[number];
-type Told = (Change | LazyChanges)[];
+/** Finished changes, and functions that make some on demand. */
+type Changes = (Change | LazyChanges)[];
 
-/** What came to a set or a list, what went, and what was moved. */
+/** The single change that gathers all additions, removals and moves of one set, list or tree. */
 interface Group {
   readonly change: {
     readonly added: Value[];
@@ -35,10 +43,11 @@ interface Group {
     readonly moved?: Value[];
     readonly steps?: ListStep[];
   };
+  /** Each element or item that was touched, and whether it was present before the batch and is present after it. */
   readonly items: Map<string, readonly [item: Value, was: boolean, is: boolean]>;
 }
 
-/** Where a change is: at a field, or at an element, an entry, an item or some JSON in that. */
+/** The location of a change: a field, and within it at most one of an element, an entry, an item or a path in JSON. */
 interface Place {
   readonly at: Base<unknown>;
   readonly element?: Value;
@@ -48,22 +57,27 @@ interface Place {
 }
 
 /**
- * That a key of a map appeared or vanished is seen by comparing with the keys that were there before. So those are kept as long as
- * somebody listens, and so is all JSON.
+ * Makes the change events of one document. A report does not say that a key of a map appeared or vanished, so this
+ * class compares with the keys that were there before. It keeps those, and a mirror of all JSON, as long as somebody
+ * listens.
  */
 export class Telling {
   readonly #core: Core;
-  readonly #known = new Map<string, Set<Key>>();
-  /** Each field of JSON that is not empty. */
+  /** The keys that listeners know of each map that is not empty, by the id of the map. */
+  readonly #knownKeys = new Map<string, Set<Key>>();
+  /** The mirror of each field of JSON that is not empty, by the id of the field. */
   readonly #mirrors = new Map<string, JsonMirror>();
-  /** Rows whose maps and JSON are not among those yet. They are read when a map or a mirror is missing, or something is removed. */
-  readonly #unread: (() => Contents)[] = [];
+  /**
+   * Rows whose maps and JSON are not in `#knownKeys` and `#mirrors` yet. They are read when a map or a mirror is
+   * missing, or something is removed.
+   */
+  readonly #unreadRows: (() => Contents)[] = [];
   /** The mirrors that were written, and the changes of new JSON, in the order in which they will be told. */
   readonly #written = new Map<JsonMirror | LazyChanges, JsonRoot | undefined>();
 
   constructor(core: Core) {
     this.#core = core;
-    this.#learn(core.root);
+    this.#scanFields(core.root);
   }
 
   /** Whether changes of JSON wait until all that is in the document was reported. */
@@ -78,6 +92,7 @@ export class Telling {
     return this.#mirrors.get(id);
   }
 
+  /** Returns the mirror of a field, creating it if needed, and queues it to be compared with the field. */
   #writtenMirror(at: JsonRoot): JsonMirror {
     const mirror = this.mirrorAt(at.path) ?? new JsonMirror();
     this.#mirrors.set(idOf(at), mirror);
@@ -85,61 +100,73 @@ export class Telling {
     return mirror;
   }
 
-  #follow(at: JsonRoot, mirror: JsonMirror, changes?: Told): void {
+  /**
+   * Brings a mirror up to date, and appends the differences to `changes`. An empty mirror is dropped to save memory.
+   */
+  #refreshMirror(at: JsonRoot, mirror: JsonMirror, changes?: Changes): void {
     this.#written.delete(mirror);
     if (mirror.follow(at, changes).isEmpty) this.#mirrors.delete(idOf(at));
     else this.#mirrors.set(idOf(at), mirror);
   }
 
-  #learn(at: Base<unknown>): void {
+  /**
+   * Records the present keys of all maps and the content of all JSON at or below a field, as the base for comparisons.
+   */
+  #scanFields(at: Base<unknown>): void {
     if (!hasMap(at.type)) return;
-    if (at instanceof JsonRoot) this.#follow(at, new JsonMirror());
-    if (at instanceof StructField) for (const name of Object.keys(at.type.fields ?? {})) this.#learn(at.part(name));
+    if (at instanceof JsonRoot) this.#refreshMirror(at, new JsonMirror());
+    if (at instanceof StructField)
+      for (const name of Object.keys(at.type.fields ?? {})) this.#scanFields(at.part(name));
     if (at instanceof GrowMap) {
       const keys = at.readKeys();
-      if (keys.length > 0) this.#known.set(idOf(at), new Set(keys));
-      if (hasMap(at.type.item)) for (const key of keys) this.#learn(at.entry(key) as Base<unknown>);
+      if (keys.length > 0) this.#knownKeys.set(idOf(at), new Set(keys));
+      if (hasMap(at.type.item)) for (const key of keys) this.#scanFields(at.entry(key) as Base<unknown>);
     }
-    if (hasItems(at)) for (const id of at.readIds()) this.#learn(at.entry(id));
+    if (hasItems(at)) for (const id of at.readIds()) this.#scanFields(at.entry(id));
   }
 
+  /** Decodes the rows that were put off, and records their keys and JSON as known to listeners. */
   #readRows(): void {
-    for (const contents of this.#unread.splice(0)) {
+    for (const contents of this.#unreadRows.splice(0)) {
       const { keys, json } = contents();
       for (const { map, key } of keys) {
         const id = JSON.stringify(map);
-        this.#known.set(id, (this.#known.get(id) ?? new Set<Key>()).add(key));
+        this.#knownKeys.set(id, (this.#knownKeys.get(id) ?? new Set<Key>()).add(key));
       }
       for (const [field, value] of json) this.#mirrors.set(JSON.stringify(field), new JsonMirror(value));
     }
   }
 
-  /** @param isStepwise whether each index holds after the change before it. If not, they hold before and after a whole merge. */
-  tell(parts: readonly ReportPart[], isStepwise: boolean): Told {
-    const news = new News(isStepwise);
+  /**
+   * Returns the changes for a report: first those of ordinary fields, then those of JSON, then the keys of maps. @param
+   * isStepwise whether each index holds after the change before it. If not, they hold before and after a whole merge.
+   */
+  tell(parts: readonly ReportPart[], isStepwise: boolean): Changes {
+    const collector = new ChangeCollector(isStepwise);
     for (const part of parts) {
-      if ("handle" in part) this.#tellChange(part, news);
-      else if ("fill" in part) this.#tellFill(part, news);
-      else this.#tellOverwritten(part, news, parts.length > 1);
+      if ("handle" in part) this.#tellChange(part, collector);
+      else if ("fill" in part) this.#tellFill(part, collector);
+      else this.#tellOverwritten(part, collector, parts.length > 1);
     }
 
-    const told = news.end();
+    const told = collector.end();
     if (this.isBehind && this.#core.isTold) this.#tellJson(told);
-    for (const [map, keys] of news.maps) {
+    for (const [map, keys] of collector.maps) {
       if (typeof map === "function") told.push(map);
-      else if (keys.size > 0) this.#compare(map, keys, told);
+      else if (keys.size > 0) this.#compareKeys(map, keys, told);
     }
 
-    for (const [fill, { at, contents }] of news.fills) {
-      if (hasMap(fill.isContent ? at.type : at.type.item)) this.#unread.push(contents);
+    for (const [fill, { at, contents }] of collector.fills) {
+      if (hasMap(fill.isContent ? at.type : at.type.item)) this.#unreadRows.push(contents);
     }
     return told.filter((each) => typeof each === "function" || !isEmptyGroup(each));
   }
 
-  #tellJson(told: Told): void {
+  /** Appends the changes of all written JSON, and empties the queue of those. */
+  #tellJson(told: Changes): void {
     for (const [each, at] of this.#written) {
       if (typeof each !== "function") {
-        this.#follow(at as JsonRoot, each, told);
+        this.#refreshMirror(at as JsonRoot, each, told);
       } else {
         this.#written.delete(each);
         told.push(each);
@@ -147,55 +174,72 @@ export class Telling {
     }
   }
 
-  #tellChange(raw: RawChange, news: News): void {
+  /**
+   * Passes one raw change to the collector, or to the mirror if it lies in JSON. Skips what no field of the schema
+   * shows.
+   */
+  #tellChange(raw: RawChange, collector: ChangeCollector): void {
     const was = raw.before.tag;
     const is = raw.after.tag;
     const isTombstone = was === Observation.Absent && is === Observation.Absent;
-    if (news.isStepwise || isTombstone) news.endMerge();
+    if (collector.isStepwise || isTombstone) collector.endMerge();
 
     // Rows that nobody reads would keep the data of removed items for ever.
     if (was === Observation.Present && is === Observation.Absent) this.#readRows();
 
-    const place = this.#find(raw, was <= Observation.Present && is <= Observation.Present, news);
+    const isPresence = was <= Observation.Present && is <= Observation.Present;
+    const place = this.#locate(raw, isPresence, collector);
     if (place?.inJson) return this.#writtenMirror(place.at as JsonRoot).note(place.inJson);
 
     // Only the keys above a tombstone may be different.
     if (!place || isTombstone) return;
     const { at, element, entry, item } = place;
-    if (item !== undefined) return news.note(at, item, raw);
+    if (item !== undefined) return collector.note(at, item, raw);
     if (was === Observation.Revision || is === Observation.Revision)
-      return news.noteRichText(at, was === Observation.Absent);
-    if (this.#core.isMixed(at) && !at.type.json && !shows(at, element ?? entry, raw.after)) return;
-    if (element !== undefined) return news.note(at, element, raw);
+      return collector.noteRichText(at, was === Observation.Absent);
+    if (this.#core.isMixed(at) && !at.type.json && !isVisibleChange(at, element ?? entry, raw.after)) return;
+    if (element !== undefined) return collector.note(at, element, raw);
 
     const change = entry === undefined ? changeOf(at, raw) : registerChange([...at.path, entry], raw);
-    if (change) news.changes.push(change);
+    if (change) collector.changes.push(change);
   }
 
-  #tellFill({ fill, section }: FillPart, news: News): void {
-    news.endMerge();
-    if (section === Section.Steps) return news.noteSteps(fill);
+  /**
+   * Passes one section of a fill to the collector. The changes within its rows are added as functions, so the rows are
+   * decoded only if a listener reads them.
+   */
+  #tellFill({ fill, section }: FillPart, collector: ChangeCollector): void {
+    collector.endMerge();
+    if (section === Section.Steps) return collector.noteSteps(fill);
 
-    const place = this.#find(fill, false, news);
+    const place = this.#locate(fill, false, collector);
     if (!place) return;
     const { at, inJson = [] } = place;
     if (fill.isInJson) return this.#writtenMirror(at as JsonRoot).noteRows(inJson, fill);
 
-    const contents = news.contentsOf(fill, at);
+    const contents = collector.contentsOf(fill, at);
     const isInJson = section === Section.Written;
-    if (!fill.isContent) news.noteRows(at, fill, isInJson);
+    if (!fill.isContent) collector.noteRows(at, fill, isInJson);
     if (isInJson)
       this.#written.set(() => contents().json.flatMap(([field, value]) => changesOfNew(field, value)), undefined);
-    else news.changes.push(() => contents().changes);
+    else collector.changes.push(() => contents().changes);
 
     if (hasMap(fill.isContent ? at.type : at.type.item)) {
       const keys = () => contents().keys.filter(({ isOnlyJson }) => isOnlyJson === isInJson);
-      news.maps.set(() => keys().map(changeOfNewKey), new Map());
+      collector.maps.set(() => keys().map(changeOfNewKey), new Map());
     }
   }
 
-  #tellOverwritten({ places, changes, section }: OverwrittenPart, news: News, hasOthers: boolean): void {
-    if (changes && section === Section.Places) news.changes.push(changes);
+  /**
+   * Queues the changes of overwritten registers. `hasOthers` says that the report has more parts, so that the order of
+   * the maps above these registers matters.
+   */
+  #tellOverwritten(
+    { places, changes, section }: OverwrittenPart,
+    collector: ChangeCollector,
+    hasOthers: boolean,
+  ): void {
+    if (changes && section === Section.Places) collector.changes.push(changes);
     else if (changes) this.#written.set(changes, undefined);
     if (!hasOthers) return;
 
@@ -203,14 +247,18 @@ export class Telling {
     for (const { handle, steps } of places) {
       let at = this.#core.nodes.get(handle);
       for (const { value } of steps) {
-        if (at instanceof GrowMap) news.keysOf(at);
+        if (at instanceof GrowMap) collector.keysOf(at);
         at = at?.below(value);
       }
     }
   }
 
   /** Follows the steps of a change, and notes the keys on them. With `isPresence`, a last step to an item stands for that item. */
-  #find({ handle, steps }: Pick<RawChange, "handle" | "steps">, isPresence: boolean, news: News): Place | undefined {
+  #locate(
+    { handle, steps }: Pick<RawChange, "handle" | "steps">,
+    isPresence: boolean,
+    collector: ChangeCollector,
+  ): Place | undefined {
     let at = this.#core.nodes.get(handle);
     for (let depth = 0; depth < steps.length; depth++) {
       const { tag, value } = steps[depth] as RawStep;
@@ -221,11 +269,11 @@ export class Telling {
       if (tag === StepType.Field && at instanceof StructField) {
         at = at.byKey(value as string);
       } else if (tag === StepType.Key && at instanceof GrowMap && (at as AnyMap).takes(value)) {
-        news.keysOf(at).set(value, false);
+        collector.keysOf(at).set(value, false);
         at = at.entry(value) as Base<unknown>;
       } else if (tag === StepType.Item && hasItems(at)) {
         if (isPresence && depth === steps.length - 1) return { at, item: value };
-        at = news.itemOf(at, value as string, depth);
+        at = collector.itemOf(at, value as string, depth);
       } else {
         // What the schema does not name is kept and passed on, and not told.
         return undefined;
@@ -234,10 +282,14 @@ export class Telling {
     return at && { at };
   }
 
-  #compare(map: AnyMap, keys: ReadonlyMap<Key, boolean>, told: Told): void {
+  /**
+   * Appends a change for the written keys of a map that have appeared or vanished, and updates its known keys. In
+   * `keys`, true marks a key that is certainly present, which saves a lookup.
+   */
+  #compareKeys(map: AnyMap, keys: ReadonlyMap<Key, boolean>, told: Changes): void {
     const id = idOf(map);
-    if (!this.#known.has(id)) this.#readRows();
-    const known = this.#known.get(id) ?? new Set();
+    if (!this.#knownKeys.has(id)) this.#readRows();
+    const known = this.#knownKeys.get(id) ?? new Set();
 
     const added: Value[] = [];
     const removed: Value[] = [];
@@ -249,56 +301,61 @@ export class Telling {
       else known.delete(key);
     }
 
-    if (known.size > 0) this.#known.set(id, known);
-    else this.#known.delete(id);
+    if (known.size > 0) this.#knownKeys.set(id, known);
+    else this.#knownKeys.delete(id);
     if (added.length + removed.length > 0) told.push({ path: map.path, kind: "map", added, removed });
   }
 }
 
-/** The changes of one batch, while its report is read. */
-class News {
-  readonly changes: Told = [];
+/** Gathers the changes of one batch while its report is read, and combines those of the same container. */
+class ChangeCollector {
+  readonly changes: Changes = [];
   /** The keys of each map under which something was written, with whether they are known to be new. Or the changes of new maps. */
   readonly maps = new Map<AnyMap | LazyChanges, Map<Key, boolean>>();
+  /** The container of each fill, and a function that decodes its rows once. */
   readonly fills = new Map<Fill, { readonly at: Base<unknown>; readonly contents: () => Contents }>();
 
   /** Several records may change one element or item. Only how it was at first and how it is at last count. */
   readonly #groups = new Map<string, Group>();
-  #latest: readonly [Base<unknown>, Group] | undefined;
-  /** The steps of the merge that is being read. */
-  readonly #pending: (readonly [Group, ListStep])[] = [];
+  /** The group that was used last. Consecutive changes mostly share it, which saves making the id of its container. */
+  #lastGroup: readonly [Base<unknown>, Group] | undefined;
+  /** The list steps of the merge that is being read. `endMerge` sorts them. */
+  readonly #pendingSteps: (readonly [Group, ListStep])[] = [];
 
   /** An edit tells the rich texts that it has begun after its other fields, as released programs have heard them. */
-  readonly #begun: Change[] = [];
+  readonly #newRichTexts: Change[] = [];
   readonly #richTexts = new Set<string>();
 
   /** The items that the last changes led through, by depth. The changes of one item follow each other. */
-  readonly #way: Base<unknown>[] = [];
+  readonly #lastItems: Base<unknown>[] = [];
 
   constructor(readonly isStepwise: boolean) {}
 
+  /** Returns the field of an item, and reuses the object of the previous change if that led through the same item. */
   itemOf(
     container: ListField<unknown, unknown> | TreeField<unknown, unknown>,
     id: string,
     depth: number,
   ): Base<unknown> {
-    const last = this.#way[depth];
+    const last = this.#lastItems[depth];
     if (last?.up === container && last.name === id) return last;
 
     // The keys of a map are told together only where one object stands for it.
     const item = container.entry(id) as Base<unknown>;
-    if (!hasMap(item.type)) this.#way[depth] = item;
+    if (!hasMap(item.type)) this.#lastItems[depth] = item;
     return item;
   }
 
+  /** Returns the written keys of a map. The first call for a map fixes its position among the changes of maps. */
   keysOf(map: AnyMap): Map<Key, boolean> {
     let keys = this.maps.get(map);
     if (!keys) this.maps.set(map, (keys = new Map()));
     return keys;
   }
 
+  /** Returns the group of a set, list or tree. The first call appends its change, which `end` fills in. */
   #groupOf(at: Base<unknown>): Group {
-    let group = this.#latest?.[0] === at ? this.#latest[1] : this.#groups.get(idOf(at));
+    let group = this.#lastGroup?.[0] === at ? this.#lastGroup[1] : this.#groups.get(idOf(at));
     if (!group) {
       const more =
         at instanceof ListField
@@ -311,17 +368,17 @@ class News {
       this.#groups.set(idOf(at), group);
       this.changes.push(change as Change);
     }
-    this.#latest = [at, group];
+    this.#lastGroup = [at, group];
     return group;
   }
 
-  /** An element, an item or a node has come, gone or moved. */
+  /** Records that an element, an item or a node was added, removed or moved. */
   note(at: Base<unknown>, item: Value, { before, after }: RawChange): void {
     const group = this.#groupOf(at);
     if (before.index !== undefined)
-      this.#pending.push([group, { action: "remove", index: before.index, id: item as string }]);
+      this.#pendingSteps.push([group, { action: "remove", index: before.index, id: item as string }]);
     if (after.index !== undefined)
-      this.#pending.push([group, { action: "insert", index: after.index, id: item as string }]);
+      this.#pendingSteps.push([group, { action: "insert", index: after.index, id: item as string }]);
 
     const key = hasItems(at) ? (item as string) : hex(encodeValue(item));
     const was = group.items.get(key)?.[1] ?? before.tag === Observation.Present;
@@ -332,11 +389,12 @@ class News {
   noteRichText(at: Base<unknown>, isBegun: boolean): void {
     const id = idOf(at);
     if (at.type.kind === "richText" && !this.#richTexts.has(id)) {
-      (this.isStepwise && isBegun ? this.#begun : this.changes).push({ path: at.path, kind: "richText" });
+      (this.isStepwise && isBegun ? this.#newRichTexts : this.changes).push({ path: at.path, kind: "richText" });
     }
     this.#richTexts.add(id);
   }
 
+  /** Registers a fill, and returns a function that decodes its rows at most once. */
   contentsOf(fill: Fill, at: Base<unknown>): () => Contents {
     const { type, path } = at;
     const known = this.fills.get(fill) ?? { at, contents: once(() => contentsOf(fill, type, path)) };
@@ -344,7 +402,10 @@ class News {
     return known.contents;
   }
 
-  /** Rows have come to a container: those that hold nothing but JSON, or the others. */
+  /**
+   * Records the rows of a fill as new keys or items of their container. `areOnlyJson` selects the keys that hold
+   * nothing but JSON, or else the other keys and all items.
+   */
   noteRows(at: Base<unknown>, fill: Fill, areOnlyJson: boolean): void {
     if (!fill.hasIds) {
       fill.names.forEach(
@@ -356,22 +417,24 @@ class News {
     }
   }
 
+  /** Adds an insert step for each row of a fill, if its container is a list. */
   noteSteps(fill: Fill): void {
     const list = this.fills.get(fill)?.at;
     const steps = list && this.#groupOf(list).change.steps;
     fill.names.forEach((id, row) => steps?.push({ action: "insert", index: fill.index + row, id: id as string }));
   }
 
+  /** Moves the pending list steps into their changes, in an order in which they can be applied one by one. */
   endMerge(): void {
-    if (this.#pending.length === 0) return;
-    const steps = this.#pending.splice(0).sort(([, one], [, other]) => turnOf(one) - turnOf(other));
+    if (this.#pendingSteps.length === 0) return;
+    const steps = this.#pendingSteps.splice(0).sort(([, one], [, other]) => sortKeyOf(one) - sortKeyOf(other));
     for (const [{ change }, step] of steps) change.steps?.push(step);
   }
 
   /** Returns all changes but those of JSON and of maps. */
-  end(): Told {
+  end(): Changes {
     this.endMerge();
-    for (const change of this.#begun) this.changes.push(change);
+    for (const change of this.#newRichTexts) this.changes.push(change);
     for (const { change, items } of this.#groups.values()) {
       for (const [item, was, is] of items.values()) {
         if (was) (is ? change.moved : change.removed)?.push(item);
@@ -382,6 +445,7 @@ class News {
   }
 }
 
+/** Returns true for a change of a container whose additions and removals have cancelled out, and that moves nothing. */
 function isEmptyGroup(change: Change): boolean {
   return (
     "added" in change &&
@@ -394,23 +458,32 @@ function changeOfNewKey({ map, key }: NewKey): Change {
   return { path: [...map], kind: "map", added: [key], removed: [] };
 }
 
-/** Whether a place shows this now. If not, it was a field of another kind with the same name that changed. */
-function shows(at: Base<unknown>, item: Value | undefined, { tag, number, values }: Observed): boolean {
+/**
+ * Returns true if a field, or its element or entry `item`, now shows what a change reports. If not, the change belongs
+ * to data of another kind that is stored under the same name.
+ */
+function isVisibleChange(at: Base<unknown>, item: Value | undefined, { tag, number, values }: Observed): boolean {
   const { kind } = at.type;
   if (kind === "text") return tag === Observation.Splices;
   if (kind.endsWith("Set"))
     return item === undefined || (at as GrowSet<Value>).has(item) === (tag === Observation.Present);
+
   const now = kind === "lwwMap" ? (at as LwwMap<Value>).get(item as string) : at.make(undefined);
   if (tag === Observation.Number || tag === Observation.Off || tag === Observation.On)
     return now === (tag === Observation.Number ? number : tag === Observation.On);
+
+  // What remains is a register, whose values are compared by their bytes.
   const all = kind === "mvRegister" ? (now as Value[]) : now === undefined ? [] : [now as Value];
   return (
     tag === Observation.Absent || tag === Observation.Crowded || hex(encodeValue(all)) === hex(encodeValue(values))
   );
 }
 
-/** Of one merge, removals come first, from the back. Insertions follow, from the front. */
-function turnOf({ action, index }: ListStep): number {
+/**
+ * Orders the list steps of one merge so that each index stays valid: removals from the back, then insertions from the
+ * front.
+ */
+function sortKeyOf({ action, index }: ListStep): number {
   return action === "remove" ? -1 - index : index;
 }
 
@@ -418,15 +491,18 @@ function hasItems(at: unknown): at is ListField<unknown, unknown> | TreeField<un
   return at instanceof ListField || at instanceof TreeField;
 }
 
+/** Returns a key for a place. Several field objects may stand for one place, so their identity cannot serve. */
 function idOf(at: Base<unknown>): string {
   return JSON.stringify(at.path);
 }
 
+/** Returns true if a type is or contains a map. JSON is stored as a map, so it counts. */
 function hasMap(type: AnyType | undefined): boolean {
   return hasKind(type, ["map", "growMap"]);
 }
 
-const SEEN_OF: Partial<Record<Kind, readonly Observation[]>> = {
+/** The observations that each kind of field can have. Counters, which have `Number`, are left out. */
+const OBSERVATIONS_BY_KIND: Partial<Record<Kind, readonly Observation[]>> = {
   ewFlag: [Observation.Off, Observation.On],
   dwFlag: [Observation.Off, Observation.On],
   lwwRegister: [Observation.Values, Observation.Crowded],
@@ -444,9 +520,12 @@ function registerChange(path: Path, { before, after }: Pick<RawChange, "before" 
   };
 }
 
+/**
+ * Returns the change of a counter, register, text or flag, or nothing if the observations do not fit the field's kind.
+ */
 function changeOf({ path, type: { kind } }: Base<unknown>, { before, after }: RawChange): Change | undefined {
   const seen = [before.tag, after.tag].filter((tag) => tag !== Observation.Absent);
-  const wanted = SEEN_OF[kind] ?? (kind.endsWith("ounter") ? [Observation.Number] : []);
+  const wanted = OBSERVATIONS_BY_KIND[kind] ?? (kind.endsWith("ounter") ? [Observation.Number] : []);
   // Another kind under the same name is another field.
   if (seen.length === 0 || !seen.every((tag) => wanted.includes(tag))) return undefined;
   switch (seen[0]) {

@@ -1,4 +1,5 @@
-// The way from a lasting handle to a place, which one call carries. `crdt-wasm/src/way.rs` has its bytes.
+// A way is the encoded path to a field, from the nearest place above it that has a handle in the wasm. With it, one
+// call can overwrite a register that has no handle of its own. `crdt-wasm/src/way.rs` has its bytes.
 import { type Bytes, Reader, Writer } from "../base/bytes.js";
 import type { Path } from "../base/field.js";
 import { decodeValue } from "../base/values.js";
@@ -9,7 +10,7 @@ import type { RawStep } from "./plain/read.js";
 import { codeOf } from "./schema.js";
 
 /** The most items and entries of maps whose objects a document keeps for the next overwrite. */
-const KEPT_MAX = 4_096;
+const CACHED_ENTRIES_MAX = 4_096;
 
 /** Names a place for the fields that follow a change, and for listeners. */
 export interface Address {
@@ -27,6 +28,7 @@ export interface Way {
   address: Address | undefined;
 }
 
+/** Returns the type of step that leads from a container to its children. */
 function stepTypeIn({ type: { kind } }: Base<unknown>): StepType {
   if (kind === "struct") return StepType.Field;
   return kind === "list" || kind === "tree" ? StepType.Item : StepType.Key;
@@ -37,8 +39,8 @@ export class Ways {
   readonly #to = new Writer(Infinity);
   #version = 0;
   /** The lists, trees and maps that keep objects, and how many these keep together. */
-  readonly #keepers = new Set<Base<unknown>>();
-  #kept = 0;
+  readonly #cachingContainers = new Set<Base<unknown>>();
+  #cachedCount = 0;
 
   /** Returns the way to a field. The document must have told all moves that have arrived. */
   to(field: Base<unknown>): Way {
@@ -49,6 +51,7 @@ export class Ways {
     return field.way;
   }
 
+  /** Encodes the steps down to a field, and returns the place that they start from. */
   #write(at: Base<unknown>): Base<unknown> {
     if (at.handle !== undefined || !at.up) return at;
     const start = this.#write(at.up);
@@ -64,6 +67,9 @@ export class Ways {
     return (way.address ??= this.#locate(field));
   }
 
+  /**
+   * Builds the address of a field: the nearest handle, the stored steps from there, and the path that listeners see.
+   */
   #locate(at: Base<unknown>): Address {
     const { up, handle } = at;
     if (handle !== undefined || !up) return { handle: handle ?? 0, steps: [], path: at.path };
@@ -75,28 +81,33 @@ export class Ways {
     }
 
     // A drag comes back to the same places in each frame.
-    this.#keep(up, at);
+    this.#cacheEntry(up, at);
 
     // The caller may have spelled the name in another way, such as −0.
     const value = tag === StepType.Item ? readId(new Reader(at.key)) : (decodeValue(at.key) as string | number);
     return { handle: above.handle, steps: [...above.steps, { tag, value }], path: [...above.path, value] };
   }
 
-  #keep(container: Base<unknown>, entry: Base<unknown>): void {
-    if (this.#kept >= KEPT_MAX) this.#release();
-    if (container.keepWritten(entry)) this.#kept++;
-    this.#keepers.add(container);
+  /**
+   * Makes a container keep the object of an entry, and with it the ways below. At the limit, all caches are emptied
+   * first.
+   */
+  #cacheEntry(container: Base<unknown>, entry: Base<unknown>): void {
+    if (this.#cachedCount >= CACHED_ENTRIES_MAX) this.#clearCaches();
+    if (container.keepWritten(entry)) this.#cachedCount++;
+    this.#cachingContainers.add(container);
   }
 
-  #release(): void {
-    for (const container of this.#keepers) container.releaseWritten();
-    this.#keepers.clear();
-    this.#kept = 0;
+  /** Makes all containers drop the entry objects that they keep for overwrites. */
+  #clearCaches(): void {
+    for (const container of this.#cachingContainers) container.releaseWritten();
+    this.#cachingContainers.clear();
+    this.#cachedCount = 0;
   }
 
   /** Makes all ways anew from now on, as items have other ids, or places have other handles. */
   forget(): void {
     this.#version++;
-    this.#release();
+    this.#clearCaches();
   }
 }

@@ -90,6 +90,7 @@ export class PnCounter extends CounterReplica {
   }
 }
 
+/** Validates that an amount is a safe integer, and converts it to the bigint that the wasm takes. */
 function checkedAmount(by: number): bigint {
   if (!Number.isSafeInteger(by)) {
     throw new CrdtError("OUT_OF_RANGE", `expected a safe integer to count by, but got ${brief(by)} (${typeof by})`);

@@ -104,6 +104,7 @@ function describe(given: unknown): string {
   return Object.prototype.toString.call(given).slice("[object ".length, -1);
 }
 
+/** Returns a deep copy of plain data with each bigint as a string, because `JSON.stringify` throws for a bigint. */
 function withoutBigInts(data: unknown): unknown {
   if (typeof data === "bigint") return String(data);
   if (Array.isArray(data)) return data.map(withoutBigInts);

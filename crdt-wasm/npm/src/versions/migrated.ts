@@ -13,7 +13,10 @@ import { answerOf, bytesOf, seam } from "../ffi/wasm.js";
  * @throws `SCHEMA` if a field would be empty because `migrate` was not called.
  */
 export function migrated<S extends Schema>(doc: Doc<S>, version: Uint8Array, isRestore = false): Uint8Array {
-  const [{ core, definition }, migrations] = [doc.inside, migrationsOf(doc)];
+  const { core, definition } = doc.inside;
+  const migrations = migrationsOf(doc);
+
+  // Refuse a version that lacks a field which only a migration outside of these could fill.
   for (const schema of [definition.schema, ...migrations.map(({ from }) => from)]) {
     const about = new Writer(1 << 24);
     about.raw(shapeOfSchema(schema));
@@ -28,6 +31,8 @@ export function migrated<S extends Schema>(doc: Doc<S>, version: Uint8Array, isR
       );
   }
   if (migrations.length === 0) return version;
+
+  // Run the migrations on a temporary copy of the version.
   const copy = createDoc({ schema: definition.schema, initial: version });
   try {
     const restorer: Bytes | undefined = isRestore ? bytesOf(seam.version(core.doc)) : undefined;

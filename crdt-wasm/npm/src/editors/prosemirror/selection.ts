@@ -3,6 +3,7 @@ import { TextSelection, type Transaction } from "prosemirror-state";
 
 import { isSecondHalf } from "../difference.js";
 
+/** Returns true if a position lies between the halves of a surrogate pair. */
 const splitsPair = (at: ResolvedPos): boolean => at.textOffset > 0 && isSecondHalf(at.nodeAfter?.text ?? "", 0);
 
 /**

@@ -1,4 +1,9 @@
-// The short path for edits within one text block: a step becomes one splice, and a splice one step. Nothing else is rendered or compared.
+// The fast path for edits within one text block: a ProseMirror step becomes one splice, and a splice one step. Nothing
+// else is rendered or compared. All other edits take the general path, which does both.
+//
+// A moment (a `Flow`) is the immutable state of the stored text at one time. It consists of lines, one for each block,
+// and a line of runs: characters with equal marks. A key is a single keystroke that the cache has recognised. An offset
+// counts code units of a line, and a position counts as ProseMirror does.
 import type { Fragment, Node, ResolvedPos } from "prosemirror-model";
 import type { EditorState, Transaction } from "prosemirror-state";
 import { utf8 } from "../../base/bytes.js";
@@ -69,7 +74,10 @@ export class DirectEdits {
   write(edits: readonly Transaction[], state: EditorState, field: RichTextField, origin: unknown): Flow | undefined {
     const edit = blockEditOf(edits, state.doc);
     if (!edit) return undefined;
-    const [{ $from, block, count, content }, { lines, starts, sizes }] = [edit, this.#moment as IndexedFlow];
+    const { $from, block, count, content } = edit;
+    const { lines, starts, sizes } = this.#moment as IndexedFlow;
+
+    // Find the line that the edited block was rendered from.
     let rendered = this.#rendered;
     for (let depth = 0; depth < $from.depth; depth++) {
       // In a footnote, the indexes of the editor need not be those of the rendered block.
@@ -79,10 +87,14 @@ export class DirectEdits {
     const source = sources.get(rendered);
     const index = source?.flow === "" ? starts.indexOf(source.line.id) : -1;
     if (index < 0 || !this.#pathOf(index, state)) return undefined;
-    const [at, { text }] = [$from.parentOffset, lines[index]!];
+
+    // Neither end of the edit may split a surrogate pair.
+    const at = $from.parentOffset;
+    const { text } = lines[index]!;
     if ([at, at + (count ?? content.size)].some((end) => /[\udc00-\udfff]/.test(text.charAt(end)))) return undefined;
 
-    const [start, wanted] = [sumOf(sizes, 0, index), content.content.map(inlineOf)];
+    const start = sumOf(sizes, 0, index);
+    const wanted = content.content.map(inlineOf);
     // An edit cannot be taken back halfway, so marks that are too large are refused first.
     for (const { marks } of wanted) if (marks !== NONE) Spot.of(field.stored.field).value(marks);
     const now = field.core.step(() => {
@@ -91,6 +103,7 @@ export class DirectEdits {
       const spliced = field.cache.now();
       return markLine(field, spliced.lines[index]!, start, edit, wanted) ? field.cache.now() : spliced;
     }, origin);
+
     // An unsafe link, for example, is stored but not shown. Then the general path corrects the editor.
     const stored = within(RUNS_KIND, now.lines[index]!.runs, at, at + content.size);
     if (this.#renderer.inline(stored, block.type).eq(content)) this.#advance(state.doc, now, index, block);
@@ -105,8 +118,9 @@ export class DirectEdits {
     const { lines, attrs } = this.#moment;
     const { key } = now as IndexedFlow;
     if (key?.before === lines && key.after === now.lines && attrs === now.attrs)
-      return this.#stepOfKey(state, now, key);
+      return this.#stepOfKeystroke(state, now, key);
 
+    // Exactly one line may differ, and only in its text and marks.
     const [index, rest] = sharedEnds(lines, now.lines);
     if (attrs !== now.attrs || lines.length !== now.lines.length || index + 1 + rest !== lines.length) return undefined;
     const [old, line] = [lines[index]!, now.lines[index]!];
@@ -133,7 +147,11 @@ export class DirectEdits {
     return tr;
   }
 
-  #stepOfKey(state: EditorState, now: Flow, key: Key): Transaction | undefined {
+  /**
+   * Returns the transaction for a keystroke. Returns nothing if its block takes the general path, as a block of code
+   * does.
+   */
+  #stepOfKeystroke(state: EditorState, now: Flow, key: Key): Transaction | undefined {
     const path = this.#pathOf(key.line, state);
     if (!path) return undefined;
     const { block, start } = blockAt(state.doc, path);
@@ -146,31 +164,43 @@ export class DirectEdits {
     return tr;
   }
 
+  /**
+   * Records that the editor's document `shown` is the rendering of `moment`, and that `block` shows the line at
+   * `index`.
+   */
   #advance(shown: Node, moment: Flow, index: number, block: Node): void {
     [this.#shown, this.#moment] = [shown, moment];
     this.#renderer.adopt(moment.lines[index]!, block);
   }
 
+  /** Returns the cached result of `#findPath` for a line. */
   #pathOf(index: number, state: EditorState): readonly number[] | undefined {
     if (!this.#paths.has(index)) this.#paths.set(index, this.#findPath(index, state));
     return this.#paths.get(index);
   }
 
+  /**
+   * Returns the child indexes that lead to the block of a line in the rendered document. Returns nothing unless that
+   * block shows the whole line, with one position for each code unit, and needs no repair.
+   */
   #findPath(index: number, { tr: { mapping } }: EditorState): readonly number[] | undefined {
-    const [{ id, text, attrs }, start] = [this.#moment.lines[index]!, sumOf(this.#sizes, 0, index)];
+    const { id, text, attrs } = this.#moment.lines[index]!;
+    const start = sumOf(this.#sizes, 0, index);
     const leaves = leavesOf(this.#rendered, 0, start, start + (this.#sizes[index] ?? 0));
     const leaf = leaves.find(({ node }) => sources.get(node)?.line.id === id);
     const source = leaf && sources.get(leaf.node);
     if (!source?.isWhole || !text || GONE in attrs || this.#sizes.length === 0) return undefined;
+
     const isOneToOne = leaf!.node.content.size === text.length && source.pieces.every(({ node }) => !node);
     // The general path writes down what the reader has repaired.
     if (!isOneToOne || new Structure([leaf!], [leaf!], mapping).isDue(leaf!, leaf!)) return undefined;
+
     const $start = this.#rendered.resolve(leaf!.pos + 1);
     return Array.from({ length: $start.depth }, (_, depth) => $start.index(depth));
   }
 }
 
-/** The node to which some indexes lead, and where its content begins. */
+/** Follows child indexes from the document, and returns the node there and the position at which its content begins. */
 function blockAt(doc: Node, path: readonly number[]): { block: Node; start: number } {
   let block = doc;
   let start = 0;
@@ -186,13 +216,19 @@ function blockEditOf(edits: readonly Transaction[], doc: Node): BlockEdit | unde
   const [steps, { before }] = [edits.flatMap((tr) => tr.steps) as unknown as RangeStep[], edits[0]!];
   const isSplice = steps.length === 1 && steps[0]!.jsonID === "replace";
   if (!isSplice && !steps.every(({ jsonID }) => jsonID === "addMark" || jsonID === "removeMark")) return undefined;
+
+  // The range of all steps must lie in one text block.
   const from = steps.reduce((least, step) => Math.min(least, step.from), Infinity);
   const to = steps.reduce((most, step) => Math.max(most, step.to), 0);
   const $from = before.resolve(from);
   if (!$from.parent.isTextblock || to > $from.end()) return undefined;
-  const [block, growth] = [doc.resolve(from).parent, doc.nodeSize - before.nodeSize];
+
+  // That block must account for the whole change in size, and must not end up empty.
+  const block = doc.resolve(from).parent;
+  const growth = doc.nodeSize - before.nodeSize;
   if (block.content.size !== $from.parent.content.size + growth || block.content.size === 0) return undefined;
   const content = block.content.cut($from.parentOffset, $from.parentOffset + to - from + growth);
+
   // The embeds of a line can decide which type of block shows it.
   const replaced = $from.parent.content.cut($from.parentOffset, $from.parentOffset + to - from);
   const isText =
@@ -208,7 +244,11 @@ function markLine(
   { $from, block: { type }, count }: BlockEdit,
   wanted: readonly { text?: string; marks: Attrs }[],
 ): boolean {
-  const [dialect, offsets, inherited] = [dialectOf(type.schema), new Map() as Offsets, new Map<Token, Attrs>()];
+  const dialect = dialectOf(type.schema);
+  const offsets: Offsets = new Map();
+  const inherited = new Map<Token, Attrs>();
+
+  // `writeMarks` writes the difference between the marks of each token and those in `inherited`.
   let at = $from.parentOffset;
   for (const { text, marks } of wanted) {
     for (const run of within(RUNS_KIND, line.runs, at, at + text!.length)) {
@@ -223,14 +263,20 @@ function markLine(
   return writeMarks(field.stored, dialect, "", offsets, inherited);
 }
 
-/** What a `StepMap` takes for a replaced range of a line whose text begins at `start`. Characters that kept their ids stay. */
+/**
+ * Returns the ranges for a `StepMap` (position, old size, new size) after `from` to `to` of a line was replaced. The
+ * line's text begins at the position `start`. Characters that kept their ids lie in no range, so cursors stay on them.
+ */
 function changedRanges(old: Line, line: Line, from: number, to: number, start: number): number[] {
-  const [end, ranges] = [to + line.text.length - old.text.length, [] as number[]];
+  const end = to + line.text.length - old.text.length;
   const kept = overlaps(cut(old.spans, from, to, from), cut(line.spans, from, end, from));
-  let [gone, fresh] = [from, from];
+
+  // Each gap between the kept stretches is a changed range. An empty stretch at the end closes the last one.
+  const ranges: number[] = [];
+  let [oldOffset, newOffset] = [from, from];
   for (const [was, is, length] of [...kept, [to, end, 0] as const]) {
-    if (gone < was || fresh < is) ranges.push(start + gone, was - gone, is - fresh);
-    [gone, fresh] = [was + length, is + length];
+    if (oldOffset < was || newOffset < is) ranges.push(start + oldOffset, was - oldOffset, is - newOffset);
+    [oldOffset, newOffset] = [was + length, is + length];
   }
   return ranges;
 }

@@ -34,7 +34,10 @@ export function noteIds({ nodes }: Schema, editor: Extended | undefined): boolea
   return isNew;
 }
 
-/** An attribute named `id` does not tell, as it may refer to something else, such as a person or a video. */
+/**
+ * Returns the id attribute of each type that the schema, TipTap's UniqueID or BlockNote declares one for. The name `id`
+ * alone proves nothing, as it may refer to something else, such as a person or a video.
+ */
 export function idAttrsOf({ nodes }: Schema): IdAttrs {
   const attrs = new Map<NodeType, string>();
   for (const type of Object.values(nodes)) {
@@ -54,6 +57,7 @@ export function withDistinctIds(doc: Node, attrs: IdAttrs, onCopy: (node: Node, 
   const idOf = (node: Node): unknown => (attrs.has(node.type) && node.attrs[attrs.get(node.type)!]) || undefined;
   const blocksIn = (node: Node) => (node.inlineContent ? [] : childrenOf(node));
 
+  // Most documents have no duplicate, and are returned as they are.
   const stored = new Set<unknown>();
   let count = 0;
   const collect = (node: Node) => {
@@ -67,6 +71,7 @@ export function withDistinctIds(doc: Node, attrs: IdAttrs, onCopy: (node: Node, 
   collect(doc);
   if (stored.size === count) return doc;
 
+  // A suffix is skipped if another block is stored with the resulting id.
   const suffixes = new Map<unknown, number>();
   const nextId = (id: unknown) => {
     let suffix = (suffixes.get(id) ?? 0) + 1;
@@ -75,7 +80,8 @@ export function withDistinctIds(doc: Node, attrs: IdAttrs, onCopy: (node: Node, 
     return suffix > 1 ? `${id}-${suffix}` : id;
   };
   const repair = (node: Node): Node => {
-    const [id, blocks] = [idOf(node), blocksIn(node)];
+    const id = idOf(node);
+    const blocks = blocksIn(node);
     const shown = id === undefined ? id : nextId(id);
     const repaired = blocks.map(repair);
     const content = repaired.some((block, at) => block !== blocks[at]) ? Fragment.fromArray(repaired) : node.content;

@@ -1,4 +1,5 @@
-// What a leaf shows of its line. An offset counts code units of the line, and a position counts as ProseMirror does.
+// A piece is a run of a stored line as a text block of the editor shows it. An offset counts code units of the line,
+// and a position counts as ProseMirror does.
 import type { Node } from "prosemirror-model";
 import { NONE } from "../../fields/rich/blocks.js";
 import type { Run } from "../../fields/rich/lines.js";
@@ -9,17 +10,17 @@ export interface Piece extends Run {
   readonly node?: Node | undefined;
 }
 
-/** How many positions it takes. */
+/** Returns the number of positions that a piece takes. */
 export const widthOf = ({ node, text }: Piece): number => node?.nodeSize ?? text.length;
 
-/** How many positions lie before an offset. */
+/** Converts an offset in a line to a position in its block. */
 export const positionOf = (pieces: readonly Piece[], offset: number): number =>
   pieces.reduce(
     (sum, piece) => sum + (offset >= piece.at + piece.text.length ? widthOf(piece) : Math.max(0, offset - piece.at)),
     0,
   );
 
-/** Those between two offsets, moved by a distance. */
+/** Returns the pieces between two offsets, cut to fit, with `shift` added to their offsets. */
 export const piecesIn = (pieces: readonly Piece[], from: number, to: number, shift: number): Piece[] =>
   pieces.flatMap((piece) => {
     const text = piece.text.slice(Math.max(0, from - piece.at), Math.max(0, to - piece.at));

@@ -26,7 +26,10 @@ export function adaptPlugins(state: EditorState): void {
   }
 }
 
-/** Applications choose its key, so it is known by its state and its listener. */
+/**
+ * Recognises TipTap's drag handle by its `mousemove` listener and its state `{ locked }`, as applications choose its
+ * key.
+ */
 function isDragHandle(state: EditorState, { name }: Field): boolean {
   const plugin = state.plugins.find((other) => Reflect.get(other, "key") === name);
   return (
@@ -34,7 +37,11 @@ function isDragHandle(state: EditorState, { name }: Field): boolean {
   );
 }
 
-/** The drag handle maps its position only through transactions without the meta of Yjs. It is withdrawn if its block is gone. */
+/**
+ * Wraps the `apply` of the drag handle so that it follows its block through remote transactions. The handle maps its
+ * position only through transactions without the meta of Yjs, so it gets a view of them without that. It is hidden if
+ * its block is gone.
+ */
 function followingBlock<T>(apply: Apply<T>): Apply<T> {
   return (tr, value, before, after) => {
     if (!tr.getMeta(Y_SYNC)) return apply(tr, value, before, after);
@@ -53,7 +60,10 @@ function followingBlock<T>(apply: Apply<T>): Apply<T> {
   };
 }
 
-/** Where the block at a position stands after a transaction. Its content tells best, as a new type replaces its start. */
+/**
+ * Returns the position of a block after a transaction, or nothing if it was deleted. It maps the block's content first,
+ * because a change of type replaces the block's start.
+ */
 function blockAfter({ before, doc, mapping }: Transaction, pos: number): number | undefined {
   const { depth, nodeAfter } = before.resolve(Math.min(pos, before.content.size));
   for (let offset = 0; offset < (nodeAfter?.content.size ?? 0); offset++) {
@@ -75,7 +85,10 @@ interface Menu {
 
 const startingAt = (menu: Menu, pos: number): Menu => ({ ...menu, queryStartPos: () => pos });
 
-/** BlockNote maps the start of the query only after the menu has judged a transaction. Here each state gets its own position. */
+/**
+ * Wraps the `apply` of a suggestion menu so that each state has its own start of the query, mapped in advance.
+ * BlockNote itself maps that only after the menu has judged a transaction.
+ */
 function followingQuery(apply: Apply<Menu | undefined>): Apply<Menu | undefined> {
   const isOpen = (menu: Menu | undefined): menu is Menu => typeof menu?.queryStartPos === "function";
   return (tr, menu, before, after) => {
@@ -84,7 +97,10 @@ function followingQuery(apply: Apply<Menu | undefined>): Apply<Menu | undefined>
   };
 }
 
-/** @returns nothing if others or an undo have removed the trigger. */
+/**
+ * Maps the start of a menu's query through a transaction. Returns nothing if others or an undo have removed the
+ * trigger.
+ */
 function mappedMenu(tr: Transaction, menu: Menu): Menu | undefined {
   const [start, { length }] = [menu.queryStartPos(), menu.triggerCharacter];
   // BlockNote closes the menu when its user deletes backwards past the start, so that must not move along.

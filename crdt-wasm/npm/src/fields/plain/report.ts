@@ -1,4 +1,6 @@
-// The conflicts of a form's save. crdt-core finds their places, and this reads them as snapshots.
+// Reports the conflicts of a form's save, which is an `assign` with a base. crdt-core plans the edits, and names each
+// loss: an edit made since the base that the save takes away. This reads the data at those places before and after the
+// save.
 import { type Bytes, hex, type Reader } from "../../base/bytes.js";
 import { readValue, type Value } from "../../base/values.js";
 import type { Base } from "../base.js";
@@ -30,6 +32,7 @@ export interface FormConflict {
   readonly edit: Bytes;
 }
 
+/** A conflict whose other properties may still be missing. */
 type Loss = Pick<FormConflict, "kind" | "path" | "written"> & Partial<FormConflict>;
 type Tree = TreeField<unknown, unknown>;
 
@@ -46,9 +49,13 @@ export class SaveReport {
 
   /** Reads a loss of a plan. Call it before the plan is written. */
   readLoss(steps: readonly RawStep[], from: Reader, base: DataWriter): void {
-    const [kind = "overruled", value, path] = [KINDS[from.byte()], readData(from), this.#pathOf(steps)];
+    const kind = KINDS[from.byte()] ?? "overruled";
+    const value = readData(from);
+    const path = this.#pathOf(steps);
     const [replica, local, user] =
       from.byte() === 1 ? [hex(from.raw(16)), from.byte() === 1, readValue(from)] : ["", false];
+
+    // If rich texts follow, the loss counts only if one of them has gained something since the base.
     let isLost = from.done;
     while (!isLost && !from.done) {
       const [text] = placeAt(this.field.core.root, this.#pathOf(readPath(from)));
@@ -58,6 +65,7 @@ export class SaveReport {
       );
     }
     if (!isLost) return;
+
     const written = value ?? this.#read(kind, path);
     this.#losses.push([
       { kind, path, written, replica, local, author: typeof user === "string" ? user : undefined },
@@ -100,6 +108,7 @@ export class SaveReport {
     }
   }
 
+  /** Converts stored steps below the assigned field to a path from the root, with the names of the schema. */
   #pathOf(steps: readonly RawStep[]): Path {
     const stored = steps.map(({ value }) => value);
     return [...this.field.path, ...named(this.field.type, stored)[0]] as Path;
@@ -124,8 +133,10 @@ function placeAt(root: Base<unknown>, path: Path): [Base<unknown>, Path] {
   return [at, path.slice(steps)];
 }
 
+/** Returns the index of the item with an id in the snapshot of a list or an array, or -1. */
 const indexIn = (items: unknown, id: unknown) => idsOfSnapshots.get(items as unknown[])?.indexOf(id as string) ?? -1;
 
+/** Returns the present data at a path, which may lead into JSON or an `lwwMap`. Steps into arrays are ids of items. */
 function dataAt(root: Base<unknown>, path: Path): unknown {
   const [at, rest] = placeAt(root, path);
   if (at.type.kind === "lwwMap" && rest.length > 0) return (at as LwwMap<Value>).get(rest[0] as string);

@@ -1,5 +1,9 @@
-// The short path of the cache for a key: letters that came into one run of the main text, or left it. It takes only these letters
-// from Rust, and changes that run in place of building the line anew. All else is left to `Cache`.
+// The fast path of the cache for a keystroke (a `Key`): letters that were typed into one run of the main text, or
+// deleted from it. It takes only these letters from Rust, and changes that run in place of building the line anew. All
+// else is left to `Cache`.
+//
+// A moment (a `Flow`) is the immutable state of a text at one time. It consists of lines, and a line of runs:
+// characters with equal marks. Spans give the ids of a line's characters.
 import type { Reader } from "../../base/bytes.js";
 import { readValue } from "../../base/values.js";
 import { RichQuestion } from "../../ffi/tables.js";
@@ -38,6 +42,7 @@ class Caret {
   #head = "";
   #tail = "";
 
+  /** Replaces `count` characters at an offset, and returns the new text. It reuses the split if the edit ends there. */
   splice(text: string, at: number, count: number, inserted: string): string {
     const end = at + count;
     if (end !== this.#head.length || text !== this.#text) {
@@ -74,7 +79,7 @@ export class Keys {
     answer.skip(8);
     const attrs = readValue(answer);
     const embeds = answer.u32();
-    const marks = embeds === 0 && readEvenMarks(answer, from, to);
+    const marks = embeds === 0 && readUniformMarks(answer, from, to);
     if (!marks) return undefined;
 
     const index = lineStart === 0 ? 0 : flow.starts.indexOf(readId(answer, 1));
@@ -86,7 +91,7 @@ export class Keys {
     const removed = old.text.length + text.length - length;
     const isKey = text ? removed === 0 : removed > 0;
     if (!isKey || old.tables.length > 0 || !equal(attrs, old.attrs)) return undefined;
-    const line = this.#edited(old, at, removed, { text, marks }, id);
+    const line = this.#editLine(old, at, removed, { text, marks }, id);
     if (!line) return undefined;
 
     const lines = withSlot(flow.lines, index, line);
@@ -96,14 +101,17 @@ export class Keys {
     return { ...flow, lines, blocks, sizes, key };
   }
 
-  /** @returns nothing if a run would come or go. */
-  #edited(old: Line, at: number, removed: number, typed: Run, id: number): Line | undefined {
+  /**
+   * Returns a line after `removed` characters were deleted at an offset, or `typed` was inserted there with ids from
+   * `id` on. Returns nothing if a run would come or go, or a special character is deleted.
+   */
+  #editLine(old: Line, at: number, removed: number, typed: Run, id: number): Line | undefined {
     // Typed text goes on with the run before it, unless it has the marks of the next one.
     let place = find(RUNS_KIND, old.runs, removed > 0 ? at : at - 1);
-    if (removed === 0 && !takes(old.runs[place[0]], typed)) place = find(RUNS_KIND, old.runs, at);
+    if (removed === 0 && !canExtend(old.runs[place[0]], typed)) place = find(RUNS_KIND, old.runs, at);
     const [index, start] = place;
     const run = old.runs[index];
-    if (!run || (removed === 0 && !takes(run, typed))) return undefined;
+    if (!run || (removed === 0 && !canExtend(run, typed))) return undefined;
     if (removed >= run.text.length || at + removed > start + run.text.length) return undefined;
 
     const words = this.#inRun.splice(run.text, at - start, removed, typed.text);
@@ -127,7 +135,7 @@ export class Keys {
 }
 
 /** Reads the marks of a range. @returns nothing unless each covers all of it. */
-function readEvenMarks(answer: Reader, from: number, to: number): Attrs | undefined {
+function readUniformMarks(answer: Reader, from: number, to: number): Attrs | undefined {
   const marks: [string, unknown][] = [];
   for (let left = answer.u32(); left > 0; left--) {
     const start = answer.u32();
@@ -145,7 +153,10 @@ function readId(answer: Reader, count: number): number {
   return answer.u32() === count ? id : NaN;
 }
 
-/** The ids of a line after a key. Those of letters that are typed in a row go on from the last. */
+/**
+ * Returns the id spans of a line after a keystroke. Letters that are typed in a row have consecutive ids, so they
+ * extend one span.
+ */
 function spansAfter({ spans }: Line, at: number, removed: number, typed: Ids): readonly Ids[] {
   if (removed > 0) return spliced(IDS_KIND, spans, at, [], spans, at + removed);
   const place = find(IDS_KIND, spans, at - 1);
@@ -154,8 +165,10 @@ function spansAfter({ spans }: Line, at: number, removed: number, typed: Ids): r
   return longer ? withItem(spans, place, longer) : spliced(IDS_KIND, spans, at, [typed], spans, at);
 }
 
-const takes = (run: Run | undefined, { marks }: Run) => run !== undefined && !run.embed && equal(run.marks, marks);
+/** Returns true if typed text can join a run: that is no embed, and has the same marks. */
+const canExtend = (run: Run | undefined, { marks }: Run) => run !== undefined && !run.embed && equal(run.marks, marks);
 
+/** Returns a copy of an array with another item at an index. */
 function withSlot<T>(all: readonly T[], index: number, item: T): T[] {
   const copy = all.slice();
   copy[index] = item;

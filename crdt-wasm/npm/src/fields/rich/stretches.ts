@@ -1,6 +1,7 @@
 // Arrays whose items each stand for some code units of a line. No item knows its offset, so an edit changes only those at its place.
 import { equal } from "./blocks.js";
 
+/** The operations on one type of item, such as runs of text or spans of ids. Sizes and offsets count code units. */
 export interface Kind<T> {
   size(item: T): number;
   cut(item: T, from: number, to: number): T;
@@ -11,7 +12,7 @@ export interface Kind<T> {
 /** Where each array was searched last. The next search begins there. */
 const lastFound = new WeakMap<object, readonly [index: number, start: number]>();
 
-/** The item in which an offset lies. */
+/** Returns the index of the item in which an offset lies, and the offset at which that item starts. */
 export function find<T>({ size }: Kind<T>, items: readonly T[], offset: number): [index: number, start: number] {
   let [index, start] = lastFound.get(items) ?? [0, 0];
   while (index > 0 && start > offset) start -= size(items[--index]!);
@@ -28,7 +29,7 @@ export function withItem<T>(items: readonly T[], place: readonly [index: number,
   return copy;
 }
 
-/** What lies in a range. */
+/** Returns the items in a range of offsets, with the first and the last cut to fit. */
 export function within<T>(kind: Kind<T>, items: readonly T[], from: number, to: number): T[] {
   const parts: T[] = [];
   for (
@@ -41,6 +42,7 @@ export function within<T>(kind: Kind<T>, items: readonly T[], from: number, to: 
   return parts;
 }
 
+/** Returns the items with all neighbours combined that can be one. */
 export function joined<T>(kind: Kind<T>, items: readonly T[]): T[] {
   const all: T[] = [];
   for (const item of items) {
@@ -51,7 +53,10 @@ export function joined<T>(kind: Kind<T>, items: readonly T[]): T[] {
   return all;
 }
 
-/** One array up to an offset, new items, and another array from an offset on. It is the first array if it reads the same. */
+/**
+ * Concatenates `one` up to the offset `head`, the items `middle`, and `other` from the offset `tail` on. Returns `one`
+ * itself if the result equals it.
+ */
 export function spliced<T>(
   kind: Kind<T>,
   one: readonly T[],
@@ -60,7 +65,10 @@ export function spliced<T>(
   other: readonly T[],
   tail: number,
 ): readonly T[] {
-  const [[from, start], [to, rest]] = [find(kind, one, head - 1), find(kind, other, tail)];
+  const [from, start] = find(kind, one, head - 1);
+  const [to, rest] = find(kind, other, tail);
+
+  // Only the items at the two cuts can join the new ones.
   const near = joined(
     kind,
     within(kind, one, start, head).concat(
@@ -70,7 +78,8 @@ export function spliced<T>(
   );
   const all = one.slice(0, from).concat(near, other.slice(to + 1));
   lastFound.set(all, [from, start]);
-  return all.length === one.length && (one === other || !other[to]) && equal(near, one.slice(from, from + near.length))
-    ? one
-    : all;
+
+  const isUnchanged =
+    all.length === one.length && (one === other || !other[to]) && equal(near, one.slice(from, from + near.length));
+  return isUnchanged ? one : all;
 }

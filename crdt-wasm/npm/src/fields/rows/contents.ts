@@ -1,4 +1,8 @@
-// Reads from rows what their items and keys hold, and says that as the changes of single writes would.
+// Decodes the rows of a fill into the changes that single writes of the same data would have made.
+//
+// A fill is a group of new items or keys that one edit has written, and its rows are their encoded data. In rows, each
+// place is a tag of one byte and a body, and `END` closes the body of a container. `crdt-core/src/state/rows.rs` has
+// the format.
 import type { Reader } from "../../base/bytes.js";
 import type { Path } from "../../base/field.js";
 import { readValue, type Value } from "../../base/values.js";
@@ -36,7 +40,8 @@ export function contentsOf(fill: Fill, type: AnyType, path: Path): Contents {
   return reader;
 }
 
-function written(path: Path, after: Value): Change {
+/** Returns the change of a register that was empty before. */
+function firstWrite(path: Path, after: Value): Change {
   return { path, kind: "register", before: undefined, after, conflict: false };
 }
 
@@ -92,7 +97,7 @@ class ContentsReader implements Contents {
     }
   }
 
-  /** Reads a tag and its body. */
+  /** Reads one place, and records its changes. The tag is skipped, as the schema gives the type. */
   #place(type: AnyType, path: Path): void {
     const from = this.#from;
     from.skip(1);
@@ -106,13 +111,15 @@ class ContentsReader implements Contents {
       case "growMap":
         return type.json ? this.#jsonField(type, path) : this.entries(type, path, this.keys);
       case "lwwMap":
-        while (!from.takesByte(END)) this.changes.push(written([...path, readValue(from) as string], readValue(from)));
+        while (!from.takesByte(END))
+          this.changes.push(firstWrite([...path, readValue(from) as string], readValue(from)));
         return;
       default:
         this.changes.push(this.#leaf(type, path));
     }
   }
 
+  /** Reads the body of a flag, counter, text, set or register, and returns the change from empty to that content. */
   #leaf({ kind }: AnyType, path: Path): Change {
     const from = this.#from;
     switch (kind) {
@@ -128,10 +135,11 @@ class ContentsReader implements Contents {
         return { path, added, removed: [], kind: "set" };
       }
       default:
-        return written(path, readValue(from));
+        return firstWrite(path, readValue(from));
     }
   }
 
+  /** Reads the body of a struct: the stored name and the place of each field that was written. */
   #fields(struct: AnyType, path: Path): void {
     const { byKey } = layoutOf(struct);
     // The number of its fields.
@@ -142,6 +150,7 @@ class ContentsReader implements Contents {
     }
   }
 
+  /** Reads a nested list or tree. The change that adds its items comes before the changes within them. */
   #listOrTree(container: AnyType, path: Path): void {
     const added: string[] = [];
     if (container.kind === "tree") {
@@ -155,6 +164,7 @@ class ContentsReader implements Contents {
     added.forEach((id, index) => steps.push({ action: "insert", index, id }));
   }
 
+  /** Reads a field of JSON, and records its whole value in `json`. */
   #jsonField({ json }: AnyType, path: Path): void {
     // Whole JSON lies in a map of its own, under a marker.
     if (json === "whole") {

@@ -1,4 +1,5 @@
-// New items, nodes and keys, as the report of a batch describes them. `crdt-wasm/src/fill.rs` has the bytes.
+// A fill is a group of new items, nodes or keys that one edit has written into one container. Each of them is a row of
+// encoded data. This reads a fill from the report of a batch; `crdt-wasm/src/fill.rs` has the bytes.
 import { type Bytes, hex, Reader } from "../../base/bytes.js";
 import { readValue } from "../../base/values.js";
 import { StepType } from "../../ffi/tables.js";
@@ -6,7 +7,9 @@ import { type RawStep, readPath } from "../plain/read.js";
 import type { Key } from "../tree.js";
 import { hasIds, isJson, isList } from "./tags.js";
 
-/** The bytes that tell where one row starts. */
+/**
+ * The size of a row's entry in `#starts`: its offset (u32), the dots before it (u32), and whether it is only JSON (u8).
+ */
 const START_BYTES = 9;
 
 /** Rows that one edit has written. It keeps their bytes, so it says the same whenever it is read. */
@@ -79,11 +82,13 @@ export class Fill {
     return (this.#names ??= Array.from({ length: this.count }, (_, row) => this.#nameOf(row)));
   }
 
+  /** Returns the id of a row in a list or tree, or the key with which a row of a map begins. */
   #nameOf(row: number): Key {
     if (hasIds(this.#tag)) return this.#idAfter(this.#starts.getUint32(row * START_BYTES + 4, true));
     return readValue(new Reader(this.#rows, this.#starts.getUint32(row * START_BYTES, true))) as Key;
   }
 
+  /** Returns the id of the item that was written after so many dots of this fill. Each write takes the next dot. */
   #idAfter(dots: number): string {
     return this.#idPrefix + (this.#firstCounter + dots);
   }

@@ -1,4 +1,5 @@
-// Reads the values of JSON in rows, as a snapshot shows them.
+// Decodes the JSON in rows, the encoded data of new items, into the frozen values that a snapshot shows.
+// `crdt-core/src/state/rows.rs` has the format.
 import type { Reader } from "../../base/bytes.js";
 import { readValue, type Value } from "../../base/values.js";
 import type { Json, JsonObject } from "../json/field.js";
@@ -45,23 +46,30 @@ export function readArray(cursor: RowCursor): readonly Json[] {
   return Object.freeze(items);
 }
 
+/**
+ * Reads one value of JSON: a tag, the value of its register, and then `END` for a scalar, or else the tag and body of
+ * its content.
+ */
 function readJson(cursor: RowCursor): Json {
   const { from } = cursor;
   from.byte();
   const register = readValue(from);
 
   const content = from.byte();
-  if (content === END) return shown(register);
+  if (content === END) return jsonOfRegister(register);
   if (isList(content)) return readArray(cursor);
 
   // A long string lies in pieces, and its register counts them.
   return typeof register === "number" ? readKeyedValues(cursor).join("") : readObject(cursor);
 }
 
-/** Returns what a register shows by itself. A packed array lies in one. */
-function shown(value: Value): Json {
+/**
+ * Converts the value of a register to JSON. That is a scalar, or an array that is packed into the one register, whose
+ * items get ids by their positions.
+ */
+function jsonOfRegister(value: Value): Json {
   if (!Array.isArray(value)) return (typeof value === "bigint" ? Number(value) : value) as Json;
-  const items = value.map(shown);
+  const items = value.map(jsonOfRegister);
   idsOfSnapshots.set(items, idsOfPacked(items.length));
   return Object.freeze(items);
 }

@@ -1,6 +1,9 @@
 // Gathers the edits that fill new items field by field, so that all of them cross into the wasm in one call.
 // `crdt-wasm/src/open_rows.rs` takes them.
 //
+// Rows are the encoded data of new items (see `crdt-core/src/state/rows.rs`). A container's content there is its body, which
+// `END` closes. Each write takes a dot: the next counter of this replica, which also makes the id of an item.
+//
 // Rows list the writes in their order, and name each place once. So an edit is gathered only if it adds something small to an empty
 // place in the newest item. For all others, the methods return false. The caller then makes the edit as usual, which ends the rows.
 import { type Bytes, hex, Writer } from "../../base/bytes.js";
@@ -45,6 +48,7 @@ export interface Opening {
 
 const depths = new WeakMap<AnyType, number>();
 
+/** Returns the number of levels of a type, counting itself. The result is cached. */
 function depthOfType(type: AnyType): number {
   let depth = depths.get(type);
   if (depth === undefined) {
@@ -58,16 +62,20 @@ function depthOfType(type: AnyType): number {
 /** Whether the items of this container are shallow enough. */
 export const takesOpenRows = (container: Field): boolean => depthOfType(container.type) <= LEVELS_MAX;
 
-function isLight(value: Uint8Array): boolean {
+/** Returns true if an encoded value is so short and shallow that the wasm cannot refuse it later. */
+function isSmallValue(value: Uint8Array): boolean {
   return value.length <= VALUE_BYTES_MAX && (!isNested(value) || depthOf(decodeValue(value)) <= LEVELS_MAX);
 }
 
-/** Several objects may stand for one place. */
-function isSame(one: Field | undefined, other: Field | undefined): boolean {
-  return one === other || (one?.type === other?.type && one?.name === other?.name && isSame(one?.up, other?.up));
+/** Returns true if two field objects stand for the same place. Several objects may exist for one. */
+function isSamePlace(one: Field | undefined, other: Field | undefined): boolean {
+  return one === other || (one?.type === other?.type && one?.name === other?.name && isSamePlace(one?.up, other?.up));
 }
 
-/** Whether a write below it makes it. That holds for structs and for keys, but not for items. */
+/**
+ * Returns true if the children of this container come into being by a write, as in a struct or a map. Items and the
+ * keys of a whole map must be added first.
+ */
 const isMadeByWrites = ({ kind, whole }: AnyType): boolean => kind === "struct" || (kind === "map" && !whole);
 
 export class OpenRows {
@@ -82,8 +90,9 @@ export class OpenRows {
 
   /** An edit that was declined halfway, or that a full stack has interrupted, ends the rows as they were after the edit before. */
   #hasEnded = false;
-  #soundLength = 0;
-  #soundBodies = 0;
+  /** The length of the rows after the last complete edit, and the number of bodies that were open then. */
+  #completeLength = 0;
+  #completeBodies = 0;
 
   /** Begins with an empty item that the document has already. */
   constructor(container: Field, item: string | number, { nextCounter, length, nextIndex }: Opening) {
@@ -104,13 +113,17 @@ export class OpenRows {
   /** Adds the value of a register, or the amount of a counter. A text takes one dot for each of its characters. */
   addScalar(field: Field, value: unknown, dots = 1): boolean {
     return (
-      this.#begin() &&
+      this.#beginEdit() &&
       this.#writeHead(field) &&
       (writeScalar(value, this.#to) || this.#writeString(value)) &&
-      this.#finish(dots)
+      this.#finishEdit(dots)
     );
   }
 
+  /**
+   * Writes a string that `writeScalar` has declined. Returns false for other data, a long string, or half a surrogate
+   * pair.
+   */
   #writeString(value: unknown): boolean {
     if (typeof value !== "string" || value.length > TEXT_LENGTH_MAX || /\p{Surrogate}/u.test(value)) return false;
     writeValue(value, this.#to, []);
@@ -119,29 +132,29 @@ export class OpenRows {
 
   /** Adds any value of a register. */
   addEncoded(register: Field, value: Uint8Array): boolean {
-    if (!isLight(value) || !this.#begin() || !this.#writeHead(register)) return false;
+    if (!isSmallValue(value) || !this.#beginEdit() || !this.#writeHead(register)) return false;
     this.#to.raw(value);
-    return this.#finish(1);
+    return this.#finishEdit(1);
   }
 
   addFlag(flag: Field, isOn: boolean): boolean {
-    return isOn ? this.#begin() && this.#writeHead(flag) && this.#finish(1) : this.#isEmpty(flag);
+    return isOn ? this.#beginEdit() && this.#writeHead(flag) && this.#finishEdit(1) : this.#isEmpty(flag);
   }
 
   /** Adds an element to a set, or with a value an entry to a map of values. */
   addElement(container: Field, element: Uint8Array, value?: Uint8Array): boolean {
-    if (!isLight(element) || (value && !isLight(value)) || !this.#begin()) return false;
+    if (!isSmallValue(element) || (value && !isSmallValue(value)) || !this.#beginEdit()) return false;
     const names = this.#enter(container)?.names;
     if (!names || names.size === names.add(hex(element)).size) return false;
 
     this.#to.raw(element);
     if (value) this.#to.raw(value);
-    return this.#finish(1);
+    return this.#finishEdit(1);
   }
 
   /** Adds an item to a list, and returns its id. With a value, the item is a register that holds that. */
   addItem(list: Field, index: number, value?: Uint8Array): string | undefined {
-    if ((value && !isLight(value)) || !this.#begin()) return undefined;
+    if ((value && !isSmallValue(value)) || !this.#beginEdit()) return undefined;
     const level = this.#enter(list);
     if (level?.nextIndex !== index) return undefined;
 
@@ -158,7 +171,7 @@ export class OpenRows {
       this.#beginContent(level, list.type.item as AnyType);
       to.raw(value);
     }
-    this.#finish(Number(value !== undefined));
+    this.#finishEdit(Number(value !== undefined));
     return id;
   }
 
@@ -170,34 +183,40 @@ export class OpenRows {
 
   /** Returns the content of the first item, and from `split` on the items behind it. Returns nothing if no edit was gathered. */
   done(): { bytes: Bytes; split: number } | undefined {
-    if (this.#soundLength === 0) return undefined;
-    const bytes = new Uint8Array(this.#soundLength + this.#soundBodies).fill(END);
-    bytes.set(this.#to.done().subarray(0, this.#soundLength));
+    if (this.#completeLength === 0) return undefined;
+    const bytes = new Uint8Array(this.#completeLength + this.#completeBodies).fill(END);
+    bytes.set(this.#to.done().subarray(0, this.#completeLength));
 
-    const split = this.#split !== undefined && this.#split < this.#soundLength ? this.#split : bytes.length - 1;
+    const split = this.#split !== undefined && this.#split < this.#completeLength ? this.#split : bytes.length - 1;
     return { bytes, split };
   }
 
-  #begin(): boolean {
+  /**
+   * Starts an edit, or returns false if the rows have ended. The rows count as ended until `#finishEdit`, so an edit
+   * that stops halfway needs no cleanup.
+   */
+  #beginEdit(): boolean {
     if (this.#hasEnded) return false;
     return (this.#hasEnded = true);
   }
 
-  #finish(dots: number): true {
+  /** Completes an edit that has taken so many dots. More edits may follow, unless the rows are full. */
+  #finishEdit(dots: number): true {
     this.#nextCounter += dots;
-    this.#soundLength = this.#to.length;
-    this.#soundBodies = this.#level.bodies;
-    this.#hasEnded = this.#soundLength > BYTES_MAX;
+    this.#completeLength = this.#to.length;
+    this.#completeBodies = this.#level.bodies;
+    this.#hasEnded = this.#completeLength > BYTES_MAX;
     return true;
   }
 
+  /** Returns the level of a container if its body is still open. */
   #levelOf(container: Field): Level | undefined {
     if (container === this.#root.field) return this.#root;
 
     // No type lies in itself, so at most one level has this one.
     let level: Level | undefined = this.#level;
     while (level && level.field.type !== container.type) level = level.up;
-    return level && (level.field === container || isSame(level.field, container)) ? level : undefined;
+    return level && (level.field === container || isSamePlace(level.field, container)) ? level : undefined;
   }
 
   /** Whether a place lies in the newest item, and nothing was written in it. */
@@ -233,7 +252,10 @@ export class OpenRows {
     return true;
   }
 
-  /** Makes a container the innermost level. It must be open, or else empty. */
+  /**
+   * Makes a container the innermost level, closing the bodies inside it. If it is not open yet, it is opened, provided
+   * that it is empty and `mayBeEmpty` is set. Otherwise this returns nothing.
+   */
   #enter(container: Field, mayBeEmpty = true): Level | undefined {
     const level = this.#levelOf(container);
     if (!level) return mayBeEmpty && this.#writeHead(container) ? this.#open(container) : undefined;
@@ -242,6 +264,7 @@ export class OpenRows {
     return (this.#level = level);
   }
 
+  /** Starts the body of a container whose head was just written, and makes it the innermost level. */
   #open(field: Field): Level {
     const { type } = field;
     const layout = type.fields && layoutOf(type);
