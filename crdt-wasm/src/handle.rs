@@ -193,7 +193,7 @@ impl Handles {
 
             let Some((_, child)) = child else { break };
             at = *child;
-            taken = taken + 1;
+            taken += 1;
         }
         (at, taken)
     }

@@ -389,7 +389,7 @@ fn last_piece(state: &Causal<Document>, left: &mut Left, tried: usize) -> Delta<
         if shared || len <= PIECE_BYTES {
             break;
         }
-        count = count / 2;
+        count /= 2;
         len = half;
     }
     while shared && count < left.len {

@@ -53,7 +53,7 @@ pub(crate) fn frontier_of(dots: &DotSet) -> DotSet {
         let mut own = DotSet::new();
         own.insert_run(id, 1, COUNTER_MAX);
         // A digest is a sum over the runs.
-        writers = writers - 1;
+        writers -= 1;
         digest = digest.wrapping_sub(own.intersection(dots).digest());
         frontier.extend(Dot::new(id, dots.last(id)));
         if start_in(id) == start(writers, digest) {

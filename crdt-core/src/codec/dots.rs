@@ -106,7 +106,7 @@ impl Encoder<'_> {
                     && let Some(next) = dots.next_if(|next| follows(end, *next))
                 {
                     end = next;
-                    len = len + 1;
+                    len += 1;
                 }
                 let last = if dots.peek().is_none() { LAST } else { 0 };
                 self.segment(column, first, (len - 1) as u8 | last);

@@ -81,8 +81,8 @@ pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
         let Some(was) = anchors[is].filter(|_| holds) else { continue };
         while x < was && y < is {
             let (right, down) = search(&old[x..was], &new[y..is], &mut pairs);
-            x = x + right;
-            y = y + down;
+            x += right;
+            y += down;
         }
         x = was;
         y = is;

@@ -115,8 +115,8 @@ impl<S: Model> Wanted<S> {
         let mut spent = core::mem::replace(&mut self.here, here).saturating_sub(here);
         self.kept.retain_mut(|(until, amount)| {
             let used = spent.min(*amount);
-            spent = spent - used;
-            *amount = *amount - used;
+            spent -= used;
+            *amount -= used;
             *amount > 0 && *until > now
         });
         self.kept.iter().fold(0, |sum, (_, amount)| sum.saturating_add(*amount))

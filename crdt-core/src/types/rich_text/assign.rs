@@ -352,8 +352,8 @@ impl FlowEdit<'_, '_> {
                     next: *next,
                     from: None,
                 }));
-                added = added + new.len();
-                removed = removed + range.len();
+                added += new.len();
+                removed += range.len();
                 behind = range.end;
             }
 

@@ -42,8 +42,7 @@ impl<'s> Listed<'s> {
     fn of(sequence: &'s Sequence) -> Self {
         let order = &sequence.order;
         let mut slots = Vec::with_capacity(order.len());
-        let mut numbers = Vec::new();
-        numbers.resize(order.slots(), 0);
+        let mut numbers = alloc::vec![0; order.slots()];
 
         let mut spans = sequence.all_owned();
         for span in &spans {
@@ -82,7 +81,7 @@ impl<'s> Listed<'s> {
                 to.varint((further as u64) << 1 | 1);
                 to.varint(head.counter());
             }
-            replica = replica + further;
+            replica += further;
             counter = head.counter();
         }
 

@@ -217,15 +217,15 @@ impl Rope {
         if elements > before_leaf && elements - before_leaf <= self.blocks[block].leaves[leaf].len.len {
             gap.block = block;
             gap.leaf = leaf;
-            elements = elements - before_leaf;
+            elements -= before_leaf;
             if elements > before_span {
                 gap.span = span;
-                elements = elements - before_span;
+                elements -= before_span;
             }
         } else {
             let (block, start) = self.sums.find(|start| start.len < elements);
             gap.block = block;
-            elements = elements - start.len;
+            elements -= start.len;
             let leaves = &self.blocks[gap.block].leaves;
             while elements > leaves[gap.leaf].len.len {
                 elements -= leaves[gap.leaf].len.len;
@@ -422,8 +422,8 @@ impl Rope {
             block.has_break = true;
         }
 
-        tail.byte = tail.byte + text.len();
-        tail.elements = tail.elements + len.len;
+        tail.byte += text.len();
+        tail.elements += len.len;
         leaf.len += len;
         block.len += len;
         self.len += len;

@@ -213,7 +213,7 @@ fn mixed(manner: Manner) -> usize {
                 };
                 typed.push(author.type_at(at, &char::from(b'a' + writer as u8).to_string()));
                 first = first.min(at);
-                end = end + 1;
+                end += 1;
             }
         }
 

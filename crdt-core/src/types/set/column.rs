@@ -214,7 +214,7 @@ pub(super) fn read<T: Element>(
             let at = place.ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?;
             while at >= end {
                 start = end;
-                end = end + sizes.next().unwrap_or(total);
+                end += sizes.next().unwrap_or(total);
             }
 
             let first = usize::try_from(back).ok().and_then(|back| at.checked_sub(back));

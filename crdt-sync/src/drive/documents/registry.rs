@@ -125,7 +125,7 @@ impl Registry {
     pub(super) fn set_paused(&self, is_paused: bool) {
         let all = self.state.update(|state| {
             state.is_paused = is_paused || self.server.is_none();
-            state.wakes = state.wakes + 1;
+            state.wakes += 1;
             state.retry(|_| true);
             Vec::from_iter(state.open.values().filter_map(|slot| slot.running.clone()))
         });

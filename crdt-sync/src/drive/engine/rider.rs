@@ -189,7 +189,7 @@ impl Rider {
             if is_at_end && Instant::now() >= repair_at {
                 let began = Instant::now();
                 self.repair(progress).await.unwrap_or_else(|error| self.report.failed(error));
-                heard = heard + began.elapsed();
+                heard += began.elapsed();
                 repair_at = self.next_repair();
             }
             self.save(progress);

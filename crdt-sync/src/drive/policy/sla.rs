@@ -119,7 +119,7 @@ mod tests {
             let is_kept = recent.iter().filter(|call| **call == (Some(true), 10)).count() * 10 >= recent.len() * 9;
             assert_eq!((counts.keeps(sla), has_broken), (is_kept, was_kept && !is_kept), "call {number}");
             was_kept = is_kept;
-            breaks = breaks + u32::from(has_broken);
+            breaks += u32::from(has_broken);
         }
 
         let count =

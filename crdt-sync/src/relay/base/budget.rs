@@ -148,7 +148,7 @@ impl Ledger {
         if amount.work > 0 && !self.fits_or_request_room(amount.work, self.work) {
             return None;
         }
-        self.work = self.work + amount.work;
+        self.work += amount.work;
         self.requests = requests;
         Some(amount)
     }

@@ -207,7 +207,7 @@ fn random(chance: &mut Chance, clients: usize, calls: usize, lost: u64, wrong: u
             Client::Asked(_, ask) if chance.percent(lost) => {
                 late.push(ask);
                 names[who] = unused;
-                unused = unused + 1;
+                unused += 1;
                 Client::Idle
             }
             Client::Asked(call, ask) => {

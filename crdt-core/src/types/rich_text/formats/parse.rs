@@ -314,7 +314,7 @@ impl Reader<'_> {
         state.blocks.push(Block { attrs, content: Vec::new() });
         state.is_open = true;
         state.ended = "";
-        state.weight = state.weight + 16 * (1 + path.len());
+        state.weight += 16 * (1 + path.len());
     }
 
     /// Ends the open block and its marks, so that further text begins a new block. Collected raw text is added first:

@@ -49,8 +49,8 @@ impl Sums {
         let mut step = self.0.len().next_power_of_two();
         while step > 0 {
             if let Some(sum) = self.0.get(block + step - 1).filter(|sum| is_before(start + **sum)) {
-                block = block + step;
-                start = start + *sum;
+                block += step;
+                start += *sum;
             }
             step /= 2;
         }

@@ -63,7 +63,7 @@ fn unread_bytes_count_until_they_are_read_and_a_refused_channel_delivers_no_gap(
                     && why.code == CloseCode::Again
                 {
                     open.get_mut(&number).unwrap().is_refused = true;
-                    refusals = refusals + 1;
+                    refusals += 1;
                 }
             }
 
