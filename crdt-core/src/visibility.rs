@@ -26,6 +26,9 @@
 //! mismatch.rs    lists the values that do not fit their Rust types
 //! ```
 
+// A `Located` is an entry with its path. The `Detail` of a query says how much the store works out: only whether the
+// items around the entry show, whether the entry itself does, or also what shows in its place.
+
 mod cleared;
 mod conflicts;
 mod erase;
@@ -62,13 +65,15 @@ impl<S: DotStore> Located<S> {
         self.ask_with(store, self.query(detail))
     }
 
-    /// Asks a store whether a reader sees this entry, by the rules of conflict reports. These ignore the parts of a
-    /// mark that its own replica has replaced, and recognise JSON by a tag that this replica has lately seen go.
+    /// Asks a store whether a reader sees this entry, by the rules of conflict reports, which differ in two ways. A
+    /// part of a rich text's mark that its own replica has replaced has not lost. And a place still counts as JSON if
+    /// this replica has lately seen the removal of its tag, the entry that marks it as an object or an array.
     fn ask_for_report(&self, store: &S, detail: Detail) -> Verdict<S> {
         self.ask_with(store, Visibility { is_for_report: true, recalls_tags: true, ..self.query(detail) })
     }
 
-    /// Makes the default query about this entry.
+    /// Makes the query about this entry with all options off. It tells the stores where on the path JSON begins, which
+    /// only the schema knows.
     fn query(&self, detail: Detail) -> Visibility {
         Visibility::of(self.dots.first(), detail, self.fit.json_depth)
     }

@@ -41,7 +41,7 @@ impl<T> Siblings<T> {
         &self.entries.get(slot).1
     }
 
-    /// Puts another entry into a slot, and returns the one that was there.
+    /// Replaces the entry in a slot and its dot, and returns the old entry. It lets a register be overwritten in place.
     pub(crate) fn swap(&mut self, slot: u32, dot: Dot, entry: T) -> T {
         core::mem::replace(self.entries.get_mut(slot), (dot, entry)).1
     }

@@ -3,6 +3,8 @@
 //! A *place* is the root, a field, the value of a key, or an item. Replicas that disagree about its type may have
 //! stored several kinds of data there, which together are its *slot*. A view shows only the kind that the shape
 //! expects.
+//!
+//! *Red* data is what only commits may write.
 
 use core::any::Any;
 
@@ -131,13 +133,13 @@ impl<'a> View<'a> {
     }
 
     /// Returns the data of all kinds that is stored one step below. Returns `None` if the step does not fit this place,
-    /// or leads to an item, a node or a key of a whole map that is not there.
+    /// or leads to an item, a node or a key of a `WholeMap` that is not there.
     pub(crate) fn slot<'s>(self, step: &'s Step) -> Option<Slot<'a, 's>> {
         Some(match (self.stored, step) {
             (Stored::Record(record), Step::Field(name)) => Slot::Field(record, name),
             (Stored::Map(map), Step::Key(key)) if self.shape.shows_key(key) => {
-                // A whole map keeps its value as the item of a special list. Other shapes must not take that for a
-                // list.
+                // A `WholeMap` keeps the value of a key as the item of a special list. Other shapes must not take that
+                // for a list. `as_whole` recognises it, and gives `Some(None)` if the key was removed.
                 match (self.shape.of, map.get(key.clone(), Kind::List).and_then(Node::as_whole)) {
                     (Type::WholeMap | Type::Any, Some(value)) => Slot::Item(value?),
                     (Type::WholeMap, None) => return None,

@@ -40,6 +40,7 @@ fn socket_v6_from_value(value: &Value) -> Option<SocketAddrV6> {
     Some(address)
 }
 
+/// Parses a socket address of either IP version from its text, or one of IPv6 from `[text, flow]`.
 fn socket_from_value(value: &Value) -> Option<SocketAddr> {
     from_text(value).or_else(|| socket_v6_from_value(value).map(SocketAddr::V6))
 }

@@ -167,6 +167,8 @@ impl<S: DotStore> Archive<S> {
     /// Adds a version without checking any limit, and returns its id. An unnamed version that equals the newest one is
     /// not added, and gets that one's id. Returns `None` if the ids are used up.
     fn add(&mut self, state: &Causal<S>, name: Option<&str>, time_ms: u64) -> Option<u64> {
+        // A pool has one entry for each dot. So start a new one if the state has another entry under one of its dots,
+        // which happens when edits were reissued.
         if self.pools.last().is_none_or(|pool| !pool.entries.clashes_with(state).is_empty()) {
             self.pools.push(Pool { entries: Causal::with_seed(state.held.live.seed()), versions: Vec::new() });
         }
@@ -177,6 +179,7 @@ impl<S: DotStore> Archive<S> {
             return Some(newest.id);
         }
 
+        // Copy only the entries that the pool lacks.
         entries.merge(state.restrict(&summary.live.difference(entries.seen())));
         self.last_id = self.last_id.checked_add(1)?;
         versions.push(Version { id: self.last_id, name: name.map(String::from), time_ms, summary });

@@ -83,6 +83,7 @@ impl<S: DotStore> Archive<S> {
     }
 }
 
+/// Reads one `version` of the format above. `limits` bounds its summary, which has the dots that it had seen and held.
 fn read_version(from: &mut Decoder<'_>, limits: DecodeLimits) -> Result<Version, DecodeError> {
     let id = from.varint()?;
     let time_ms = from.varint()?;

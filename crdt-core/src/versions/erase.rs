@@ -92,6 +92,7 @@ struct Present<'s, S: DotStore> {
 }
 
 impl<'s, S: DotStore> Present<'s, S> {
+    /// Indexes all entries of a state by their paths. A run of dots is represented by its first entry.
     fn of(state: &'s Causal<S>) -> Self {
         let store = &state.held.store;
         let mut entries = BTreeMap::<Path, Vec<S::Entry>>::new();
@@ -106,7 +107,7 @@ impl<'s, S: DotStore> Present<'s, S> {
     /// not be erased.
     fn has_copy(&self, dot: Dot, entry: &S::Entry) -> bool {
         let (path, kind) = place_of::<S>(entry);
-        // A restored character stands at the place of its original.
+        // A restored character stands at the place of its original, so ask the text which characters share that place.
         if matches!(kind, Kind::Text | Kind::RichText) {
             let query = Sharers { dots: dot.into(), going: 0, found: None };
             if let Some(sharers) = query.ask(&mut entry.clone(), Some(self.store), None).found {
@@ -125,6 +126,7 @@ impl<'s, S: DotStore> Present<'s, S> {
 fn place_of<S: DotStore>(entry: &S::Entry) -> (Path, Kind) {
     let mut path = Path::new();
     let mut kinds = Vec::new();
+    // An entry names its whole path, so an empty store can tell it.
     S::default().observe(entry, &mut path);
     S::kinds_of(entry, &mut kinds);
     (path, kinds.pop().unwrap_or(S::KIND))

@@ -13,6 +13,9 @@
 //! ```
 //!
 //! To *retire* a dot is to remove its entry. A *local* removal is one that this replica had applied before the merge.
+//!
+//! A *place* is the path of a flag, a register, an element or a key. A *seed* is the initial content of a document, and
+//! *red* data is what only commits may write.
 
 use alloc::vec::Vec;
 
@@ -43,7 +46,7 @@ pub struct Sender {
 
 impl Sender {
     /// Returns whether the edits in the delta are known to have been made without seeing `dot`. That holds if the
-    /// sender lacks the dot, or has no edit that follows it.
+    /// sender lacks the dot, or has it in its frontier, and so has no edit that follows it.
     pub(super) fn has_missed(&self, dot: Dot) -> bool {
         self.seen.as_ref().is_some_and(|seen| !seen.contains(dot)) || self.frontier.contains(dot)
     }
@@ -88,6 +91,8 @@ pub(super) fn visit_place_of<S: DotStore>(
     visit: &mut dyn FnMut(Located<S>),
 ) {
     let mut nearby = DotSet::new();
+    // The entries that a removal of `at` would affect include all at its place, so the whole state need not be
+    // searched.
     add_affected(&held.store, source, &set_of(at.dots), Action::Removed, &mut nearby);
     Located::each(held, &nearby, shape, &mut |other| {
         if other.path.starts_with(&at.path) {
@@ -261,6 +266,7 @@ impl ConflictWatch {
     ) {
         Located::each(&state.held, winners, &self.shape, &mut |at| {
             if let Some(loser) = loser
+                // The winner must fit this program's schema, and still show.
                 && at.fit.leaves_at.is_none()
                 && at.hidden(&state.held.store, Detail::Entry).is_none()
             {
@@ -288,7 +294,8 @@ impl ConflictWatch {
         // The report of an element has the path of its set.
         path.pop_if(|step| matches!(step, Step::Element(_)));
 
-        // To write the removal again needs its place, which the winner's entry names.
+        // To write the removal again needs its place, which the winner's entry names. The stored edit has no entries of
+        // its own, and records the remover as a dot that it has seen.
         let mut context = part_of(&state.held, &set_of(winner.into()));
         context.seen.insert(loser);
         Conflict {
@@ -307,7 +314,7 @@ impl ConflictWatch {
 fn can_removal_lose<S: DotStore>(removed: &Located<S>, store: &S) -> bool {
     let do_writes_win =
         matches!(removed.kind, Kind::EwFlag | Kind::LwwRegister | Kind::MvRegister | Kind::OrSet | Kind::OrMap);
-    // Only commits write red data, and they are never concurrent.
+    // Only commits write red data, and they are never concurrent. A path that leaves the schema has no readers here.
     if !do_writes_win || removed.fit.leaves_at.is_some() || removed.fit.is_red {
         return false;
     }

@@ -11,6 +11,10 @@
 //! ```
 //!
 //! To *retire* a dot is to remove its entry. *Red* fields are those that only commits may write.
+//!
+//! A *shape* is a schema at run time. A *packed array* is an array of JSON whose numbers lie in one entry, which keeps
+//! the old numbers when single ones are replaced. The *origin* of a hidden entry is a dot that was written with the
+//! missing item around it.
 
 use alloc::vec::Vec;
 
@@ -79,7 +83,8 @@ impl<S: DotStore> HiddenEntries<S> {
         }
         let Verdict { visibility, rewritten } = verdict;
 
-        // A lost move stays: it is no content, and a node may need it again.
+        // A lost move stays: it is no content, and a node may need it again. Only moves and the styles of a rich text
+        // have `values`.
         let is_move = visibility.values.is_some() && at.kind != Kind::RichText;
         let hidden = visibility.hidden.filter(|_| !is_move);
 

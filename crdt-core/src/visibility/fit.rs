@@ -10,6 +10,8 @@
 //! a text at title       leaves the shape after 1 step, which has another type there
 //! a register at colour  leaves the shape after 1 step, which does not know the name
 //! ```
+//!
+//! A *shape* is a schema at run time. A *flow* is one of the texts inside a rich text.
 
 use alloc::vec::Vec;
 
@@ -53,8 +55,8 @@ impl<S: DotStore> Located<S> {
         let observed = S::default().observe(&entry, &mut path);
         S::kinds_of(&entry, &mut kinds);
 
-        // The key of a whole map has the kind of a flag. It is told from a real flag by the map behind that, which its
-        // insertion lacks, so add it.
+        // A `WholeMap` stores a key with the kind of a flag, and a map behind that. The entry that inserts the key
+        // lacks that map, and would pass for a real flag, so add it. A real flag is never observed as absent.
         if observed == Observed::Absent && kinds.last() == Some(&Kind::EwFlag) {
             kinds.push(Kind::OrMap);
         }

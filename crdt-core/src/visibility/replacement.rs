@@ -11,6 +11,9 @@
 //! Ann's report:  written [tea], shown [tea, milk]
 //! replacement:   remove Bob's items, and write a copy of Ann's tea
 //! ```
+//!
+//! To *retire* a dot is to remove its entry. A *shape* is a schema at run time, and a *snapshot* is the plain data that
+//! a reader sees.
 
 use alloc::vec::Vec;
 
@@ -38,7 +41,8 @@ pub(crate) fn encode_replacement<S: DotStore>(
     let mut entries = part_of(held, to_copy);
     entries.seen.union_with(to_retire);
 
-    // The remover has no entry, so it marks the edit as a replacement even if there is nothing to retire.
+    // A stored edit counts as a replacement if it has seen dots that it does not hold. The remover has no entry, so it
+    // gives that mark even if there is nothing to retire.
     entries.seen.insert(remover);
     sample.seen.insert(remover);
     StoredEdit::encode(&entries, &sample)
@@ -149,6 +153,7 @@ impl<S: DotStore> Edit<'_, S> {
         let mut to_retire = entries.seen.clone();
         Located::each(held, &live, &ANY, &mut |mut at| {
             if at.path.starts_with(&field.path) {
+                // The basis lists the writers of the item that the entry lies in.
                 let Basis(basis) = Basis::default().ask(&mut at.entry, Some(&held.store), None);
                 let is_in_item = at.path.iter().any(|step| matches!(step, Step::Item { .. }));
                 let is_in_item_of_result = is_in_item && basis.iter().any(|(writer, _)| is_live_result(*writer));

@@ -10,6 +10,9 @@
 //! root:     the card, for all three edits
 //! reports:  one for Ann at the card, the innermost place around her two edits; one for Cy at the notes
 //! ```
+//!
+//! A *mark* or *style* formats a range of a rich text. A *seed* is the initial content of a document. A *shape* is a
+//! schema at run time. An entry is *superseded* if only a value of its own writer hides it.
 
 use alloc::vec::Vec;
 
@@ -75,7 +78,8 @@ impl ConflictWatch {
     /// Returns the entries of `dots` that `state` hides, sorted by root and then by writer. `source` holds those
     /// entries.
     ///
-    /// A mark that still shows in part is included if a concurrent mark of another writer covers the rest.
+    /// With `Detail::Around`, only entries in hidden items count, and not those that have lost by themselves. A mark
+    /// that still shows in part is included if a concurrent mark of another writer covers the rest.
     fn find_hidden<S: DotStore>(
         &self,
         state: &Causal<S>,
@@ -93,6 +97,7 @@ impl ConflictWatch {
 
             // Seeds and data outside the shape get no report, but they do come back with a removed item.
             let is_wanted = detail == Detail::Around || (at.fit.leaves_at.is_none() && !is_of_seed(dot));
+            // A tombstone never shows, and has its effect all the same.
             let has_lost = winner.is_some() || visibility.hidden.is_some_and(|hidden| hidden != Hidden::Tombstone);
             // An item whose insertion has not arrived only looks removed.
             if !is_wanted || !has_lost || visibility.origin.is_some_and(|origin| !state.seen.contains(origin)) {
@@ -102,6 +107,7 @@ impl ConflictWatch {
             runs.push(HiddenRun {
                 dots: at.dots,
                 path: at.path,
+                // The store has rewritten the entry into the one that would bring its root back.
                 root: Located::<S>::new(at.dots, rewritten, &self.shape).path,
                 origin: visibility.origin,
                 solo: visibility.values.map(|_| dot),
@@ -230,7 +236,7 @@ impl ConflictWatch {
     }
 
     /// Returns what a reader would see at a path if the state had only the entries of `dots`, and the items around
-    /// them.
+    /// them. A report uses it for the value that has won.
     pub(super) fn read_alone<S: DotStore>(&self, state: &Causal<S>, dots: &DotSet, path: &[Step]) -> Snapshot {
         self.read(&part_of(&state.held, dots).reveal(&self.shape, Hidden::Removed).state, path)
     }

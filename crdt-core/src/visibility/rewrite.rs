@@ -11,6 +11,10 @@
 //! ```
 //!
 //! `stored.rs` describes the `entries` and the `context` of a reported edit. To *retire* a dot is to remove its entry.
+//!
+//! A *shape* is a schema at run time. A *tombstone* records a deletion in a type where the last writer wins. A *mark*
+//! or *style* formats a range of a rich text. The *blockers* of an entry show instead of it, and its *covers* are the
+//! marks that show in place of it or of a part of it.
 
 use alloc::vec::Vec;
 
@@ -129,7 +133,7 @@ impl<S: DotStore> Edit<'_, S> {
     }
 
     /// Returns the entries of a stored edit's context that have to be copied, because the item that they lie in is
-    /// still gone.
+    /// still gone. The context holds what was removed around the hidden `entries`.
     fn missing_context(&self, shape: &Shape, StoredEdit { entries, context }: &StoredEdit<S>) -> DotSet {
         let mut registers = Vec::<Path>::new();
         Located::each(&entries.held, &entries.seen, shape, &mut |at| {

@@ -25,12 +25,13 @@ pub(super) struct StoredEdit<S: DotStore> {
 }
 
 impl<S: DotStore> StoredEdit<S> {
+    /// Encodes the two states of a report's edit, behind the length of the first.
     pub(super) fn encode(entries: &Causal<S>, context: &Causal<S>) -> Vec<u8> {
         let entries = entries.encode();
         [&(entries.len() as u32).to_le_bytes()[..], &entries, &context.encode()].concat()
     }
 
-    /// Returns `None` if the bytes are damaged, or of another type.
+    /// Decodes what `encode` wrote. Returns `None` if the bytes are damaged, or of another type.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (len, states) = bytes.split_first_chunk()?;
         let (entries, context) = states.split_at_checked(u32::from_le_bytes(*len) as usize)?;

@@ -55,7 +55,8 @@ pub struct Anchor {
 }
 
 impl Sequence {
-    /// An anchor after so many elements, or at the end if there are fewer.
+    /// Makes an anchor after `index` elements, or at the end if there are fewer. It stores the permanent name of the
+    /// neighbour that `side` chooses, and no name if there is no element on that side.
     pub(crate) fn anchor(&self, index: usize, side: Side) -> Anchor {
         let index = index.min(self.len().len);
         let len = self.len().len;

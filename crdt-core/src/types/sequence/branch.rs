@@ -65,11 +65,13 @@ struct Node {
     hook: Hook,
     head: Dot,
     depth: u32,
+    /// The index at which the topmost branch of this path hangs at the root.
     root: u32,
 }
 
 impl Branch {
-    /// A branch whose first element has the dot `head`. Without one above, it hangs at the root.
+    /// Makes a branch whose first element has the dot `head`, and which hangs on `above` at `hook`. Without a branch
+    /// above, it hangs at the root.
     pub(crate) fn new(above: Option<&Self>, hook: Hook, head: Dot) -> Self {
         Self::below(above.cloned(), hook, head)
     }
@@ -160,8 +162,8 @@ impl Branch {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
-    /// Returns a hash of the branch's address in memory. Clones share it, while an equal branch that was built apart
-    /// does not.
+    /// Returns a hash of the branch's address in memory, as a key for caches that must not compare whole paths. Clones
+    /// share it, while an equal branch that was built apart does not.
     pub(crate) fn address_hash(&self) -> u64 {
         crate::collections::hash::of(0, &Arc::as_ptr(&self.0).addr())
     }

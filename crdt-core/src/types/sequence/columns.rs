@@ -11,6 +11,10 @@
 //! ```
 //!
 //! The dot of an element follows from its branch and its number, so it is not written.
+//!
+//! A sequence is a tree of *branches*. A branch is a run of elements by one writer, its *head* is the dot of its first
+//! element, and its *hook* says where it hangs on the branch above. In memory a branch is known by its *slot*, and in
+//! the bytes by its *number*. A *span* is a run of consecutive elements in one branch.
 
 use alloc::vec::Vec;
 
@@ -39,11 +43,14 @@ struct Listed<'s> {
 }
 
 impl<'s> Listed<'s> {
+    /// Lists the branches and spans to write, in canonical order, so that equal sequences give equal bytes whatever
+    /// their slots are.
     fn of(sequence: &'s Sequence) -> Self {
         let order = &sequence.order;
         let mut slots = Vec::with_capacity(order.len());
         let mut numbers = alloc::vec![0; order.slots()];
 
+        // Mark each branch that has a live element, and all above it. The mark 1 is replaced by the number below.
         let mut spans = sequence.all_owned();
         for span in &spans {
             let mut slot = span.branch;
@@ -69,6 +76,8 @@ impl<'s> Listed<'s> {
         self.slots.iter().map(|slot| self.sequence.branch(*slot).head())
     }
 
+    /// Writes one sequence: the count of its branches, their heads, and then the parent, hook and elements of each.
+    /// `replicas` are the writers of all heads, ascending.
     fn write(&self, replicas: &[ReplicaId], to: &mut Encoder<'_>) {
         to.varint(self.slots.len() as u64);
         let mut replica = 0;
@@ -111,6 +120,7 @@ impl<'s> Listed<'s> {
 /// Writes the branches and the positions of the elements of some sequences, none of which is empty. The caller writes
 /// the content of the elements.
 pub(crate) fn write(sequences: &[&Sequence], to: &mut Encoder<'_>) {
+    // Tell the caller that the next edit will likely repeat most of these bytes.
     to.has_sequence = true;
     let listed: Vec<Listed<'_>> = sequences.iter().map(|sequence| Listed::of(sequence)).collect();
     // Not only those whose dots are written: a branch may hang on one that somebody else wrote.
@@ -133,7 +143,8 @@ pub(super) fn write_hook(hook: &Hook, to: &mut Encoder<'_>) {
         let fraction = hook.rank.rem_euclid(STEP);
         to.zigzag(steps << 1 | i64::from(fraction != 0));
         if fraction != 0 {
-            // Halves and quarters have few leading bits. Written backwards they are small numbers.
+            // Halves and quarters have few leading bits. Written backwards they are small numbers. A fraction has 40
+            // bits, so the shift drops the other 24.
             to.varint((fraction as u64).reverse_bits() >> 24);
         }
     }
@@ -176,6 +187,8 @@ pub(crate) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Sequence>
     Ok(sequences)
 }
 
+/// Reads the count of a sequence's branches, and the head of each. Each head is relative to the one before, and names
+/// its writer by an index into `replicas`.
 fn read_heads(replicas: &[ReplicaId], from: &mut Decoder<'_>) -> Result<Vec<Dot>, DecodeError> {
     let mut replica = 0u64;
     let mut counter = 0u64;
@@ -201,6 +214,11 @@ fn read_heads(replicas: &[ReplicaId], from: &mut Decoder<'_>) -> Result<Vec<Dot>
     Ok(heads)
 }
 
+/// Reads the parent, hook and elements of the branch of each head, and builds the sequence, still without text. Fails
+/// unless the branches form a tree within the depth limit, and all dots are in range.
+///
+/// `elements` sums the elements of all sequences so far. The content of each takes at least one later byte, so a short
+/// input cannot claim many of them.
 fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result<Sequence, DecodeError> {
     let mut rows = Vec::with_capacity(heads.len());
     let mut spans = Vec::with_capacity(heads.len());
@@ -217,6 +235,7 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
             (Side::Same, _) => (u64::from(hook.index), heads[above - 1].counter()),
             _ => (0, 0),
         };
+        // No run may end beyond the last index, or need a dot beyond the last counter.
         let end_max =
             (u64::from(u32::MAX) - shift).min((COUNTER_MAX + 1).saturating_sub(head.counter().max(original + shift)));
         let size = from.varint()?;
@@ -246,6 +265,7 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
     slots.resize(rows.len() + 1, None);
     sequence.order.make_room(rows.len());
 
+    // Enter the branches from the top down: climb to the nearest one that has a slot, and then enter those passed.
     let mut way = Vec::new();
     for number in 1..slots.len() {
         let mut next = number;
@@ -262,6 +282,7 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
         };
         while let Some(next) = way.pop() {
             let order = &mut sequence.order;
+            // Nothing hangs on restored text.
             if order.branch(slot).is_some_and(Branch::is_restored) {
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }

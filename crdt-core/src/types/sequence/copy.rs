@@ -2,6 +2,9 @@
 //!
 //! The name of a move follows from its dot, so a copy cannot have the name of its original. It hangs right behind that. So
 //! it stands to all other elements as the original did.
+//!
+//! A *name* is a branch and an index in it. A *branch* is a run of elements by one writer. It hangs on one side of an
+//! element of the branch above, and its *rank* orders it among the others there.
 
 use core::cmp::Ordering;
 
@@ -22,7 +25,8 @@ impl Sequence {
 }
 
 impl Name {
-    /// The id of the element that this is a copy of, or its own.
+    /// Returns the id of the element that this is a copy of, through any number of copies, or else its own id. A copy
+    /// is recognised as the first element of a branch that hangs at `RANK`.
     pub(crate) fn original(&self) -> Dot {
         let mut branch = &self.branch;
         let mut index = self.index;
@@ -35,15 +39,17 @@ impl Name {
         branch.dot(index)
     }
 
-    /// The branch for a copy of this element under the dot `head`.
+    /// Returns the branch for a copy of this element under the dot `head`.
     ///
-    /// A copy of a copy hangs deeper each time. So a deep one takes any place before the elements that follow: `next` returns
-    /// one of the state and one of the history.
+    /// A copy of a copy hangs deeper each time. So from a certain depth on, the copy takes any place between this
+    /// element and the next one, and no longer knows its original. `next` returns two candidates for that next element,
+    /// one from the state and one from the undo history. The nearer one counts.
     pub(crate) fn branch_of_copy(&self, head: Dot, next: &dyn Fn() -> [Option<Name>; 2]) -> Branch {
         if self.branch.depth() < 2 * DEEP {
             return Branch::new(Some(&self.branch), Hook { index: self.index, side: Side::Right, rank: RANK }, head);
         }
 
+        // Names can only be compared within one `Order`, so enter them into a temporary one.
         let mut order = Order::with_seed(0);
         let before = enter(&mut order, self);
         let mut after = None;

@@ -18,7 +18,7 @@ pub(crate) struct NewElements {
 }
 
 impl NewElements {
-    /// Appends the element with this number in the branch, and returns its place.
+    /// Appends the element with this number in the branch, and returns its place. Consecutive numbers share one span.
     pub(crate) fn push(&mut self, index: u32) -> Point {
         let span = Span::new(Point { branch: Sequence::ONLY_BRANCH, index }, 1);
         match self.spans.last_mut() {

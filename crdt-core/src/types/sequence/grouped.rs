@@ -10,12 +10,14 @@ pub(super) struct Grouped<T> {
 }
 
 impl<T: Copy> Grouped<T> {
+    /// Groups the `given` items by `slot_of`, which returns the number of an item's branch. That must be below `slots`.
     pub(super) fn new(given: &[T], slots: usize, slot_of: impl Fn(&T) -> u32) -> Self {
         let mut items = given.to_vec();
+        // Count the items of each slot, and sum the counts. Each entry is then the end of its group.
         let mut starts = alloc::vec![0; slots + 1];
         given.iter().for_each(|item| starts[slot_of(item) as usize] += 1);
         (0..slots).for_each(|slot| starts[slot + 1] += starts[slot]);
-        // Each group is filled from its end.
+        // Fill each group from its end, which moves its entry back to its start.
         for item in given.iter().rev() {
             let start = &mut starts[slot_of(item) as usize];
             *start -= 1;

@@ -1,6 +1,9 @@
 //! Where a rich text puts the start of a new block: behind all that others type there at the same time.
 //!
 //! Otherwise, what somebody types at the end of a paragraph could land in the paragraph that another one appends.
+//!
+//! A *branch* is a run of elements by one writer. Its *hook* names the element that it hangs at, the side, and a
+//! *rank*. On the left of an element, a higher rank stands nearer to it. Typed text mostly has the rank 0.
 
 use super::Sequence;
 use super::branch::{Branch, Hook, STEP, Side};
@@ -12,7 +15,11 @@ use crate::Dot;
 const BEHIND_ALL: Point = Point { branch: ROOT, index: 1 };
 
 impl Sequence {
-    /// A branch after so many elements, nearer to the next one than typed text hangs. None where short names matter more.
+    /// Returns a branch for the dot `head` at the index `elements`, which stands behind all text that is typed there
+    /// concurrently. It hangs on the left of the next element, at a raised rank.
+    ///
+    /// Returns `None` if that element lies so deep that short names matter more, or if no free rank puts the branch
+    /// behind the previous element.
     pub(crate) fn late_branch(&self, elements: usize, head: Dot) -> Option<Branch> {
         let order = &self.order;
         let before = elements.checked_sub(1).and_then(|index| self.point_at(index));
@@ -20,6 +27,7 @@ impl Sequence {
         let mut hook = Hook { index: after.index, side: Side::Left, rank: STEP };
         let fits =
             |hook: &Hook| before.is_none_or(|before| order.compare_new(after.branch, hook, head, before).is_gt());
+        // The previous element may itself hang there at a raised rank. Then go behind its branch.
         if let Some(child) = before.and_then(|before| order.towards(after.branch, before.branch))
             && !fits(&hook)
         {

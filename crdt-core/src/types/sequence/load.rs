@@ -26,8 +26,8 @@ struct Progress {
 }
 
 impl Sequence {
-    /// Puts elements without text into a sequence that has branches and no elements yet. The spans of a branch must stand
-    /// beside each other, ascending.
+    /// Puts the decoded elements, still without text, into a sequence that has branches and no elements yet. The spans
+    /// of a branch must stand beside each other, ascending.
     pub(super) fn load(&mut self, mut spans: Vec<Span>) {
         // The walk pays only for several spans, or a long one.
         if spans.len() > 1 || spans.first().is_some_and(|only| only.len > LONG) {
@@ -37,13 +37,15 @@ impl Sequence {
             self.walk(core::mem::replace(&mut spans, restored));
         }
 
-        // Restored text shares its places with other elements, so it is always put in one span at a time.
+        // Text that an undo has restored shares its places with other elements, so it is always put in one span at a
+        // time.
         spans.into_iter().for_each(|span| self.put(self.placed(span), ""));
     }
 
     /// Builds the rope from spans, none of which is restored text, by an in-order walk through all branches. It needs
     /// no stack, as each branch knows its parent and how far it has got.
     fn walk(&mut self, mut spans: Vec<Span>) {
+        // A branch counts its elements, and is forgotten when it has none left.
         spans.iter().for_each(|span| self.order.hold(span.branch, span.len));
         let order = &self.order;
 

@@ -83,6 +83,7 @@ impl Landmarks {
         self.table.insert_unique(hash_of(&at), at, hash_of);
     }
 
+    /// Estimates the memory of the landmarks. It includes the struct itself, which is boxed.
     fn heap_bytes(&self) -> usize {
         size_of::<Self>() + self.all.capacity() * size_of::<Landmark>() + self.table.allocation_size()
     }
@@ -121,6 +122,7 @@ fn way_down(depth: u32, branch: &Branch) -> SmallVec<[&Branch; 16]> {
 }
 
 impl Order {
+    /// Makes an order that has only the root. `seed` keys the hashes of its table.
     pub(crate) fn with_seed(seed: u64) -> Self {
         let root = Node { branch: None, above: ROOT, jump: ROOT, depth: 0, uses: 0 };
         let free = Vec::new();
@@ -128,7 +130,8 @@ impl Order {
         Self { nodes: Vec::from([root]), free, table, recent: ROOT, landmarks: None, seed }
     }
 
-    /// Makes an order with one branch, which hangs at the root and begins with this number of `uses`.
+    /// Makes an order with one branch, which hangs at the root. `uses` is the initial count of references that keep
+    /// that branch from being forgotten. This is the short path for a new text or list.
     pub(super) fn of_one(branch: Branch, uses: u32, seed: u64) -> Self {
         let root = Node { branch: None, above: ROOT, jump: ROOT, depth: 0, uses: 1 };
         let only = Node { branch: Some(branch), above: ROOT, jump: ROOT, depth: 1, uses };
@@ -136,6 +139,7 @@ impl Order {
         Self { nodes, free: Vec::new(), table: HashTable::new(), recent: ROOT + 1, landmarks: None, seed }
     }
 
+    /// Returns the node in a slot. Tests count these calls, to check the cost of a search.
     #[cfg_attr(crdt_small, inline(always))]
     fn node(&self, slot: u32) -> &Node {
         #[cfg(test)]
@@ -221,7 +225,8 @@ impl Order {
     /// Records that the caller's branch `theirs` lies in `slot`. It records the copy in that slot too, as names that
     /// are read from this sequence have that one.
     fn note_landmark(&mut self, theirs: &Branch, slot: u32) {
-        // A landmark keeps the caller's branches in memory, so their number has a limit.
+        // A landmark keeps the caller's branches in memory, so their number has a limit. Above it, the cache is
+        // emptied.
         if self.landmarks.as_ref().is_some_and(|it| it.all.len() > 4 * self.len() / LANDMARKS_APART as usize) {
             self.landmarks = None;
         }
@@ -287,14 +292,16 @@ impl Order {
         if self.table.is_empty() { None } else { self.table.find(hash(self.seed, above, branch), is_it).copied() }
     }
 
-    /// The slot of a branch that hangs on the one in slot `above`. If it is new here, it gets one.
+    /// Returns the slot of `branch`, whose parent lies in the slot `above`. A new branch gets a slot, and counts as a
+    /// use of its parent.
     pub(crate) fn child(&mut self, above: u32, branch: &Branch) -> u32 {
         if let Some(slot) = self.known_child(above, branch) {
             return slot;
         }
 
         let Self { nodes, free, table, seed, .. } = self;
-        // What is above it is there already, and need not be kept a second time.
+        // The caller's branch may hang on an equal copy of the parent. Then hang it on ours, so that the path is not
+        // kept in memory twice.
         let up = &nodes[above as usize];
         let shares = match (branch.above(), &up.branch) {
             (Some(one), Some(other)) => one.is(other),
@@ -302,6 +309,8 @@ impl Order {
         };
         let branch =
             if shares { branch.clone() } else { Branch::new(up.branch.as_ref(), *branch.hook(), branch.head()) };
+        // If the parent's jump and the jump after it are equally long, this one spans both. That keeps each way up
+        // logarithmic.
         let far = &nodes[up.jump as usize];
         let jump = if up.depth - far.depth == far.depth - nodes[far.jump as usize].depth { far.jump } else { above };
         let node = Node { branch: Some(branch), above, jump, depth: up.depth + 1, uses: 0 };
@@ -318,6 +327,7 @@ impl Order {
             }
         };
 
+        // A child in the very next slot is found without the table.
         if slot != above + 1 {
             let hash_of = |slot: &u32| {
                 let node = &nodes[*slot as usize];
@@ -380,11 +390,16 @@ impl Order {
         slot == above || self.towards(above, slot).is_some()
     }
 
+    /// Compares two elements by their order in the sequence, in time logarithmic in their depth.
+    ///
+    /// If one lies below the branch of the other, the hook of the child that leads to it decides. Otherwise the two
+    /// children of their deepest common branch decide, by hook and then by head.
     pub(crate) fn compare(&self, a: Point, b: Point) -> Ordering {
         if a.branch == b.branch {
             return a.index.cmp(&b.index);
         }
 
+        // Climb from the deeper branch to the depth of the other.
         let (mut x, mut y) = (a.branch, b.branch);
         match self.depth(x).cmp(&self.depth(y)) {
             Ordering::Greater => {
@@ -404,7 +419,7 @@ impl Order {
             Ordering::Equal => {}
         }
 
-        // Both are equally deep, so their jumps are, too.
+        // Climb until they are siblings. Both are equally deep, so their jumps are, too.
         while self.above(x) != self.above(y) {
             let (one, other) = (self.node(x), self.node(y));
             (x, y) = if one.jump == other.jump { (one.above, other.above) } else { (one.jump, other.jump) };

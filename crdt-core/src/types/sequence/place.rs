@@ -7,6 +7,11 @@
 //! branch of its neighbour, hangs on it, or takes a rank beside it that is reserved for the writer.
 //!
 //! Near the root that is plain Fugue. The deeper a place is, the more is done to keep names from growing: see the depths below.
+//!
+//! A *branch* is a run of elements by one writer, and its *head* is the dot of the first. Its *hook* names the element
+//! of the branch above at which it hangs, the side, and a *rank* that orders the branches there. The *name* of an
+//! element lists all branches up to the root, so it grows with the depth. A *passage* is what one writer types in one
+//! go.
 
 use core::cmp::Ordering;
 use core::ops::Range;
@@ -60,9 +65,12 @@ impl Sequence {
         }
     }
 
+    /// Answers `branch_at` if the insert does not continue the previous one. It goes on in the branch of the left
+    /// neighbour if it can, and otherwise chooses a place for a new branch.
     fn search_branch(&self, elements: usize, next: Dot, len: u32) -> (Branch, Range<usize>) {
         let Self { order, rope, .. } = self;
         let gap = rope.gap(elements);
+        // The insert that follows searches by name, and can begin here.
         rope.point_at(gap);
         let before = if elements > 0 { rope.before(gap) } else { Point { branch: ROOT, index: 0 } };
         if self.goes_on(gap, before, next) {
@@ -77,6 +85,8 @@ impl Sequence {
             .and_then(|first| before_all(order, first))
             .unwrap_or_else(|| place_between(order, before, after, next, len, middle));
         let mut misplaced = elements..elements;
+        // At the depth limit, take a place further up. That is not between the neighbours, so report the elements
+        // between it and the wanted index.
         if order.depth(place.0) + 1 >= DEPTH_MAX {
             place = half_way_up(order, place.0);
             let is_before = |span: &Span| is_after(order, &place, next, span.first());
@@ -160,7 +170,11 @@ fn half_way_up(order: &Order, slot: u32) -> Place {
 /// A place for a new branch: what it hangs on, and how.
 pub(super) type Place = (u32, Hook);
 
-/// A place between two neighbours for `len` elements, of which the first has the dot `head`.
+/// Chooses a place between the neighbours `before` and `after` for `len` elements, of which the first has the dot
+/// `head`. `middle` is set if they go into the middle of the sequence, where the next insert is then expected, too.
+///
+/// Near the root, this is the place that Fugue gives. Deeper down, a writer who extends its own passage takes a
+/// reserved rank, and a new passage looks for a place further up.
 pub(super) fn place_between(
     order: &Order,
     before: Point,
@@ -191,6 +205,7 @@ pub(super) fn place_between(
         return plain;
     }
 
+    // Prefer a rank beside the neighbour's branch, which adds no level, to one on the neighbour itself.
     let branches = branches_for(len, order.depth(branch));
     let beside = edge.beside(order, branches, head, middle.filter(|_| branches == len));
     beside.filter(fits).or_else(|| edge.below(order).filter(fits)).unwrap_or(plain)
@@ -234,8 +249,10 @@ fn plain_place(order: &Order, before: Point, after: Option<Point>, head: Dot) ->
     }
 }
 
-/// The element nearest to the root that stands between two neighbours, or else the second one. It is gone, or it would be a
-/// neighbour itself.
+/// Returns the element on whose left a new branch should hang, where `after` lies in or below the branch of `before`.
+///
+/// The path up from `after` may hang on the right of removed elements that stand between the two neighbours. The one
+/// nearest to the root gives the shortest name. If there is none, this returns `after`.
 fn topmost(order: &Order, before: Point, after: Point) -> Point {
     let mut found = after;
     let mut branch = after.branch;

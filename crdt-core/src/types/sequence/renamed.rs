@@ -1,14 +1,20 @@
 //! The names of elements whose edits move to another id; see [`Checkpoint`](crate::Checkpoint).
+//!
+//! A *name* is a branch and an index in it. A *branch* is a run of elements by one writer: its *head* is the dot of the
+//! first, and its *hook* says where it hangs on the branch above. A `Renaming` gives a writer's dots since the
+//! checkpoint to a new id, whose counters begin at 1.
 
 use super::branch::{Branch, END, Hook, Name, Side};
 use crate::Dot;
 use crate::state::edit::checkpoint::Renaming;
 
 impl Name {
-    /// The new name of this element. All elements keep their order.
+    /// Returns the name of this element after the renaming. One from before the checkpoint keeps its name. All elements
+    /// keep their order.
     pub(crate) fn renamed(&self, renaming: &Renaming) -> Self {
         let Self { branch, index } = self;
         let Some(id) = renaming.of(self.id()) else { return self.clone() };
+        // Text that an undo has restored stands at the place of its original, so it follows the new name of that.
         if branch.is_restored() {
             let (original, index) = branch.place(*index);
             let place = Self { branch: original.clone(), index }.renamed(renaming);
@@ -19,6 +25,7 @@ impl Name {
             return Self { branch: Branch::new(Some(&place.branch), hook, head), index };
         }
 
+        // The whole branch was written after the checkpoint.
         if let Some(head) = renaming.of(branch.head()) {
             return Self { branch: rehung(branch, head, renaming), index: *index };
         }

@@ -2,6 +2,10 @@
 //!
 //! Others hang their branches on elements that they have seen, or at ranks that are not reserved. So nothing of theirs gets
 //! between two reserved branches that they have not seen.
+//!
+//! A *branch* is a run of elements by one writer, and its *head* is the dot of the first. It hangs on one side of an
+//! element of the branch above, and its *rank* orders it among the others there. A *passage* is what one writer types
+//! in one go.
 
 use core::ops::Range;
 
@@ -49,7 +53,11 @@ pub(super) struct Edge {
 }
 
 impl Edge {
-    /// A place next to the element's branch, if that is a reserved one. It is the first of so many from left to right.
+    /// Returns a place for a new branch with the dot `head` beside the element's branch, so that the passage grows
+    /// without another level. It leaves room for `branches` new ones, of which this is the leftmost. `middle` is set
+    /// for an insert into the middle of the sequence.
+    ///
+    /// Returns `None` unless the element is the first of a reserved branch, and a reserved rank is free there.
     pub(super) fn beside(&self, order: &Order, branches: u32, head: Dot, middle: Option<Middle>) -> Option<Place> {
         let (above, hook) = order.hook(self.element.branch);
         // Others may know the start of a longer branch, and hang something at its end.
@@ -57,11 +65,14 @@ impl Edge {
             return None;
         }
 
+        // The rank moves by a whole step, unless the branch of the neighbour hangs at the same place. Then it has to
+        // fit into the gap between their ranks.
         let mut step = STEP;
         if let Some(limit) = self.limit_at(order, above, hook) {
             let own = order.known(self.element.branch).head();
             let limit = order.known(limit);
-            // Halving would use up a bit for each letter. Who has typed towards a limit for long will likely go on as long.
+            // Halving would use up a bit for each letter. Who has typed towards a limit for long will likely go on as
+            // long. Another writer's counters tell nothing, so 3 stands in, which takes a quarter of the gap.
             let is_own = own.replica() == limit.head().replica();
             let so_far = if is_own { own.counter().abs_diff(limit.head().counter()) } else { 3 };
 

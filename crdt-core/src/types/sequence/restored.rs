@@ -5,6 +5,9 @@
 //!
 //! Several dots can then share a place: two writers have restored the character, or the removal has not arrived yet. A
 //! reader sees the greatest dot, which is in the rope. It *covers* the others, which wait here.
+//!
+//! A *branch* is a run of elements by one writer, and its *hook* says where it hangs on the branch above. A *span* is a
+//! run of consecutive elements in one branch. The *rope* holds the spans that a reader sees, in order.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -38,8 +41,9 @@ impl Name {
 }
 
 impl Branch {
-    /// Adds the writer of each branch above this one to `basis`, which lists whose edits an entry rests on. Restored
-    /// text keeps the characters of the branch right above it. All other branches are only referred to.
+    /// Adds the writer of each branch above this one to `basis`, which lists whose edits an entry depends on. Restored
+    /// text shows the characters of the branch right above it even when those are gone, so it *keeps* that branch. All
+    /// other branches only give it a position, so it *refers* to them.
     pub(crate) fn add_basis(&self, basis: &mut Basis) {
         let mut branch = self;
         let mut bond = if self.hook().side == Side::Same { Bond::Keeps } else { Bond::Refers };

@@ -6,6 +6,8 @@
 //! elements that a reader sees.
 //!
 //! Two caches make edits near the last one cheap: the `Finger` for searches by name, and `Recent` for those by index.
+//!
+//! The text of a large leaf is *shared* between the copies of that leaf, until one of them is edited.
 
 mod leaf;
 mod lines;
@@ -175,7 +177,9 @@ impl Rope {
         Gap { block, leaf, span, offset: order.before(to, &spans[span]) }
     }
 
-    /// How many elements a reader sees before the first one that is not before something.
+    /// Counts the visible elements for which `is_before` returns true. It must be true up to some element and false
+    /// from there on, as this is a binary search through blocks, leaves, spans and one span. It finds the index of a
+    /// name whose branch may be unknown here.
     pub(crate) fn count(&self, is_before: impl Fn(Point) -> bool) -> usize {
         let begins = |span: &Span| is_before(span.first());
         let block = self.blocks.partition_point(|block| begins(&block.leaves[0].spans[0])).saturating_sub(1);
@@ -205,7 +209,8 @@ impl Rope {
         is_here.then_some((block, leaf))
     }
 
-    /// The gap right after so many elements that a reader sees; there must be that many.
+    /// Returns the gap right after the first `elements` visible elements, before any grave that follows them. There
+    /// must be that many.
     #[cfg_attr(not(crdt_small), inline)]
     pub(crate) fn gap(&self, mut elements: usize) -> Gap {
         let mut gap = Gap::default();
@@ -213,6 +218,7 @@ impl Rope {
             return gap;
         }
 
+        // Start at the last change if the gap is in its leaf. Otherwise find the block by its sum, and scan its leaves.
         let Recent { block, leaf, span, before_leaf, before_span, .. } = self.recent;
         if elements > before_leaf && elements - before_leaf <= self.blocks[block].leaves[leaf].len.len {
             gap.block = block;
@@ -295,7 +301,8 @@ impl Rope {
             .fold(self.sums.before(gap.block) + extent(shown, &leaf.text[..leaf.byte_at(shown)]), |sum, len| sum + len)
     }
 
-    /// The index of the element in which a UTF-16 code unit lies; there must be that many.
+    /// Converts an offset in UTF-16 code units to the index of the element in which that unit lies. There must be that
+    /// many.
     pub(crate) fn index_at_utf16(&self, mut utf16: usize) -> usize {
         let (block, start) = self.sums.find(|start| start.utf16 <= utf16);
         let mut index = start.len;
@@ -309,6 +316,7 @@ impl Rope {
             ends_before
         };
 
+        // Skip whole leaves. Only a leaf with characters of two units has to be scanned.
         let leaf = self.blocks[block].leaves.iter().find(|leaf| !ends_before(leaf.len));
         let Some(leaf) = leaf.filter(|leaf| leaf.len.len < leaf.len.utf16) else { return index + utf16 };
         let before = |unit: &char| {
@@ -338,7 +346,8 @@ impl Rope {
         self.blocks.iter().through(|block| block.leaves.iter().map(|leaf| &*leaf.text))
     }
 
-    /// Notes that a change is about to be made at a gap. Returns how many elements a reader sees before it in its leaf.
+    /// Moves both caches to a gap at which a change is about to be made. Returns how many visible elements stand before
+    /// the gap in its leaf, from which the caller finds the offset in the text.
     #[cfg_attr(not(crdt_small), inline(always))]
     fn approach(&mut self, gap: Gap) -> usize {
         self.finger.set(gap);
@@ -530,7 +539,8 @@ impl Rope {
     }
 
     /// Removes elements that follow a gap in its span. With `remember`, a grave takes their place. Returns true if that
-    /// is a new grave, and not joined with a neighbour: deleting letter by letter leaves only one.
+    /// is a new grave, and not joined with a neighbour: deleting letter by letter leaves only one. The caller counts
+    /// new graves, to know when to forget old ones.
     pub(crate) fn remove(&mut self, gap: Gap, elements: u32, remember: bool) -> bool {
         let first = self.approach(gap);
         let block = &mut self.blocks[gap.block];
@@ -553,7 +563,9 @@ impl Rope {
             self.sums.change(gap.block, |sum| *sum -= len);
         }
 
-        // The span falls into up to three parts.
+        // The span falls into up to three parts. The age 1 makes the middle one a grave of the youngest generation. A
+        // grave keeps only the place, so it drops the link to the branch of an undo that had restored it (`ROOT` means
+        // none).
         let gone = Span { age: 1, restored: ROOT, ..whole.skip(gap.offset).take(elements) };
         let before = whole.take(gap.offset);
         let after = whole.skip(gap.offset + elements);
@@ -573,7 +585,8 @@ impl Rope {
                 None => _ = spans.remove(at),
             }
             parts.for_each(|part| spans.insert(at, part));
-            // Neighbours that were kept apart may belong together now.
+            // Neighbours that were kept apart may belong together now. If any are joined, the number of spans falls,
+            // and the grave does not count as new.
             let apart = spans.len();
             (at.saturating_sub(1)..apart.min(at + 2)).rev().for_each(|at| leaf.join(at));
             is_new = remember && leaf.spans.len() == apart;
@@ -583,8 +596,8 @@ impl Rope {
         is_new
     }
 
-    /// Distributes a text over a rope whose spans were inserted without one, and recomputes all lengths. The text must
-    /// have one character for each element that a reader sees.
+    /// Distributes a text over a rope whose spans were inserted without one, as after decoding, and recomputes all
+    /// lengths. The text must have one character for each element that a reader sees.
     pub(crate) fn fill(&mut self, mut text: &str) {
         let mut left = self.len.len;
         // What is remembered of the last change counts bytes, too.
@@ -685,7 +698,8 @@ impl Rope {
         self.sums = Sums::of(&self.blocks);
     }
 
-    /// Makes all graves one generation older. Takes out those that had a generation above `oldest`, and passes them to `forget`.
+    /// Makes all graves one generation older. Removes those whose generation was above `oldest`, and passes them to
+    /// `forget`. A visible span has the age 0, and keeps it. Spans and small leaves that become neighbours are joined.
     pub(crate) fn age(&mut self, oldest: u8, mut forget: impl FnMut(&Span)) {
         self.recent = Recent::default();
         self.blocks.retain_mut(|Block { leaves, .. }| {

@@ -13,7 +13,8 @@ use crate::DotRun;
 
 impl Sequence {
     /// Inserts the characters with these dots into the branch in `slot`. Their text lies in the branch `theirs` of
-    /// `source`. Only a long run without restored text can share leaves.
+    /// `source`. Only a long run can share leaves, and only if no text that an undo has restored is involved. `ROOT` in
+    /// `restored` means that the run is not such text.
     #[inline]
     pub(crate) fn copy(&mut self, dots: DotRun, slot: u32, source: &Self, theirs: u32) {
         let span = self.span(dots, slot);

@@ -12,6 +12,9 @@
 //! ```
 //!
 //! The first id of a column has no dot before it. The origin of an edge is the dot of its last digit.
+//!
+//! An *edge* gives a node a parent and a position among its siblings, which is a list of *digits*. The first edge of a
+//! node is its *birth*, which has the rank 0, and each move is an edge of a higher rank.
 
 use alloc::vec::Vec;
 
@@ -29,6 +32,7 @@ const OWN_DOT: u64 = 1 << 3;
 impl<M: Removable> Forest<M> {
     /// Encodes trees in the format that this module describes. The data of all nodes follows at the end, as one column.
     pub(super) fn write(trees: &[&Self], to: &mut Encoder<'_>) {
+        // Tell the caller that the next edit will likely repeat most of these bytes, as in a text.
         to.has_sequence = true;
         let mut writing = Writing(Ids::with_seed(trees.first().map_or(0, |tree| tree.graph.nodes.seed())));
         let mut node_data = Vec::new();
@@ -52,6 +56,7 @@ impl<M: Removable> Forest<M> {
         }
     }
 
+    /// Decodes `count` trees: first the nodes and edges of each, and then the column with the data of all.
     pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let mut reading = Reading::default();
         let mut trees = Vec::new();
@@ -73,7 +78,10 @@ impl<M: Removable> Forest<M> {
         Ok(trees)
     }
 
-    /// Reads one tree without its data. `is_full` gets the nodes that have some.
+    /// Reads one tree without its data. Fails if it is empty, or if its nodes or their edges do not ascend.
+    ///
+    /// Each node has to be *settled* once it has all its entries, which records whether it exists. A node with data is
+    /// passed to `is_full` instead, and the caller settles it after reading that data.
     fn read_nodes(
         reading: &mut Reading,
         from: &mut Decoder<'_>,
@@ -85,13 +93,15 @@ impl<M: Removable> Forest<M> {
             return Err(from.error(DecodeErrorKind::NotCanonical));
         }
 
-        // Each node has an entry. Its data is charged later, and a node takes far more memory than its bytes.
+        // A node takes far more memory than its bytes, so check the limit on entries before allocating. Each node has
+        // at least one. They are counted against the limit later, as they are read.
         from.check_entries(nodes as u64)?;
         tree.graph.nodes.reserve(nodes);
         tree.data.reserve_exact(nodes);
         for nth in 0..nodes {
             let id = reading.dot(reading.id_before, from)?;
             let head = from.varint()?;
+            // `head` has the number of edges, and in its lowest bit whether there is data. A node needs one of the two.
             if head == 0 || reading.id_before.replace(id) >= Some(id) && nth > 0 {
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }
@@ -127,6 +137,8 @@ impl Writing {
         to.varint(dot.counter());
     }
 
+    /// Writes one edge of the node `id`. `dot` is the dot of the edge, which is left out if it equals the id, as for
+    /// the original birth.
     fn edge(&mut self, id: Dot, dot: Dot, edge: &Edge, to: &mut Encoder<'_>) {
         let parent = if let Parent::Node(_) = edge.parent { 2 } else { u64::from(edge.parent == Parent::Bin) };
         let flags = if dot == id { 0 } else { OWN_DOT } | if edge.is_birth() { 0 } else { MOVE };
@@ -176,6 +188,8 @@ impl Reading {
         dot.ok_or_else(|| from.error(DecodeErrorKind::Counter))
     }
 
+    /// Reads one edge of the node `id`, and returns it with its dot. Fails if the position has too many digits, or a
+    /// number is out of range.
     fn edge(&mut self, id: Dot, from: &mut Decoder<'_>) -> Result<(Dot, Edge), DecodeError> {
         let head = from.varint()?;
         if head >> 4 >= DIGITS_MAX as u64 {

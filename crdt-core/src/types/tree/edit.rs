@@ -3,6 +3,9 @@
 //! An *edge* gives a node a parent and a position among its siblings. The first edge of a node is its *birth*, which
 //! has the rank 0, and each move is an edge of a higher rank. The greatest edge that has a parent and makes no cycle is
 //! *in force*; see `shape.rs`. *Remains* are entries that no reader sees, and that the next writer removes.
+//!
+//! A *position* is a list of digits that sorts between those of the neighbours, and has a limited length. To *retire* a
+//! dot is to remove its entry.
 
 use core::ops::Range;
 
@@ -138,6 +141,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
                 tree.visit_node(slot, &mut |run, _| dots.push(run));
             }
             self.retire_runs(&dots);
+            // Also remove what other programs wrote into the node, and this program's types cannot hold.
             self.retire_unfit(|| Some(crate::types::view::item(node)), false);
         }
     }
@@ -169,8 +173,9 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         Ok(())
     }
 
-    /// Returns a position for the next dot that lies behind the children before `start`, and before those from `end`
-    /// on. Returns `None` if that would take more than `digits_max` digits, or if no dot is left.
+    /// Returns a position for the edge that this edit writes next. It lies behind the children before `start`, and
+    /// before those from `end` on. Returns `None` if that would take more than `digits_max` digits, or if the writer
+    /// has no dot left.
     pub(super) fn position(
         &mut self,
         parent: Parent,
@@ -239,6 +244,7 @@ impl<M: Removable> Forest<M> {
     pub(super) fn add_remains(&self, remains: &mut Remains) {
         let graph = &self.graph;
         let shape = self.shape();
+        // A lone node has entries but no birth. An unswept node has a greatest move that is not in force.
         for node in self.lone.iter() {
             self.visit_node(*node, &mut |dots, _| remains.push((graph.id(*node), dots)));
         }

@@ -54,8 +54,8 @@ impl<M: Removable> Forest<M> {
         self.graph.find(node).map(|node| &self.data[node as usize])
     }
 
-    /// Returns the data of the node in a slot, for an overwrite in place. The caller must keep the number of its
-    /// entries.
+    /// Returns the data of the node in a slot, so that a register in it can be overwritten in place. The caller must
+    /// keep the number of its entries, as the tree does not check again whether the node is empty.
     pub(crate) fn data_in_slot(&mut self, slot: u32) -> &mut M {
         &mut self.data[slot as usize]
     }
@@ -122,7 +122,8 @@ impl<M: Removable> Forest<M> {
         self.graph.find(node).map_or(Observed::Absent, |node| self.edge_of(node).map_or(stray, Edge::observed))
     }
 
-    /// Returns the data in the last `count` slots, without computing the shape. Some may belong to no visible node.
+    /// Returns the data of up to `count` nodes, as samples for checking it against a schema. It takes the last slots,
+    /// and so need not work out the parents of the nodes. Some may belong to no visible node.
     pub(crate) fn samples(&self, count: usize) -> Vec<&M> {
         self.data.iter().rev().take(count).collect()
     }

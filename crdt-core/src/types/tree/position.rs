@@ -73,8 +73,9 @@ impl Position {
         None
     }
 
-    /// Returns the position that a writer mostly gets for a node with this dot, right behind the node that it has just
-    /// created here. Only the last digit differs, and it has the same number.
+    /// Returns the position for a node with this dot right behind this position, which the same writer has just made.
+    /// Only the dot in the last digit differs. That is what `between` mostly chooses, so many siblings can be created
+    /// at once without a search for each.
     pub(super) fn followed_by(&self, dot: Dot) -> Self {
         let mut digits = self.0.clone();
         if let Some(last) = digits.last_mut() {

@@ -2,6 +2,9 @@
 //!
 //! The *birth* of a node is the edge that gives it its first parent and position. In rows, a *label* before each node
 //! names its parent, and null stands for the parent of the node before.
+//!
+//! *Rows* are the encoded data of many new nodes, from which a tree is built in one pass. A *fill* is such rows with
+//! the dots and times that they take.
 
 use alloc::vec::Vec;
 
@@ -15,7 +18,8 @@ use crate::{Dot, DotRun, DotStore, Edit, Parent, Removable, Value};
 impl<M: Removable> Edit<'_, Forest<M>> {
     /// Creates nodes from rows before the child at `index`, which may be their number. Returns the id of the first one.
     ///
-    /// Returns `None`, and writes nothing, if their positions would differ in more than their dots, or if others would have to move.
+    /// Returns `None`, and writes nothing, if their positions would differ in more than their dots, or if others would
+    /// have to move. `times` gives the timestamps of the writes in the rows.
     pub(crate) fn create_rows(&mut self, parent: Parent, index: usize, rows: &Rows, times: Times) -> Written {
         self.check_place(parent, index, 0)?;
         let Some(fill) = self.reserve_for(rows, times) else { return Ok(None) };
@@ -32,6 +36,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
             return Ok(None);
         }
 
+        // Like every edit of the tree, first remove the entries of removed nodes, and the moves that are not in force.
         self.sweep(Forest::add_remains);
         self.add_fill(&fill, TreeEntry { node, what: What::Edge(Edge { parent, position, rank: 0 }) })?;
         Ok(Some(node))
@@ -69,7 +74,8 @@ impl<M: Removable> Forest<M> {
             last_birth = Some(edge);
             visit(row.take_dots(1), (node, TreePlace::Birth(edge)));
 
-            // The node is settled even if its data does not fit, so that the tree stays valid.
+            // Settling records whether the node exists. That is done even if its data does not fit, so that the tree
+            // stays valid.
             row.enter_item();
             let visit_data = &mut |dots, place| visit(dots, (node, TreePlace::Data(place)));
             let done = self.data[node as usize].add_row(row, None, visit_data);

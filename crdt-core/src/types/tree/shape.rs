@@ -38,8 +38,8 @@ pub(super) struct LazyShape {
 }
 
 impl LazyShape {
-    /// Returns the shape, and computes it if this is the first read since it was dropped. A read resets the upkeep, so
-    /// a shape that is in use is kept up to date.
+    /// Returns the shape, which has the parent and the children of each node. Computes it if this is the first read
+    /// since it was dropped. A read resets `upkeep`, so a shape that is in use is kept up to date.
     pub(super) fn get(&self, graph: &Graph) -> &Shape {
         if self.upkeep.load(Relaxed) > 0 {
             self.upkeep.store(0, Relaxed);
@@ -52,13 +52,17 @@ impl LazyShape {
         })
     }
 
-    /// Follows a change that adds or removes one edge of a node, of this rank.
+    /// Runs `change`, which adds or removes one edge of `node` with this `rank`, and updates the shape if one is
+    /// cached. It drops the shape once the updates since the last read have cost more than computing it anew.
     pub(super) fn follow(&mut self, graph: &mut Graph, node: u32, rank: u64, change: &mut dyn FnMut(&mut Graph)) {
         let Some(shape) = self.shape.0.get_mut() else { return change(graph) };
+        // A move below the edge in force changes nothing.
         if rank > 0 && shape.edge_of(node).is_some_and(|edge| graph.edge(edge).rank > rank) {
             return change(graph);
         }
 
+        // Any change may break a cycle, so nodes with an overruled edge are seated anew. A birth also decides whether
+        // the node exists as a parent.
         let mut loose = Vec::from([node]);
         loose.extend(shape.overruled.iter());
         if rank == 0 {
@@ -228,7 +232,9 @@ impl Shape {
         loose.into_iter().for_each(|node| self.set_listed(graph, node, true));
     }
 
-    /// Rule 1, for the edges below an overruled one, or for all.
+    /// Gives a node its greatest edge whose parent exists, or makes it a stray (rule 1). With `overruled`, only the
+    /// edges below that one count. Each missing parent on the way is noted in `waiting`, so that the node is seated
+    /// anew when that arrives.
     fn choose(&mut self, graph: &Graph, node: u32, overruled: Option<u32>) {
         let seat = &mut self.seats[row(node)];
         seat.edge = None;
@@ -245,6 +251,7 @@ impl Shape {
             }
         }
 
+        // Note a greatest move that is not in force, so that the next local edit can remove it.
         if graph.edges_of(node).next_back().is_some_and(|top| Some(top) != seat.edge && !graph.edge(top).is_birth()) {
             self.unswept.insert(node);
         }

@@ -40,7 +40,8 @@ impl<M: Removable> Forest<M> {
         self.graph.nodes.slot(&id).map(|node| &self.data[node as usize])
     }
 
-    /// The slot of a node, which is made if it is new. It has to be [settled](Self::settle) once it has an entry.
+    /// Returns the slot of a node, and makes one with empty data if the node is new. The caller has to add an entry and
+    /// then call [`settle`](Self::settle), which records whether the node exists.
     pub(super) fn enter(&mut self, id: Dot) -> u32 {
         let node = self.graph.nodes.slot_or_insert_with(id, Ordered::default);
         let seed = self.graph.nodes.seed();
@@ -68,6 +69,8 @@ impl<M: Removable> Forest<M> {
         self.len += usize::from(self.graph.exists(node));
     }
 
+    /// Adds an edge under `dot` to the node in this slot, and returns the slot of the edge. It updates the count of
+    /// nodes and the cached parents and children. The caller has to settle the node.
     pub(super) fn add_edge(&mut self, node: u32, dot: Dot, edge: Edge) -> u32 {
         let rank = edge.rank;
         let mut edge = Some(edge);
@@ -87,8 +90,9 @@ impl<M: Removable> Forest<M> {
         self.settle(*node);
     }
 
-    /// Answers a query about an edge of the node `id`, by adding the dots that the query asks for. See [`Query`] for
-    /// the meaning of each.
+    /// Answers a query about an edge of the node `id`, by adding the dots that the query asks for. Undo, change events
+    /// and conflict reports ask such queries to learn which other entries an entry affects. See [`Query`] for the
+    /// meaning of each.
     fn answer(&self, id: Dot, edge: &Edge, query: &mut Query) {
         let graph = &self.graph;
         let is_birth = edge.is_birth();
@@ -106,16 +110,19 @@ impl<M: Removable> Forest<M> {
         match query {
             // Undoing a birth takes all entries of its node along.
             Query::Removal(removal) if is_birth => add_entries(&mut removal.dependents),
-            // The last birth shows or hides the whole node, and may change the parent of its children.
+            // The last birth shows or hides the whole node, and may change the parent of its children. A merge removes
+            // at most `going` entries, so with more births than that the node stays.
             Query::Reveal(Reveal { going, found }) if is_birth && !has_birth(*going) => {
                 add_entries(found);
                 for node in self.shape().dependents(graph, id) {
                     found.extend(graph.edges_of(node).next().map(|birth| graph.dot(birth)));
                 }
             }
+            // Decide whether the edge is a move that has lost, unless the query is only about what is around it.
             Query::Visibility(visibility) if visibility.detail > Detail::Around => {
                 node.into_iter().for_each(|node| self.judge(node, edge, visibility))
             }
+            // A copy of an edge competes with all edges of its node.
             Query::Copies(copies) => copies.rivals = node.map(|node| edges(node).collect()),
             // Any change of an edge may hide the data of its node, or put a move of any node out of force.
             Query::Near(Near { found, .. }) => {

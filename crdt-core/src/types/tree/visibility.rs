@@ -70,6 +70,8 @@ impl<M: Removable> Forest<M> {
             visibility.overrule(graph.dot(winner));
         }
 
+        // For the report, `origin` names the parent, which may only be still to come. `values` has the place that the
+        // move asked for, and the place that shows.
         visibility.hidden = Some(if winner.is_none() || is_tied { Hidden::Overruled } else { Hidden::Outranked });
         visibility.origin = if let Parent::Node(parent) = queried.parent { Some(parent) } else { None };
         visibility.values = Some([Some(queried), shown].map(|edge| self.describe_place(node, edge)));

@@ -43,6 +43,7 @@ impl Letters {
         text
     }
 
+    /// Replaces shared text with a copy of its own. It is rare, and so kept out of line.
     #[cold]
     fn unshare(&mut self) {
         *self = Self::Own(String::from(&**self));
@@ -201,7 +202,7 @@ impl Leaf {
     }
 }
 
-/// Returns true if a text contains `\n`.
+/// Returns true if a text contains `\n`. Leaves cache that, so that a search for the ends of a line can skip them.
 #[inline]
 pub(super) fn has_break(text: &str) -> bool {
     if !cfg!(crdt_small) {

@@ -42,7 +42,9 @@ impl Sums {
         sum
     }
 
-    /// The last block whose start is still before something, and that start.
+    /// Returns the index of the last block whose start satisfies `is_before`, and that start, which is the total length
+    /// of the blocks before it. `is_before` must be true up to some length and false from there on. This descends the
+    /// Fenwick tree in logarithmic time.
     pub(super) fn find(&self, is_before: impl Fn(Extent) -> bool) -> (usize, Extent) {
         let mut block = 0;
         let mut start = Extent::default();
