@@ -3,6 +3,10 @@
 //! [`listen`] has no TLS. A page that was loaded over HTTPS needs it, so put a reverse proxy in front that terminates
 //! TLS. Clients reach `wss://` with the feature `tls`. With [`Endpoint::document`], many nodes share one socket to a relay.
 
+// A *link* carries the frames between two replicas, on a socket of its own or on a *channel* of a shared socket. A
+// `Route` says where to connect, and a `Greeting` what to tell the server. A *repair* is the exchange in which two
+// replicas find and send what the other lacks.
+
 mod alive;
 mod endpoint;
 mod lengths;
@@ -208,6 +212,8 @@ pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>)
     let link = async move {
         let _home = home;
         let mut backoff = Backoff::new().renewing(greeting.token_source().is_some());
+
+        // Whether the last attempt has opened a link. If so, the next one fetches its token during the handshake.
         let mut was_reached = true;
         while !core.is_closed() {
             backoff.begin();
@@ -225,6 +231,7 @@ pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>)
             }
 
             if let Err(error) = &ended {
+                // Being offline is no refusal, so it clears an earlier one.
                 let refusal =
                     Some(kind_of_link(error)).filter(|kind| *kind != ErrorKind::Offline && greeting.is_to_home());
                 core.refusal.update(|known| *known = refusal);
@@ -318,6 +325,8 @@ struct LinkOptions {
 async fn run_link(core: &Arc<Driver>, socket: Link, options: LinkOptions) -> io::Result<()> {
     let LinkOptions { is_to_home, may_rest, on_link } = options;
     let (outgoing, incoming) = socket.split();
+
+    // This configures the new link at the replica, before any frame passes.
     let prepare: Prepare = Box::new(move |replica, peer, now| {
         replica.limit_frames(peer, FRAME_BYTES);
         if may_rest {

@@ -26,8 +26,8 @@ pub(super) struct Turn {
 }
 
 impl Turn {
-    /// Starts the first turn of a link. Shared workers queue the frames themselves, so their links take short turns of
-    /// a fixed length.
+    /// Starts the first turn of a link. `shares_workers` says that its node runs on threads that it shares with other
+    /// nodes. Those queue the frames themselves, so such a link takes short turns of a fixed length.
     pub(super) fn new(shares_workers: bool) -> Self {
         let (length_min, length_max) =
             if shares_workers { (SHARED_LENGTH, SHARED_LENGTH) } else { (Duration::ZERO, LENGTH_MAX) };

@@ -5,6 +5,9 @@
 //! Channel ◄─► Lane ─┼─ Switch ◄─► Mux::run ◄─► the socket
 //! Channel ◄─► Lane ─┘
 //! ```
+//!
+//! A `Channel` is used like a socket of its own. Its lane holds its queues, and the [`Switch`] routes *packets* between
+//! the lanes and the socket, without any I/O.
 
 mod channel;
 mod flight;
@@ -84,8 +87,10 @@ impl Mux {
         Some(Box::new(Channel::new(self, self.update(|switch| switch.open(label))?)))
     }
 
-    /// Carries the channels until the socket ends. `first` was read from it already.
+    /// Carries the channels until the socket ends, and then ends them all and closes the socket. `first` is a message
+    /// that the caller has read from it already.
     pub(crate) fn run(self: Arc<Self>, socket: Link, first: Option<Message>) -> impl Future<Output = ()> {
+        // The guard is made outside the future, so that it also ends the channels if that is never polled.
         let running = Running(self);
         async move {
             let mux = &running.0;
@@ -114,7 +119,7 @@ impl Mux {
     }
 
     /// Reads packets and passes them to the switch, until the socket ends. An error names the rule that the other end
-    /// has broken.
+    /// has broken. A client also watches for silence: it pings the server, and gives up if no answer comes.
     async fn read(
         &self,
         incoming: &mut (impl Stream<Item = Result<Message, Error>> + Unpin),

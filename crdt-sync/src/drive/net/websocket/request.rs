@@ -22,6 +22,8 @@ impl Endpoint {
         timeout(WITHIN, self.exchange(method, path, json)).await?.map_err(io::Error::other)
     }
 
+    /// Makes one HTTP request on a new connection, and returns the status and the body. `path` is appended to that of
+    /// the endpoint's URL.
     async fn exchange(
         &self,
         method: &str,
@@ -40,6 +42,8 @@ impl Endpoint {
 
         let (mut sender, connection) =
             hyper::client::conn::http1::handshake(TokioIo::new(self.route.line(&url).await?)).await?;
+
+        // hyper does the I/O in this future. Its task ends when the guard is dropped.
         let _connection = Service::spawn(async { drop(connection.await) });
         let mut answer = sender.send_request(request.body(json)?).await?;
         let mut body = Vec::new();

@@ -49,7 +49,8 @@ impl From<String> for Route {
 }
 
 impl Route {
-    /// `HOST:PORT`. Unlike the whole URL, it holds no secret.
+    /// Validates the URL, and returns its `HOST:PORT`, with the scheme's port if it names none. Unlike the whole URL,
+    /// that holds no secret, so it may be logged.
     pub(crate) fn address(&self) -> io::Result<String> {
         let invalid = |why: &str| io::Error::new(io::ErrorKind::InvalidInput, why);
         let form = || invalid("the URL must look like wss://HOST[:PORT]/PATH or ws://…, with a percent-encoded path");

@@ -22,6 +22,7 @@ const OFFER: &str = "crdt.v1,crdt.mux.v1";
 /// The socket is dialled for the first link, and closed with the last.
 #[derive(Default)]
 pub(crate) struct SharedSocket {
+    /// When the last attempt to dial has ended, and how. It is locked while one caller dials.
     last: Mutex<Option<(Instant, Dialled)>>,
     buffers: Buffers,
 }
@@ -29,6 +30,7 @@ pub(crate) struct SharedSocket {
 /// How the last attempt has ended. All who have waited for it share its fate.
 enum Dialled {
     Shared(Arc<Mux>),
+    /// The server has no channels.
     Plain,
     Failed(io::ErrorKind, String),
 }
@@ -40,7 +42,8 @@ impl SharedSocket {
         Arc::new(Self { last: Mutex::default(), buffers: buffers.clone() })
     }
 
-    /// Opens a channel. If the server has none, the link is a socket of its own, and only the headers say what it is for.
+    /// Opens a channel on the shared socket, which it dials first if there is none. If the server has no channels, the
+    /// link is a socket of its own, and only the headers say what it is for.
     pub(crate) async fn open(
         &self,
         route: &Route,

@@ -11,6 +11,9 @@
 //!
 //! [`Swim`] decides by *gossip* who is a member, and probes one member in each interval. A *seed* is a configured
 //! address at which to look for the group. A *lost* member has stopped answering without a farewell.
+//!
+//! The node passes each [`Input`] in, and carries out the [`Action`]s that come back. A *route* is the link that is
+//! used for an address. To *retire* a replica is to declare it gone for good, so that the others stop waiting for it.
 
 #[cfg(test)]
 mod tests;
@@ -121,7 +124,7 @@ pub(super) struct Table {
 
 impl Table {
     /// Makes a table without members, which begins its first search. `since` must be greater than at any earlier run at
-    /// this address.
+    /// this address. `seed` is for the random numbers, and has nothing to do with the seed addresses.
     pub(super) fn new(membership: &Membership, since: u64, seed: [u8; 32], now: Steady) -> Self {
         let me = membership.advertise;
         let members_max = membership.members_max;
@@ -173,6 +176,7 @@ impl Table {
 
     /// Takes an input. Call [`review`](Self::review) after the last one that waits.
     pub(super) fn handle(&mut self, input: Input, now: Steady) {
+        // Any input but gossip may change whom to dial, so the next review looks at all members.
         if !matches!(input, Input::Heard(..)) {
             self.next_look = now;
         }
@@ -194,6 +198,8 @@ impl Table {
             Input::HasData => self.has_data = true,
             Input::Leave => {
                 self.swim.leave();
+
+                // The others get a second to hear the farewell and close their links.
                 self.leaves_at = Some(now + Duration::from_secs(1));
             }
         }
@@ -209,6 +215,8 @@ impl Table {
         link.has_gossiped = true;
 
         let is_routed = link.addr == Some(addr) && self.routes.get(&addr).is_some_and(|(route, _)| *route == from);
+
+        // A link that is the route to its sender already needs this only when a pass over all members is due anyway.
         if !link.was_dialled && (!is_routed || self.next_look <= now) {
             self.next_look = now;
             link.addr = Some(addr);
@@ -331,6 +339,7 @@ impl Table {
     /// replica instead. A member with a dead link stays up, as others answer for it. But each member is probed directly
     /// in its turn, so a working link is never silent for long.
     fn close_silent(&mut self, now: Steady) {
+        // In a large group, a member's turn comes rarely. So wait for at least four rounds over all members.
         let turns = u32::try_from(4 * self.up().len()).unwrap_or(u32::MAX);
         let patience = self.probes(SILENT_FOR.max(turns));
         let is_silent = |link: &Link| link.addr.is_some() && now - link.heard > patience;
@@ -417,7 +426,9 @@ impl Table {
     fn end_search(&mut self, now: Steady) {
         let Some(ends) = self.search_ends else { return };
         let has_members = self.entries.values().any(|entry| entry.replica.is_some());
-        // Two new nodes may meet each other before they meet one that has the data. So an empty one gives no seed up early.
+
+        // Two new nodes may meet each other before they meet one that has the data. So a node with an empty store keeps
+        // waiting for every seed, while one with data gives a seed up after one attempt.
         let is_pending = |entry: &Entry| match entry.status {
             Status::Up => entry.replica.is_none(),
             _ => entry.attempts == 0 || !self.has_data,

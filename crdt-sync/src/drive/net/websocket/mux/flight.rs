@@ -34,8 +34,9 @@ pub(super) struct Flight {
 struct Ping {
     at: Instant,
     bytes: usize,
+    /// No other ping was waiting when it was sent, so its round trip includes no earlier flight.
     is_first: bool,
-    /// It ends the first full flight, which has so many bytes behind its first ping.
+    /// Set for the ping that ends the first full flight: the bytes that were sent since that flight's first ping.
     measures: Option<usize>,
 }
 

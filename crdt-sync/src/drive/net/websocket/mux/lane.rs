@@ -39,7 +39,9 @@ pub(super) struct Lane {
     inbox: VecDeque<(Piece, Bytes)>,
     /// The inbox, and the message that the reader has taken last. That counts until the reader asks for the next one.
     memory: Buffered,
+    /// The bytes of the current message that the reader has taken out of the inbox.
     taken: usize,
+    /// The last piece that was read has completed its message.
     has_taken_whole: bool,
     /// The credit that the other end has used, and how much of that was read.
     received: usize,
@@ -57,6 +59,7 @@ pub(super) struct Lane {
 }
 
 impl Lane {
+    /// Creates an open lane with full credit. The pieces that arrive count in `memory`.
     pub(super) fn new(memory: Buffered) -> Self {
         Self {
             inbox: VecDeque::new(),
@@ -158,7 +161,8 @@ impl Lane {
         Some(Packet::Piece(piece, bytes))
     }
 
-    /// Nothing more is sent. What has arrived can still be read.
+    /// Ends the channel: drops what is still to be sent, and wakes the reader and the writer. What has arrived can
+    /// still be read. If it has ended before, the first reason stays.
     pub(super) fn finish(&mut self, end: End) {
         self.end.get_or_insert(end);
         self.outbox = VecDeque::new();

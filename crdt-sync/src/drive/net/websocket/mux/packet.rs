@@ -70,6 +70,10 @@ impl Packet {
         }
     }
 
+    /// Decodes a packet into its channel's number and its content. Returns `None` if it is malformed.
+    ///
+    /// A packet is a byte for its kind, four for the channel, and a body. Channel 0 stands for the socket itself, and
+    /// has only pings and pongs.
     pub(super) fn decode(bytes: &[u8]) -> Option<(u32, Self)> {
         let (&[kind, channel @ ..], body) = bytes.split_first_chunk::<5>()?;
         let channel = u32::from_le_bytes(channel);

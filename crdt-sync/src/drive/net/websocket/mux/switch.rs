@@ -24,8 +24,10 @@ pub(super) struct Switch {
     is_over: bool,
     /// Whether a channel has sent something since the last packet came.
     pub(super) has_sent: bool,
+    /// The highest number that a channel has had. Numbers are never used again.
     newest: u32,
     lanes: HashMap<u32, Lane>,
+    /// The channels that a client has opened, and that the server has not taken up yet.
     unaccepted: VecDeque<(u32, Label)>,
     /// Packets that need no turn.
     control: Vec<Message>,
@@ -117,7 +119,7 @@ impl Switch {
             Packet::Ping => self.control.push(Packet::Pong.encode(0)),
             Packet::Pong => self.flight.pong(Instant::now()).ok_or("a pong answers no ping")?,
             _ if channel > self.newest => return Err("a packet names a channel that was never opened"),
-            // It has crossed the packet that closed its channel.
+            // A packet for a closed channel is dropped, as its sender may not have heard of the close yet.
             _ if self.lanes.get(&channel).is_none_or(|lane| lane.end.is_some()) => {}
             Packet::Piece(piece, bytes) => {
                 let refusal = self.with_lane(channel, |lane| lane.receive(piece, bytes)).unwrap_or(Ok(None))?;
