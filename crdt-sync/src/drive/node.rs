@@ -1,4 +1,7 @@
 //! The node: a replica with its store, clock and links.
+//!
+//! A *ticket* numbers a write to the store, and is *durable* once that write is on disk. A *migration* fills new fields
+//! of the data from old ones. Its edits are made as a separate state, which is then merged.
 
 pub(crate) mod acking;
 pub(crate) mod any;
@@ -270,8 +273,8 @@ impl<S: Data> Node<S> {
         self.migrate_reporting(migrator, fill).map(|(has_changed, _)| has_changed)
     }
 
-    /// Runs a migration as [`migrate_with`](Self::migrate_with) does. Returns whether the data has changed, and the
-    /// states with the earlier results that it has replaced.
+    /// Runs a migration as [`migrate_with`](Self::migrate_with) does. Returns whether the data has changed, and a state
+    /// for each earlier result of the migration that this run has removed, as [`Migrator::replaced`] gives them.
     pub(crate) fn migrate_reporting<E: From<crdt_core::EditError>>(
         &self,
         migrator: Migrator,
@@ -281,6 +284,8 @@ impl<S: Data> Node<S> {
         let (filled, replaced) =
             self.read_causal(|state| (migrator.run(state, |new| fill(state, new)), migrator.replaced(state)));
         let filled = filled?;
+
+        // A run may write only the migration's own records, which is no change of the data.
         let changes_data = Migration::changes_data(filled.seen());
         Ok((self.merge_migration(filled) && changes_data, replaced))
     }

@@ -1,4 +1,6 @@
 //! A node without the type of its data: it starts, and it stops.
+//!
+//! A *batch* is one write to the store, and its *ticket* is the number by which one waits for it.
 
 use std::marker::PhantomData;
 use std::path::Path;
@@ -24,8 +26,8 @@ pub(crate) struct AnyNode {
 }
 
 impl AnyNode {
-    /// Loads the store, opens the replica for the type `data`, and runs it on `workers`. It also supplies the fresh ids
-    /// that the replica may lend to clients.
+    /// Loads the store, opens the replica for the type `data`, and runs it on `workers`. The replica makes no ids
+    /// itself, so this also supplies those that it may lend to browser tabs.
     pub(crate) fn start(
         data: DataType<Erased>,
         workers: &Workers,
@@ -42,7 +44,7 @@ impl AnyNode {
         let core = Arc::new(Shared::new(Driver::new(replica, started, storage, workers)));
         let threads = Arc::new(Threads { core: core.driver(), workers: Mutex::new(Some(workers.clone())) });
 
-        // The first input hands on what the opening has produced.
+        // Opening may have left a batch to write. The driver passes output on only after an input, so give it one.
         core.urge();
         Ok(Self { core, threads })
     }
@@ -58,7 +60,8 @@ impl AnyNode {
         }
     }
 
-    /// Closes the node, calls `closed`, and waits for the store.
+    /// Closes the node, and blocks until its store is closed and free. It calls `closed` before that wait, when the
+    /// node refuses edits already.
     #[cfg(feature = "documents")]
     pub(crate) fn close(self, closed: impl FnOnce()) -> Result<(), NodeError> {
         let ticket = self.core.close();
@@ -103,7 +106,8 @@ impl Threads {
     fn end(&self) {
         self.stop();
         let workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner).take();
-        // One of those threads might wait for itself.
+
+        // A worker thread must not wait here, as it may be the one that has to release the store.
         if workers.as_ref().is_some_and(|workers| !workers.have_this_thread()) {
             self.core.disk.wait_released();
         }

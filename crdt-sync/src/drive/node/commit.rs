@@ -2,6 +2,13 @@
 //!
 //! A commit runs its closure on the local state, and *proposes* the edit to the voters or the sequencer. If another
 //! commit wins, the node runs the closure again on the newer state. The commits of one node take turns.
+//!
+//! The *voters* are the replicas that decide by majority which commit comes next. A *sequencer* is a database that
+//! decides in their place. A *dot* is the id of an edit: its replica, and a counter.
+//!
+//! A *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
+//! `calls.expect` returns the handle to await it. A *ticket* numbers a write to the store. `shown_with` returns the one
+//! that covers the present state, and `reach` waits until that is on disk.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -122,6 +129,8 @@ impl Turn {
     }
 
     /// Waits until no commit is ahead of this one. Returns false if the deadline `by` passes first.
+    ///
+    /// In each round it waits for the commit just ahead, until that leaves the queue or its own deadline lapses.
     async fn wait(&self, by: Steady) -> Result<bool, NodeError> {
         loop {
             let now = self.core.now().steady;
@@ -302,9 +311,11 @@ impl Shared {
     /// failed, and `Some(None)` if it has succeeded without a change.
     fn after_commit(&self, session: &mut replica::Session, committed: Option<Option<Own>>) -> Result<(), NodeError> {
         self.ask(|replica, _, _| {
+            // The closure has seen the state even if the commit has failed, so that counts as a read.
             session.read_anyway(replica, |_| ());
             match committed {
                 Some(Some(own)) => session.note_commit(replica, own),
+                // A closure that found nothing to change has relied on the edits that are here.
                 Some(None) => session.note_all_written(replica),
                 None => {}
             }
@@ -356,8 +367,9 @@ impl Shared {
         self.reach(ticket).await
     }
 
-    /// Waits for the disk after a commit, but accepts a stalled one unless this node is the only voter. Most voters
-    /// have the commit on disk, so it stands although this disk hangs. An error would make its caller commit once more.
+    /// Waits until a decided commit is on this node's disk. A stalled disk is no error unless this node is the only
+    /// voter: most voters have the commit on disk, so it has taken effect. An error would make the caller commit it a
+    /// second time.
     async fn wait_commit_durable(&self) -> Result<(), NodeError> {
         match self.wait_durable().await {
             Err(NodeError::StoreStalled) if !self.read(AnyReplica::votes_alone) => Ok(()),
@@ -391,7 +403,8 @@ pub(super) async fn commit<S: Data, R: Send, E: Send>(
     commit_seeing::<S, _, _>(core, by, rank, f, &mut |_| ()).await
 }
 
-/// Commits as [`commit`] does. After each run of `f`, `drafted` sees the replica on whose state it ran.
+/// Commits as [`commit`] does. After each run of `f`, it calls `drafted` with the replica under the same lock, so that
+/// the caller can read what belongs to that attempt. A lease computes its fence that way.
 pub(super) async fn commit_seeing<S: Data, R: Send, E: Send>(
     core: &Arc<Shared>,
     by: Steady,
@@ -467,17 +480,20 @@ async fn decide(
             Ok(proposed.map(|call| call.map(|call| (call, calls.expect(call)))))
         });
 
+        // `NoOrder` says that there are neither voters nor a sequencer. But a relay may still announce voters, so catch
+        // up and try once more.
         if matches!(proposed, Ok(Err(EditError::NoOrder))) && !is_up_to_date && !core.read(AnyReplica::is_sequenced) {
-            // A relay may still announce voters.
             catch_up(core, by).await?;
             is_up_to_date = true;
             continue;
         }
 
         let refused = |error: EditError| CommitError::Node(NodeError::Refused(error));
+
+        // `Some(Some(_))` is a proposal, `Some(None)` a run without a change, and `None` a run that has failed.
         let (call, answering) = match proposed.map_err(CommitError::Node)?.map_err(refused)? {
             Some(Some(proposed)) => proposed,
-            // An answer without an edit is that of a read.
+            // A result without an edit only tells of the state, so it waits for the disk as a read does.
             unchanged if is_up_to_date => {
                 core.wait_durable().await.map_err(CommitError::Node)?;
                 return unchanged.map(|_| None).ok_or(CommitError::Refused(()));
@@ -494,6 +510,8 @@ async fn decide(
                 core.wait_commit_durable().await.map_err(CommitError::Node)?;
                 return Ok(Some(own));
             }
+
+            // Another commit came first.
             Outcome::Passed => {
                 times += 1;
                 is_up_to_date = false;

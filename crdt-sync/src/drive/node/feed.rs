@@ -1,4 +1,7 @@
 //! The change feed of a node.
+//!
+//! The *feed* lists the changes of the data in order, and a *cursor* is a position in it. A *ticket* numbers a write to
+//! the store. `shown_with` returns the one that covers the present state, and `reach` waits until that is on disk.
 
 use std::time::Duration;
 
@@ -106,6 +109,8 @@ impl Shared {
     ) -> Later<'_, Result<Vec<FeedEntry>, FeedError>> {
         let core = self;
         let by = self.now().steady + within;
+
+        // An error of the feed also ends the wait. The read below then returns it.
         let has_news = move |replica: &AnyReplica| !replica.feed().is_ok_and(|feed| feed.end() == cursor);
         Later::new(async move {
             match look_until(core, &core.changes, by, |replica| has_news(replica).then_some(())).await {

@@ -7,6 +7,10 @@
 //! ```
 //! No wall clock decides. A holder counts its time from before the commit that gave it the lease. Who waits counts from when it
 //! saw that commit, which was later, and a tenth longer.
+//!
+//! A *commit* is an edit that takes effect only if no other commit came first. A holder is *silent* while its entry in
+//! the data stays the same, as each renewal changes it. The *term* is the holder's own view of how long it still has
+//! the lease. The *fence* is a number that grows from one holder to the next.
 
 mod term;
 
@@ -43,8 +47,9 @@ pub type Leases = OrMap<String, MvRegister<Holder>>;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Holder {
     replica: ReplicaId,
-    /// One replica may have the lease several times.
+    /// A random number for this one acquisition, as one replica may have the lease several times.
     key: u64,
+    /// The number of renewals. It makes each of them a visible change.
     renewed: u64,
     lasts_ms: u32,
 }
@@ -107,7 +112,8 @@ impl fmt::Display for LeaseError {
 impl std::error::Error for LeaseError {}
 
 impl LeaseError {
-    /// Why a commit failed; none if it found that somebody else has the lease.
+    /// Converts the error of a lease's commit. Returns `None` if the closure has refused, which means that somebody
+    /// else has the lease.
     fn of(error: CommitError<()>) -> Option<Self> {
         match error {
             CommitError::Refused(()) => None,
@@ -258,7 +264,8 @@ impl<F> Place<F> {
     where
         F: for<'a, 'c> Fn(&'a mut S::Cursor<'c>) -> RedCursor<'a, Leases>,
     {
-        // An edit that fails is a look at what an edit would find.
+        // Only the cursor of an edit leads to the leases. So run an edit that returns the holder as its error, and
+        // thereby changes nothing.
         let look = |cursor: &mut S::Cursor<'_>| Err::<Infallible, _>(self.holder::<S>(cursor));
         let mut now = Steady::default();
         let looked = with_editor::<S, Erased, _, _, _, _>(look, |editor| {
@@ -287,6 +294,7 @@ where
         let changes = core.changes.read(|count| *count);
         let (silent, now) = place.look::<S>(core)?;
         if let Some(holder) = &silent {
+            // Count from when this node first saw the entry. The extra tenth allows for clocks of different speeds.
             let since = core.holders.update(|seen| seen.since(holder, now));
             let lapses = since + holder.lasts() * 11 / 10;
             if now < lapses {
@@ -341,7 +349,8 @@ where
                 });
                 return Ok(Lease { fence, term, give_back });
             }
-            // Without one, somebody else was faster.
+
+            // A refused claim means that somebody else was faster, so the loop starts over.
             Err(error) => LeaseError::of(error).map_or(Ok(()), Err)?,
         }
     }

@@ -1,4 +1,6 @@
 //! Reads, acknowledgements and commits, as numbers for a recorder of `metrics` (feature `metrics`).
+//!
+//! A consistency *level* can combine several guarantees, its *parts*. A label names only the most costly part.
 
 use std::sync::OnceLock;
 
@@ -19,6 +21,8 @@ pub(super) struct Reads {
 }
 
 impl Reads {
+    /// Counts a finished read by its level, by what it has achieved, and by its outcome. A read that has missed its
+    /// level counts with its best answer, if it has one.
     pub(super) fn count<R>(&self, level: &crate::types::Level, read: &Result<Answer<R>, ReadError<R>>) {
         let missed = match read {
             Ok(answer) => return self.count_met(level, &answer.achieved),
@@ -35,6 +39,7 @@ impl Reads {
         reads(level, got.map_or("nothing", |got| PARTS[part_achieved(got)]), outcome).increment(1);
     }
 
+    /// Counts a read that has met its level, with a cached counter.
     #[inline]
     pub(super) fn count_met(&self, level: &crate::types::Level, got: &Achieved) {
         let part = part_achieved(got);
@@ -43,16 +48,19 @@ impl Reads {
     }
 }
 
+/// Looks up the counter for reads with these labels.
 fn reads(level: &crate::types::Level, achieved: &'static str, outcome: &'static str) -> Counter {
     counter!("crdt_sync_reads", "level" => PARTS[part_asked(level)], "achieved" => achieved, "outcome" => outcome)
 }
 
+/// Records how old the data of a read may be, if its level bounds that age.
 fn record_age(level: &crate::types::Level, got: &Achieved) {
     if let Some(age) = level.age().and(got.age) {
         histogram!("crdt_sync_read_age_seconds").record(age);
     }
 }
 
+/// Returns the index in [`PARTS`] of the most costly part that a level asks for.
 #[inline]
 fn part_asked(level: &crate::types::Level) -> usize {
     let session = level.guarantees() != Guarantees::NONE;

@@ -2,6 +2,15 @@
 //!
 //! A read waits until the local data meets the level, and runs its closure. Then it waits for the disk, and for others
 //! to confirm what it has seen if the level asks for that.
+//!
+//! A *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
+//! `calls.expect` returns the handle to await it. A *ticket* numbers a write to the store. `shown_with` returns the one
+//! that covers the present state, and `reach` waits until that is on disk.
+//!
+//! The *voters* are the replicas whose majority answers quorum reads and decides commits. A *sequencer* is a database
+//! that orders commits in their place. The *age* of the data is how far it may be behind that of the voters. A voter is
+//! *fenced* if another relay can take its store over. Only a new write to that store then proves that its data is still
+//! the newest.
 
 use std::fmt;
 use std::sync::Arc;
@@ -324,8 +333,8 @@ impl Shared {
     }
 
     /// Calls `f` if the data is durable and meets the level already, and returns what was achieved. Otherwise it
-    /// returns `None` without calling `f`. Most reads take this path: they need no future, no deadline and no turn of
-    /// the machine.
+    /// returns `None` without calling `f`. Most reads take this path, as it needs no future, no deadline and no input
+    /// to the replica.
     fn read_at_once(
         &self,
         level: &Level,
@@ -353,8 +362,8 @@ impl Shared {
             Some((achieved, replica.is_confirmation_due(now)))
         })?;
 
+        // The read has made a question to the voters due. Only an input sets the driver's timer, so make an empty one.
         if is_due {
-            // Any input sets the timer.
             self.with_replica(|_, _| ());
         }
 
@@ -373,7 +382,7 @@ struct Reader<'s> {
     session: Option<&'s mut Session>,
     /// The majority that was heard.
     heard: Vec<ReplicaId>,
-    /// Why the level is not reached; then what there is will do.
+    /// Why the wait for the level has failed. Once this is set, the next look reads whatever is there.
     missed: Option<Outcome>,
 }
 
@@ -472,7 +481,8 @@ impl<'s> Reader<'s> {
         let linearizable = self.level.is_linearizable() && (!self.heard.is_empty() || !self.rest.asks_quorum());
         let mut achieved = Achieved { quorum: self.heard.clone(), linearizable, ..replica.achieved(token, now) };
 
-        // A fenced voter knows the age of its data only by a batch.
+        // A fenced voter knows the age of its data only after a new write to its store. Demand one if the level needs
+        // the age. Otherwise claim no age, unless a majority was heard.
         if self.level.age().is_some() {
             replica.fence(now);
         } else if replica.is_fenced() && self.heard.is_empty() {
@@ -480,7 +490,8 @@ impl<'s> Reader<'s> {
         }
 
         let is_met = achieved.meets(&self.level.before_reading());
-        // The rest may have come a moment too late, and still before the read.
+
+        // The level may have been met after the wait gave up. Then the read succeeds after all.
         self.missed.take_if(|_| is_met);
         if !is_met && self.missed.is_none() {
             let call = replica.ask(&self.rest, token, self.by, now)?;
@@ -491,6 +502,9 @@ impl<'s> Reader<'s> {
             Some(session) => session.read_anyway(replica, f),
             None => (f(replica.model_state()), replica.shown_with()),
         };
+
+        // `committed` and `stable` are confirmed after the read: a majority, or all active replicas, must have what it
+        // saw.
         let mut confirming = Vec::new();
         let parts = [
             (self.level.is_committed() && !achieved.committed, Ack::Majority),

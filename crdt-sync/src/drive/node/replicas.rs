@@ -1,4 +1,10 @@
 //! The other replicas of a scope: listing them, catching up with them, retiring them, and leaving them.
+//!
+//! To *retire* a replica is to declare it gone for good, so that the others stop waiting for it. A [`Receipt`] says
+//! which replicas have confirmed some edits. A *ticket* is the number by which one waits for a write to the store.
+//!
+//! A *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
+//! `calls.expect` returns the handle to await it.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -97,6 +103,8 @@ impl Shared {
     fn leave_for_good(self: &Arc<Self>, within: Duration) -> Later<'static, Result<bool, NodeError>> {
         let retired = self.edit(&Cell::new(false), |replica, now| {
             let id = replica.id();
+
+            // A replica that has retired itself refuses edits as `Frozen`.
             let has_left = replica.ticket() == Err(EditError::Frozen) && replica.retired().any(|(gone, _)| gone == id);
             if has_left { Ok(()) } else { replica.retire(id, now).map(drop) }
         });

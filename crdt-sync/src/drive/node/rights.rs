@@ -1,4 +1,8 @@
 //! Rights to spend, fetched from whoever has them.
+//!
+//! The amount that a bounded counter has left is divided among the replicas as *rights*, and each spends only its own.
+//! A *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
+//! `calls.expect` returns the handle to await it.
 
 use std::fmt;
 use std::sync::Arc;
@@ -107,8 +111,11 @@ impl<S: Data> Node<S> {
 }
 
 impl Shared {
-    /// Asks other replicas for rights until `amount` of them are here, and turns the outcome into a result. `find`
-    /// locates the counter in the state. This is the part of [`Node::rights`] that is not generic.
+    /// Asks other replicas for rights until `amount` of them are here, and turns the outcome into a result. This is the
+    /// part of [`Node::rights`] that is not generic.
+    ///
+    /// `find` returns a delta that only says where the counter lies, so that other replicas can find their copy. It
+    /// returns `None` if the counter is missing, or was never edited.
     fn rights(
         self: &Arc<Self>,
         amount: u64,

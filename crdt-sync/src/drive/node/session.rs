@@ -1,4 +1,11 @@
 //! Sessions of clients at a node.
+//!
+//! A session remembers the *dots*, the ids of edits, that its client has written and read. Its *token* carries that to
+//! another node.
+//!
+//! A *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
+//! `calls.expect` returns the handle to await it. A *ticket* numbers a write to the store, and `reach` waits until that
+//! is on disk.
 
 use std::cell::Cell;
 use std::convert::Infallible;
@@ -113,7 +120,8 @@ impl<S: Data> Session<S> {
         })
     }
 
-    /// Waits until all is here that an edit of this client has to follow. What has arrived stays.
+    /// Waits until this node has the edits that the client's next edit must follow, at most until `by`. Edits that have
+    /// arrived stay, so the caller needs no lock between this and its edit.
     pub(crate) async fn arrived(&self, by: Steady) -> Result<(), WriteError> {
         self.node.core.arrived(self.inner.needs_to_edit(), by).await
     }
@@ -180,6 +188,7 @@ impl Shared {
         returned: &Cell<bool>,
     ) -> Result<Option<Ticket>, NodeError> {
         self.edit(returned, |replica, now| {
+            // The replica's own last dot before the edit tells which dots the edit has added.
             let before = last_of(replica);
             let edited = replica.apply_edit(editor, now)?;
             if edited.is_some() {

@@ -55,8 +55,11 @@ impl Shared {
         Arc::clone(self) as _
     }
 
-    /// Applies a type-erased edit, and returns its ticket, or `None` if its closure has failed. `returned` is the flag
-    /// that [`Driver::edit`] takes.
+    /// Applies a type-erased edit. Returns the ticket by which to wait for the disk, or `None` if its closure has
+    /// failed.
+    ///
+    /// The editor sets `returned` when the application's closure has returned, so that [`Driver::edit`] can tell a
+    /// panic of that closure from one of this library.
     pub(super) fn apply_edit(
         &self,
         editor: &mut AnyEditor<'_>,
@@ -70,7 +73,8 @@ impl Shared {
         self.with_replica(|replica, _| replica.watch_conflicts(Some(shape)))
     }
 
-    /// Tells a migrator the time, and whether this replica may only read.
+    /// Tells a migrator the time. If all linked servers let this replica only read, it also tells it which edits those
+    /// have.
     pub(super) fn configure_migrator(&self, migrator: Migrator) -> Migrator {
         let migrator = migrator.at(self.now().wall.0);
         match self.read(AnyReplica::readable) {
@@ -83,6 +87,8 @@ impl Shared {
     pub(super) fn merge_migration(&self, filled: ErasedDelta) -> bool {
         self.with_replica(|replica, now| {
             let is_new = [filled.own(), filled.retired()].iter().any(|dots| !dots.is_subset(replica.received()));
+
+            // The empty sets say that the state depends on no other edits.
             is_new && replica.merge_foreign(Cow::Owned(filled), &DotSet::new(), &DotSet::new(), now) == Ok(true)
         })
     }

@@ -23,17 +23,19 @@ impl<S: Data> Node<S> {
 }
 
 impl Shared {
-    /// Resolves to whether `peers` peers have confirmed in time all edits that were made here so far. It has the open
-    /// record closed, so that those edits can leave, and then only watches the confirmations that come.
+    /// Resolves to whether `peers` peers have confirmed in time all edits that were made here so far. It sends no
+    /// request, and only watches the confirmations that come.
     pub(super) fn spread(self: &Arc<Self>, peers: usize, within: Duration) -> Later<'static, bool> {
         let core = Arc::clone(self);
         let by = self.now().steady + within;
         let dots = core.read(|replica| replica.written());
+
+        // Recent edits may still be waiting to be grouped with later ones. Flush them, so that they can be sent.
         core.urge();
         Later::new(async move {
             let time = core.alarm(by);
             poll_fn(|context| {
-                // It listens before it looks, so that it misses no confirmation.
+                // Register the waker before the check, so that no confirmation is missed.
                 let _ = core.confirmations.poll(context, |_| None::<()>);
                 match &time {
                     _ if core.read(|replica| replica.holders(&dots)) >= peers => Poll::Ready(true),

@@ -52,7 +52,8 @@ impl<S: Data> Node<S> {
     }
 }
 
-/// Looks at the replica now and whenever `changes` has counted on, until the closure finds something or the time is over.
+/// Calls `f` with the replica now, and again whenever the count in `changes` rises, until it returns `Some`. Returns
+/// `None` at the deadline `by`.
 pub(super) async fn look_until<R>(
     core: &Driver,
     changes: &Watch<u64>,
@@ -62,7 +63,8 @@ pub(super) async fn look_until<R>(
     wait_until(core, changes, by, || core.ask(|replica, _, _| f(replica))).await
 }
 
-/// The same for a closure that does not need the replica.
+/// Calls `f` now, and again whenever the count in `changes` rises, until it finds something. Returns `None` at the
+/// deadline `by`. Fails if the node stops, or too many calls wait.
 pub(super) async fn wait_until<R>(
     core: &Driver,
     changes: &Watch<u64>,
@@ -71,6 +73,7 @@ pub(super) async fn wait_until<R>(
 ) -> Result<Option<R>, ReadError<()>> {
     let time = core.alarm(by).map_err(ReadError::Node)?;
     loop {
+        // Read the count first, so that a change during `f` causes another round.
         let seen = changes.read(|count| *count);
         if let Some(found) = f().map_err(ReadError::Node)? {
             return Ok(Some(found));

@@ -2,6 +2,10 @@
 //!
 //! A change begins with a commit that *seals* the present revision of the voters and names the new ones. It ends with
 //! the new voters in place, or is abandoned.
+//!
+//! The *voters* are the replicas that decide commits by majority. They are *settled* while no change is under way. A
+//! *call* is a request to the replica whose outcome comes later: `ask` starts it under the node's lock, and
+//! `calls.expect` returns the handle to await it.
 
 use std::fmt;
 use std::sync::Arc;
@@ -116,6 +120,8 @@ impl Operator {
             if present.voters != *from {
                 return Err(ChangeError::OtherVoters(present.voters));
             }
+
+            // This call has begun a change, and that has ended with the old voters in place.
             if was_sealed {
                 return Err(ChangeError::Abandoned);
             }

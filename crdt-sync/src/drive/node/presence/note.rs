@@ -17,6 +17,7 @@ pub(crate) struct Note {
     pub(crate) number: u64,
     pub(crate) replica: ReplicaId,
     pub(crate) state: Option<Value>,
+    /// For how long the sender wants to be kept without a further message.
     pub(crate) silent: Duration,
     /// Whether it only answers a newcomer. A sender that sets this either way leaves the even numbers to relays.
     #[cfg_attr(not(feature = "relay"), allow(dead_code, reason = "only a relay routes by it"))]
@@ -24,8 +25,8 @@ pub(crate) struct Note {
 }
 
 impl Note {
-    /// Encodes a message as a list of run, number and replica id. If there is a state, it follows, with a silence of 0
-    /// and `is_answer`.
+    /// Encodes a message as a list of run, number and replica id. If there is a state, it follows, and then 0 and
+    /// `is_answer`. The 0 says that this sender asks for no longer silence than the receiver's timeout.
     pub(crate) fn encode(run: &str, number: u64, replica: ReplicaId, state: Option<Value>, is_answer: bool) -> Vec<u8> {
         let replica = format!("{:032x}", u128::from_be_bytes(replica.to_bytes()));
         let shown = state.into_iter().flat_map(|state| [state, Value::Int(0), Value::Bool(is_answer)]);

@@ -2,6 +2,8 @@
 //!
 //! A *run* is one opening of a presence, with a random name. Each run repeats its state in *beats*, three times within
 //! the timeout, and answers a newcomer early. Whoever is silent for the timeout is forgotten.
+//!
+//! A *presence* is a short-lived state that a replica shows to the others, such as a user's cursor. It is never stored.
 
 #[cfg(test)]
 mod tests;
@@ -48,6 +50,8 @@ struct Other {
 }
 
 impl Room {
+    /// Creates an empty room for the run with this random name. Its first beat is due at once, and makes the others
+    /// answer.
     pub(super) fn new(run: u64, timeout: Duration) -> Self {
         let run = format!("{run:016x}");
         let others = BTreeMap::new();
@@ -73,6 +77,7 @@ impl Room {
         all
     }
 
+    /// Sets the state of this run, or withdraws it with `None`, and makes a beat due at once.
     pub(super) fn show(&mut self, state: Option<Value>) {
         self.state = state;
         self.has_news = true;
@@ -107,7 +112,8 @@ impl Room {
         })
     }
 
-    /// Pauses the repetitions on a link if the message says so, and returns whether it does.
+    /// Checks whether a message is a relay's word that nobody there listens to this run. If so, it pauses the
+    /// repetitions on that link, and returns true.
     pub(super) fn hear_pause(&mut self, from: PeerId, bytes: &[u8]) -> bool {
         let is_pause = bytes == Note::pause(&self.run);
         if is_pause {
@@ -143,8 +149,8 @@ impl Room {
         true
     }
 
-    /// Handles a new link: announces this run, and forgets the lost replicas, so that the states which a relay has kept
-    /// count again.
+    /// Handles a new link, and announces this run on it. It forgets the runs that [`lose`](Self::lose) has hidden: a
+    /// relay sends their last messages again, and those would otherwise be dropped as old.
     pub(super) fn link_up(&mut self, now: Steady) {
         self.others.retain(|_, other| !other.is_lost);
         self.announce(now);
@@ -156,7 +162,8 @@ impl Room {
         self.due = self.due.min(now + PAUSE);
     }
 
-    /// Hides the replicas that were lost. One that is still linked in another way comes back with its next message.
+    /// Hides the runs of the replicas that `is_lost` names, after a link has ended. One that is still linked in another
+    /// way comes back with its next message.
     pub(super) fn lose(&mut self, is_lost: impl Fn(ReplicaId) -> bool) {
         for other in self.others.values_mut() {
             if other.shown.take_if(|(replica, _)| is_lost(*replica)).is_some() {
