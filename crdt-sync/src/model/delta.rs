@@ -1,4 +1,7 @@
 //! The operations of the protocol on deltas.
+//!
+//! A *delta* is a change of the state. Its *entries* are the values that it writes, each with its keys, and an entry's
+//! *weight* is an estimate of its bytes.
 
 use core::any::Any;
 
@@ -150,7 +153,8 @@ fn fits_exactly<S: DotStore>(mut delta: Delta<S>, bytes_max: usize) -> bool {
     }
     let count = delta.entry_count();
     if count <= 1 {
-        // What a delta says beside its entries is sets of dots, which are bounded otherwise.
+        // Only the entry counts. The rest of a delta is sets of dots, which have their own limits, so measure it
+        // without the removals.
         return count == 0 || delta.restrict(delta.own()).encode().len() <= bytes_max;
     }
     let later = delta.split_off(count / 2);

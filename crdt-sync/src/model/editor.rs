@@ -69,6 +69,7 @@ pub(crate) fn run_edit<S: DotStore, M: Holds<S>>(
 
     let edited = match effect {
         Effect::Apply { has_entries, has_removed, reporting, report, .. } => {
+            // Twice its weight bounds an entry's bytes, so only heavier entries than this need `check`.
             let options = EditOptions { reporting, has_entries, has_removed, unchecked_max: bytes_max / 2 };
             state.try_edit_with(writer, options, &mut edit, &check).map(|(delta, made)| {
                 *report = made;

@@ -53,7 +53,8 @@ impl<T> Watch<T> {
         answer
     }
 
-    /// Changes the value, and wakes nobody before the next [`update`](Self::update).
+    /// Changes the value, and wakes nobody before the next [`update`](Self::update). Use it if no waiter needs the
+    /// change yet, or to wake them once for several changes.
     pub(crate) fn update_quietly<R>(&self, f: impl FnOnce(&mut T) -> R) -> R {
         f(&mut self.lock().value)
     }

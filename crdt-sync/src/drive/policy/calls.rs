@@ -1,4 +1,7 @@
 //! Reads and writes that follow a policy.
+//!
+//! A policy lists the consistency *levels* for reads, the wanted one first. It also says when a write is done, and what
+//! calls do while most voters are out of reach ([`CutOff`]).
 
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -130,6 +133,9 @@ impl<'a, S: Data> Governed<'a, S> {
         }
     }
 
+    /// Makes a write that is no commit, and waits for the acknowledgements that the policy wants. It skips that wait
+    /// unless `branch`, what the policy does at this moment, is to wait. A policy that may answer with less reports a
+    /// failed wait as `Stored`.
     async fn edit<R, E>(
         &mut self,
         policy: &Policy,
@@ -138,6 +144,8 @@ impl<'a, S: Data> Governed<'a, S> {
         f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
     ) -> Result<Written<R>, PolicyWriteError<E>> {
         let session = &mut *self.session;
+
+        // The edit waits for what the client has seen only if every level of the policy promises that order.
         if policy.levels.iter().map(Level::guarantees).all(|kept| kept.monotonic_writes || kept.writes_follow_reads) {
             session.arrived(session.node.core.now().steady + time.left()).await.map_err(PolicyWriteError::Edit)?;
         }
@@ -145,7 +153,8 @@ impl<'a, S: Data> Governed<'a, S> {
         let edited = session.edit_at_once(f).await.map_err(|error| PolicyWriteError::Edit(WriteError::Node(error)))?;
         let value = edited.map_err(PolicyWriteError::Refused)?;
         let achieved = match policy.write {
-            // All that is here: a closure that changed nothing has relied on the edits of others.
+            // Have all edits here confirmed, and not only this one: a closure that changed nothing has relied on the
+            // edits of others.
             Write::Acked(ack) if branch == CutOff::Wait => match self.confirmed(ack, time).await {
                 Ok(()) => policy.write,
                 Err(_) if policy.cut_off == CutOff::Answer => Write::Stored,

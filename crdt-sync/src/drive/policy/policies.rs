@@ -104,7 +104,8 @@ impl<'a> Rule<'a> {
         &self.policy.levels[self.state().step.at..]
     }
 
-    /// Counts a call. `is_full` says whether it got all that the policy wants; none if it failed.
+    /// Counts a finished call for the rule's report and the metrics, and logs a warning if it breaks the SLA. `is_full`
+    /// says whether it got all that the policy wants, and is `None` if it failed.
     pub(super) fn count(&self, is_full: Option<bool>, took: Duration) {
         let verdict = Verdict::of(is_full, took, self.policy.sla);
         let _has_broken = self.state().counts.add(verdict, self.policy.sla);

@@ -96,6 +96,8 @@ impl Etcd {
         Ok(())
     }
 
+    /// Posts one request to the member that is in use, with the login's token, and returns etcd's answer. Each failure
+    /// is reported as `Unavailable`, with the member's address.
     fn post(&self, path: &str, body: &Value, within: Duration) -> Result<Value, SequencerError> {
         let member = &self.members[0];
         let failed =

@@ -112,7 +112,8 @@ impl Postgres {
         Self { hosts: Hosts::new(hosts), open: Box::new(open), connection: None, replicated: None }
     }
 
-    /// Runs one statement in one round trip. Any error ends the connection.
+    /// Runs one statement in one round trip, and connects first if necessary. It blocks for at most `within`. Any error
+    /// drops the connection, so the next call makes a new one.
     fn query(
         &mut self,
         sql: &str,

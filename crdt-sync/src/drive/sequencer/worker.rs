@@ -3,6 +3,10 @@
 //! The sequencer keeps a log with one *entry* for each commit, numbered by the commit's last dot. The *head* is the
 //! highest number. The *slot* after the head goes to the first node that appends for it. This thread appends the
 //! replica's proposals, and applies the entries of others.
+//!
+//! A *dot* is the id of an edit, and the dots of commits count up without gaps. A *proposal* is a commit of this
+//! replica that has no slot yet. Its *causes* are the ordinary edits that it depends on. Commits also arrive from
+//! peers, by a *repair*. The node's callers tell this thread through [`Wishes`] that they wait.
 
 use std::sync::Arc;
 use std::thread;
@@ -169,13 +173,17 @@ impl Worker {
     /// Tries to append an entry for the open slot, and applies it if it wins. If another node was faster, it catches up
     /// instead.
     fn append(&mut self, mut entry: Entry<Erased>) -> Result<(), SequencerError> {
+        // The append succeeds only if the head is still `at`, and then moves it to `to`.
         let at = entry.record.own.first - 1;
         let to = entry.record.own.last;
+
+        // After many wins in a row, let the other nodes have a turn.
         thread::sleep(self.yields_until.saturating_duration_since(Instant::now()));
 
         // Pack the edits that the commit depends on and the previous entry lacks, so that any reader of the log can
         // apply it.
         if !entry.record.after.is_empty() {
+            // `newest_past` must be that of the previous entry, which may have come from a peer instead.
             if self.newest_number < at {
                 self.read_again(at)?;
             }
