@@ -132,6 +132,8 @@ struct Loaded {
 }
 
 impl Loaded {
+    /// Validates a configuration, logs its warnings, and loads the certificates and keys that it names. It changes
+    /// nothing in a running relay, so a reload that fails here keeps the old configuration.
     fn read(config: RelayConfig) -> Result<Self, RelayConfigError> {
         config.check()?;
         validation::check_key_files(&config)?;
@@ -287,7 +289,7 @@ impl Relay {
     }
 
     /// Runs the relay's periodic maintenance, and never returns. Each second it applies new quotas, closes idle
-    /// documents, saves their names and claims, and updates the metrics.
+    /// documents, saves the documents' names and the owners of their replica ids, and updates the metrics.
     async fn tidy(&self) {
         let mut tick = interval(TIDY_EVERY);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -332,8 +334,8 @@ impl Relay {
         }
     }
 
-    /// Updates the gauges for connections, memory, documents and leases. If the store fails, its gauges keep their
-    /// values.
+    /// Updates the gauges for connections, memory, documents and leases. Each relay that shares the database has one
+    /// lease. If the store fails, the gauges that are read from it keep their values.
     async fn update_gauges(&self) {
         gauge!("crdt_relay_connections").set(self.connections() as f64);
         base::metrics::report_memory(&self.documents.budget.usage());

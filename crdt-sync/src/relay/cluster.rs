@@ -9,6 +9,10 @@
 //! **Votes.** A voter that lacks a document can't tell by itself whether it has lost a vote on it. But each such vote has left the
 //! document at another voter. So once it has the catalogs of all of them, it votes at once on documents that none has listed. On
 //! the listed ones it recovers its vote in the background. The store remembers that until it may have gone back in time.
+//!
+//! *Peers* are the configured relays that have a store of their own, and a peer's *catalog* lists its documents.
+//! *Voters* decide the commits of a document by majority. The *engine* is the optional NATS server through which relays
+//! exchange edits. A *lone* relay has neither peers nor an engine.
 
 mod abstention;
 pub(crate) mod catalog;
@@ -96,7 +100,8 @@ impl Cluster {
         self.peers.set(config.peers.clone());
     }
 
-    /// Tells the open documents, if a lone relay has got peers.
+    /// Announces the voters again in all open documents, once after a reload has given a lone relay peers. Its store
+    /// then no longer makes itself the only voter of further documents.
     pub(crate) async fn announce_voters(&self) {
         if self.electorate.gains_peers(&self.settings.borrow().config) {
             let electorate = Arc::clone(&self.electorate);

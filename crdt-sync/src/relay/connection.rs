@@ -8,6 +8,9 @@
 //! - Otherwise it enters the document here, and exchanges frames with its replica until either side ends.
 //!
 //! A [`CloseReason`] is what the client is told in the close frame.
+//!
+//! A *permit* counts a connection against the limits on connections, and lets a newcomer evict it while it has named no
+//! document. A [`Place`] counts a client against the limit of one document. A [`Guest`] keeps that document open.
 
 mod channels;
 mod forward;
@@ -85,7 +88,8 @@ pub(crate) struct Connection {
     pub(crate) is_forwarded: bool,
     pub(crate) pass: Pass,
     pub(crate) trusts_writers: bool,
-    /// A page with a socket of its own takes a silence for a dead line. Voters learn of each other by repairs.
+    /// Whether the periodic repairs on its link may pause. They must go on for a page with a socket of its own, which
+    /// takes a silence for a dead line, and for voters, which learn of each other by repairs.
     pub(crate) may_rest: bool,
     /// It is a page with a socket of its own, as all of `acf4c4a` are.
     pub(crate) is_plain_page: bool,
@@ -351,6 +355,8 @@ impl Connections {
         let is_local = asked.is_local;
         let trusts_writers = settings.config.trust_writers;
         let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
+
+        // Periodic repairs may pause only on the channel of an ordinary client.
         let may_rest = asked.is_channel && pass.access != Access::Serve;
         Ok(Connection {
             document,
@@ -381,6 +387,8 @@ impl Connections {
             Ok(None) if *self.closing.borrow() => Err(CloseReason::SHUTDOWN),
             Ok(None) => {
                 drop(place);
+
+                // With a shared database, this lets another relay own the document.
                 self.documents.rooms.forget(document);
                 Err(self.cluster.why_not_open(document).await)
             }
@@ -453,6 +461,8 @@ impl Connections {
                 Access::Write if !trusts_writers => replica.limit_to_writing(peer),
                 Access::Write | Access::Serve => return,
             }
+
+            // The place knows which user owns which replica id.
             replica.set_owners(peer, place);
         });
 

@@ -1,4 +1,8 @@
 //! The documents of a relay: opening and closing them, who is in them, their versions, their deletion, and webhooks.
+//!
+//! A document's *room* counts its clients, each of which holds a [`Place`]. It also caches the document's *claims*: its
+//! name, and which user owns which replica id. The [`Budget`] is the account of the relay's memory, and the
+//! [`Admission`] reserves from it before a document is loaded.
 
 mod admission;
 pub(crate) mod charge;
@@ -138,7 +142,9 @@ impl Documents {
         }
     }
 
-    /// Takes one of so many places in a document, for somebody who knows it by this name.
+    /// Takes one of a document's `places` for a client, and records the names under which the client and its pass know
+    /// the document. Fails if the document is full or deleted, or has another name. It reads the store, on a thread
+    /// that may block.
     pub(crate) async fn place(
         &self,
         document: ScopeId,
@@ -162,6 +168,8 @@ impl Documents {
         self.place(document, name, Pass { by_prefix, ..Pass::listed(Access::Serve) }, 0).await
     }
 
+    /// Starts to write the changed claims to the store, and forgets the rooms that are no longer needed. The relay
+    /// calls it each second, and when it shuts down.
     pub(crate) async fn save_rooms(&self) {
         let rooms = Arc::clone(&self.rooms);
         let repository = Arc::clone(&self.repository);

@@ -2,6 +2,9 @@
 //!
 //! The [`Rules`] turn a [`Question`] (a document, a token and an address) into a [`Pass`] or a refusal. The *hook* is
 //! the application's endpoint, and is asked only if the configuration does not admit the client by itself.
+//!
+//! A *table* is a section `[documents.NAME]` of the configuration, with the tokens of that document. A *wildcard table*
+//! has a name that ends with `*`, and holds for all documents with that prefix.
 
 use std::collections::HashMap;
 use std::time::{Duration, SystemTime};
@@ -153,7 +156,8 @@ impl Rules {
             .map(|(_, access)| access)
     }
 
-    /// Whether a token opens all documents with this prefix.
+    /// Returns true if a token opens all documents with this prefix, and so may list them. Without `wildcards`, a
+    /// signed token has to open every document.
     pub(crate) fn may_list(&self, prefix: &str, token: &str) -> bool {
         self.servers.contain(token)
             || self.prefix_tables(Some(prefix)).any(|access| access.of(token).is_some())
@@ -165,6 +169,7 @@ impl Rules {
     /// It tries the tokens of peers and servers, then the document's own table and the wildcard tables, and then signed
     /// tokens. `is_local` says that the client is on this computer.
     fn judge(&self, document: ScopeId, name: Option<&str>, token: Option<&str>, is_local: bool) -> Verdict {
+        // Other relays and the operator's servers may enter every document.
         if let Ok(pass) = self.admit_relay(token) {
             return Verdict::Known(Ok(pass));
         }
@@ -204,6 +209,8 @@ impl Rules {
             return Verdict::Known(Ok(Pass { by_token, ..Pass::listed(access) }));
         }
 
+        // A signed token with a wrong time is refused with that reason. Any other failure leaves the decision to the
+        // hook.
         let signed = self.signed.as_ref().zip(token).map(|(signed, token)| signed.read(token, document, name));
         match signed {
             Some(Ok(pass)) => return Verdict::Known(Ok(pass)),

@@ -305,13 +305,15 @@ impl ConnectionPermit {
         Ok(())
     }
 
-    /// A proxy says for whom it connected: that address is counted instead of its own.
+    /// Moves the connection from the limits of a proxy's address to those of the client's `address`, which the proxy
+    /// has named. Fails if that address has no room for another connection.
     pub(crate) fn is_for(&mut self, address: IpAddr, limits: &RelayLimits) -> Result<(), CloseReason> {
         let who = Who::address(address);
         if who == self.share.who {
             return Ok(());
         }
 
+        // Take it off the proxy's list of silent connections. It is still silent, so it goes on that of the client.
         self.keep();
         let refused = self.share.clients.table.update(|table| {
             let refused = table.make_room_for(who, limits);
@@ -352,7 +354,8 @@ impl Share {
         self.clients.table.update(|table| f(table.uses.entry(self.who).or_default(), now_us))
     }
 
-    /// Counts this document as one that the client has open.
+    /// Counts this document as one that the client has open, until the share is dropped. Fails if the client has its
+    /// maximum of other documents open.
     pub(crate) fn open(&mut self, document: ScopeId, limits: &RelayLimits) -> Result<(), CloseReason> {
         let most = self.who.limits(limits).documents_max;
         let opened = self.with(|used, _| {

@@ -73,6 +73,8 @@ pub(crate) enum Unfit {
 }
 
 impl Signed {
+    /// Loads the keys, from the setting `secret` or else from the file `key`, and sets up the checks of algorithm,
+    /// expiry, audience and issuer. Fails if the keys can't be used.
     pub(crate) fn new(config: &SignedTokens) -> Result<Self, RelayConfigError> {
         install_ring();
         let mut keys = Vec::new();
@@ -112,6 +114,8 @@ impl Signed {
         let claims = self.verify(token)?;
         let exact = claims.documents.find(document);
         let name = exact.or(name.filter(|name| claims.documents.have_prefix_of(name))).ok_or(Unfit::OtherDocument)?;
+
+        // A token for all documents does not tell this one's name.
         let name = (name != "*").then(|| name.to_owned());
         let by_prefix = exact.is_none();
         let until = moment(claims.exp).and_then(|end| end.checked_add(LEEWAY));

@@ -295,7 +295,8 @@ impl Budget {
             .map(|amount| self.wrap_reservation(amount))
     }
 
-    /// Reserves for work on stored data, without waiting.
+    /// Reserves `bytes` for work on stored data if they fit now, for a caller that can't wait. It counts them as
+    /// [`reserve_capped`](Self::reserve_capped) does.
     pub(crate) fn try_reserve(&self, bytes: usize) -> Option<Reservation> {
         self.0
             .bytes
@@ -376,6 +377,8 @@ impl Budget {
     ) -> Result<(Reservation, Holding), Shortage> {
         let take = |ledger: &mut Ledger| {
             let work = ledger.work + load;
+
+            // Check that both fit together before either is counted, as a failure must leave nothing counted.
             ledger.fits_or_request_room(bytes, work).then_some(())?;
             ledger.hold(bytes, bytes, FOR_WORK)?;
             ledger.take_for_load(load)

@@ -6,6 +6,9 @@
 //! ```text
 //! row := hash of the key (16 bytes) · hash of the patch (16) · seconds since 1970 (8, the lowest first)
 //! ```
+//!
+//! A *patch* is an edit that comes by HTTP, and its key lets a client repeat it safely. A *batch* is one atomic write
+//! to the store, and a *dot* is the id of an edit.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 

@@ -1,5 +1,9 @@
 //! Tells a peer what this store has: first every document, and then each one that was closed or deleted. Open documents have
 //! links of their own. `PROTOCOL.md` specifies the messages.
+//!
+//! That list is the *catalog*. The peer asks for it page by page, and both sides send their [`Status`] each time. A
+//! *tombstone* is what the store keeps of a deleted document. A *seat* is the time at which a store has taken over a
+//! voter's id (`seats.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
@@ -82,7 +86,8 @@ impl State {
 }
 
 impl Cluster {
-    /// Answers each question of a peer with the next page, until the link ends.
+    /// Serves the catalog to a peer: checks its token, and then answers each question with the next page, until the
+    /// link ends. An error is the reason with which to close the link.
     pub(crate) async fn serve_catalog(
         &self,
         link: &mut Link,
@@ -93,6 +98,9 @@ impl Cluster {
         permit.share.delay_refusal(admit()).await?;
         permit.keep();
         let progress = &self.peers.progress;
+
+        // This set has the documents that the peer still has to hear of. It is registered before the store is read, so
+        // that no change in between is missed.
         let unlisted = Arc::<Watch<BTreeSet<_>>>::default();
         progress.peer_connected.notify_waiters();
         progress.unlisted.update(|all| {
@@ -113,6 +121,8 @@ impl Cluster {
                 asked = next_word(link) => asked,
             };
             let Some(Message::Text(asked)) = asked else { return Ok(()) };
+
+            // A reload may have withdrawn the token.
             admit()?;
 
             let theirs: Status = serde_json::from_str(&asked).map_err(|_| CloseReason::NOT_OURS)?;
@@ -155,6 +165,7 @@ fn next_page(repository: &Repository, unlisted: &Watch<BTreeSet<ScopeId>>) -> Re
         return Ok(Vec::new());
     }
 
+    // A document whose file of an earlier release can't be moved into the store is still listed, as one without edits.
     let unreadable: Vec<_> = next.iter().copied().filter(|document| repository.migrate(*document).is_err()).collect();
     repository.catalog(|store| {
         let start = Instant::now();

@@ -1,4 +1,8 @@
 //! Does the replication tasks: opens a document, links it with the peers, and closes it once it has their edits and its vote.
+//!
+//! A *task* is what is left to do for one document: to copy edits that peers have listed, to delete it, or to recover
+//! this relay's *vote* on its commits after the store may have lost that. A *tombstone* is what the store keeps of a
+//! deleted document.
 
 use std::error::Error;
 use std::sync::Arc;
@@ -110,7 +114,8 @@ impl Cluster {
         // This stores the name.
         let _place = self.documents.claim(document, name, false).await.map_err(|refused| refused.to_string())?;
         let guest = self.documents.open.enter(document, Who::Copier).await?.ok_or("the relay has no room for it")?;
-        // Those that an open document has may be waiting to try again, or be older than a peer.
+
+        // Make fresh links. Those that an open document has may be waiting to try again, or be older than a peer.
         let _links = self.peers.link(document, guest.node(), FOR_CLIENTS);
         while self.tick_off(document, guest.node()).await.ok_or("it was closed")? {
             sleep(LOOK_EVERY).await;
@@ -118,11 +123,13 @@ impl Cluster {
         Ok(())
     }
 
-    /// Takes out of a task what is on disk by now. Returns whether more is to be waited for.
+    /// Removes from a document's task the edits and the vote that are on disk by now. Returns whether more can be done
+    /// with the peers that are up, or `None` if the node has stopped or its disk has stalled.
     async fn tick_off(&self, document: ScopeId, node: &RelayNode) -> Option<bool> {
         let core = Arc::clone(&node.core);
         let look = node.core.driver().call(move |_| {
             core.ask(|replica, _, now| {
+                // A replica that is none of the voters has no vote to recover.
                 let has_vote = !replica.stands() || replica.health(now).voters.is_some_and(|voters| voters.votes);
                 // Only the lost disk may have known that a commit was decided. Reads lack it until it is decided again.
                 (replica.received().clone(), has_vote && !replica.awaits_decision(), replica.shown_with())
@@ -130,6 +137,8 @@ impl Cluster {
         });
 
         let (received, has_vote, ticket) = look.await?.ok()?;
+
+        // Wait until the state that was looked at is on disk.
         node.core.reach(ticket).await.ok()?;
         Some(self.peers.progress.state.update(|state| {
             state.change_task(document, |task| {

@@ -2,6 +2,8 @@
 //!
 //! NATS keeps a log of edits for each document. A *ride* is the task by which an open document appends its own edits to
 //! that log, and merges those of other relays. Without the feature `engine-nats`, stubs stand in for all of this.
+//!
+//! A document's *charge* is its part of the relay's memory account. The pages of the log count in it.
 
 #[cfg(feature = "engine-nats")]
 mod accounted;

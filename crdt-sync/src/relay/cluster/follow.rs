@@ -2,6 +2,9 @@
 //!
 //! A peer's *catalog* lists its documents, each with how far it has got. This relay asks for it page by page, and makes
 //! a *task* for each document that it has to copy, to delete, or to recover its vote on. `copy.rs` does those tasks.
+//!
+//! The [`Membership`] is what this store remembers of the cluster, such as whether it still has all votes that it gave.
+//! A *seat* is the right to use a voter's id. A new store can take it over, which *replaces* the old one (`seats.rs`).
 
 use std::collections::BTreeMap;
 use std::io;
@@ -32,7 +35,7 @@ const SILENCE: Duration = Duration::from_secs(2);
 impl Cluster {
     /// Keeps this store complete, while the relay has peers. The future is true if another relay has replaced this voter.
     pub(crate) fn join(self: &Arc<Self>) -> impl Future<Output = bool> + use<> {
-        // Before the first client can come.
+        // This runs outside the future, so that the peers are known before the first client can come.
         self.sync_peer_list();
         let cluster = Arc::clone(self);
         let mut closing = self.closing.clone();
@@ -114,7 +117,9 @@ impl Cluster {
             repository.backend()?;
             let mut store = repository.catalog(|store| Ok(Membership::read(store, lists, has_old_files)?))?;
             store.read_seat(repository.folder())?;
-            // Before a copied document could make the store pass for one that has served.
+
+            // Store it before any document is copied. Without a stored membership, that document would make the store
+            // pass for one that has served, and so for complete.
             store.write(repository.folder())?;
             let doubted = if store.has_votes { Default::default() } else { repository.all_documents()? };
             Ok((store, doubted))
@@ -127,6 +132,8 @@ impl Cluster {
             state.me = me;
             state.voters =
                 self.electorate.lists().flat_map(|voters| voters.ids()).map(|id| number(id.to_bytes())).collect();
+
+            // A voter copies all documents. Any other relay does so by default if the cluster has voters.
             state.copies = state.is_voter() || copies.unwrap_or(!state.voters.is_empty());
             for document in doubted.into_iter().filter(|document| self.electorate.may_vote_on(*document)) {
                 state.tasks.entry(document).or_default().needs_vote = true;
@@ -141,6 +148,8 @@ impl Cluster {
             let peer_connected = self.peers.progress.peer_connected.notified();
             let ended = self.read_catalog(&address).await;
             debug!(address, ?ended, "the catalog of a peer has ended");
+
+            // An earlier release has no catalog, and closes with a protocol error. The codes from 4000 on are refusals.
             let (contact, pause) = match ended {
                 Ok(Some(CloseCode::Protocol)) => (Contact::Earlier, REFUSED_PAUSE),
                 Ok(Some(CloseCode::Library(_))) => (Contact::Down, REFUSED_PAUSE),
@@ -197,6 +206,7 @@ impl Cluster {
                 .await
                 .map_err(io::Error::other)?;
 
+            // The voter whose id this store is to take over must be gone, but this peer answers under that id.
             if is_first && state.read(|state| !state.is_seated() && state.me.is_some() && state.me == status.id) {
                 state.update(|state| state.has_met_rival = true);
                 error!(
@@ -205,7 +215,7 @@ impl Cluster {
                 );
             }
 
-            // No vote can have been lost on a document that is listed later.
+            // Only the peer's first full listing can have documents on which a vote was lost, and no later one.
             let is_old = !is_listed;
             is_listed |= !more;
             state.update(|state| {
@@ -222,7 +232,9 @@ impl Cluster {
                 }
 
                 state.membership.iter_mut().for_each(|store| store.hear_of_seats(&status.seats));
-                // Under other lists it may decide documents without this relay.
+
+                // The peer counts as a voter that was met only after its full listing, and if it has the same lists of
+                // voters. Under other lists, it may decide documents without this relay.
                 let id = status.id.filter(|_| is_listed && state.is(|store| store.lists == status.lists));
                 if let Some(peer) = state.peers.get_mut(address) {
                     peer.contact = if is_listed { Contact::Listed } else { Contact::Listing };

@@ -94,7 +94,8 @@ impl Cluster {
         })
     }
 
-    /// Sets the gauges, and logs what has changed since it was `told` whether the relay is complete.
+    /// Sets the cluster's gauges, and logs when the relay becomes complete or starts to catch up. `told` remembers
+    /// which of the two was logged last. A relay that does not copy its peers' documents reports nothing.
     pub(super) fn tell_of_cluster(&self, told: &mut Option<bool>) {
         let Some(health) = self.health().filter(|health| health.copies) else { return };
         gauge!("crdt_relay_complete").set(u8::from(health.is_complete));

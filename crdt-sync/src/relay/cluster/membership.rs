@@ -1,4 +1,7 @@
 //! What a store remembers of the cluster, and how it takes the seat of a voter.
+//!
+//! A *seat* is the right to use a voter's id. The store's *epoch* changes whenever it may have gone back in time, as
+//! after a restart of the computer or a restored backup.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -36,7 +39,11 @@ pub(super) struct Membership {
 }
 
 impl Membership {
-    /// What still holds of the stored one. The relay must have opened the store.
+    /// Loads the stored membership, and drops the claims that may no longer hold. A store that was copied or put back
+    /// is not complete. One with a new epoch, or with other lists of voters, may lack votes.
+    ///
+    /// `lists` is the hash of the configured voters. `has_old_files` says that documents of an earlier release wait to
+    /// be moved into the store. The relay must have opened the store.
     pub(super) fn read(store: &Catalog<'_>, lists: u64, has_old_files: bool) -> Stored<Self> {
         let epoch = store.epoch();
         let Some(bytes) = store.membership()? else {

@@ -1,4 +1,7 @@
 //! The other relays. All relays may share one list, so a relay may find itself in it.
+//!
+//! A *peer* is a configured relay with a store of its own. Each open document has a link to it, on a shared socket. The
+//! header with the *seats* tells which stores have taken over the ids of voters (`seats.rs`).
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -81,7 +84,8 @@ impl Peers {
         *self.list() = list;
     }
 
-    /// Links a document with each peer, which is told why.
+    /// Keeps a document linked with each peer, until the returned services are dropped. `why` tells the peer what this
+    /// relay comes for. Each link is made anew when the header with the seats changes.
     pub(crate) fn link(self: &Arc<Self>, document: ScopeId, node: &RelayNode, why: &'static str) -> Vec<Service> {
         let link = |peer: &RelayPeer| {
             let peers = Arc::clone(self);
@@ -104,7 +108,8 @@ impl Peers {
         self.list().iter().map(|peer| peer.address.clone()).collect()
     }
 
-    /// Opens a channel that is about no document.
+    /// Opens a channel to the peer at `address` that is about no document, such as one for its catalog. `why` names the
+    /// purpose. A failure is logged, unless the peer has turned out to be this relay.
     pub(crate) async fn open(
         self: &Arc<Self>,
         address: &str,

@@ -121,7 +121,11 @@ impl State {
         self.is_seated() && self.is_voter() && (self.has_met_voters || self.is(|store| store.has_votes))
     }
 
-    /// Whether a document without edits may have some elsewhere.
+    /// Returns true if a document that is empty here may have edits at a peer, so that clients must not take it for
+    /// new.
+    ///
+    /// That is so if a peer has listed it. It is also so while this store may be incomplete, and the catalogs of some
+    /// peers are missing.
     pub(super) fn may_lack(&self, document: ScopeId) -> bool {
         if self.tasks.get(&document).is_some_and(|task| !task.lacks.is_empty() || task.needs_deletion) {
             return true;
@@ -131,7 +135,10 @@ impl State {
         if !self.copies || heard == all || self.is(|store| store.was_complete) {
             return false;
         }
-        // The cluster may be new, and some relays not started yet. Only a list of voters tells that from a lost disk.
+
+        // Wait for each peer that is untried or still listing. Peers that are down may not have been started yet, in a
+        // new cluster. So go on without them if there are no voters, or if this store is the first under a voter's id
+        // and has heard half of its peers.
         let is_founder = self.is_voter() && self.is(|store| store.seated == 0);
         heard + self.count(&[Contact::Down]) < all || !(self.voters.is_empty() || is_founder && 2 * heard >= all)
     }

@@ -142,7 +142,9 @@ impl Electorate {
     /// votes.
     pub(crate) fn announce(&self, node: &RelayNode) -> Result<(), NodeError> {
         let alone = self.alone();
-        // Read each time, as a backup may be restored while the relay runs.
+
+        // `former` has the ids of the stores that this one was restored from. It is read each time, as a backup may be
+        // restored while the relay runs.
         let is_free = alone.is_some_and(|alone| alone.mandate == Mandate::Free) && !self.is_fenced;
         let former = if is_free { former_stores(&self.folder) } else { Vec::new() };
         node.core.ask(|replica, _, now| {
@@ -198,11 +200,16 @@ impl Electorate {
         let Some(me) = self.me else { return Ok(()) };
         node.core.ask(|replica, _, now| {
             if replica.electorate().is_some() {
+                // Both make the replica take the id once enough other voters have told it what it may have forgotten.
+                // An heir replaces a lost store, which may have written under that id.
                 if way == WayToVote::AsHeir {
                     replica.inherit(me);
                 } else {
                     replica.stand_as(me);
                 }
+
+                // A voter that has never had the document can't have forgotten a vote, so it takes the id without that
+                // wait.
                 if way == WayToVote::AtOnce && replica.stands() {
                     replica.take_former_id(now);
                 }

@@ -42,7 +42,8 @@ impl RelayEngine {
 
 #[cfg(feature = "engine-nats")]
 impl RelayEngine {
-    /// The part that reads no file.
+    /// Validates the table, and builds the settings for NATS without credentials and certificates. It reads no file, so
+    /// the check of a configuration can call it.
     pub(super) fn without_files(&self) -> Result<Nats, RelayConfigError> {
         let no = |why: &str| Err(RelayConfigError::Contradiction(format!("[engine]: {why}")));
         let nats = Nats::new(&self.nats).map_err(invalid)?;

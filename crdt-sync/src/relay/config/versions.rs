@@ -63,6 +63,7 @@ impl RelayVersions {
         }
     }
 
+    /// Converts the table into the limits of a document's archive of versions.
     pub(crate) fn retention(&self) -> Retention {
         let mut keep = Retention::default();
         keep.versions_max = self.count_max;

@@ -87,6 +87,8 @@ impl Connections {
         let pass = Pass { user, name: in_token, by_prefix, by_token, ..Pass::listed(access) };
         let logged_name = name.clone().unwrap_or_else(|| document.to_string());
         tracing::Span::current().record("document", logged_name).record("user", pass.user.as_deref());
+
+        // Count the connection for the client's address, and not for that of the forwarding relay.
         permit.is_for(address, limits)?;
         permit.keep();
 
@@ -166,6 +168,7 @@ pub(super) async fn proxy_to_owner(
         None
     };
 
+    // The backlog counts the messages that wait for a slow client, and can end its connection.
     let backlog = Backlog::new(budget);
     let owner_to_client = async {
         while let Some(Ok(message)) = from_owner.next().await {

@@ -78,8 +78,12 @@ fn comes_as(purpose: &[u8]) -> Who {
     if purpose == FOR_VOTE.as_bytes() { Who::Voter } else { Who::Relay }
 }
 
-/// Checks the page's origin. A browser always names it, and a page can't choose it; whoever names none is no browser
-/// and could have named any, so only tokens keep those out.
+/// Returns the callback that validates a handshake request, records in `asked` what it states, and chooses the
+/// subprotocol. `secret` is what relays with the same database show to this one.
+///
+/// It refuses this relay's own requests, those that were meant for another relay, and pages whose origin is not listed.
+/// A browser always names the origin, and a page can't choose it. Whoever names none is no browser and could have named
+/// any, so only tokens keep those out.
 #[allow(clippy::result_large_err, reason = "the handshake's own type of refusal")]
 pub(crate) fn check<'a>(
     config: &'a RelayConfig,
@@ -124,6 +128,8 @@ pub(crate) fn check<'a>(
         let bearer = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
         asked.bearer = bearer.map(|token| percent_decode_str(token).decode_utf8_lossy().into_owned());
         asked.is_local = is_local(headers, peer, origins);
+
+        // A header with the document's name stands in for the path, in which `name_of` looks for that name.
         asked.path = match headers.get(NAME).and_then(|name| name.to_str().ok()) {
             Some(name) => format!("/{name}").into(),
             None => request.uri().path().into(),

@@ -98,9 +98,13 @@ impl<'i, T> Intake<'i, T> {
 impl<T: Throttle> Intake<'_, T> {
     /// Admits a frame for which `bytes` of data have to be charged. It returns once the frame has its memory and the
     /// document is awake, both at the same time.
+    ///
+    /// `records` is the number of edits that the previous frame has brought. The inner throttle gets it only in the
+    /// first round, so that it counts once against the client's rate.
     async fn admit_data(&self, frame: &[u8], bytes: usize, mut records: u64) -> (Option<DataPermit>, T::Permit) {
         let core = self.guest.node().core.driver();
         loop {
+            // Wake the document, but let it sleep again while this waits for memory.
             drop(core.wake_for_link().await);
             let buffer = self.reserve_buffer(frame).await;
             let inner = self.inner.admit(frame, std::mem::take(&mut records)).await;

@@ -1,4 +1,7 @@
 //! Ends a connection whose access has ended. It is judged again after a reload, when an admin asks for that, and by age.
+//!
+//! A [`Pass`] is what a client may do, and until when. The *hook* is the application's endpoint that can be asked for
+//! one. A *forwarded* client is checked by the relay that it has connected to, and not here.
 
 use std::future::pending;
 use std::sync::Arc;
@@ -54,6 +57,8 @@ impl Changes {
 
         let now = self.settings.borrow_and_update().clone();
         self.refresh.mark_unchanged();
+
+        // The link was set up under the old value, so the client has to connect again.
         if now.config.trust_writers != connection.trusts_writers {
             return Err(CloseReason::RULES_CHANGED);
         }

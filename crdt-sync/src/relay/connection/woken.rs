@@ -40,12 +40,15 @@ pub(super) fn when_woken<F: Future + Unpin>(mut future: F) -> impl Future<Output
             if !signal.is_woken.swap(false, SeqCst) {
                 break;
             }
+
+            // Without the task's waker, a wake during the poll only sets the flag, which this loop sees.
             drop(signal.task.take());
             if let Poll::Ready(output) = Pin::new(&mut future).poll(&mut Context::from_waker(&waker)) {
                 return Poll::Ready(output);
             }
         }
 
+        // A wake before the registration has reached no task, so check the flag afterwards.
         signal.task.register(context.waker());
         if signal.is_woken.load(SeqCst) {
             context.waker().wake_by_ref();

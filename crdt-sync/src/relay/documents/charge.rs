@@ -5,6 +5,9 @@
 //!
 //! An *upload* is a state that arrives in pieces. It is *staged* beside the document until it is complete. Its *weight*
 //! is the number of bytes that the replica counts for it.
+//!
+//! The *charge* is what the account counts for the document. The account also keeps *headroom* free for copies of the
+//! largest document, so each one reports a size for that.
 
 use std::sync::{Arc, OnceLock};
 

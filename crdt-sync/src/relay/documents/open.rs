@@ -4,6 +4,9 @@
 //! orders its opening and closing. An open document may *sleep*: its data leaves memory while its links stay
 //! (`open/sleep.rs`). Its *share* is the most memory that one document may take, and its *quota* is the setting
 //! `document_bytes_max`. The *engine* is the optional message system through which relays exchange edits.
+//!
+//! A guest has a role ([`Who`]). *Peers* are the other relays with a store of their own, and this relay enters the same
+//! document there while it is in use here.
 
 pub(crate) mod memory;
 pub(crate) mod sleep;
@@ -247,7 +250,7 @@ impl Opened {
         self.outbox.as_ref().is_some_and(|outbox| outbox.has_unsent())
     }
 
-    /// Whether nobody is in it for whom it is kept open.
+    /// Returns true if no guest keeps the document open. Guests in the role of a voter do not count.
     fn is_unused(&self) -> bool {
         Arc::strong_count(&self.clients) == 1 && Arc::strong_count(&self.relays) == 1
     }
@@ -358,7 +361,7 @@ pub(super) fn opener(
         let tenure = store.tenure.clone();
         let read_only = store.read_only.clone();
         let start = |mut config: Config| {
-            // `Rooms` limits them, and tells the client.
+            // `Rooms` limits the links instead, and tells a refused client why.
             config.limits.links_max = usize::MAX;
             config.limits.log_memory_bytes_max = LOG_MEMORY_BYTES;
             config.limits.log_bytes_max = config.limits.log_bytes_max.min(versions.budget.max() / LOG_PART);
@@ -482,19 +485,21 @@ impl OpenDocuments {
         })
     }
 
-    /// How many are open.
+    /// Counts the documents that are open, or are being opened or closed.
     pub(crate) fn len(&self) -> usize {
         self.0.slots(|slots| slots.as_ref().map_or(0, BTreeMap::len))
     }
 
-    /// Whether a document is open.
+    /// Returns true if a document is open, or is being opened or closed.
     pub(crate) fn has(&self, document: ScopeId) -> bool {
         self.0.slots(|slots| slots.as_ref().is_some_and(|slots| slots.contains_key(&document)))
     }
 
-    /// Closes documents whose store failed, those that everybody left without an edit, and those that nobody was in for
-    /// so long. While the rest takes too much memory, it also closes the one that was left first, and then lets others
-    /// sleep. Returns that memory.
+    /// Closes the documents whose store has failed, those that everybody has left without an edit, and those that were
+    /// unused for the time `idle`. The relay calls it each second.
+    ///
+    /// While the others take more memory than `bytes_max`, it also closes unused ones early, and then asks documents to
+    /// sleep. Returns the memory of those that stay open, before any such sleep.
     pub(crate) async fn close_idle(&self, idle: Duration, bytes_max: u64) -> u64 {
         let mut to_close = Vec::new();
         let mut unused = Vec::new();
@@ -599,8 +604,10 @@ impl OpenDocuments {
         }
     }
 
+    /// Closes all documents for good, as the relay shuts down. It closes every one even if some fail, and returns the
+    /// first error.
     pub(crate) async fn close(&self) -> Result<(), NodeError> {
-        // Who is about to open one finds them closed, or is waited for.
+        // Taking the map refuses all later openings. One that is under way holds its slot's lock, and is waited for.
         let slots = self.0.slots(Option::take).unwrap_or_default();
         let closing: Vec<_> = slots.into_values().map(Slot::close).collect();
         let outcomes: Vec<_> = stream::iter(closing).buffer_unordered(CLOSING_MAX).collect().await;
@@ -609,6 +616,7 @@ impl OpenDocuments {
 }
 
 impl Slot {
+    /// Closes the slot's document if it is open, whoever is in it.
     async fn close(self: Arc<Self>) -> Result<(), NodeError> {
         let Some(opened) = self.0.lock().await.take() else { return Ok(()) };
         Box::pin(close_document(opened)).await.1
@@ -731,8 +739,10 @@ impl Table {
 /// Returns the document's permit, and the outcome of closing the store. A caller that only wants the permit may ignore
 /// a failure, as all that was acknowledged is durable.
 async fn close_document(opened: Opened) -> (OwnedSemaphorePermit, Result<(), NodeError>) {
+    // A sleeping document has to be loaded for a clean close, and for its last version.
     let awake = opened.loader.wake_or_give_up().await;
-    // Frames that wait for a worker come first.
+
+    // Close it on its worker, so that the frames which wait there are handled first.
     let typed = Arc::clone(&opened.node.core);
     let closed = opened.node.core.driver().call(move |core| {
         core.close();

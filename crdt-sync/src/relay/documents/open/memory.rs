@@ -66,7 +66,8 @@ impl Guest {
         &self.statistics.charge
     }
 
-    /// The memory of the data as the quota counts it.
+    /// Returns the memory of the data as the quota counts it, which does not depend on how the data was built. The
+    /// memory for an HTTP read is estimated from it.
     pub(crate) fn counted_bytes(&self) -> usize {
         self.statistics.known().counted_bytes
     }

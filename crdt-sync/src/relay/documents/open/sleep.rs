@@ -97,7 +97,8 @@ impl Loader {
 
         let awake = core.keep_awake().await;
         if loading.is_some() {
-            // The frames that have waited are answered under the node's lock, within this reservation.
+            // The frames that have waited are answered under the node's lock. This empty read waits for that lock, so
+            // that the reservation lasts until they are done.
             core.call(|core| core.read_if_awake(|_| ())).await;
         }
 
