@@ -274,7 +274,7 @@ impl<S: Data> Node<S> {
     }
 
     /// Runs a migration as [`migrate_with`](Self::migrate_with) does. Returns whether the data has changed, and a state
-    /// for each earlier result of the migration that this run has removed, as [`Migrator::replaced`] gives them.
+    /// for each earlier result of the migration that this run has removed, as `Migrator::replaced` gives them.
     pub(crate) fn migrate_reporting<E: From<crdt_core::EditError>>(
         &self,
         migrator: Migrator,

@@ -10,7 +10,7 @@
 //! A [`CloseReason`] is what the client is told in the close frame.
 //!
 //! A *permit* counts a connection against the limits on connections, and lets a newcomer evict it while it has named no
-//! document. A [`Place`] counts a client against the limit of one document. A [`Guest`] keeps that document open.
+//! document. A `Place` counts a client against the limit of one document. A `Guest` keeps that document open.
 
 mod channels;
 mod forward;

@@ -60,7 +60,7 @@ fn record_age(level: &crate::types::Level, got: &Achieved) {
     }
 }
 
-/// Returns the index in [`PARTS`] of the most costly part that a level asks for.
+/// Returns the index in `PARTS` of the most costly part that a level asks for.
 #[inline]
 fn part_asked(level: &crate::types::Level) -> usize {
     let session = level.guarantees() != Guarantees::NONE;

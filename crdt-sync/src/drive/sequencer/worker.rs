@@ -6,7 +6,7 @@
 //!
 //! A *dot* is the id of an edit, and the dots of commits count up without gaps. A *proposal* is a commit of this
 //! replica that has no slot yet. Its *causes* are the ordinary edits that it depends on. Commits also arrive from
-//! peers, by a *repair*. The node's callers tell this thread through [`Wishes`] that they wait.
+//! peers, by a *repair*. The node's callers tell this thread through `Wishes` that they wait.
 
 use std::sync::Arc;
 use std::thread;

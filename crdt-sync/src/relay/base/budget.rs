@@ -296,7 +296,7 @@ impl Budget {
     }
 
     /// Reserves `bytes` for work on stored data if they fit now, for a caller that can't wait. It counts them as
-    /// [`reserve_capped`](Self::reserve_capped) does.
+    /// `reserve_capped` does.
     pub(crate) fn try_reserve(&self, bytes: usize) -> Option<Reservation> {
         self.0
             .bytes

@@ -136,9 +136,9 @@ impl State {
             return false;
         }
 
-        // Wait for each peer that is untried or still listing. Peers that are down may not have been started yet, in a
-        // new cluster. So go on without them if there are no voters, or if this store is the first under a voter's id
-        // and has heard half of its peers.
+        // Wait for each peer that is untried or still listing. Peers that are down may not have been started yet, and
+        // only a list of voters tells such a new cluster from a lost disk. So go on without them if there are no
+        // voters, or if this store is the first under a voter's id and has heard half of its peers.
         let is_founder = self.is_voter() && self.is(|store| store.seated == 0);
         heard + self.count(&[Contact::Down]) < all || !(self.voters.is_empty() || is_founder && 2 * heard >= all)
     }

@@ -5,7 +5,7 @@
 //! (`open/sleep.rs`). Its *share* is the most memory that one document may take, and its *quota* is the setting
 //! `document_bytes_max`. The *engine* is the optional message system through which relays exchange edits.
 //!
-//! A guest has a role ([`Who`]). *Peers* are the other relays with a store of their own, and this relay enters the same
+//! A guest has a role (`Who`). *Peers* are the other relays with a store of their own, and this relay enters the same
 //! document there while it is in use here.
 
 pub(crate) mod memory;

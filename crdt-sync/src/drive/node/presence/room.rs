@@ -149,7 +149,7 @@ impl Room {
         true
     }
 
-    /// Handles a new link, and announces this run on it. It forgets the runs that [`lose`](Self::lose) has hidden: a
+    /// Handles a new link, and announces this run on it. It forgets the runs that `lose` has hidden: a
     /// relay sends their last messages again, and those would otherwise be dropped as old.
     pub(super) fn link_up(&mut self, now: Steady) {
         self.others.retain(|_, other| !other.is_lost);

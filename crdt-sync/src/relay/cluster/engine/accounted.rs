@@ -3,7 +3,7 @@
 //! While the account has no room, or the document is at its limit, the document reads no further. The log keeps the rest.
 //!
 //! The *log* is the list of a document's edits in NATS. The *account* limits the relay's memory, and a document's
-//! [`Charge`] is its part of that.
+//! `Charge` is its part of that.
 
 use std::time::Duration;
 

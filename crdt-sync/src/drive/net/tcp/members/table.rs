@@ -12,7 +12,7 @@
 //! [`Swim`] decides by *gossip* who is a member, and probes one member in each interval. A *seed* is a configured
 //! address at which to look for the group. A *lost* member has stopped answering without a farewell.
 //!
-//! The node passes each [`Input`] in, and carries out the [`Action`]s that come back. A *route* is the link that is
+//! The node passes each `Input` in, and carries out the `Action`s that come back. A *route* is the link that is
 //! used for an address. To *retire* a replica is to declare it gone for good, so that the others stop waiting for it.
 
 #[cfg(test)]
