@@ -1,4 +1,5 @@
-//! Tracks which edits of this device a permanent replica has confirmed.
+//! Tracks which edits of this device a permanent replica has confirmed. Such a replica, a server for example, is
+//! *active*: unlike a tab, it counts for stability.
 //!
 //! A writer is local if it is an id of this document, of another one on the same store, or of a linked tab. Its
 //! confirmed counter only grows, so what stores and tabs say is joined by the highest.
@@ -93,7 +94,8 @@ impl Acks {
                 writer.acked = others.map(|(_, has)| without_gap(&has, writer.id)).fold(writer.acked, u64::max);
             }
         }
-        // A reader cannot send what it has migrated, and loses nothing with it.
+        // A replica that may only read cannot send the edits of its migrations, and loses nothing with them. So they
+        // count as confirmed.
         if self.unacked() > 0 && replica.readable().is_some() {
             let migrated = Migration::dots_among(replica.state().seen());
             self.0.iter_mut().for_each(|writer| writer.acked = writer.acked.max(migrated.last(writer.id)));

@@ -1,6 +1,9 @@
 //! Serves the consistency guarantees of a client: session tokens, read levels, and acknowledgements of its edits.
 //!
 //! A question that needs other replicas starts a [`Call`], whose [`Outcome`] comes later as an event.
+//!
+//! A *token* records what one client has read and written, so that any replica can give it the session guarantees. A
+//! *commit* is an edit that the voters have put into one total order.
 
 use core::time::Duration;
 
@@ -54,10 +57,14 @@ impl Doc {
         Ok(())
     }
 
-    /// Writes the token of a client that has read the current state. It has also made this replica's edits above the
-    /// counter `before`, or without a counter the newest commit.
+    /// Writes the token of a client that has just read the current state. The token also covers the client's writes:
+    /// this replica's edits above the counter `before`, or without a counter its newest commit.
+    ///
+    /// Before the token come two bits that say whether the data is committed and stable, and the ticket of the write to
+    /// the store that must be durable before the token is handed out.
     pub(crate) fn seen(&mut self, token: &[u8], before: Option<u64>, out: &mut Out) -> Result<(), Code> {
         let mut session = self.session(token)?;
+        // An empty read makes the session record the current state as seen.
         session.read_anyway(&mut self.replica, |_| ());
         if let Some(before) = before {
             session.note_edit(&self.replica, before);
@@ -92,7 +99,8 @@ impl Doc {
         Ok(call)
     }
 
-    /// Asks others whether they have the edits of a replica up to a counter; without a replica, all that is here.
+    /// Starts a call that ends when the replicas that `ack` selects have the edits of the writer `id` up to the counter
+    /// `last`. If `id` is empty, they must have all edits that are here.
     pub(crate) fn acknowledge(&mut self, id: &[u8], last: u64, ack: i64, within_ms: u64) -> Result<Call, Code> {
         let dots: DotSet = match id {
             [] => self.replica.newest(),
@@ -113,7 +121,8 @@ impl Doc {
         Ok(call)
     }
 
-    /// Asks others for rights to spend from a bounded counter, until so many are here.
+    /// Starts a call that asks other replicas for rights, until this one may spend `amount` from the bounded counter at
+    /// `handle`.
     pub(crate) fn rights(&mut self, handle: u32, amount: u64, within_ms: u64) -> Result<Call, Code> {
         let way = self.handles.way(handle)?;
         let by = self.by(within_ms);
@@ -134,7 +143,8 @@ impl Doc {
 /// Encodes the outcome of a call: its number, how it ended, the guarantees that were achieved as bits, and the replicas
 /// that confirmed it.
 ///
-/// `since` is a steady time. This replica has all that the voters had then.
+/// `since` tells how fresh the data is: this replica has all that the voters had at that time of the steady clock. It
+/// is NaN if no such time is known.
 pub(crate) fn write_answer(call: Call, outcome: Outcome, since: f64, out: &mut Out) {
     let none = Achieved::default();
     let (code, achieved, confirmers) = match &outcome {

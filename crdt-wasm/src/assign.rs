@@ -1,9 +1,13 @@
 //! Makes the edits that crdt-core has planned for some plain data.
 //!
-//! A path step is *new* if it names an item that the same patch creates, and whose real id is not known yet.
+//! A *patch* is the list of writes that turn the document into that data, and a *shape* is the schema of a place. A
+//! path step is *new* if it names an item that the same patch creates, and whose real id is not known yet. *Rows* are
+//! the encoded content of new items, which is written in bulk. A *dropped* value is data for an item that was removed
+//! meanwhile, so it is only reported.
 //!
-//! JavaScript only says when: it writes rich texts itself, and chooses the history that records an edit. So a plan is cut into runs
-//! at each rich text, and where another history may take over. Mostly it is one run, which the call that plans it also writes.
+//! JavaScript only says when: it writes rich texts itself, and chooses the undo history that records an edit. So a
+//! *plan* cuts a patch into *runs* of writes, at each rich text and where another history may take over. Mostly there
+//! is one run, which the call that plans it also writes.
 
 use crdt_sync::crdt_core::plain::{self, Loss, Patch, Shape, Stored, Sweep, View, Write, Writing};
 use crdt_sync::crdt_core::{Dot, Element as _, Kind, Path, Step, Timestamp, Value};
@@ -92,7 +96,8 @@ fn check_amount(op: &plain::Op) -> Result<(), Code> {
     if let plain::Op::Add(by) = op { convert::integer(*by as f64).map(drop) } else { Ok(()) }
 }
 
-/// Returns whether a patch has edits, and leaves no rich text or dropped value to JavaScript.
+/// Returns whether a patch can be applied without a plan: it has writes, and leaves no rich text or dropped value to
+/// JavaScript.
 pub(crate) fn is_one_run(patch: &Patch) -> bool {
     let is_left = |(_, op): &Write| matches!(op, plain::Op::Foreign(..) | plain::Op::Dropped(..));
     !patch.writes.is_empty() && !patch.writes.iter().any(is_left)
@@ -202,7 +207,8 @@ impl Doc {
         });
     }
 
-    /// Applies a run below `handle`. If that takes several edits, an undo history records them as one.
+    /// Applies a run below `handle`. Where rows divide its writes into several edits, an undo history records those as
+    /// one.
     ///
     /// Adds the ids of new items and nodes to `created`. Returns whether the last write in JSON has removed a value.
     pub(crate) fn write_run(&mut self, handle: u32, run: Vec<Write>, created: &mut Vec<Dot>) -> Result<bool, Code> {
@@ -239,6 +245,8 @@ impl Doc {
             if ends_edit || has_rows {
                 self.write_together(core::mem::take(&mut together), Removes::Nothing, created)?;
             }
+
+            // A split that only rows have caused continues the same edit for undo. Any other begins a new one.
             if ends_edit {
                 self.edit_parts = if is_alone { EditParts::One } else { EditParts::First };
                 bytes = 0;
@@ -270,7 +278,8 @@ impl Doc {
         Ok(has_removed)
     }
 
-    /// Applies writes with their timestamps in one edit. `removes` says what they take away.
+    /// Applies writes with their timestamps in one edit, and adds the ids of new items and nodes to `created`.
+    /// `removes` says what they take away, which decides the order of their changes in the report.
     fn write_together(
         &mut self,
         mut writes: Vec<(Write, Timestamp)>,
@@ -315,12 +324,17 @@ impl Doc {
     /// Applies a write inside the field of JSON that the first `steps` steps of its path lead to. The batch reports
     /// only the path of what it wrote. Returns whether it removed a value.
     fn write_json(&mut self, (mut path, op): Write, steps: usize, stamp: Timestamp) -> Result<bool, Code> {
+        // Split the path: `path` leads to the field, and the write keeps the steps inside it.
         let write = (path.split_off(steps), op);
         let handle = self.handle_at(&path)?;
         let root = self.view(handle)?;
         let shape = Shape::new(root.shape.of);
+
+        // Only before the edit can it be seen whether a removal finds a value.
         let is_there = |last| write.0.iter().chain([last]).try_fold(root, |at, step| at.below(step)).is_some();
         let removes = matches!(&write.1, plain::Op::Remove(step) if is_there(step));
+
+        // The edit puts the last step to what it wrote into `step`. Without an outline, nobody wants a report.
         let writing = Writing::new(&shape, &write, stamp, Sweep::Nested);
         let step = Default::default();
         self.transact(None, &mut |root, handles| apply(root, &handles.way(handle)?, &Op::Json(writing, &step)))?;

@@ -2,6 +2,8 @@
 //!
 //! A change has a path, and what a reader observed there before and after. Its *class* says what sort of thing that is.
 //! The path alone does not tell, as two fields of different kinds may have one name.
+//!
+//! A *handle* is the number by which JavaScript names a place. A path is sent as a handle and the steps below it.
 
 use crdt_sync::crdt_core::{Change, Kind, Observed, Path, Step};
 
@@ -64,7 +66,8 @@ pub(crate) fn write_one(change: &Change, handles: &Handles, out: &mut Out) {
     let class = class_of_change(change);
     // A place of which nothing more is said may be of any kind.
     let fits = |kind| class.is_none() || class_of(kind) == class || class == Some(PRESENCE);
-    // A page asks a rich text itself what has changed in its flows.
+    // The path of a rich text's change ends with a step to one of its texts. That step is dropped, as JavaScript asks
+    // the rich text itself what has changed.
     let is_rich = class == Some(REVISION);
     let path = &change.path[..change.path.len() - usize::from(is_rich)];
 

@@ -1,4 +1,11 @@
-//! Shapes, plain data and planned edits as bytes; see "Plain data" in `SEAM.md`.
+//! Encodes and decodes shapes, plain data and planned edits. "Plain data" in `SEAM.md` has their layouts.
+//!
+//! - A *shape* is the schema of a place. It is *red* if only commits may change that place.
+//! - *Plain data* is the content of a document as ordinary lists, maps and scalars.
+//! - A *packed* array is an array of JSON whose numbers lie in one register. The ids of its items follow from their
+//!   indexes.
+//! - A *plan* has the edits that lead to some new data. Its *base* is the data that the caller started from. JavaScript
+//!   numbers the rich texts in both, and writes them itself.
 
 use crdt_sync::crdt_core::codec::{DEPTH_MAX, Decoder, Ids, short_value};
 use crdt_sync::crdt_core::plain::{Keys, Op, Shape, Snapshot, Type, packed_id};
@@ -43,15 +50,19 @@ impl In<'_> {
         convert::dot(self.raw(24)?)
     }
 
-    /// Reads a shape that is nested `levels` deep.
+    /// Reads a shape that is nested `levels` deep. Refuses an unknown kind, or a shape that nests too deeply.
     pub(crate) fn shape(&mut self, levels: usize) -> Result<Shape, Code> {
         let [code, keys, is_red] = convert::array(self.raw(3)?)?;
+
+        // Codes from 128 on name the types that have no `Kind` of their own, in this order.
         let others = [Type::WholeList, Type::WholeMap, Type::Json, Type::WholeJson];
         let known = Kind::KNOWN.iter().find(|kind| **kind as u8 == code).map(|kind| Type::Of(*kind));
         let of = known
             .or(others.get(usize::from(code ^ 0x80)).copied())
             .filter(|_| levels < LEVELS_MAX)
             .ok_or(Code::Schema)?;
+
+        // Next come the field by which list items are recognised, and the named children. Only a struct has several.
         let id_key = self.value()?;
         let mut inner = Vec::new();
         for _ in 0..self.u32()? {
@@ -179,8 +190,8 @@ impl Out {
         self.set_len(block);
     }
 
-    /// Encodes a planned operation that JavaScript has to handle: a dropped value, or a rich text with its numbers in
-    /// the base and in the new data. Writes nothing for other operations.
+    /// Encodes a planned operation that JavaScript has to handle: data that was dropped because its item is gone, or a
+    /// rich text with its numbers in the base and in the new data. Writes nothing for other operations.
     pub(crate) fn op(&mut self, op: &Op) {
         match op {
             Op::Dropped(step, value) => {

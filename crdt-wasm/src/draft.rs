@@ -1,4 +1,7 @@
-//! Commits: edits are tried out in a draft, taken back, and proposed to the voters.
+//! Makes commits: edits that take effect only once a majority of the voters has accepted them.
+//!
+//! The application's function makes its edits in a *draft*, which borrows the replica's state so that reads show them.
+//! When the function ends, the edits are taken back and proposed to the voters.
 
 use crdt_sync::Call;
 use crdt_sync::crdt_core::{Document, Draft, ReplicaId, Report, Reporting};
@@ -31,7 +34,8 @@ impl Doc {
         }
     }
 
-    /// Begins a draft, and answers in whose name it is written.
+    /// Begins a draft, and returns the id under which its edits are written. That is the id of the voters' group, and
+    /// not this replica's.
     pub(crate) fn draft(&mut self) -> Result<ReplicaId, Code> {
         let draft = Box::new(self.replica.draft(self.now)?);
         let group = draft.writer().id();
@@ -40,7 +44,7 @@ impl Doc {
     }
 
     /// Makes one edit in the draft, and returns whether anything changed and the report that is `wanted`. After one
-    /// edit has failed, all later ones fail with its code.
+    /// edit has failed, all later ones fail with its code. Answers `AsyncEdit` if another call has discarded the draft.
     pub(crate) fn edit_draft(
         &mut self,
         wanted: Option<Reporting>,
@@ -67,6 +71,7 @@ impl Doc {
     /// Ends the draft, and proposes it to the voters with a timeout. Without a timeout, or after a failed edit, it only
     /// discards the draft. Returns the call, or `None` if nothing was proposed, as when the draft changed nothing.
     pub(crate) fn propose(&mut self, within_ms: Option<u64>) -> Result<Option<Call>, Code> {
+        // Drop the draft's unwritten plans and its changes. A commit is reported later, when it takes effect.
         self.plans.clear();
         self.batch.clear();
         let Some(Trial { draft: Some(draft), validity }) = self.trial.take() else { return Err(Code::AsyncEdit) };

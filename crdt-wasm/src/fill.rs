@@ -70,8 +70,10 @@ pub fn expand_fill(doc: u32, description: &[u8]) -> Vec<u8> {
 
 impl Doc {
     /// Applies a write that has rows, and a path from the root. Adds the ids of its items or nodes to `created`. It
-    /// writes a fill if it can, and otherwise an ordinary edit with a report.
+    /// writes a fill if it can, and otherwise an ordinary edit with a report, as it always does in the draft of a
+    /// commit.
     pub(crate) fn write_rows(&mut self, mut write: Write, created: &mut Vec<Dot>) -> Result<(), Code> {
+        // Replace the placeholders for items of the same patch by the ids that these have got.
         Patch::rename(&mut write, created);
         let (Op::Rows(.., rows) | Op::Fill(rows)) = &write.1 else { return Err(Code::Schema) };
         let stamp = self.take_stamps(rows.stamps());
@@ -89,8 +91,8 @@ impl Doc {
         .map(drop)
     }
 
-    /// Takes `count` timestamps from the replica's clock, and returns the first. For a count of 0 it returns the
-    /// default.
+    /// Reserves `count` consecutive timestamps from the replica's clock. Returns the first, from which a write derives
+    /// the others. For a count of 0 it returns the default.
     pub(crate) fn take_stamps(&mut self, count: u64) -> Timestamp {
         let mut stamps = (0..count).map(|_| self.replica.stamp(self.now));
         let first = stamps.next();
@@ -105,6 +107,7 @@ impl Doc {
         let (Op::Rows(.., rows) | Op::Fill(rows)) = op else { return Err(Code::Schema) };
         let index = op.creation().map_or(0, |(_, index)| index.min(self.count_at(path)));
 
+        // An edit that fits no record builds no delta. Peers get it by a repair.
         let limits = &self.replica.config().limits;
         let is_large = rows.dots() > limits.record_dots_max || rows.text_bytes() > limits.record_bytes_max;
         let root = self.shape.clone();
@@ -116,7 +119,8 @@ impl Doc {
 
         let tag = rows.tag();
         let Some(first) = first else {
-            // An array of JSON has made room by itself.
+            // Without a first dot, there is no fill. An array of JSON has written the rows all the same, but not under
+            // consecutive dots, so only its path is reported.
             if tag.is_json() && self.outline.is_some() {
                 self.batch.add_written(path.clone());
             }
@@ -241,6 +245,7 @@ impl Fill {
         out.u32(handle as usize);
         out.path(&self.path[taken..]);
 
+        // The last start holds the totals. "Has places" says that some dots of the rows lie outside JSON.
         let starts = self.rows.starts();
         out.u8(starts.last().is_some_and(|end| end.json_dots < end.dots && !self.is_in_json()).into());
         out.u8(self.has_json().into());

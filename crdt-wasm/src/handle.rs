@@ -167,8 +167,11 @@ impl Handles {
         Ok(path_of(&self.way(number)?))
     }
 
-    /// The deepest open handle on a path, and how many steps it takes. `fits` says whether a place of this kind is what
-    /// the last step leads to: paths do not say so.
+    /// Shortens the path of a change for JavaScript. Returns the deepest open handle on it, and the number of steps to
+    /// that.
+    ///
+    /// Several children of different kinds may have one name, and a path does not say which is meant. So the next step
+    /// selects the kind, and for the last step `fits` does.
     pub(crate) fn resolve(&self, path: &[Step], fits: impl Fn(Kind) -> bool) -> (u32, usize) {
         let mut at = ROOT;
         let mut taken = 0;
@@ -180,6 +183,7 @@ impl Handles {
                 Step::Element(_) => break,
             };
 
+            // Scan the children with this name, from the lowest kind on, which is `GCounter`.
             let next = path.get(taken + 1);
             let children = self.index.range((at, bytes.clone(), Kind::GCounter)..);
             let mut children = children.take_while(|((parent, name, _), _)| *parent == at && *name == bytes);

@@ -1,4 +1,7 @@
-//! The functions of the seam for what no reader sees: conflicts, erasure and copies.
+//! The exported functions for data that no reader sees: conflicts, erasure and copies.
+//!
+//! A *conflict* is an edit that has lost against a concurrent one, so that its data is hidden. It comes with an encoded
+//! *edit*, which can write that data again. The *watch* reports new conflicts as events.
 
 use crdt_sync::crdt_core::plain::{Shape, Type};
 use crdt_sync::crdt_core::{Conflict, ConflictWatch, Document, Dot, Edit, Value};

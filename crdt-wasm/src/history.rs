@@ -1,4 +1,7 @@
-//! Undo and redo.
+//! Opens undo histories, records edits in them, and undoes or redoes their steps.
+//!
+//! A *step* is a group of edits that one undo takes back. A *batch* is a group of edits that becomes one record.
+//! `Doc::before` is set while one is open.
 
 use crdt_sync::crdt_core::History;
 
@@ -15,7 +18,7 @@ impl Doc {
     /// Chooses the history that records the edits that follow. A number that names none stops recording. With `joins`
     /// the edits extend its current undo step, and otherwise they begin a new one.
     pub(crate) fn history_record(&mut self, history: u32, joins: bool) {
-        // Overwrites that still wait belong to the old history or step.
+        // Writes to registers may still be queued. Apply them now, as they belong to the old history or step.
         if history != self.recording || !joins && self.histories.get(history).is_some() {
             self.make_overwrites();
         }
@@ -26,13 +29,14 @@ impl Doc {
     }
 
     /// Returns the state of a history as bits. Bit 0: there is a step to undo. Bit 1: there is one to redo. The other
-    /// bits change when a step has grown.
+    /// bits count the edits that have made a step larger, so that JavaScript can tell whether its last edit did.
     pub(crate) fn history_can(&self, history: u32) -> Result<u32, Code> {
         let history = self.histories.get(history).ok_or(Code::Disposed)?;
         Ok(u32::from(history.can_undo()) | u32::from(history.can_redo()) << 1 | history.growth() << 2)
     }
 
-    /// Undoes or redoes a step, as the only edit of a batch. Writes whether there was one, and what it changed.
+    /// Undoes or redoes a step, and writes whether there was one, and what it changed. This must be the only edit of
+    /// its batch. Like any first edit, it is refused while too many own writes are unconfirmed.
     pub(crate) fn undo(&mut self, history: u32, redo: bool, out: &mut Out) -> Result<(), Code> {
         if self.before.is_some() {
             return Err(Code::AsyncEdit);

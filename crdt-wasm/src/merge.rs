@@ -48,10 +48,13 @@ impl Doc {
         Ok(())
     }
 
-    /// Takes in what was encoded somewhere; says whether anything was new, and how much waits.
+    /// Merges bytes in any of the forms above. Writes whether they brought new edits, and how many deltas and records
+    /// still wait for their causes.
     pub(crate) fn merge(&mut self, bytes: &[u8], out: &mut Out) -> Result<(), Code> {
+        // Writing an event sets `has_grown`, so earlier events must be written before it is reset.
         self.write_events();
         self.has_grown = false;
+
         match bytes.first() {
             None => return Err(Code::BadBytes),
             Some(first) if first & 0xF0 == CORE => self.merge_state(bytes)?,
@@ -121,9 +124,12 @@ impl Doc {
     /// Merges a full state by reducing it to the delta that this replica lacks. `frontier` has the newest dots of that
     /// state, as far as they are known.
     fn merge_whole(&mut self, state: &Causal<Document>, frontier: &DotSet) -> Result<(), Code> {
-        // A removal that has lost shows only in the dots that both sides have retired.
+        // The smallest delta leaves out the dots that both sides have removed. But only those reveal a removal that has
+        // lost, so they are kept while conflicts are watched.
         let here = self.replica.state();
         let delta = if self.replica.watches_conflicts() { state.delta_since(here.seen()) } else { state.diff_to(here) };
+
+        // The delta builds on all other dots of that state.
         let seen = state.seen().difference(delta.own());
         self.merge_missing(delta, &seen, frontier)
     }
@@ -156,7 +162,8 @@ impl Doc {
         Ok(())
     }
 
-    /// Takes in what waited, as long as something came that it may have waited for.
+    /// Retries the deltas that wait for missing causes. It repeats as long as one leaves the queue, as that may be the
+    /// cause of another. A delta that the replica refuses as invalid is dropped.
     pub(crate) fn retry_waiting(&mut self) {
         let mut more = !self.waiting.is_empty();
         while more {
@@ -168,7 +175,8 @@ impl Doc {
         }
     }
 
-    /// Merges a frame that stands alone, through the link for deltas or a temporary one.
+    /// Merges a frame that stands alone. The replica takes frames only from links, so this uses the pseudo-link of the
+    /// application's transports, or else opens a temporary one.
     fn merge_frame(&mut self, frame: &[u8]) -> Result<(), Code> {
         let link = match self.deltas {
             Some(link) => link,

@@ -1,7 +1,8 @@
-//! Takes the rows that JavaScript has gathered while a program filled new items field by field.
+//! Takes the rows that JavaScript has gathered while a program filled new items field by field. *Rows* are the encoded
+//! content of new items, which is written in one edit.
 //!
-//! The first item is made as usual. Its content, and the items that follow it in a list, come in one call before any other. JavaScript
-//! has told the program their ids by then, so it gathers only what nothing can refuse.
+//! The first item is made as usual. Its content, and the items that follow it in a list, come in one call before any
+//! other. JavaScript has told the program their ids by then, so it gathers only what nothing can refuse.
 
 use crdt_sync::crdt_core::plain::{Op, Rows, Tag};
 use crdt_sync::crdt_core::{Dot, Element as _, Kind, Parent, Path, Step};

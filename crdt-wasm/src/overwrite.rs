@@ -1,10 +1,12 @@
-//! The short path for writes to registers that have a value.
+//! The short path for an *overwrite*: a write to a register that has a value.
 //!
-//! A *way* is the encoded path from a handle to a register. A [`Turn`] is the position of an edit in the report of its
-//! batch. JavaScript notes its overwrites itself, so a summary can stand in for their changes in that report.
+//! A *way* is the encoded path from a handle to a register. A *batch* is a group of edits with one report of changes,
+//! and a [`Turn`] is the position of an edit in that report. JavaScript notes its overwrites itself, so a *summary* can
+//! stand in for their changes there.
 //!
-//! An overwrite waits until another call looks at the document, and all that have waited are then one edit. It waits only if it is
-//! too small and too shallow to be refused later. It leaves a short description, of which the undo entry and the report are made.
+//! An overwrite waits until another call looks at the document. Then all that have waited are *made*: applied as one
+//! edit. It waits only if it is too small and too shallow to be refused later. It leaves a short description, of which
+//! the undo entry and the report are made.
 //!
 //! ```text
 //! summary := ids bytes · values bytes · u32 n · n × run      of the overwrites that have changed something, in order
@@ -205,8 +207,8 @@ impl Doc {
     }
 
     /// Returns the dot that the next overwrite will take, or `None` if the replica might refuse the edit. It might
-    /// during a draft, after its store has failed, when a new batch finds the window full, or when its counters run
-    /// out.
+    /// during the draft of a commit, after its store has failed, when a new batch finds too many own writes
+    /// unconfirmed, or when its counters run out.
     fn next_overwrite(&self) -> Option<Dot> {
         let last = self.replica.last_issued();
         let waiting = self.overwrites.waiting.len() as u64;
@@ -241,13 +243,14 @@ impl Doc {
             in_json: found.in_json,
         });
 
-        // The watch judges and orders removals edit by edit.
+        // The watch for conflicts examines what each edit removes, one edit at a time. So nothing waits while it is on.
         if self.replica.watches_conflicts() {
             self.make_overwrites();
         }
     }
 
-    /// Returns whether a handle leads to a register whose overwrite is not applied yet.
+    /// Returns whether a handle leads to a register whose overwrite is not applied yet. A read of any other place can
+    /// leave the overwrites waiting.
     pub(crate) fn awaits_overwrite(&self, handle: u32) -> Result<bool, Code> {
         if self.overwrites.waiting.is_empty() {
             return Ok(false);
@@ -288,7 +291,8 @@ impl Doc {
         self.settle();
     }
 
-    /// Adds the overwrites to the report of the batch, each at its turn. None may wait.
+    /// Adds the applied overwrites to the report of the batch, each at its turn. The caller must have applied all that
+    /// were waiting.
     #[inline]
     pub(crate) fn report_overwrites(&mut self) {
         if !self.overwrites.made.is_empty() {
@@ -302,6 +306,7 @@ impl Doc {
     fn report_made_overwrites(&mut self) {
         let fresh = Overwrites { needs_report: true, ..Overwrites::default() };
         let Overwrites { made, targets, ways, .. } = core::mem::replace(&mut self.overwrites, fresh);
+        // Without an outline, nobody wants a report.
         let Some(outline) = self.outline else { return };
         for (Overwrite { before: (_, before), after: (_, after), .. }, target) in made.into_iter().zip(targets) {
             let mut path = self.path_of_way(target.handle, &ways[target.way]).expect("the way was followed");

@@ -2,6 +2,9 @@
 //!
 //! Plain data is the content of a document as ordinary lists, maps and scalars. To *plan* is to compare new plain data
 //! with the document and find the edits that lead to it. A *row* is the encoded content of one new item, node or key.
+//!
+//! A *patch* has the planned edits. A *loss* is somebody's edit since the caller's base data, which the patch takes
+//! away. During a commit (`Doc::trial`), the planner may also write the fields that only commits change.
 
 use crdt_sync::crdt_core::plain::{self, Patch, PlainError, PlainErrorKind, Planner, Snapshot, Stored, Type, View};
 use crdt_sync::crdt_core::{Kind, Parent, Step, Value};
@@ -103,7 +106,8 @@ impl Doc {
     }
 
     /// Plans the edits that turn the place at `handle` into the data `next`, and writes the answer for JavaScript.
-    /// `base` is the data that the caller started from, or for [`Wish::SetIn`] the keys and indexes of the place.
+    /// `base` is the data that the caller started from, or for [`Wish::SetIn`] the keys and indexes of the place. The
+    /// first `scope` steps of a path decide which undo history records a write.
     ///
     /// Bad data is answered with a code, a reason and a path. A patch that needs nothing from JavaScript is applied at
     /// once if `may_write` is set. Any other is kept for `write_planned`.
@@ -121,9 +125,12 @@ impl Doc {
         let base = if base.is_empty() { None } else { Some(from.data(0)?) };
         let mut planner = Planner::new(self.trial.is_some());
         let next = In::new(next).data(0)?;
+
+        // JavaScript's data tells an empty register from null.
         planner.knows_absent = true;
         planner.writer = Some(self.replica.id());
 
+        // The caller makes a new item itself, so its content is planned against an empty item of this container.
         let current = if wish == Wish::NewItem {
             current.empty_below(&Step::Key(Value::Null)).ok_or(Code::Schema)?
         } else {
@@ -134,6 +141,7 @@ impl Doc {
             (Wish::Assign, _) => planner.assign(current, base.as_ref(), &next),
             (Wish::Save, Some(base)) => planner.save(current, base, &next),
             (Wish::SetIn, Some(Snapshot::List(names, _))) => set_in(&mut planner, current, names, &next),
+            // These write the data of a loss again. `base` has what was shown there, and then the path.
             (Wish::Again | Wish::MoveAgain, Some(shown)) => planner.write_again(
                 current,
                 &steps_of(current, &from.data(0)?)?,
@@ -188,7 +196,8 @@ pub(crate) fn steps_of(root: View<'_>, names: &Snapshot) -> Result<Vec<Step>, Co
     Ok(steps)
 }
 
-/// Sets or removes the value at some keys and indexes of JSON.
+/// Plans to set the value that the keys and indexes in `names` lead to, below the JSON at `now`. If `next` is absent,
+/// it plans a removal, for which a missing place is no error. The index just past the end of an array appends.
 fn set_in(planner: &mut Planner, now: View<'_>, names: &[Snapshot], next: &Snapshot) -> Result<(), PlainError> {
     let missing =
         PlainErrorKind::Missing.because("missing parent or index: set the parent first, and leave no gap in an array");
@@ -203,7 +212,7 @@ fn set_in(planner: &mut Planner, now: View<'_>, names: &[Snapshot], next: &Snaps
             planner.path.push(step);
             set_in(planner, inner, rest, next)
         }
-        // A key that is not there may still hold late edits.
+        // Remove a key even if it does not show, as it may still hold edits that arrived after its removal.
         (_, Some(step), []) if removes => planner.push(now, plain::Op::Remove(step)),
         (_, Some(step), []) => planner.set_or_add(now, step, next),
         _ if removes => Ok(()),

@@ -100,7 +100,8 @@ impl<'s> Place<'s> {
     }
 
     /// Encodes the content of this place as the answer of `read`. A container lists only the names, keys or ids of its
-    /// children. `me` is the replica whose rights a bounded counter reports.
+    /// children. A bounded counter also says how much the replica `me` may spend, alone and with its former ids. A
+    /// last-writer register also says whether it has concurrent writes.
     fn write(self, me: ReplicaId, out: &mut Out) {
         match self {
             Self::Record(record) => {
@@ -177,7 +178,8 @@ fn write_elements<'v>(items: impl Iterator<Item = &'v Value>, out: &mut Out) {
     }
 }
 
-/// The answer of `read`, also where there is nothing.
+/// Encodes the content of a place for JavaScript. If nothing is stored there, it writes what an empty place of this
+/// kind would.
 pub(crate) fn read(place: Option<Place<'_>>, kind: Kind, me: ReplicaId, out: &mut Out) -> Result<(), Code> {
     let Some(place) = place else {
         match kind {

@@ -134,7 +134,8 @@ fn edit_flow(all: &mut Edit<'_, RichText>, op: &RichOp<'_>) -> Result<(), Code> 
     Ok(())
 }
 
-/// Returns the kind of rewrite that an action asks of a block's attribute. Refuses all other actions.
+/// Converts an action to the reason for which an editor rewrites a block's attribute. That decides how the write merges
+/// with concurrent ones. Refuses all other actions.
 fn rewrite_of(action: RichAction) -> Result<Rewrite, Code> {
     Ok(match action {
         RichAction::Rewrite => Rewrite::Changed,
@@ -146,6 +147,11 @@ fn rewrite_of(action: RichAction) -> Result<Rewrite, Code> {
     })
 }
 
+/// Encodes the range `from..to` of a flow, so that JavaScript can update its cache of that range.
+///
+/// It writes where the first block starts, where the range starts and where the last block ends, and whether a line
+/// break in the range can change marks behind it. Then come the text of the range, its blocks, embeds and marks, and
+/// the ids of its characters. `seed` keys the hash that shortens those ids.
 fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) {
     let text = flow.text();
     let (from, to) = (text.index_at_utf16(from), text.index_at_utf16(to.max(from)));
@@ -166,7 +172,8 @@ fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) 
     }
 
     out.u32(passage.marks.len());
-    // One long value may show in many pieces.
+    // One long value may show in many marks. Only the first has the key and the value, and the others refer to its
+    // number.
     let mut written = BTreeMap::<usize, usize>::new();
     for (number, mark) in passage.marks.iter().enumerate() {
         let first = *written.entry(core::ptr::from_ref(mark.value).addr()).or_insert(number);
@@ -179,6 +186,7 @@ fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) 
         }
     }
 
+    // The line breaks before the first block and after the last one identify their lines.
     write_ids(flow, start.saturating_sub(1)..start, seed, out);
     write_ids(flow, from..to, seed, out);
     write_ids(flow, end..end + 1, seed, out);

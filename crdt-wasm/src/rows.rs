@@ -1,7 +1,8 @@
 //! Encodes and loads the rows of a browser's store. Several tabs append rows, and they mean the same in any order.
 //!
 //! A *run* is one opening of a document, and a *ticket* numbers its writes to the store. To *fold* is to compact many
-//! rows into few.
+//! rows into few. The *frontier* is the set of the newest dots, and a dot is *covered* if it is a cause of another one.
+//! *Staged* entries are those of a download that is not complete. A *checkpoint* marks where unsent edits begin.
 //!
 //! ```text
 //! 'r' · id · first u64 · last u64 (big-endian)  →  the canonical bytes of that record
@@ -107,8 +108,9 @@ impl Stored {
         }
     }
 
-    /// Takes in the state of a small document, so that the deltas which it has stored in this run need not be decoded. A busy
-    /// document has stored far more than it holds.
+    /// Speeds up a fold by starting from the state of a small open document. The deltas that it has stored in this
+    /// `run` then need not be decoded, and a busy document has stored far more than it holds. Does nothing for a large
+    /// one.
     pub(crate) fn copy(&mut self, replica: &Replica<Document>, run: u64) {
         if replica.state().live_len() <= COPIED_ENTRIES_MAX {
             self.state.merge(replica.state().delta_since(&DotSet::new()));
@@ -121,7 +123,7 @@ impl Stored {
     /// Merges a slice of stored rows, each by the kind that its key tells. After a refusal this load is of no use any
     /// more.
     pub(crate) fn take(&mut self, rows: &[u8]) -> Result<(), Code> {
-        // What was folded is not all any more.
+        // New rows restart a fold that is under way.
         self.left = None;
         let mut from = In::new(rows);
         for _ in 0..from.u32()? {
@@ -200,11 +202,14 @@ impl Stored {
         Ok(())
     }
 
-    /// Forgets what [`write_withdrawal`] names. The rows of that batch must follow.
+    /// Forgets the dots that [`write_withdrawal`] names, when unsent edits move to a fresh id. The rows that hold those
+    /// edits under their new dots must be loaded next.
     pub(crate) fn withdraw(&mut self, withdrawal: &[u8]) -> Result<(), Code> {
         let mut from = In::new(withdrawal);
         let withdrawn = dots(from.bytes()?)?;
         let replaced = dots(from.rest())?;
+
+        // A merge cannot forget dots, so rebuild the state from the others: the live ones, then the removed ones.
         let stays = self.state.seen().difference(&withdrawn).difference(&replaced);
         let live = self.state.live_within(&stays);
         let entries = self.state.restrict(&live);
@@ -258,6 +263,8 @@ impl Stored {
     /// Converts the rows into the state and the metadata that a replica opens with. The metadata names the unused id
     /// `fresh`, so the replica continues no earlier writer.
     pub(crate) fn into_loaded(mut self, scope: ScopeId, fresh: ReplicaId) -> (Causal<Document>, Loaded) {
+        // A fresh id cannot clash with an earlier use of this store, so the store is declared clean and the newest
+        // copy, with matching markers.
         let meta = Meta {
             scope,
             replica: fresh,
@@ -371,13 +378,16 @@ impl Left {
     }
 }
 
-/// Takes off the last of these dots, as many as make a row. It tries so many first, and halves them while they are too long.
+/// Takes as many dots off the end of `left` as make one row, and returns their entries. It begins with `tried` dots,
+/// and halves them while the row is too long.
 ///
-/// What entries share, such as a long key, is there again in each row. So a piece is not cut where its parts would repeat
-/// most of it, and grows as long as it does not: 65 536 increments under a key of 250 kB are one row.
+/// What entries share, such as a long key, is there again in each row. So a piece is not cut where its parts would
+/// repeat most of it, and grows as long as it does not: 65 536 increments under a key of 250 kB are one row.
 fn last_piece(state: &Causal<Document>, left: &mut Left, tried: usize) -> Delta<Document> {
     let piece = |from: usize, to: usize| state.restrict(&left.last(from..to));
     let len_of = |from, to| piece(from, to).encode().len();
+
+    // Two parts repeat too much if, encoded apart, they are more than a third longer than the whole.
     let repeat = |parts: usize, whole: usize| 3 * parts > 4 * whole;
 
     let mut count = left.len.min(tried);
@@ -515,7 +525,8 @@ pub(crate) fn write(
         recorded.insert_run(record.own.replica, record.own.first, record.own.last);
     }
 
-    // Where records account for all that was received, they say all that changed.
+    // A few records are stored as they are, if they account for all that was received. Entries that change without any
+    // received dot are in no record, so they need a delta.
     let replaced = batch.received.is_empty() && !(batch.put.is_empty() && batch.remove.is_empty());
     if batch.log_put.len() <= RECORDS_MAX && batch.received.is_subset(&recorded) && !replaced {
         for record in &batch.log_put {
@@ -562,11 +573,13 @@ pub(crate) fn write(
         rows.put(&key, &meta_row(0, &batch.retired));
     }
 
+    // A lower bound than before gives reserved timestamps back.
     if let Some(meta) = batch.meta.as_ref().filter(|meta| meta.time_hi != *time_hi) {
         rows.put_time_bound(&time_bounds::name(run, persist.ticket.0, meta.time_hi < *time_hi), meta.time_hi);
         *time_hi = meta.time_hi;
     }
 
+    // Last come the checkpoints of unsent edits, and a row for each local writer that is new to the store.
     ledger.write(batch, replica, &mut |row| rows.put_unsent(row));
     acks.store_new(&batch.received, |writer, acked| rows.put_ack(writer, acked, acked));
     rows.end();

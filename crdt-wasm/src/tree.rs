@@ -71,7 +71,8 @@ pub fn tree_read(doc: u32, handle: u32, question: u32, about: &[u8]) -> Vec<u8> 
     })
 }
 
-/// Decodes a parent: one byte for the root, the bin or the strays, or else the id of a node.
+/// Decodes a parent: the id of a node, or one byte for the root, the bin of trashed nodes, or the strays, whose parent
+/// is gone.
 pub(crate) fn parent_of(bytes: &[u8]) -> Result<Parent, Code> {
     match bytes {
         [top] => TOPS.iter().find(|it| it.0 as u8 == *top).map(|it| it.1).ok_or(Code::BadBytes),
@@ -116,7 +117,7 @@ impl Doc {
     fn created(&self, handle: u32, op: TreeOp) -> Result<Option<Dot>, Code> {
         let TreeOp::Create(parent, index) = op else { return Ok(None) };
         Ok(self.tree(handle)?.and_then(|tree| match parent {
-            // No index chooses its place.
+            // Strays are ordered by id and not by index. The new one has this writer's highest id among them.
             Parent::Strays => tree.children(parent).filter(|node| node.replica() == self.writer()).max(),
             _ => tree.child(parent, index),
         }))

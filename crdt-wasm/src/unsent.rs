@@ -4,6 +4,8 @@
 //! the replica can move its own to a fresh id, but only while they have not *left*: reached anybody else.
 //!
 //! Whoever takes another tab's unsent edits from the store marks them as left, before it sends anything.
+//!
+//! A *clash* is such a pair of different edits under one dot. An edit is *confirmed* once a permanent replica has it.
 
 use crdt_sync::crdt_core::{Delta, Document, Dot, DotSet, ReplicaId};
 use crdt_sync::{Batch, Replica, Unsent};
@@ -89,7 +91,7 @@ pub(crate) struct Ledger {
 
 impl Ledger {
     /// Starts a ledger from the stored checkpoints. It drops those whose edits are confirmed, and numbers new ones
-    /// after the rest.
+    /// after the rest. It also notes the first unconfirmed dot of each local writer, for `guard`.
     pub(crate) fn new(mut loaded: Checkpoints, acks: &Acks) -> Self {
         loaded.drop_confirmed(acks);
         let unconfirmed: Vec<_> = acks.iter().filter_map(|(id, acked)| Dot::new(id, acked.checked_add(1)?)).collect();
@@ -109,10 +111,10 @@ impl Ledger {
             replica.watch_edits(first, loaded.records.iter().find(|(dot, _)| *dot == first).map(|(_, hash)| *hash));
         }
 
-        // The replica takes the checkpoints only if none of them belongs to another tab.
+        // The replica may move unsent edits only if none of them belongs to another tab.
         let owns_all = loaded.unsent().all(|unsent| is_own(&unsent.first));
         let unsent: Vec<_> = loaded.unsent().filter(|_| owns_all).cloned().collect();
-        // The next batch marks those that the replica has not taken.
+        // The next write to the store marks as left all checkpoints that the replica has not taken.
         self.own = loaded.unsent().map(name_of).collect();
         replica.guard_edits(unsent, is_shared);
     }

@@ -1,4 +1,7 @@
-//! The functions of the seam for versions and authors. An archive comes and goes as bytes: its only copy is that in the store.
+//! The exported functions for versions and authors.
+//!
+//! A *version* is a saved state of the document, and an *archive* holds all versions. An archive comes and goes as
+//! bytes: its only copy is that in the store.
 
 use crdt_sync::crdt_core::codec::DecodeLimits;
 use crdt_sync::crdt_core::{
@@ -30,6 +33,7 @@ fn with_archive(doc: u32, stored: &[u8], f: &mut Work<'_>) -> Vec<u8> {
     })
 }
 
+/// Decodes the limits of an archive from three f64: the number of versions, their age in milliseconds, and their bytes.
 /// Casts from floats saturate, so infinity is no limit.
 fn retention(limits: &[u8]) -> Result<Retention, Code> {
     let mut from = In::new(limits);
@@ -184,6 +188,8 @@ impl Doc {
         Authors::new(self.data().g_set(AUTHORS).unwrap_or(&GSet::default()))
     }
 
+    /// Encodes the list of versions: for each its id, time and name, and the users who have edited since the version
+    /// before.
     fn write_versions(&self, archive: &Archive<Document>, out: &mut Out) {
         let authors = self.authors();
         let mut before = &DotSet::new();
@@ -198,8 +204,11 @@ impl Doc {
         }
     }
 
-    /// Makes an edit of which nobody knows beforehand what it changes, as a part of the batch.
+    /// Makes an edit that may change any place, as a part of the open batch of edits. Returns its changes, which the
+    /// report of the batch does not repeat. With `is_recorded`, it becomes a step of its own in the current undo
+    /// history.
     pub(crate) fn edit_root(&mut self, is_recorded: bool, edit: &mut RootEdit<'_>) -> Result<Vec<Change>, Code> {
+        // The limit on unconfirmed writes refuses only the first edit of a batch.
         if self.before.is_none() && self.is_window_full() {
             return Err(Code::Unavailable);
         }
@@ -221,7 +230,8 @@ impl Doc {
     /// Makes one undoable edit after which the document looks like the earlier state `old`. Writes the places that it
     /// had to skip, and then the changes.
     fn restore(&mut self, old: &Causal<Document>, out: &mut Out) -> Result<(), Code> {
-        // Its edits would arrive later, and be there twice. Or it is no version of this document at all.
+        // Refuse a state with edits that are not here. They would arrive later, and be there twice. Or it is no version
+        // of this document at all.
         if !old.seen().is_subset(self.replica.state().seen()) {
             return Err(Code::OutOfRange);
         }

@@ -1,6 +1,8 @@
 //! Decodes and follows *ways*. A way is the path from a lasting handle to a place, encoded so that one call can carry
 //! it and needs no handle for each step.
 //!
+//! A *handle* is the number by which JavaScript names a place. A *lasting* one is valid as long as the document.
+//!
 //! ```text
 //! way := (step type u8 · kind u32 · key bytes)*      kind and key as `pass` takes them
 //! ```
@@ -46,9 +48,9 @@ pub(crate) struct Reached<'s> {
     pub(crate) depth: usize,
 }
 
-/// Returns the node of a kind under a key, or `None` if a last-writer register and a container lie there together. That
-/// may be a tag of JSON with its content, which a map and an undo have to watch, so a write there must be an ordinary
-/// edit.
+/// Returns the node of a kind under a key, or `None` if it may be part of a container of JSON. Such a container lies
+/// beside a last-writer register with its *tag*, which says whether it shows. A map and an undo have to watch that
+/// pair, so a write there must be an ordinary edit.
 fn untagged<'s, K: Name>(nodes: &'s Nodes<K>, key: &K, kind: Kind) -> Option<&'s Node> {
     let has = |kind| nodes.stored(key, kind).is_some();
     let node = nodes.stored(key, kind)?;

@@ -2,6 +2,9 @@
 //!
 //! The rule is that of `Config::window`. That option would refuse a write in the middle of a batch, because each write is
 //! an edit of the replica. Here only the first write of a batch can be refused, so the window never cuts one in half.
+//!
+//! A *batch* is a group of writes that becomes one record. `Doc::before` is set while one is open. The *window* is full
+//! when `writes_max` own writes are unconfirmed.
 
 use crdt_sync::crdt_core::DotSet;
 use crdt_sync::{Ack, Call, Outcome};
@@ -59,7 +62,11 @@ impl Doc {
         // What linked voters have said counts, too: the store remembers that over a restart.
         let mut lacked_by_voter: Vec<u64> =
             others.filter(|(id, _)| voters.contains(*id)).map(|(_, has)| lacking(&has)).collect();
+        // If this replica is a voter itself, it lacks none.
         lacked_by_voter.extend(self.replica.votes().then_some(0));
+
+        // Take the smallest count that a majority of the voters does not exceed, or that of their last answer to
+        // `move_window` if it is lower.
         let covers_majority =
             |bound: &u64| lacked_by_voter.iter().filter(|one| *one <= bound).count() >= voters.majority();
         lacked_by_voter.iter().copied().filter(covers_majority).fold(lacking(&window.confirmed), u64::min)

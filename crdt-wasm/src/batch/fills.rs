@@ -2,6 +2,9 @@
 //!
 //! A [fill](crate::fill) writes new items, nodes or keys without computing their changes. To *expand* it is to compute
 //! them after all and add them to the batch, so that they combine with those of a later edit.
+//!
+//! A *turn* is the position of an edit in its batch. A fill that is never expanded reaches JavaScript as a
+//! *description*, which holds its encoded data.
 
 use crdt_sync::crdt_core::Step;
 use crdt_sync::crdt_core::small::{BTreeMap, BTreeSet, hash_of};
@@ -48,12 +51,13 @@ impl Fills {
     /// first indexes the fills that are new since the last call.
     fn maker_of(&mut self, path: &[Step], seed: u64) -> Option<usize> {
         for number in core::mem::replace(&mut self.indexed, self.all.len())..self.all.len() {
-            // The mirror of a field of JSON sorts out by itself what was written in it.
+            // Fills in JSON need no expanding. JavaScript finds the changes there by comparing the field with a copy.
             if let Some((_, fill)) = self.all[number].as_ref().filter(|(_, fill)| !fill.is_in_json()) {
                 fill.visit_new_places(&mut |made| _ = self.makers.insert(hash_of(seed, made), number));
             }
         }
 
+        // Try each prefix that ends at an item or a key.
         let ends = (1..=path.len()).filter(|end| !matches!(path[end - 1], Step::Field(_)));
         let mut makers = ends.filter_map(|end| self.makers.get(&hash_of(seed, &path[..end])).copied());
         makers.find(|number| self.all[*number].is_some())
@@ -66,6 +70,8 @@ impl Batch {
     pub(crate) fn add_fill(&mut self, mut fill: Fill) {
         forget_indexes(&mut fill.path);
         self.expand_fill_around(&fill.path);
+
+        // The report leaves out the content of some new items. A fill inside one of them is such content.
         if self.is_inside_outlined(&fill.path, None) {
             return;
         }
