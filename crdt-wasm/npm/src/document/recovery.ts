@@ -1,4 +1,6 @@
 // After a crash of the compiled part, a document is opened again from its store. What was only in memory is lost.
+//
+// The machine is the document in the wasm, and the keeper writes to its store. A ticket numbers each such write.
 import { CrdtError } from "../base/errors.js";
 import { dropLoaded } from "../store/load.js";
 import type { DocRuntime } from "./runtime.js";
@@ -29,16 +31,22 @@ export class CrashRecovery {
     const resume = links?.pause(cause);
     const giveUp = () => {
       links?.closeAll();
+
+      // No ticket is as low as -1, so all pending writes are rejected. A notice with a key, here "", is told once.
       writes.abandon(-1, cause);
       notices.tell({ kind: "lost", cause }, "");
       status.update();
     };
     if (!keeper || keeper.failure || ++this.#crashes > CRASHES_MAX) return giveUp();
 
+    // Let the writes that are under way finish, so that the reload has them.
     await keeper.settled();
     try {
       const loaded = await keeper.reload();
+      // The document may have been closed or reopened in the meantime.
       if (core.closed || machine.usable) return dropLoaded(loaded);
+
+      // Resolve the pending writes that have reached the store, and reject the others.
       writes.abandon(keeper.written, cause);
       machine.reopen(loaded);
       keeper.loaded(loaded);

@@ -182,7 +182,10 @@ export class DocRuntime implements Outputs {
     this.identity.takeLent();
   }
 
-  /** Queues the tasks that run after edits have arrived. They are skipped if the document is closed by then. */
+  /**
+   * Queues the tasks that run after edits have arrived, which update migrations. They are skipped if the document is
+   * closed by then.
+   */
   #deferTasks(): void {
     for (const task of this.arrivals.tasks.values()) this.deferred.add(() => this.core.closed || task());
   }
@@ -338,6 +341,7 @@ export class DocRuntime implements Outputs {
   #onCommitted({ last, edits = 0, ticket }: Committed, origin: unknown): void {
     this.identity.made = last;
     if (ticket !== undefined) this.writes.add(ticket, edits);
+    // `eager` is set while `onDelta` has listeners.
     if (this.core.eager) this.deltas.edited(origin, ticket);
   }
 
@@ -375,7 +379,10 @@ export class DocRuntime implements Outputs {
     return alone;
   }
 
-  /** Returns the data that an encoded state shows by itself, using a temporary document. */
+  /**
+   * Returns the data that an encoded state shows by itself, using a temporary document. The notice `contested` hands
+   * edits back to the application in this form.
+   */
   #snapshotOf(state: Uint8Array): unknown {
     const alone = this.#copyFromState(state);
     try {
@@ -404,7 +411,7 @@ export class DocRuntime implements Outputs {
 
 /**
  * Validates the options `keepFresh` and `voters`, and encodes them for the wasm: the milliseconds, then 16 bytes for
- * each id. Returns no bytes if neither applies.
+ * each id. Without voters, it returns no bytes unless `keepFresh` is a valid time above 0.
  */
 function encodeVoters({ voters, keepFresh }: VoterOptions): Uint8Array {
   if (!voters && !(typeof keepFresh === "number" && keepFresh > 0 && keepFresh < 2 ** 31)) return new Uint8Array();
@@ -425,7 +432,7 @@ function encodeVoters({ voters, keepFresh }: VoterOptions): Uint8Array {
   return to.done();
 }
 
-/** Returns the option `window` after validating it. */
+/** Validates and returns the option `window`: the number of unconfirmed local writes at which edits are refused. */
 function windowOf({ window }: VoterOptions): number | undefined {
   if (window === undefined || (Number.isSafeInteger(window) && window > 0)) return window;
   throw new CrdtError("OUT_OF_RANGE", "the option window must be an integer above 0");

@@ -1,7 +1,8 @@
-// Keeps reports of conflicts in the catalog, as only they have the removed items around a hidden edit.
+// Keeps reports of conflicts in the catalog. A conflict is an edit that has lost against a concurrent one. The document
+// keeps that edit hidden, but only the report has the removed items around it.
 //
-// The catalog is the document that lists all others. Its entry for a document has the encoded edit of each conflict, in one of
-// two sets: `heard` once a listener has got it, and `unheard` before. Large edits lie in a list beside each set.
+// The catalog is the document that lists all others. Its entry for a document has the encoded edit of each conflict, in
+// one of two sets: `heard` once a listener has got it, and `unheard` before. Large edits lie in a list beside each set.
 import { type Bytes, hex, Writer } from "../base/bytes.js";
 import { attempt } from "../base/host.js";
 import { type Conflict, type StoredConflicts, wholeFields } from "../document/conflicts.js";

@@ -2,6 +2,7 @@
 //
 // For such writes the wasm gives a short summary in place of a full report; `crdt-wasm/src/overwrite.rs` has its bytes.
 // A mirror is the content of a field of JSON as listeners know it, and supplies the old values there.
+// An address has the handle, steps and path of a place. A raw change is one as the wasm reports it.
 import { Reader } from "../base/bytes.js";
 import type { Path } from "../base/field.js";
 import { once } from "../base/once.js";

@@ -99,13 +99,16 @@ function expandFill(core: Core, fill: Fill): ReportPart[][] {
  */
 function needsSingleChanges(core: Core, fill: Fill, listener: Listener): boolean {
   if (listener === "eager") return true;
+  // A field of JSON follows the rows itself.
   if (fill.isInJson) return false;
 
   const at = containerOf(core, fill)?.at;
+  // Such a fill is the content of one item, so `at` is that item, if it has a field object.
   if (fill.isContent) return at !== undefined;
   if (at instanceof Entries) return at.knowsEntries && fill.names.some((name) => at.below(name));
 
-  // The keys of a map are told together only where one object stands for it.
+  // A map that gets here has no field object. Listeners hear of its keys in one change only where one object stands for
+  // it, so several keys need single changes.
   return listener === "lazy" && !fill.hasIds && fill.count > 1;
 }
 

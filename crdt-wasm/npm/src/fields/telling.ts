@@ -92,7 +92,7 @@ export class Telling {
     return this.#mirrors.get(id);
   }
 
-  /** Returns the mirror of a field, creating it if needed, and queues it to be compared with the field. */
+  /** Returns the mirror of a field, creating it if needed, and queues it for `#tellJson` to compare with the field. */
   #writtenMirror(at: JsonRoot): JsonMirror {
     const mirror = this.mirrorAt(at.path) ?? new JsonMirror();
     this.#mirrors.set(idOf(at), mirror);
@@ -181,12 +181,15 @@ export class Telling {
   #tellChange(raw: RawChange, collector: ChangeCollector): void {
     const was = raw.before.tag;
     const is = raw.after.tag;
+    // A place that shows nothing before and after is a tombstone. The wasm also puts such a change between two merges,
+    // as the indexes of list steps hold only within one.
     const isTombstone = was === Observation.Absent && is === Observation.Absent;
     if (collector.isStepwise || isTombstone) collector.endMerge();
 
     // Rows that nobody reads would keep the data of removed items for ever.
     if (was === Observation.Present && is === Observation.Absent) this.#readRows();
 
+    // Only `Absent` and `Present` are that low: the change says whether something is there.
     const isPresence = was <= Observation.Present && is <= Observation.Present;
     const place = this.#locate(raw, isPresence, collector);
     if (place?.inJson) return this.#writtenMirror(place.at as JsonRoot).note(place.inJson);
@@ -197,6 +200,8 @@ export class Telling {
     if (item !== undefined) return collector.note(at, item, raw);
     if (was === Observation.Revision || is === Observation.Revision)
       return collector.noteRichText(at, was === Observation.Absent);
+
+    // In a mixed field, data of another kind has the same name, and the change may be about that.
     if (this.#core.isMixed(at) && !at.type.json && !isVisibleChange(at, element ?? entry, raw.after)) return;
     if (element !== undefined) return collector.note(at, element, raw);
 
@@ -205,8 +210,9 @@ export class Telling {
   }
 
   /**
-   * Passes one section of a fill to the collector. The changes within its rows are added as functions, so the rows are
-   * decoded only if a listener reads them.
+   * Passes one section of a fill to the collector: `Places` for its data outside JSON, `Written` for its JSON, or
+   * `Steps` for its indexes in a list. The changes within its rows are added as functions, so the rows are decoded only
+   * if a listener reads them.
    */
   #tellFill({ fill, section }: FillPart, collector: ChangeCollector): void {
     collector.endMerge();
@@ -224,6 +230,7 @@ export class Telling {
       this.#written.set(() => contents().json.flatMap(([field, value]) => changesOfNew(field, value)), undefined);
     else collector.changes.push(() => contents().changes);
 
+    // The maps inside the rows have new keys. One that holds only JSON is told with the section `Written`.
     if (hasMap(fill.isContent ? at.type : at.type.item)) {
       const keys = () => contents().keys.filter(({ isOnlyJson }) => isOnlyJson === isInJson);
       collector.maps.set(() => keys().map(changeOfNewKey), new Map());
@@ -253,7 +260,11 @@ export class Telling {
     }
   }
 
-  /** Follows the steps of a change, and notes the keys on them. With `isPresence`, a last step to an item stands for that item. */
+  /**
+   * Follows the steps of a change through the fields, and returns its place, or nothing if the schema has no field
+   * there. It notes each key of a map on the way, as a write below a key may have made it appear or vanish. With
+   * `isPresence`, a last step to an item yields its container and its id.
+   */
   #locate(
     { handle, steps }: Pick<RawChange, "handle" | "steps">,
     isPresence: boolean,
@@ -454,6 +465,7 @@ function isEmptyGroup(change: Change): boolean {
   );
 }
 
+/** Returns the change that adds a key to a map inside the rows of a fill. */
 function changeOfNewKey({ map, key }: NewKey): Change {
   return { path: [...map], kind: "map", added: [key], removed: [] };
 }
@@ -468,6 +480,7 @@ function isVisibleChange(at: Base<unknown>, item: Value | undefined, { tag, numb
   if (kind.endsWith("Set"))
     return item === undefined || (at as GrowSet<Value>).has(item) === (tag === Observation.Present);
 
+  // `make` reads the field from the document, past its cached snapshot.
   const now = kind === "lwwMap" ? (at as LwwMap<Value>).get(item as string) : at.make(undefined);
   if (tag === Observation.Number || tag === Observation.Off || tag === Observation.On)
     return now === (tag === Observation.Number ? number : tag === Observation.On);
@@ -510,6 +523,10 @@ const OBSERVATIONS_BY_KIND: Partial<Record<Kind, readonly Observation[]>> = {
   text: [Observation.Splices],
 };
 
+/**
+ * Returns the change of a register or of an entry of an `lwwMap`. It has a conflict if there are concurrent values, or
+ * too many of them to list (`Crowded`).
+ */
 function registerChange(path: Path, { before, after }: Pick<RawChange, "before" | "after">): Change {
   return {
     path,

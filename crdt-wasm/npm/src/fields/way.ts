@@ -1,5 +1,8 @@
 // A way is the encoded path to a field, from the nearest place above it that has a handle in the wasm. With it, one
 // call can overwrite a register that has no handle of its own. `crdt-wasm/src/way.rs` has its bytes.
+//
+// A handle is the number by which the wasm knows a place. An entry is an item of a list or a tree, or the value under a
+// key of a map.
 import { type Bytes, Reader, Writer } from "../base/bytes.js";
 import type { Path } from "../base/field.js";
 import { decodeValue } from "../base/values.js";
@@ -55,6 +58,7 @@ export class Ways {
   #write(at: Base<unknown>): Base<unknown> {
     if (at.handle !== undefined || !at.up) return at;
     const start = this.#write(at.up);
+    // An item gets another id when unsent edits move to a fresh replica id, so bring its key up to date first.
     at.followMoves();
     this.#to.byte(stepTypeIn(at.up));
     this.#to.u32(codeOf(at.type));
@@ -80,7 +84,7 @@ export class Ways {
       return { handle: above.handle, steps: [...above.steps, step], path: [...above.path, at.name] };
     }
 
-    // A drag comes back to the same places in each frame.
+    // The same registers are often overwritten again, as in each frame of a drag. So keep this entry's object.
     this.#cacheEntry(up, at);
 
     // The caller may have spelled the name in another way, such as −0.

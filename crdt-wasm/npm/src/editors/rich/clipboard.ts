@@ -3,7 +3,7 @@ import type { Slice } from "prosemirror-model";
 import type { EditorProps } from "prosemirror-view";
 import { hadHiddenAttrs } from "./tokens.js";
 
-/** Returns true if any node of a copied slice has stored attributes that the editor hides. */
+/** Returns true if a copied slice has a node that was cut from the document while it had hidden attributes. */
 function hasCutHiddenAttrs({ content }: Slice): boolean {
   let isFound = false;
   content.descendants((node) => !(isFound ||= hadHiddenAttrs(node)));

@@ -4,6 +4,9 @@
 // A moment (a `Flow`) is the immutable state of the stored text at one time. It consists of lines, one for each block,
 // and a line of runs: characters with equal marks. A key is a single keystroke that the cache has recognised. An offset
 // counts code units of a line, and a position counts as ProseMirror does.
+//
+// A leaf is a text block, or an embed on a line of its own. Its source names the line that it was rendered from. The
+// renderer repairs stored data that does not fit the editor's schema, and the next edit there stores that repair.
 import type { Fragment, Node, ResolvedPos } from "prosemirror-model";
 import type { EditorState, Transaction } from "prosemirror-state";
 import { utf8 } from "../../base/bytes.js";
@@ -173,7 +176,10 @@ export class DirectEdits {
     this.#renderer.adopt(moment.lines[index]!, block);
   }
 
-  /** Returns the cached result of `#findPath` for a line. */
+  /**
+   * Returns the child indexes that lead to the block of a line, or nothing if edits there take the general path. Caches
+   * the result.
+   */
   #pathOf(index: number, state: EditorState): readonly number[] | undefined {
     if (!this.#paths.has(index)) this.#paths.set(index, this.#findPath(index, state));
     return this.#paths.get(index);
@@ -189,10 +195,11 @@ export class DirectEdits {
     const leaves = leavesOf(this.#rendered, 0, start, start + (this.#sizes[index] ?? 0));
     const leaf = leaves.find(({ node }) => sources.get(node)?.line.id === id);
     const source = leaf && sources.get(leaf.node);
+    // An empty line, and the line of a deleted block (`GONE`), take the general path.
     if (!source?.isWhole || !text || GONE in attrs || this.#sizes.length === 0) return undefined;
 
     const isOneToOne = leaf!.node.content.size === text.length && source.pieces.every(({ node }) => !node);
-    // The general path writes down what the reader has repaired.
+    // `isDue` says that an edit of this block must also store a repair, which only the general path does.
     if (!isOneToOne || new Structure([leaf!], [leaf!], mapping).isDue(leaf!, leaf!)) return undefined;
 
     const $start = this.#rendered.resolve(leaf!.pos + 1);
@@ -236,7 +243,11 @@ function blockEditOf(edits: readonly Transaction[], doc: Node): BlockEdit | unde
   return isText ? { $from, block, count: isSplice ? to - from : undefined, content } : undefined;
 }
 
-/** Gives the edited range of a line the marks that the editor shows. @returns whether that has written any. */
+/**
+ * Gives the edited range of a line the marks that the editor shows. `start` is the offset of the line in the stored
+ * text, and `wanted` has the pieces of the range with their marks.
+ * @returns whether that has written any.
+ */
 function markLine(
   field: RichTextField,
   line: Line,
@@ -248,7 +259,8 @@ function markLine(
   const offsets: Offsets = new Map();
   const inherited = new Map<Token, Attrs>();
 
-  // `writeMarks` writes the difference between the marks of each token and those in `inherited`.
+  // Each stored run in the range becomes a token with the wanted marks. `writeMarks` writes how these differ from the
+  // token's marks in `inherited`, which has only those that the editor knows.
   let at = $from.parentOffset;
   for (const { text, marks } of wanted) {
     for (const run of within(RUNS_KIND, line.runs, at, at + text!.length)) {

@@ -86,13 +86,14 @@ interface Menu {
 const startingAt = (menu: Menu, pos: number): Menu => ({ ...menu, queryStartPos: () => pos });
 
 /**
- * Wraps the `apply` of a suggestion menu so that each state has its own start of the query, mapped in advance.
- * BlockNote itself maps that only after the menu has judged a transaction.
+ * Wraps the `apply` of a suggestion menu, so that the start of its query (the text typed after a trigger such as `/`)
+ * is mapped through a transaction first. BlockNote itself maps it only after the menu has decided whether to stay open.
  */
 function followingQuery(apply: Apply<Menu | undefined>): Apply<Menu | undefined> {
   const isOpen = (menu: Menu | undefined): menu is Menu => typeof menu?.queryStartPos === "function";
   return (tr, menu, before, after) => {
     const next = apply(tr, isOpen(menu) && tr.docChanged ? mappedMenu(tr, menu) : menu, before, after);
+    // Fix the position, so that each state keeps the start that it had.
     return isOpen(next) && next !== menu ? startingAt(next, next.queryStartPos()) : next;
   };
 }

@@ -146,5 +146,7 @@ function dataAt(root: Base<unknown>, path: Path): unknown {
       : isPlainObject(data) && Object.hasOwn(data, name)
         ? (data as Record<Key, unknown>)[name]
         : undefined;
+
+  // The snapshot of a large map is a `ReadonlyMap`, so that is converted to plain data.
   return rest.reduce(below, at.type.large ? at.toJSON() : at.current());
 }

@@ -117,6 +117,8 @@ export class Keys {
     const words = this.#inRun.splice(run.text, at - start, removed, typed.text);
     if (SPECIAL.test(this.#inRun.removed)) return undefined;
 
+    // Copy the line with that one run replaced. Its `parts` say which runs are old, so that an editor updates only the
+    // rest.
     const changed = freeze({ text: words, marks: run.marks });
     const runs = withItem(old.runs, place, changed);
     const content = withItem(old.block!.content, place, changed);
@@ -134,12 +136,15 @@ export class Keys {
   }
 }
 
-/** Reads the marks of a range. @returns nothing unless each covers all of it. */
+/**
+ * Reads the marks of the range `from` to `to`, for a run of typed text. @returns nothing unless each covers all of it.
+ */
 function readUniformMarks(answer: Reader, from: number, to: number): Attrs | undefined {
   const marks: [string, unknown][] = [];
   for (let left = answer.u32(); left > 0; left--) {
     const start = answer.u32();
     const end = answer.u32();
+    // A mark that repeats the value of an earlier one has that one's number here, and no key and value of its own.
     const isSpelledOut = answer.u32() === marks.length;
     if (start > from || end < to || !isSpelledOut) return undefined;
     marks.push([answer.blockText(), readValue(answer)]);
@@ -147,7 +152,10 @@ function readUniformMarks(answer: Reader, from: number, to: number): Attrs | und
   return Object.fromEntries(marks) as Attrs;
 }
 
-/** Reads the id of the first of some characters. @returns NaN unless their ids ascend by one. */
+/**
+ * Reads a span of ids, which is its first id and its length, and returns that id.
+ * @returns NaN unless the span covers exactly `count` characters.
+ */
 function readId(answer: Reader, count: number): number {
   const id = answer.float();
   return answer.u32() === count ? id : NaN;

@@ -15,6 +15,7 @@ function countParts(blocks: readonly Block[], parts: Parts = new Map()): Parts {
   for (const { attrs, content } of blocks) {
     spell(attrs).forEach(add);
     for (const { text = EMBED, marks, embed, rows = [] } of content) {
+      // Count each letter once by itself, and once with each of its marks.
       const suffixes = ["", ...spell(marks)];
       for (const letter of text) for (const suffix of suffixes) add(letter + suffix);
       spell(embed).forEach(add);

@@ -2,7 +2,7 @@
 //
 // A fill is a group of new items or keys that one edit has written, and its rows are their encoded data. In rows, each
 // place is a tag of one byte and a body, and `END` closes the body of a container. `crdt-core/src/state/rows.rs` has
-// the format.
+// the format. A map or a field of JSON is "whole" if a removal there also takes away concurrent edits inside.
 import type { Reader } from "../../base/bytes.js";
 import type { Path } from "../../base/field.js";
 import { readValue, type Value } from "../../base/values.js";
@@ -124,6 +124,7 @@ class ContentsReader implements Contents {
     const from = this.#from;
     switch (kind) {
       case "ewFlag":
+        // A flag has no body, as rows hold only enabled ones.
         return { path, kind: "flag", value: true };
       case "counter":
         return { path, kind: "counter", by: readValue(from) as number };
@@ -164,9 +165,9 @@ class ContentsReader implements Contents {
     added.forEach((id, index) => steps.push({ action: "insert", index, id }));
   }
 
-  /** Reads a field of JSON, and records its whole value in `json`. */
+  /** Reads a field of JSON, and records its value in `json`. The caller makes the changes of JSON from that. */
   #jsonField({ json }: AnyType, path: Path): void {
-    // Whole JSON lies in a map of its own, under a marker.
+    // Whole JSON lies in a map of its own, under a marker key. Skip that key and its tag now, and the map's `END` last.
     if (json === "whole") {
       readValue(this.#from);
       this.#from.skip(1);

@@ -88,7 +88,10 @@ export class Fill {
     return readValue(new Reader(this.#rows, this.#starts.getUint32(row * START_BYTES, true))) as Key;
   }
 
-  /** Returns the id of the item that was written after so many dots of this fill. Each write takes the next dot. */
+  /**
+   * Returns the id of the item that was written after `dots` other writes of this fill. Each write takes the next
+   * counter of its replica, and an id is that replica and counter.
+   */
   #idAfter(dots: number): string {
     return this.#idPrefix + (this.#firstCounter + dots);
   }

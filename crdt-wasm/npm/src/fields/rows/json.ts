@@ -1,5 +1,8 @@
 // Decodes the JSON in rows, the encoded data of new items, into the frozen values that a snapshot shows.
 // `crdt-core/src/state/rows.rs` has the format.
+//
+// Each place of JSON has a register. It holds a scalar, or marks that an object or array follows. A tag is a byte that
+// says how to read the body after it, and `END` closes a body.
 import type { Reader } from "../../base/bytes.js";
 import { readValue, type Value } from "../../base/values.js";
 import type { Json, JsonObject } from "../json/field.js";

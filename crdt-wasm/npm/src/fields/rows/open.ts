@@ -48,7 +48,7 @@ export interface Opening {
 
 const depths = new WeakMap<AnyType, number>();
 
-/** Returns the number of levels of a type, counting itself. The result is cached. */
+/** Returns how deeply a type nests, counting itself, to compare with `LEVELS_MAX`. The result is cached. */
 function depthOfType(type: AnyType): number {
   let depth = depths.get(type);
   if (depth === undefined) {
@@ -227,12 +227,16 @@ export class OpenRows {
     return isMadeByWrites(up.type) && this.#isEmpty(up);
   }
 
-  /** Writes all that comes before the body of a place. Returns false unless that is empty, and lies in the newest item. */
+  /**
+   * Writes all that comes before the body of a place: the heads of the containers around it that are not open yet, and
+   * its own name and tag. Returns false unless the place is empty, and lies in the newest item.
+   */
   #writeHead({ up, name, key, type }: Field): boolean {
     const level = up === this.#level.field ? this.#level : up && this.#enter(up, isMadeByWrites(up.type));
     if (!level) return false;
 
     const { names, layout } = level;
+    // A container without names holds items, and only its newest one can take content. Elsewhere a name must be new.
     if (!names) return level.emptyItem === name && this.#beginContent(level, type);
     if (names.size === names.add(name).size || key.length > KEY_BYTES_MAX) return false;
     if (layout) {
@@ -244,7 +248,10 @@ export class OpenRows {
     return true;
   }
 
-  /** Begins the content of the newest item of a container. */
+  /**
+   * Begins the content of a container's newest item. An item is a map whose only key is null, so this writes that key
+   * and a tag.
+   */
   #beginContent(container: Level, type: AnyType): true {
     container.emptyItem = undefined;
     this.#to.byte(NULL);
