@@ -3,6 +3,10 @@
 //! An *input* is one call of the replica under the driver's lock. After each input the driver *drains* the replica: it
 //! hands batches to the disk, frames to links, and events to whoever waits, and sets the timer. In a relay, an idle
 //! replica may *sleep*: it drops its data from memory, and keeps its links.
+//!
+//! The *machine* is the replica with all else under that lock. A *batch* is one write to the store, and its *ticket*
+//! numbers it. A *call* is a request that waits for an answer of the replica. *Observers* are higher layers, such as
+//! presence, and *followers* watch one path of the data.
 
 pub(crate) mod any;
 #[cfg(feature = "relay")]
@@ -140,7 +144,8 @@ struct Machine {
 impl Driver {
     /// Wraps an opened replica and its store in a driver that runs on `workers`. Its steady time counts from `started`.
     pub(crate) fn new(replica: AnyReplica, started: Instant, storage: Box<dyn Store>, workers: &Workers) -> Arc<Self> {
-        // Without a disk nothing is waited for, and no ticket is ever said to be durable.
+        // Without a disk, the replica never reports a ticket as durable. So begin with the greatest one, and nobody
+        // waits.
         let has_disk = replica.config().durability != Durability::Memory;
         let ticket = if has_disk { Ticket(0) } else { Ticket(u64::MAX) };
         let turns = Turns::new(workers.load.clone(), replica.config().scope);
@@ -223,8 +228,8 @@ impl Driver {
     /// gone, and the link is cut if too much waits on it.
     fn transmit(&self, machine: &mut Machine, transmit: crate::replica::Transmit) {
         let Some(link) = machine.links.get(&transmit.peer) else { return };
-        // Twice what the machine allows itself, beside what one repair may send at once: it keeps below that
-        // for every peer that reads.
+        // The limit is twice what the replica allows itself to queue, plus what one repair may send at once. The
+        // replica stays below that for every peer that reads.
         let waits_max = 2 * self.limits.link_bytes_max + self.limits.repair_bytes_max();
         let waits = machine.turns.push(link, transmit.frame, waits_max);
         machine.replica.set_backlog(transmit.peer, self.backlog(waits));
@@ -232,6 +237,7 @@ impl Driver {
 
     /// Hands on all output of the replica, wakes those who wait for it, and sets the timer to the earliest deadline.
     fn drain(&self, machine: &mut Machine) {
+        // If the replica wakes during that call, go on with its output below.
         #[cfg(feature = "relay")]
         if machine.replica.is_asleep() && self.drain_asleep(machine) {
             return;
@@ -258,6 +264,7 @@ impl Driver {
             self.handle_event(machine, event);
         }
 
+        // Wake the writers of the links and the followers, and collect each part's deadline for the one timer.
         let gossip_due = self.end_turn(machine);
         machine.followers.wake_touched(&mut machine.replica);
         let observers_due =

@@ -8,6 +8,9 @@
 //! running.rs    its node, link and status       sender.rs     sends the edits of closed documents
 //! ```
 
+// The `Registry` tracks which documents are open, and which are *unsent*: have edits that the server lacks. A *claim*
+// is the sole right to one document in the store.
+
 mod conflicts;
 mod data;
 mod doc;
@@ -96,6 +99,7 @@ impl Documents {
                 Ok(Self(Arc::new(Owner { registry, runtime: Some(runtime) })))
             }
             Err(error) => {
+                // To drop a runtime inside another one would panic.
                 runtime.shutdown_background();
                 Err(error)
             }
@@ -201,7 +205,7 @@ impl Documents {
             return Ok(refusal);
         }
 
-        // Ascending, so that two removals do not wait for each other.
+        // Close and claim each document. The names ascend, so that two removals do not wait for each other.
         let _claims = names.iter().map(|name| registry.seize(name)).collect::<Result<Vec<_>, _>>()?;
         // Somebody may have typed meanwhile.
         if let Some(refusal) = refusal() {

@@ -27,6 +27,9 @@
 //! `crdt_sync_engine_` and then `published_bytes`, `received_bytes`, `parcels`, `snapshots`, `requests`, `gone`, `refused` or
 //! `errors`. The histogram `crdt_sync_engine_behind_seconds` samples [`Status::behind`].
 
+// A *ride* is one node's connection to a log. The node sees it as a *hint link*, which carries frames with edits and
+// acknowledges nothing. A *parcel* is an export of the edits that the log lacks.
+
 mod cursor;
 mod ledger;
 mod log;
@@ -85,6 +88,7 @@ pub(crate) fn start(
     let hint = AnyHint::open_by(core, wire::room(engine.message_bytes_max()), AnyReplica::log_up)?;
     let report = Report::new(core.read(|replica| replica.config().scope));
     let riding = Rider::new(hint, engine, ride, buffers, report.clone()).run();
+    // The task calls its node directly, which can take long. That must not hold up a relay's other tasks.
     #[cfg(feature = "relay")]
     let riding = crate::drive::core::aside::task(riding);
     let core = Arc::clone(core);
@@ -145,7 +149,8 @@ impl Riding {
         tokio::time::timeout(within, self.report.caught_up(&received)).await.is_ok()
     }
 
-    /// Waits until the node is at the end of the log, or `is_enough` holds.
+    /// Waits until the node has read the log to its end, or `is_enough` returns true for the status. A relay waits so
+    /// before it serves a document, which could else lack the edits in the log.
     #[cfg(all(feature = "relay", feature = "engine-nats"))]
     pub(crate) async fn at_end_or(&self, is_enough: impl Fn(&Status) -> bool) {
         self.report.at_end_or(is_enough).await;

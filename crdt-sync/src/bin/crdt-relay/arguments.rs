@@ -34,9 +34,12 @@ Each setting has an environment variable, which overrides the file: CRDT_RELAY__
 
 Signals: SIGTERM and SIGINT shut the relay down properly. SIGHUP reloads tokens, certificates and limits.";
 
+/// Builds the parser for the commands that `USAGE` lists. The help of clap is turned off, as the caller prints `USAGE`
+/// for `--help` and for every mistake.
 pub(crate) fn grammar() -> Command {
     let config = |name| Arg::new(name).value_parser(value_parser!(PathBuf));
     let flag = |name, short| Arg::new(name).long(name).short(short).action(ArgAction::SetTrue).exclusive(true);
+    // `--check` and `--id` stand alone, and take the configuration file as an optional value.
     let mode = |name| config(name).long(name).num_args(0..=1).allow_hyphen_values(true).exclusive(true);
     let run = Arg::new("run").value_parser(|file: &str| (file != "-").then(|| PathBuf::from(file)).ok_or("no file"));
 

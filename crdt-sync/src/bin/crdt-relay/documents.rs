@@ -27,7 +27,8 @@ pub(crate) fn list(config: &RelayConfig) -> Outcome {
     Ok(())
 }
 
-/// Writes a document to a new file with its checksum beside it, or to the standard output.
+/// Writes the document with the name or id `called` to the new file `to`, with its checksum beside it. If `to` is `-`,
+/// it writes only the document, to the standard output.
 pub(crate) fn export(config: &RelayConfig, called: &str, to: &str) -> Outcome {
     let bytes = find(config, called)?.export().map_err(|error| match error {
         NodeError::Store(error) => explained(&error),
@@ -37,17 +38,18 @@ pub(crate) fn export(config: &RelayConfig, called: &str, to: &str) -> Outcome {
         return Ok(std::io::stdout().write_all(&bytes)?);
     }
 
+    // Only the owner may read the exported data.
     let mut options = std::fs::File::options();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let file = options.write(true).create_new(true).open(to);
     file.and_then(|mut file| file.write_all(&bytes)).map_err(|error| format!("{to}: {error}"))?;
 
-    // The bytes have no place for it. This is the line that `sha256sum -c` reads.
+    // The export has no room for a checksum, so that goes into a second file, as the line that `sha256sum -c` reads.
     let sum: String = digest(&SHA256, &bytes).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
     let name = Path::new(to).file_name().unwrap_or_default().display();
     let sum_path = format!("{to}.sha256");
-    // An old one could be a link to any file of the system.
+    // Remove an old checksum file and do not overwrite it, as it could be a link to any file of the system.
     let _ = std::fs::remove_file(&sum_path);
     std::fs::File::create_new(&sum_path)
         .and_then(|mut file| writeln!(file, "{sum}  {name}"))
@@ -63,7 +65,11 @@ pub(crate) fn delete(config: &RelayConfig, called: &str) -> Outcome {
     Ok(())
 }
 
-/// Reads documents to their last byte: one, or all.
+/// Checks the document `called` so for damage by reading it to its last byte, or else all documents and the store
+/// itself. Prints each problem and the counts.
+///
+/// It fails if a document is damaged, or is in a format that this version can't read. One that a running relay has open
+/// is skipped, and is no failure.
 pub(crate) fn check(config: &RelayConfig, called: Option<&str>) -> Outcome {
     let documents =
         called.map_or_else(|| kept(config), |called| find(config, called).map(|document| vec![document]))?;

@@ -5,7 +5,7 @@ use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt;
 use tracing_subscriber::prelude::*;
 
-/// Logs what matters at least this much, from now on.
+/// Installs the global logger, with the configured level and format. Other crates log only warnings and errors.
 pub(crate) fn start(log: RelayLog) {
     let level = match log.level {
         LogLevel::Error => LevelFilter::ERROR,

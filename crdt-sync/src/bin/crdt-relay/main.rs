@@ -111,15 +111,18 @@ fn id(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
+/// Runs the relay with the configuration in `file`, and reloads that on each signal to do so. At a signal to stop, it
+/// closes all documents and returns. A second such signal ends that wait with an error.
 async fn run(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
     let config = read(file)?;
     log::start(config.log);
-    // Before the first replica, as each registers its numbers when it is opened.
+    // Install the recorder before the first replica opens, as each registers its metrics then.
     let metrics = status::record()?;
     let mut signals = Signals::new()?;
     let address = config.address;
     let status = config.status;
     let secure = config.tls.is_some();
+    // Allow for some open files besides the sockets.
     let files = config.sockets_max + 128;
     let relay = Relay::new(config)?;
     wait_for_store(&relay).await?;

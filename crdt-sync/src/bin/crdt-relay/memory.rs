@@ -17,7 +17,8 @@ unsafe extern "C" {
     safe fn mallopt(parameter: c_int, value: c_int) -> c_int;
 }
 
-/// Has threads share their free memory if the process may have little. Call it before the first thread starts.
+/// Limits the allocator's arenas, so that threads share their free memory, if the process's memory `limit` in bytes is
+/// below 8 GiB. An operator's own `MALLOC_ARENA_MAX` is respected. Call it before the first thread starts.
 ///
 /// By default, glibc has up to eight arenas for each core. Each maps 64 MiB, and keeps what its threads have freed. So each
 /// thread that has once loaded a large document would keep that much from all others.

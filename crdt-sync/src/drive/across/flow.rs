@@ -2,6 +2,9 @@
 //!
 //! The home prepares first, and forgets a committed transaction last. So if a scope holds a part of a transaction that the home
 //! does not know, that transaction is aborted.
+//!
+//! A *scope* is one replicated document that takes part. The *home* is the first of them, and stores the decision. A
+//! *recovery* finishes a transaction that its coordinator has left open.
 
 /// The place of the home among the scopes of a transaction.
 pub(super) const HOME: usize = 0;
@@ -83,17 +86,21 @@ impl Flow {
         };
     }
 
-    /// The step was refused, or has no answer and may still take effect.
+    /// Chooses the next step after the current one has failed: it was refused, or has no answer and may still take
+    /// effect.
     pub(super) fn failed(&mut self) {
         let Some((at, step)) = self.next else { return };
         self.next = match step {
-            // Only the coordinator commits, so the abort is certain before the home has stored it.
+            // Only the coordinator commits, so the abort is certain before the home has stored it. The scopes after
+            // this one were never asked, and need no abort.
             Step::Prepare => {
                 self.commits = Some(false);
                 self.scopes = at + 1;
                 Some((HOME, Step::Abort))
             }
             Step::Forget => None,
+            // This scope may have missed the decision, so the home must keep it for a recovery. Tell the other scopes
+            // all the same, unless the decision itself is unknown.
             _ => {
                 self.is_unfinished = true;
                 self.tell(at + 1)

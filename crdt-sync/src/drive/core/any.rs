@@ -14,7 +14,7 @@ pub(crate) type AnyReplica = Replica<Erased>;
 pub(crate) type AnyState = <Erased as Model>::State;
 pub(crate) type AnyEditor<'a> = Editor<'a, Erased>;
 
-/// Downcasts the type-erased state of a node to the type with which the node was opened.
+/// Downcasts the type-erased state of a node to `S`, which must be the type with which the node was opened.
 pub(crate) fn typed<S: Data>(state: &AnyState) -> &Causal<S> {
     Erased::as_state(state)
 }

@@ -68,6 +68,7 @@ impl Calls {
         }
     }
 
+    /// Returns whether no call waits for an answer. Only then may a relay drop the replica's data from memory.
     #[cfg(feature = "relay")]
     pub(super) fn is_empty(&self) -> bool {
         self.waiting.is_empty()

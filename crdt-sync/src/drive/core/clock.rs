@@ -15,7 +15,8 @@ pub(super) struct Clock {
 }
 
 impl Driver {
-    /// Replaces the time at which a worker wakes the node.
+    /// Sets the node's one timer to `due`, at which a worker calls `wake`, and cancels the previous one. `None`, a
+    /// stopped clock, or a time too far away leaves no timer.
     pub(super) fn set_clock(&self, clock: &mut Clock, due: Option<Steady>) {
         let due = due.filter(|_| !clock.stopped);
         if due == clock.set.map(|(due, _)| due) {
@@ -49,9 +50,11 @@ impl Driver {
     }
 
     /// Handles the node's timer. It marks the store as stalled if that has not answered in time, runs the replica's
-    /// timeouts, lets observers gossip, and may put an idle replica to sleep.
+    /// timeouts, and lets observers such as presence send their messages. In a relay, it may put an idle replica to
+    /// sleep, which drops its data from memory.
     fn wake(&self) {
         self.input_without_waking(|machine, now| {
+            // Forget the timer that has fired, so that the end of this input sets a new one even for the same deadline.
             self.set_clock(&mut machine.clock, None);
             if machine.stalls_at.take_if(|at| *at <= now.steady).is_some() {
                 self.durable.update(|durable| durable.is_stalled = true);

@@ -2,6 +2,9 @@
 //!
 //! Only one thread has the store at a time. It lies in the queue while it is idle, and whoever adds work takes it from
 //! there.
+//!
+//! A *batch* is one write of the replica, and its *ticket* numbers it. An *errand* is any other closure that needs the
+//! store. A *sleeping* replica has dropped its data from memory, and loads it again on demand.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -124,7 +127,7 @@ impl Disk {
         });
     }
 
-    /// Returns about how many bytes the store was given since it was opened.
+    /// Returns about how many bytes the store was given since it was opened, as `Task::len` estimates them.
     #[cfg(feature = "relay")]
     pub(crate) fn bytes_written(&self) -> u64 {
         self.waiting.read(|waiting| waiting.bytes_written)
@@ -134,7 +137,7 @@ impl Disk {
         self.push(Task::Run(errand));
     }
 
-    /// Releases the store once it has done what waits.
+    /// Refuses further tasks, and has a thread drop the store once it has run those that wait.
     pub(super) fn stop(&self) {
         self.update_and_start(|waiting| waiting.stopped = true);
     }
@@ -227,6 +230,7 @@ impl Disk {
     /// Drops the store, so that it can be opened again, and discards the tasks that still wait.
     fn release(&self, storage: Box<dyn Store>) {
         let _ = catch_unwind(AssertUnwindSafe(|| drop(storage)));
+        // An errand may own a node, so the tasks are dropped outside the lock.
         let _undone = self.waiting.update(|waiting| {
             waiting.stopped = true;
             waiting.is_released = true;
@@ -260,7 +264,7 @@ fn work(storage: &mut dyn Store, tasks: VecDeque<Task>, report: &Report) {
                 batches.push(batch);
                 newest = Some(ticket);
             }
-            // What is asked for may lie in a batch before it.
+            // The records to fetch may lie in an earlier batch, so write those first.
             Task::Fetch(fetch) => {
                 flush(storage, &mut batches, newest.take(), report);
                 match storage.settled().records(&fetch.dots, fetch.bytes_max) {

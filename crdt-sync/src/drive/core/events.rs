@@ -1,4 +1,7 @@
 //! Handles the events of the replica: the driver reacts to each, and passes it on to observers and subscribers.
+//!
+//! A *call* is a request that waits for an answer of the replica. *Observers* are higher layers, such as presence, and
+//! *gossip* is their own traffic on the links. A *ticket* numbers a write to the store.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -56,6 +59,7 @@ impl Driver {
                 if *ticket < machine.last_queued {
                     self.expect_disk(machine);
                 }
+                // Somebody waits for edits that were held back while the store was busy. It is idle now, so write them.
                 if machine.is_flush_wanted && *ticket >= machine.last_queued {
                     machine.is_flush_wanted = false;
                     machine.replica.flush(self.now());
@@ -66,6 +70,7 @@ impl Driver {
                     .observers
                     .iter_mut()
                     .for_each(|observer| observer.link_opened(*peer, *replica, self.now().steady));
+                // Observers may have gossip for the new link. An open link also clears the last refusal.
                 machine.send_addressed();
                 self.refusal.update(Option::take);
                 machine.remote_ids.insert(*peer, *replica);
@@ -83,12 +88,15 @@ impl Driver {
                     link.refuse(Refusal::Damaged);
                 }
             }
+            // The replica gives the link up, as after too many bad frames.
             Event::Close { peer } => {
                 if let Some(link) = machine.links.get(peer) {
                     link.refuse(Refusal::Struck);
                     link.close();
                 }
             }
+            // The replica may no longer write under its id. It has no source of randomness, so the driver draws the new
+            // one.
             Event::IdentityLost { .. } => {
                 let fresh = fresh_id();
                 #[cfg(feature = "tracing")]

@@ -35,6 +35,7 @@ impl Followers {
             return;
         }
         self.remove_dropped();
+        // The replica goes on collecting paths only while there are followers.
         let mut touched = replica.take_touched(self.indexed > 0);
         touched.dedup();
         for path in touched {
@@ -46,6 +47,7 @@ impl Followers {
         }
     }
 
+    /// Returns whether the index has no follower. Only then may a relay drop the replica's data from memory.
     #[cfg(feature = "relay")]
     pub(super) fn is_empty(&self) -> bool {
         self.indexed == 0
@@ -59,6 +61,7 @@ impl Followers {
     /// Removes the signals of dropped followers. It passes over the index only when most of it is dropped, so a
     /// follower costs amortised constant time here.
     fn remove_dropped(&mut self) {
+        // `alive` has one reference for each live signal, and the one here.
         if self.indexed > 2 * (Arc::strong_count(&self.alive) - 1) {
             self.by_path.retain(|_, signals| {
                 signals.retain(|signal| signal.strong_count() > 0);
@@ -77,7 +80,8 @@ fn wake(signal: &Weak<Signal>) {
 }
 
 impl Driver {
-    /// Adds a follower, which lasts as long as its signal.
+    /// Adds a follower of `path`, and returns the signal that counts the writes there. The follower lasts as long as
+    /// that signal. Fails if the node has ended.
     pub(crate) fn add_follower(&self, path: Vec<Value>) -> Result<Arc<Signal>, NodeError> {
         self.input(|machine, _| {
             self.check_open()?;

@@ -1,4 +1,7 @@
-//! Counts the servers that a node keeps connecting to. Its calls wait for them to announce voters.
+//! Counts the *homes* of a node: the servers that it keeps connecting to.
+//!
+//! *Voters* are the replicas that answer quorum reads and decide commits. A node that has none configured learns them
+//! from its homes. So a call that needs voters waits for the homes, also while their links are down.
 
 use std::sync::Arc;
 
@@ -13,7 +16,7 @@ impl Driver {
         ExpectedHome(Arc::clone(self))
     }
 
-    /// Adds `change` to the number of servers for whose voters the replica waits.
+    /// Adds `change` to the number of homes that the replica expects.
     fn add_homes(&self, change: isize) {
         let replica = &mut self.lock().replica;
         let homes = replica.homes_expected().saturating_add_signed(change);

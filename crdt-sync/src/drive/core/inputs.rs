@@ -16,7 +16,8 @@ use crate::types::{EditError, NodeError, Now, PeerId};
 use crate::wire::ParcelError;
 
 impl Driver {
-    /// Makes a link, and has `up` report it to the replica.
+    /// Adds a link, and has `up` report it to the replica, so that the caller chooses its kind. Returns its id and its
+    /// outgoing queue, or `None` if there are too many links or the node has ended.
     pub(crate) fn link_up_by(&self, up: fn(&mut AnyReplica, PeerId, Now)) -> Option<(PeerId, Outgoing)> {
         self.input(|machine, now| self.add_link(machine).inspect(|(peer, _)| up(&mut machine.replica, *peer, now)))
     }
@@ -41,7 +42,8 @@ impl Driver {
                 return Ok(Err(NodeError::Refused(EditError::Failed)));
             }
 
-            // Whoever tries again after an error would else make the same edit many times.
+            // Refuse edits while the store does not answer. A caller who retries after each timeout would else make the
+            // same edit many times.
             if self.durable.read(|durable| durable.is_stalled) {
                 return Ok(Err(NodeError::Refused(EditError::Busy)));
             }
@@ -91,12 +93,13 @@ impl Driver {
         })
     }
 
-    /// Looks at the replica. A closure that panics here has changed nothing.
+    /// Runs `f` on the replica under the lock. It is no input, as a read causes no output. A closure that panics here
+    /// has changed nothing.
     pub(crate) fn read<R>(&self, f: impl FnOnce(&AnyReplica) -> R) -> R {
         f(&self.lock().replica)
     }
 
-    /// Issues a timestamp above all that this node has issued or followed.
+    /// Issues a timestamp of the replica's hybrid clock, above all that this node has issued or followed.
     pub(crate) fn stamp(&self) -> Timestamp {
         self.input(|machine, now| machine.replica.stamp(now))
     }
@@ -106,7 +109,8 @@ impl Driver {
         self.input(|machine, now| f(&mut machine.replica, now))
     }
 
-    /// Makes the replica write under the id that it had before the restart again, if it has one.
+    /// Makes the replica write under the id that it had before the restart again, if it has one. A restarted replica
+    /// may use a temporary id, as its store could be an older copy. The application calls this if it knows better.
     pub(crate) fn take_former_id(&self) {
         self.input(|machine, now| machine.replica.take_former_id(now));
     }

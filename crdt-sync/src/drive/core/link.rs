@@ -40,8 +40,8 @@ impl Outgoing {
         self.queue.update(|queue| queue.observer = Some(observer));
     }
 
-    /// Queues a frame; answers how many bytes wait now. Above `bytes_max` the link is cut: the replica leaves out
-    /// what it can long before that, so a peer for which this much still piled up does not read at all.
+    /// Queues a frame, wakes the writer, and returns how many bytes wait now. Above `bytes_max` the link is cut. The
+    /// replica holds back what it can long before that, so a peer for which this much piles up does not read at all.
     pub(crate) fn push(&self, frame: Vec<u8>, bytes_max: usize) -> usize {
         self.queue.update(|queue| queue.push(frame, bytes_max))
     }
@@ -51,14 +51,16 @@ impl Outgoing {
         self.queue.update_quietly(|queue| queue.push(frame, bytes_max))
     }
 
-    /// Wakes the writer, if it has something to do.
+    /// Wakes the writer after `push_quietly`, if it has frames to send or the link is closed. An empty update does
+    /// that.
     pub(super) fn wake(&self) {
         if self.queue.read(|queue| queue.closed || !queue.frames.is_empty()) {
             self.queue.update(|_| ());
         }
     }
 
-    /// Frees the spare capacity of the queue, as the link of a sleeping document sends little.
+    /// Frees the spare capacity of the queue. A relay calls it when it drops an idle document from memory, whose links
+    /// then send little.
     #[cfg(feature = "relay")]
     pub(super) fn shrink(&self) {
         self.queue.update(|queue| queue.frames.shrink_to_fit());

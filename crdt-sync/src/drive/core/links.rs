@@ -1,4 +1,7 @@
 //! Adds and removes the links of a node, and passes their frames to the replica.
+//!
+//! *Observers* are higher layers, such as presence. Methods that lock *without waking* also work while a relay has
+//! dropped an idle replica's data from memory.
 
 use super::any::AnyReplica;
 use super::link::Outgoing;
@@ -36,11 +39,13 @@ impl Driver {
             link.cut();
             machine.replica.peer_down(peer, now);
 
-            // A replica is cut off if this was the last direct link to it, or the last link of all.
+            // Tell the observers which replicas are cut off. One is if this was the last direct link to it, or the last
+            // link of all.
             let end = machine.remote_ids.remove(&peer);
             let is_linked = |replica| machine.remote_ids.values().any(|end| *end == replica);
             let is_lost = |replica| machine.remote_ids.is_empty() || end == Some(replica) && !is_linked(replica);
             machine.observers.iter_mut().for_each(|observer| observer.link_down(peer, &is_lost));
+            // The observers may have messages about that for the other links.
             machine.send_addressed();
         });
     }
@@ -56,7 +61,7 @@ impl Driver {
         })
     }
 
-    /// Counts the new records that have come on a link.
+    /// Counts the new records that have come on a link so far. The link's rate limit is charged by that count.
     #[cfg(feature = "tcp")]
     pub(crate) fn records_from(&self, peer: PeerId) -> u64 {
         self.lock_without_waking().replica.records_from(peer)
@@ -89,7 +94,7 @@ impl Driver {
         self.input(|machine, _| machine.replica.gossip(peer, bytes));
     }
 
-    /// Lists the open links, each with the replica at its other end.
+    /// Lists the open links, each with the replica at its other end. The membership protocol starts from those.
     #[cfg(feature = "foca")]
     pub(crate) fn ends(&self) -> Vec<(PeerId, crdt_core::ReplicaId)> {
         self.lock().remote_ids.iter().map(|(peer, replica)| (*peer, *replica)).collect()

@@ -1,4 +1,7 @@
 //! The lock around the machine. It notices a thread that would wait for itself.
+//!
+//! The *machine* is the replica with the driver's state around it. In a relay, an idle replica may *sleep*: it drops
+//! its data from memory, and waking it loads that from the store.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -45,7 +48,7 @@ impl Driver {
         self.holder.load(Ordering::Relaxed) != 0
     }
 
-    /// Takes the lock, and wakes the replica if it sleeps.
+    /// Takes the lock. If the replica sleeps, it blocks until that has loaded its data.
     #[inline]
     pub(super) fn lock(&self) -> Locked<'_> {
         let machine = self.lock_without_waking();
@@ -68,6 +71,7 @@ impl Driver {
             self.holder.load(Ordering::Relaxed) != here,
             "a closure that a node runs (of `edit`, `try_edit` or `read`) has called the same node: call it before or after"
         );
+        // In a relay, a long wait first hands this thread's other async tasks to another thread.
         #[cfg(feature = "relay")]
         let locked = super::aside::lock(&self.machine);
         #[cfg(not(feature = "relay"))]

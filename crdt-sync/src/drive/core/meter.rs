@@ -1,6 +1,9 @@
 //! What a node does, as numbers for a recorder of `metrics` (feature `metrics`).
 //!
 //! They are fed from the machine's [`Stats`] after each input. Several nodes in one process add up.
+//!
+//! The *lag* counts the own edits that the slowest peer is not known to have. *Parked* records wait for their causes. A
+//! *sleeping* replica has dropped its data from memory.
 
 use core::time::Duration;
 
@@ -107,7 +110,8 @@ pub(super) struct Meter {
 }
 
 impl Meter {
-    /// Registers the metrics with whichever recorder is installed now.
+    /// Registers the metrics with whichever recorder is installed now. With `is_in_relay`, the lag and the health are
+    /// updated less often.
     pub(super) fn new(is_in_relay: bool) -> Self {
         describe();
         let traffic = |direction: &'static str| Traffic {
@@ -154,9 +158,10 @@ impl Meter {
             let is_well = health.is_well();
             self.ready.set(u64::from(health.is_ready()));
 
-            // Steps that floats add up exactly, as the gauge is a sum.
+            // Round to 1/1024 s. The gauge is a running sum of differences, and floats add such steps without drift.
             let behind = health.behind.unwrap_or_default();
             self.behind.set_exactly((behind.as_secs_f64() * 1_024.0).round() / 1_024.0);
+            // A peer that is behind falls further behind without any input, so ask for a timer.
             self.lag_stale = behind > LAG_EVERY;
 
             // Where nobody asks the voters, the age only says how long ago somebody did.

@@ -123,6 +123,7 @@ impl Machine {
         if first == Some(true) {
             self.broadcast_gossip(bytes, Some(from));
         }
+        // At most one observer has had an opinion, so no second one listens to gossip.
         if further == 0 {
             self.observers.iter_mut().for_each(|observer| observer.heard_alone());
         }

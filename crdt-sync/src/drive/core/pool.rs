@@ -102,7 +102,8 @@ impl Jobs {
         self.lock().timers.remove(&timer);
     }
 
-    /// Waits for a job. Returns `None` when the thread should end.
+    /// Blocks a thread of the pool until it has a job: a queued one, or a timer that is due. After the pool has
+    /// stopped, it hands out the remaining jobs, and then returns `None`.
     fn next(&self) -> Option<Job> {
         let me = thread::current();
         loop {
@@ -121,7 +122,8 @@ impl Jobs {
 
             if let Some(job) = state.ready.pop_front() {
                 state.idle.retain(|idle| idle.id() != me.id());
-                // This job may take long, so somebody else has to watch the timers and do what is left.
+                // This job may take long. So wake the first idle thread, if this one has watched the timers or more
+                // jobs wait.
                 let heir = state.idle.first().filter(|_| place == Some(0) || !state.ready.is_empty()).cloned();
                 drop(state);
                 heir.iter().for_each(Thread::unpark);
@@ -132,6 +134,7 @@ impl Jobs {
                 state.idle.push(me.clone());
             }
 
+            // Only the first idle thread sleeps until the next timer. The others sleep until they are woken.
             let due = state.due().filter(|_| state.idle[0].id() == me.id());
             drop(state);
             due.map_or_else(thread::park, |due| thread::park_timeout(due - now));

@@ -6,6 +6,10 @@
 //! ```
 //! Frames that need the data wait inside the replica, the links stop reading, and the owner is [told](OnNeed). A task that needs
 //! the data awaits [`keep_awake`](Driver::keep_awake). Any other caller blocks in `lock`.
+//!
+//! The *owner* is the part of the relay that has opened the document, and decides when it may load. An *input* is one
+//! call of the replica under the node's lock. To *hold* a replica is to keep it from sleeping. *Observers* are higher
+//! layers, such as presence, and *followers* watch one path of the data.
 
 #[cfg(test)]
 mod tests;
@@ -49,6 +53,7 @@ pub(super) struct Status {
     /// When it was asked to sleep, if it has not slept since.
     asked_at: Option<Steady>,
     is_asleep: bool,
+    /// Whether the owner was asked to wake the replica in this sleep.
     is_needed: bool,
     /// The turns of the frames that wait for the data.
     turns: Vec<OwnedSemaphorePermit>,
@@ -108,7 +113,8 @@ impl Driver {
         });
     }
 
-    /// Has the replica sleep as soon as it can. Returns false if it was asked a while ago, and could not.
+    /// Asks the replica to sleep in its next short pause, without waiting for that. Returns false if an earlier request
+    /// is still open after two such pauses, which shows that the document is too busy to sleep.
     pub(crate) fn fall_asleep(self: &Arc<Self>) -> bool {
         let now = self.now().steady;
         let (is_new, asked_at) = self.sleep.update(|status| {
@@ -137,15 +143,16 @@ impl Driver {
         self.input_without_waking(|machine, _| machine.replica.set_quota(bytes_max, memory_max));
     }
 
-    /// Holds the permit under which a frame was read until the replica wakes, if frames wait for its data. So only few
-    /// frames pile up to be answered then.
+    /// Keeps `turn`, the permit under which a frame was read, until the replica wakes, if frames wait for its data.
+    /// Otherwise the permit is dropped at once. Permits are limited, so only few frames pile up to be answered then.
     pub(crate) fn keep_while_deferred(&self, mut turn: Option<OwnedSemaphorePermit>) {
         if turn.is_some() {
             self.sleep.update_quietly(|status| status.turns.extend(turn.take_if(|_| status.is_needed)));
         }
     }
 
-    /// Has the owner wake the replica, as for a frame, and waits for that. If the owner gives up, the node has failed.
+    /// Has the owner wake the replica for a new link, and waits for that. The result keeps it awake until the link is
+    /// added. If the owner gives up, the node has failed.
     pub(crate) async fn wake_for_link(self: &Arc<Self>) -> Awake {
         let awake = self.hold_awake();
         if self.is_asleep() {
@@ -165,7 +172,8 @@ impl Driver {
         (!machine.replica.is_asleep()).then(|| f(&machine.replica))
     }
 
-    /// Keeps the replica from falling asleep, but does not wake it.
+    /// Keeps the replica from falling asleep while the result exists, and restarts its idle time. It does not wake a
+    /// replica that sleeps.
     pub(crate) fn hold_awake(&self) -> Awake {
         let now = self.now().steady;
         self.sleep.update(|status| {
@@ -174,7 +182,7 @@ impl Driver {
         })
     }
 
-    /// Wakes the replica without blocking a thread.
+    /// Wakes the replica without blocking a thread, and without asking the owner. The result keeps it awake.
     ///
     /// # Errors
     /// If it slept, and its store can't be loaded.
@@ -187,11 +195,12 @@ impl Driver {
         if self.has_failed() { Err(self.end()) } else { Ok(awake) }
     }
 
-    /// Blocks until the replica is awake. The lock is free meanwhile.
+    /// Loads the data, and blocks until the replica is awake. It releases the lock while it waits, and returns it held.
     #[cold]
     pub(super) fn wait_awake<'c>(&'c self, mut machine: Locked<'c>) -> Locked<'c> {
         loop {
             self.begin_load(&machine);
+            // This wakes the replica if the load has ended.
             self.drain(&mut machine);
             if !machine.replica.is_asleep() {
                 return machine;
@@ -225,7 +234,9 @@ impl Driver {
         }
     }
 
-    /// Hands on the outputs of a sleeping replica, or wakes it if its data has come. Returns whether it sleeps on.
+    /// Hands on the frames and events of a sleeping replica, sets its timer, and asks the owner for the data if that is
+    /// needed. If a load has ended, or the store has failed, it wakes the replica instead. Returns whether it sleeps
+    /// on.
     pub(super) fn drain_asleep(&self, machine: &mut Machine) -> bool {
         let failed = self.durable.read(|durable| durable.failed.clone());
         if let Some(loaded) = failed.map(Err).or_else(|| self.sleep.update(|status| status.loaded.take())) {
@@ -278,6 +289,7 @@ impl Driver {
             }
         };
 
+        // The permits of the deferred frames are released only after those are handled below.
         let _turns = self.sleep.update(|status| {
             status.is_asleep = false;
             status.is_needed = false;
@@ -320,7 +332,7 @@ impl Driver {
             return;
         }
 
-        // A document that can't sleep tries ever more seldom.
+        // A document that can't sleep retries less and less often: after a quarter of the time that it has been idle.
         if let Some(idle) = &mut machine.idle {
             idle.retry_at = now.steady + ((now.steady - idle.since) / 4).max(RETRY_MIN);
         }
@@ -332,9 +344,10 @@ impl Driver {
         if !machine.calls.is_empty() || !machine.followers.is_empty() || self.is_closed() {
             return false;
         }
+        // The version identifies the present state, so that the data can be checked when it is loaded again.
         let Some(version) = machine.replica.prepare_sleep() else { return false };
         let may_sleep = self.sleep.update(|status| {
-            // Somebody may have entered while the hashes were made.
+            // Somebody may have taken a hold while `prepare_sleep` computed its hashes.
             status.is_asleep = !status.is_held();
             status.asked_at = status.asked_at.filter(|_| !status.is_asleep);
             status.is_asleep

@@ -2,6 +2,9 @@
 //!
 //! Each batch for the store has a [`Ticket`], and tickets become durable in order. A store is *stalled* if it has had
 //! work for a long time without answering.
+//!
+//! The replica gathers edits in an *open record*, and makes a batch of them when that is closed. A *sleeping* replica
+//! has dropped its data from memory, and loads it again on demand.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
@@ -39,7 +42,8 @@ pub(crate) fn reporter(core: Weak<Driver>) -> Report {
     Arc::new(move |done| {
         let Some(core) = core.upgrade() else { return };
         if let (Done::Failed(error), true) = (&done, core.shares_workers) {
-            // The store's next task has to know, and may come before the worker.
+            // Record the failure at once. The store's next task has to know of it, and may run before a shared worker
+            // has taken the result.
             core.durable.update(|durable| _ = durable.failed.get_or_insert_with(|| error.to_string()));
         }
         #[cfg(feature = "tcp")]
@@ -102,6 +106,7 @@ impl Driver {
     /// Ends the node after a failure: nothing is shown or stored from now on, and every link is cut. The first reason
     /// is kept.
     pub(super) fn fail(&self, machine: &mut Machine, reason: String) {
+        // `len` only ends the borrow, as the closure cannot return a reference.
         self.durable.update(|durable| durable.failed.get_or_insert(reason).len());
         machine.replica.persist_failed(machine.last_queued);
         machine.notify_stopped();
@@ -144,6 +149,7 @@ impl Driver {
                 machine.notify_stopped();
                 machine.replica.close(now);
                 machine.calls.end();
+                // Queue the last batches here, and not after the input, as their ticket is the result.
                 while let Some(persist) = machine.replica.poll_persist() {
                     machine.last_queued = persist.ticket;
                     self.disk.push(Task::Commit(Box::new(persist)));
@@ -153,7 +159,9 @@ impl Driver {
         })
     }
 
-    /// Ends links, clock and store. What was given to the store is still done.
+    /// Stops the node at once: cuts its links, ends its calls and subscriptions, and cancels its timer. The store still
+    /// does what it was given, and is then released. Unlike `close`, this writes no last batch. A second call does
+    /// nothing.
     pub(crate) fn stop(&self) {
         let mut machine = self.lock();
         if machine.clock.stopped {

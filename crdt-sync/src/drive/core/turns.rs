@@ -8,6 +8,9 @@
 //!
 //! Under load, edits that follow each other closely share a batch. Presence then waits for the edit that it points into, and
 //! leaves in the same write. A quiet relay holds nothing back.
+//!
+//! *Gossip* is a frame that is not stored, such as presence. A *batch* is one write to the store, whose edits are then
+//! pushed together.
 
 #[cfg(feature = "tcp")]
 mod answer;
@@ -63,6 +66,7 @@ impl Turns {
             return link.push(frame, bytes_max);
         }
 
+        // The second byte of a frame is its kind.
         let kind = frame.get(1).copied();
         let waits = link.push_quietly(frame, bytes_max);
         self.has_pushed |= kind == Some(PUSH);
@@ -79,8 +83,9 @@ impl Turns {
         waits
     }
 
-    /// Updates the estimate of the load after a turn with pushes. Returns how long the next batch has to wait, which is
-    /// zero unless there was load recently.
+    /// Updates the estimate of the load after a turn with pushes. There is load if the caller says so, or if this
+    /// document has pushed much lately. Returns how long the next batch has to wait, which is zero unless there was
+    /// load recently.
     fn pause_after_push(&mut self, is_loaded: bool, now: Steady) -> Duration {
         if now >= self.counts_since + BATCH_EVERY {
             self.counts_since = now;
@@ -94,7 +99,8 @@ impl Turns {
 }
 
 impl Driver {
-    /// Wakes the links that have something to write. Returns when gossip that still waits has to leave.
+    /// Ends a turn: wakes the links that have something to write, and sets the pace of batches by the load. Under load,
+    /// gossip waits for the next push or a short delay. Returns when gossip that still waits has to leave.
     pub(super) fn end_turn(&self, machine: &mut Machine) -> Option<Steady> {
         let Machine { turns, links, replica, .. } = machine;
         let (load, scope) = turns.load.as_ref()?;

@@ -1,4 +1,8 @@
 //! The conflicts that arose while a closed document was sent. They wait in its store until somebody watches it.
+//!
+//! A conflict is kept as its *edit*: the bytes from which it can be reported and written again. A conflict about a
+//! *whole field* arises when one result of a migration replaces another. Its edit is the only copy of the replaced
+//! data.
 
 use crdt_core::plain::Shape;
 use crdt_core::{Conflict, Document};
@@ -27,7 +31,7 @@ impl Unheard {
         Self { edits: std::iter::from_fn(next).collect(), is_changed: false }
     }
 
-    /// Returns the bytes to store, if they have changed.
+    /// Returns the bytes to store, if the edits have changed since the last call: each edit behind its length.
     pub(super) fn take_bytes(&mut self) -> Option<Vec<u8>> {
         let framed = |edit: &Vec<u8>| [&(edit.len() as u32).to_le_bytes()[..], edit].concat();
         std::mem::take(&mut self.is_changed).then(|| self.edits.iter().flat_map(framed).collect())

@@ -1,4 +1,6 @@
 //! An open document.
+//!
+//! A *seed* is initial content that counts once, however many devices add it. A *ticket* numbers a write to the store.
 
 use std::borrow::Cow;
 use std::cell::Cell;
@@ -82,6 +84,7 @@ impl<S: Schema> Doc<S> {
             documents: documents.clone(),
         });
 
+        // Let later calls of `open` share this handle, and connect to the server.
         inner.running.register(Some(Arc::downgrade(&inner) as _));
         Ok(Self(inner))
     }
@@ -255,6 +258,8 @@ impl<S: Schema> Doc<S> {
         self.0.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Makes an edit with `f`, and returns a promise of its result. It adapts a closure that runs once and has any
+    /// result to `change`, which is not generic over those.
     fn record<R: Send + 'static>(
         &self,
         step: Step,
@@ -283,12 +288,14 @@ impl<S: Schema> Doc<S> {
                     (Step::Redo, history) => Ok(history.redo(root)),
                     (_, history) => history.record(root, |root| f(root, stamp).map(|()| true)).transpose(),
                 };
+                // From here on, a panic is a fault of the library and not of the application's closure.
                 returned.set(true);
                 noted
             };
 
             let edited =
                 with_editor::<S, Erased, _, _, _, _>(edit, |editor| self.0.running.edit(replica, editor, origin, now))?;
+            // The step enters the history only now that the replica has accepted the edit.
             Ok(edited.map(|(noted, ticket)| (if step == Step::Joined { noted.join() } else { noted.keep() }, ticket)))
         });
 
@@ -302,6 +309,7 @@ impl<S: Schema> Doc<S> {
 fn plant(core: &Driver, seed: &dyn Fn() -> ErasedDelta) -> Result<(bool, Ticket), NodeError> {
     core.change(|replica, now| {
         let seed = replica.received().is_empty().then(seed).filter(|seed| !seed.is_empty());
+        // A seed depends on no other edit.
         let none = DotSet::new();
         let is_planted =
             seed.is_some_and(|seed| replica.merge_foreign(Cow::Owned(seed), &none, &none, now) == Ok(true));

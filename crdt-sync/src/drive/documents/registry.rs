@@ -1,4 +1,7 @@
 //! Which documents are open, and which are unsent. No other lock is taken while this state is locked.
+//!
+//! A document is *unsent* if it has edits that the server lacks. The *sender* is the task that delivers those of closed
+//! documents.
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -122,6 +125,8 @@ impl Registry {
         self.claim(name, false)
     }
 
+    /// Pauses or resumes syncing. It wakes the sender and lets that retry all failed documents, and then ends or dials
+    /// the link of each open one. Without a server, syncing stays paused.
     pub(super) fn set_paused(&self, is_paused: bool) {
         let all = self.state.update(|state| {
             state.is_paused = is_paused || self.server.is_none();
@@ -129,6 +134,7 @@ impl Registry {
             state.retry(|_| true);
             Vec::from_iter(state.open.values().filter_map(|slot| slot.running.clone()))
         });
+        // This takes other locks, so it runs outside that of the state.
         all.iter().for_each(|running| running.relink());
     }
 

@@ -2,6 +2,11 @@
 //!
 //! A document is opened by the application, or in the background by the *sender*, which delivers the unsent edits of
 //! closed documents.
+//!
+//! A *claim* is the sole right to a document in the store. A document is *unsent* if it has edits that the server
+//! lacks. *Unheard* conflicts arose in the background, and are stored until an application watches. The *edit* of a
+//! conflict is the bytes from which it can be written again. A `Status` is ordered from best to worst, so `max` picks
+//! the worse one.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -95,7 +100,8 @@ impl Running {
         node.core.with_replica(|replica, _| replica.watch_conflicts(Some(Shape::new(Type::Any))));
     }
 
-    /// Begins to watch, and returns the conflicts that the document has, with those that were kept.
+    /// Starts to watch for conflicts in the fields of `shape`. Returns those that the document has, with the unheard
+    /// ones from the background.
     pub(super) fn watch_conflicts(&self, replica: &mut AnyReplica, shape: Shape) -> Vec<Conflict> {
         let kept = self.tracker.read(|tracker| tracker.unheard.update(|unheard| unheard.take(&shape)));
         replica.watch_conflicts_with(shape, &kept)
@@ -115,7 +121,8 @@ impl Running {
         replica.removed_around(path)
     }
 
-    /// Lets others find it, and connects it.
+    /// Enters the running document into the registry, and connects it to the server. `doc` is the application's handle,
+    /// which later calls of `open` share. It is `None` if the sender has opened the document.
     pub(super) fn register(self: &Arc<Self>, doc: Option<Weak<AnyDoc>>) {
         self.registry.state.update(|state| {
             if let Some(slot) = state.open.get_mut(&self.name) {
@@ -140,6 +147,7 @@ impl Running {
             self.tracker
                 .update(|tracker| tracker.unlink(if server.is_some() { Status::Connecting } else { Status::Offline }));
             let tracker = Arc::clone(&self.tracker);
+            // Dialling spawns a task, and the caller may be outside the runtime.
             let _runtime = self.registry.runtime.enter();
             *link = server.map(|server| {
                 let mut endpoint = server.document(&self.name).on_error(move |error| {
@@ -160,6 +168,8 @@ impl Running {
         let closed = self.node.update(Option::take).map_or(Ok(()), |(node, _link)| {
             if let Some(unheard) = self.tracker.read(|it| it.is_in_background.then(|| Arc::clone(&it.unheard))) {
                 node.core.with_replica(|replica, _| {
+                    // Only the open replica remembers the removed items around a conflict, so add them now. Ending the
+                    // watch returns the conflicts that it has held back.
                     unheard.update(|unheard| unheard.complete(|edit| replica.complete_conflict(edit)));
                     let waiting = replica.watch_conflicts(None);
                     unheard.update(|unheard| unheard.add(&waiting));
@@ -170,7 +180,8 @@ impl Running {
         Ok(closed?)
     }
 
-    /// Makes an edit, and tells the subscribers what it has changed.
+    /// Makes an edit, and tells the subscribers what it has changed. Without subscribers, the changes are not worked
+    /// out.
     pub(super) fn edit(
         &self,
         replica: &mut AnyReplica,
@@ -202,6 +213,7 @@ impl Tracker {
         }
 
         let has_come_online = link == Status::Synced && self.link != link;
+        // A failed store stays failed, whatever the link does.
         self.link = if self.link == Status::StorageFailed { self.link.max(link) } else { link };
         let status = if is_unsent && self.peer.is_some() { self.link.max(self.sending) } else { self.link };
         if (status, is_unsent) == (self.status, self.is_unsent) && !has_come_online {
@@ -215,6 +227,7 @@ impl Tracker {
             } else {
                 state.unsent.remove(&self.name);
             }
+            // The server is reachable again, so the sender need not wait with the closed documents.
             if has_come_online {
                 state.retry(|failed| failed == Status::Offline);
             }

@@ -1,4 +1,7 @@
 //! Starter content that counts once. It is cut into parts, and their writers are named, as `createSeed` does it in a page.
+//!
+//! Such content is a *seed*. Each *part* of it is written under an id that is derived from its bytes, so equal parts
+//! from different devices merge into one.
 
 use crdt_core::plain::{Op, Patch, PlainError, Planner, Shape, Snapshot, Stored, Sweep, Type, View};
 use crdt_core::{Causal, Document, Kind, Merge as _, ReplicaId, Step, Timestamp, Writer};
@@ -36,7 +39,12 @@ struct Seed<'s> {
 }
 
 impl Seed<'_> {
-    /// Fields of the root and keys of whole maps are parts, each with a writer of its own. So what two seeds share counts once.
+    /// Adds `data`, which lies at `path` and has this `shape`, to the seed. It descends through the root, through
+    /// structs that contain maps, and through a `WholeMap` of at most `room` keys. All else becomes one part. So what
+    /// two seeds share counts once.
+    ///
+    /// `around` is the state with the keys that lead to `path`. The keys of a map divide its `room` among the maps
+    /// inside them.
     fn add(
         &mut self,
         around: &Causal<Document>,
@@ -64,6 +72,7 @@ impl Seed<'_> {
                 continue;
             };
             if is_map {
+                // The key is a part by itself, so seeds with different values under it still share it.
                 let with_key =
                     self.write(around, path, &|planner| planner.push(empty, Op::Insert(step.clone().into_value())))?;
                 self.add(&with_key, &below, inner, data, room / entries.len())?;

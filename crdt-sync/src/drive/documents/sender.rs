@@ -1,4 +1,7 @@
 //! Sends the edits of closed documents. It opens them without their types.
+//!
+//! A document is *unsent* if it has edits that the server lacks. The registry lists those, each with its last failed
+//! attempt, and counts in `wakes` how often this task was asked to look again.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -32,7 +35,8 @@ pub(super) async fn run(registry: Arc<Registry>) {
         let (wakes, names) = registry.state.read(|state| (state.wakes, waiting(state, retries)));
         let is_in_vain = AtomicBool::new(false);
         let attempt = async |name: String| {
-            // A server also slows down those who try many wrong tokens.
+            // Once the server is unreachable or refuses the token, skip the rest of this round. A server also slows
+            // down those who try many wrong tokens.
             if !is_in_vain.load(Relaxed)
                 && matches!(send(&registry, name).await, Some(Status::Offline | Status::SignInAgain))
             {
@@ -41,6 +45,8 @@ pub(super) async fn run(registry: Arc<Registry>) {
         };
 
         futures_util::stream::iter(names).for_each_concurrent(AT_ONCE, &attempt).await;
+        // With nothing left, sleep until woken. Otherwise sleep until the next retry at most. Only a round that
+        // included the failed documents doubles the pause.
         let woken = registry.state.when(|state| (state.wakes != wakes).then_some(()));
         if registry.state.read(|state| waiting(state, true).is_empty()) {
             woken.await;
@@ -86,6 +92,7 @@ async fn send(registry: &Arc<Registry>, name: String) -> Option<Status> {
 
     let running = opening.await.ok()??.ok();
     let end = match &running {
+        // An attempt that takes too long ends as still syncing, and is retried later.
         Some(running) => timeout(ATTEMPT_MAX, end_of(running)).await.unwrap_or(Some(Status::Syncing))?,
         None => Status::StorageFailed,
     };

@@ -2,6 +2,8 @@
 //! server lacks.
 //!
 //! Each unsent document has a *mark* in the store's table of what is due, so that it is sent after a restart, too.
+//!
+//! A *claim* is the sole right to a document in the store. *Unheard* conflicts arose while a closed document was sent.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -91,6 +93,7 @@ impl Sent {
     /// Removes the mark. The caller holds the replica, so the mark of any later edit is written after this one has gone.
     pub(super) fn unmark(&mut self) {
         if std::mem::take(&mut self.is_marked) {
+            // This deletes the document's row among what is due. Nobody waits for the result.
             self.sqlite.delivered(self.id, MARK, Box::new(drop));
         }
     }
@@ -114,6 +117,7 @@ impl MarkingStorage {
         let (storage, sqlite) = claim.registry.store.ask(|sqlite| {
             let mut storage = DocumentStorage::lock(sqlite.clone(), id)?;
             if storage.is_none() {
+                // The store keeps the name in the field `claims`, which is unrelated to a `Claim`.
                 let metadata = WriteMetadata {
                     claims: Some(serde_json::json!({ "name": claim.name }).to_string().into()),
                     due: None,

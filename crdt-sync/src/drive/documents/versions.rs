@@ -163,6 +163,7 @@ impl<S: Schema> Versions<S> {
         self.doc.0.documents.spawn(move |documents| {
             let store = &documents.registry().store;
             let _turn = doc.0.versions.lock();
+            // The document was closed by force, as by a deletion or a logout.
             if doc.status() == super::Status::Closed {
                 return Err(NodeError::Closed.into());
             }

@@ -1,4 +1,5 @@
-//! A node's place in the log, and how it gets into the node's store.
+//! The *cursor*: a node's place in the log of a message system. It is stored, so that a restart need not read all of
+//! the log again.
 
 use std::sync::Arc;
 
@@ -32,11 +33,14 @@ impl Cursor {
 
     /// Writes the cursor after all edits that the node has now. So the store never has a cursor without its edits.
     pub(super) fn save(&self, core: &Arc<Driver>) {
+        // Queue the pending edits first. The store runs its tasks in order.
         core.flush();
         let bytes = self.encode();
         let weak = Arc::downgrade(core);
         core.disk.run(Box::new(move |store| {
             let Some(core) = weak.upgrade() else { return };
+            // After a failed write, those edits may be missing. A failure to write the cursor ends the node, like any
+            // other.
             if core.durable.read(|durable| durable.failed.is_none())
                 && let Err(error) = store.set_engine_cursor(&bytes)
             {

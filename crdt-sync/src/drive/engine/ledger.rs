@@ -2,6 +2,9 @@
 //!
 //! The ledger plays a replica that reads only the log and keeps only dots. A record counts once its causes count. What the
 //! node has beyond these dots is what it has to append.
+//!
+//! The node's *gaps* are the dots that it wants, the messages that it has missed, and the records that wait for their
+//! causes. A *request* in the log asks the other nodes to append again what its author lacks.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -105,7 +108,7 @@ impl Ledger {
         self.cursor.logged = self.cursor.logged.intersection(dots);
     }
 
-    /// The log has a request whose answer will fill all gaps of this node.
+    /// Forgets all gaps. Call it on reading a request whose answer will fill them, so that this node need not ask, too.
     pub(super) fn forget_gaps(&mut self) {
         self.wanted = DotSet::new();
         self.missed = None;

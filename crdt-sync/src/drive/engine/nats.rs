@@ -145,6 +145,8 @@ impl Nats {
         serde_json::from_slice(&answer.payload).map_err(|_| EngineError::new("the answer of JetStream is not JSON"))
     }
 
+    /// Creates the stream of a scope, after an append has got no answer. It is no error if another node was faster.
+    /// Then it notifies the readers that wait for the stream.
     async fn create(&self, client: &Client, scope: ScopeId) -> Result<(), EngineError> {
         let mut stream = json!({
             "name": format!("crdt-{scope}"),

@@ -38,6 +38,8 @@ impl Pieces {
         Self { notes: Vec::new(), bytes_max }
     }
 
+    /// Adds a piece to its note, and returns the note once it is complete and fits its hash. A repeated piece is
+    /// ignored. If the incomplete notes exceed the limits, it drops some, and the result says so.
     pub(super) fn add(&mut self, piece: &Piece<'_>) -> Joined {
         let name = (piece.note, piece.count);
         let grew = Instant::now();

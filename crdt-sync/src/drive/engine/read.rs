@@ -2,6 +2,10 @@
 //!
 //! The [`Ledger`] tracks which edits the log holds, and how far the node has read. A message has frames with records,
 //! or a piece of a [`Note`]. A note is a parcel of edits, or a request for those that some node lacks.
+//!
+//! A *parcel* is an export of the edits beyond some `base`. A *snapshot* is a parcel of the whole state that replaces
+//! the older messages. A *gap* is something in the log that the node has missed, and will request again. The node takes
+//! frames as *hints*, which it neither acknowledges nor answers.
 
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -30,6 +34,7 @@ impl Rider {
 
         let mut messages = messages.iter();
         while messages.len() > 0 {
+            // Wait while the disk is far behind.
             self.hint.room().await;
             let mut bytes = 0;
             let mut refused = 0;
@@ -42,6 +47,7 @@ impl Rider {
                         progress.ledger.advance(*number, message);
                         refused += usize::from(!self.apply_message(message, replica, progress, now));
                     }
+                    // Write all that this turn has brought as one batch.
                     replica.end_hints(now);
                 })
             });
@@ -63,7 +69,7 @@ impl Rider {
                 let records = replica.take_hint(self.hint.peer, frame, now);
                 match &records {
                     Err(error) if error.is_newer() => self.keep_unread(ledger, NEWER),
-                    // It fits its check, so it was meant as it is.
+                    // The frame's checksum is right, so it is not damaged, but of another data type.
                     Err(FrameError::Malformed(_)) => self.keep_unread(ledger, OTHER_TYPE),
                     Err(FrameError::TooLarge { limit, .. }) => self.keep_oversized(ledger, limit),
                     _ => {}
@@ -73,7 +79,7 @@ impl Rider {
             Some(Message::Piece(piece)) => match ledger.pieces.add(&piece) {
                 Joined::Whole(note) => {
                     let Some(note) = Note::read(&note) else {
-                        // It fits its hash, so it was meant as it is.
+                        // The note's hash is right, so it is not damaged, but of a newer version.
                         self.keep_unread(ledger, NEWER);
                         return false;
                     };
@@ -132,6 +138,7 @@ impl Rider {
                         }
                         ledger.parcel(&base, dots.intersection(replica.received()), &self.config);
                     }
+                    // The node lacks the parcel's base, so it has to ask for these edits.
                     Err(ParcelError::Gap) => ledger.want(&dots),
                     Err(error) => {
                         match error {

@@ -2,6 +2,10 @@
 //! lacks, requests for those that the node lacks, and snapshots that replace the older messages.
 //!
 //! The [`Ledger`] tracks which edits the log holds. All waits are multiples of the ride's *patience*.
+//!
+//! A *ride* is one node's connection to the log, and its patience is how long the log may lack an edit. A *gap* is
+//! something in the log that the node has missed. An append counts as done only when the node has *read it back* from
+//! the log. Long notes are cut into *pieces*.
 
 use std::time::{Duration, Instant};
 
@@ -50,7 +54,8 @@ impl Repair {
         }
     }
 
-    /// The node has read the whole note with this hash.
+    /// Records that the node has read the whole note with this hash. If that is its own last note, the append has
+    /// worked: the backoff ends, and after a snapshot the older messages may be deleted.
     pub(super) fn read_back(&mut self, note: u128) {
         if let Some((_, replaces)) = self.awaited.take_if(|(own, _)| *own == note) {
             self.attempts = 0;
@@ -98,6 +103,7 @@ impl Rider {
             self.report.count(Count::Snapshots, 1);
         }
 
+        // The author of an incomplete note has stopped, so its content is a gap.
         if ledger.pieces.expire(PIECE_WITHIN * patience) {
             ledger.miss(ledger.cursor.number);
         }
@@ -109,6 +115,7 @@ impl Rider {
         if gives_way || repair.is_pausing(patience) {
             return Ok(());
         }
+        // The last append found the log full. Delete it only if this node could read all of it.
         if std::mem::take(&mut repair.is_full) && ledger.has_read_all() && self.refill(ledger, repair).await? {
             return Ok(());
         }
@@ -125,6 +132,7 @@ impl Rider {
             self.append_note(Ok(Note::Request(has).write()), 0, repair).await?;
             self.report.count(Count::Requests, 1);
         } else if ledger.is_settled() && self.is_long(cursor) {
+            // A deliberate fault for tests: the log is deleted before its snapshot is there.
             if faulty!(self.config, ParcelNotLast) {
                 in_time(self.engine.trim(self.report.scope, cursor.number)).await?;
             }
@@ -142,7 +150,7 @@ impl Rider {
         if snapshot.len() as u64 >= ledger.cursor.log_bytes {
             return Ok(false);
         }
-        // A call that fails may have deleted the log, too.
+        // Count nothing as logged from here on, as a call that fails may have deleted the log, too.
         ledger.request(&DotSet::new());
         self.report.read(&ledger.cursor.logged, true);
         in_time(self.engine.trim(self.report.scope, through)).await?;
@@ -179,7 +187,11 @@ impl Rider {
         Ok(note)
     }
 
-    /// A note that could not be made counts as an attempt, too.
+    /// Appends a note in pieces, and records the attempt for the backoff. `replaces` is the last message that a
+    /// snapshot makes needless, and 0 for other notes. It remembers the note's hash, to recognise it when it is read
+    /// back.
+    ///
+    /// `note` may be the error of making it, so that a failed export counts as an attempt, too.
     async fn append_note(
         &self,
         note: Result<Vec<u8>, EngineError>,

@@ -3,6 +3,9 @@
 //!
 //! The [`Cursor`] is the node's place in the log. The [`Ledger`] tracks which edits the log holds. A long *note*, such
 //! as a snapshot, arrives in *pieces*.
+//!
+//! To *repair* the log is to append what it lacks, as a *parcel* of edits, or to request what the node lacks. The
+//! ride's *patience* is how long the log may lack an edit. `hint` is the node's link to the log.
 
 use std::time::{Duration, Instant};
 
@@ -75,7 +78,8 @@ impl Rider {
         self.report.disconnected();
     }
 
-    /// Appends the frames that have gathered during the last append. It drops those that fail: a parcel will carry their edits.
+    /// Appends the node's outgoing frames to the log, until its link ends. Frames that have gathered during one append
+    /// share the next. It drops those that fail: a later repair will carry their edits.
     async fn publish(&self) {
         while let Some(first) = self.hint.next().await {
             let room = self.room();
@@ -124,7 +128,9 @@ impl Rider {
                 }
                 Err(error) => {
                     self.report.failed(error);
+                    // Keep the status up to date on how long the log has lacked edits, also while the engine is down.
                     self.compare(&mut progress);
+                    // `Ok` chooses the ordinary backoff, as an error of the engine is no refusal by a peer.
                     sleep(backoff.ended(&Ok(()))).await;
                 }
             }
@@ -168,11 +174,14 @@ impl Rider {
 
                 self.read(messages, progress).await?;
                 if let Err(reason) = progress.charge_pieces().await {
-                    // To wait longer with the pieces could block other documents for ever. No stored cursor lies within a note.
+                    // Drop the pieces and go back to the stored cursor, which never lies within a note. To wait longer
+                    // with them could block other documents for ever.
                     *progress = self.start_at(Cursor::load(&self.hint.core).await);
                     return Err(EngineError::without_memory(reason));
                 }
 
+                // A restarted node holds back its new edits until it has read the log, which may have edits that its
+                // store has lost.
                 if page.is_end && !is_at_end {
                     self.hint.core.ask(|replica, _, _| replica.log_read(self.hint.peer)).map_err(EngineError::new)?;
                 }
@@ -189,6 +198,7 @@ impl Rider {
             if is_at_end && Instant::now() >= repair_at {
                 let began = Instant::now();
                 self.repair(progress).await.unwrap_or_else(|error| self.report.failed(error));
+                // The time of a repair does not count as silence of the engine.
                 heard += began.elapsed();
                 repair_at = self.next_repair();
             }

@@ -1,4 +1,7 @@
 //! The bytes of the messages in a log; see "Logs of engines" in `PROTOCOL.md`.
+//!
+//! A message has either frames with edits, or one *piece* of a *note*. A note is a parcel of edits or a request for
+//! some, and may be too long for one message.
 
 use crdt_core::{Canonical as _, DotSet};
 use xxhash_rust::xxh3::xxh3_128;
@@ -34,6 +37,7 @@ pub(super) enum Note<'b> {
 }
 
 impl<'b> Message<'b> {
+    /// Parses a message, whose first two bytes are its version and its kind. Returns `None` if it is damaged.
     pub(super) fn read(bytes: &'b [u8]) -> Option<Self> {
         let mut from = Reader(bytes);
         match from.take()? {
@@ -50,7 +54,8 @@ impl<'b> Message<'b> {
                 let count = u32::from_be_bytes(from.take()?);
                 (index < count).then_some(Self::Piece(Piece { note, index, count, bytes: from.0 }))
             }
-            // No check covers this byte. So versions leave out the numbers that one turned bit makes of 1.
+            // No checksum covers the version. So future versions skip the numbers that differ from 1 in a single bit,
+            // and such a number counts as damage.
             [version @ 2..16, _] if (version ^ VERSION).count_ones() > 1 => Some(Self::Newer),
             _ => None,
         }
@@ -101,7 +106,8 @@ pub(super) fn pack(frames: &[Vec<u8>], room: usize) -> Vec<Vec<u8>> {
     messages
 }
 
-/// Cuts a note into messages.
+/// Cuts a note into messages with at most `room` bytes of it each. Each piece has the note's hash, its own index and
+/// the count of pieces, so that a reader can reassemble and verify the note.
 pub(super) fn cut(note: &[u8], room: usize) -> Vec<Vec<u8>> {
     let hash = xxh3_128(note).to_be_bytes();
     let count = length(note.len().div_ceil(room));

@@ -45,8 +45,10 @@ impl Backoff {
         self.attempt = Instant::now();
     }
 
-    /// It ended like this. The wait before the next one, with jitter: peers that lost one server at once do not come back
-    /// at once.
+    /// Returns how long to wait after an attempt that has ended with this result, and doubles the wait for the next
+    /// time. The refusal in an error, if there is one, sets the shortest and the longest wait.
+    ///
+    /// The wait has jitter, so that peers that lost one server at once do not come back at once.
     pub(crate) fn ended(&mut self, ended: &io::Result<()>) -> Duration {
         let refusal = ended.as_ref().err().and_then(io::Error::get_ref).and_then(|error| error.downcast_ref());
         let jitter = f64::from(u16::from_le_bytes(random())) / f64::from(u16::MAX) / 2.0;
@@ -66,6 +68,7 @@ impl Backoff {
                 if self.attempt.elapsed() >= GOOD_AFTER {
                     self.next = SHORTEST;
                 }
+                // A server's limit, as on connections from one address, shows only in the text of the error.
                 let is_limited = ended.as_ref().is_err_and(|error| error.to_string().contains("too many"));
                 if is_limited { LIMITED_LONGEST } else { LONGEST }
             }

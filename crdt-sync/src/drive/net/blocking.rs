@@ -101,11 +101,13 @@ fn stopped_never() -> &'static AtomicBool {
     &NEVER
 }
 
-/// Runs one link until it ends.
+/// Runs one link until it ends or `stopped` is set. This thread reads, and a second one writes. Returns why it has
+/// ended, which decides the backoff. If the node takes no further link, it returns `Ok` at once.
 fn run(core: &Driver, stream: &TcpStream, stopped: &AtomicBool) -> io::Result<()> {
     stream.set_nodelay(true)?;
     stream.set_write_timeout(Some(WRITE_WITHIN))?;
     let Some((peer, link)) = core.link_up(|_, _, _| ()) else { return Ok(()) };
+    // Nothing is sent on this channel. Dropping `reading` tells the writer that the reader has ended.
     let (reading, read) = mpsc::channel::<()>();
     thread::scope(|scope| {
         let link = &link;
@@ -117,7 +119,8 @@ fn run(core: &Driver, stream: &TcpStream, stopped: &AtomicBool) -> io::Result<()
                 core.sent(peer);
             }
             if link.refusal().is_some_and(Refusal::is_told) && stream.shutdown(Shutdown::Write).is_ok() {
-                // What the peer still says is read: one that can't write any more may never read why.
+                // After a refusal, keep reading for a moment. A peer whose writes fail may never read why it was
+                // refused.
                 let _ = read.recv_timeout(FAREWELL_WITHIN);
             }
             // The reader below is woken by this.
@@ -125,7 +128,7 @@ fn run(core: &Driver, stream: &TcpStream, stopped: &AtomicBool) -> io::Result<()
         });
 
         let ended = read_frames(stream, core, stopped, |frame| {
-            // A refused frame is a strike against the peer; the machine closes the link when there are too many.
+            // The replica counts the frames that it refuses, and closes the link when there are too many.
             let _ = core.receive(peer, frame);
         });
         drop(reading);
@@ -138,6 +141,8 @@ fn write_frame(mut stream: &TcpStream, frame: &[u8]) -> io::Result<()> {
     stream.write_all(&[&head(frame.len()), frame].concat())
 }
 
+/// Reads frames, each behind a head with its length, and passes them to `take`, until the stream fails or `stopped` is
+/// set. The first frame must come within `GREETING_WITHIN`. It pauses while the node's disk is far behind.
 fn read_frames(stream: &TcpStream, core: &Driver, stopped: &AtomicBool, mut take: impl FnMut(&[u8])) -> io::Result<()> {
     let mut greeting = Some(std::time::Instant::now() + GREETING_WITHIN);
     // A short wait at a time, so that the service can be stopped.
@@ -148,7 +153,8 @@ fn read_frames(stream: &TcpStream, core: &Driver, stopped: &AtomicBool, mut take
         let mut head = [0; HEAD_BYTES];
         fill(stream, &mut head, stopped, greeting)?;
 
-        // Checked before a byte of the frame is buffered.
+        // Validate the length before a byte of the frame is buffered. For a bad one, pass on an empty frame, which the
+        // replica refuses as damaged.
         let Some(place) = place(head, core.limits.frame_bytes_max) else {
             take(&[]);
             return Err(io::ErrorKind::InvalidData.into());

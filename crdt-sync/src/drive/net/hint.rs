@@ -119,6 +119,7 @@ impl AnyHint {
     fn receive<'a>(&'a self, frame: &'a [u8]) -> Later<'a, Result<(), FrameError>> {
         Later::new(async move {
             self.room().await;
+            // `end_hints` hands what the frame has brought to the store.
             let taken = self
                 .core
                 .ask(|replica, _, now| replica.take_hint(self.peer, frame, now).map(|_| replica.end_hints(now)));
@@ -126,8 +127,8 @@ impl AnyHint {
         })
     }
 
-    /// Reports a frame as sent, and returns it only if it pushes records. Presence, for example, is for links with one
-    /// peer.
+    /// Reports a frame as sent, so that the replica knows the link's backlog. Returns it only if it pushes records,
+    /// which its second byte tells. Other frames, such as presence, are for links with one peer.
     fn filter_outgoing(&self, frame: Vec<u8>) -> Option<Vec<u8>> {
         self.core.sent(self.peer);
         (frame.get(1) == Some(&PUSH)).then_some(frame)

@@ -2,6 +2,9 @@
 //! `foca`, and does no I/O.
 //!
 //! Bytes and times come in as arguments; bytes to send, changes and the next deadline go out.
+//!
+//! A member that misses a probe is *suspected* for a while, and then declared down. The view holds at most
+//! `members_max` members, up or down, so that peers cannot make it grow without limit.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
@@ -217,6 +220,7 @@ impl Swim {
             let Some(oldest) = self.down.front().copied().filter(|_| is_up) else { return false };
             self.down.pop_front();
             let before = self.foca.iter_membership_state().len();
+            // Fire the timer that `drain` has held back. It removes nothing if the member has come back since.
             let _ = self.foca.handle_timer(Timer::RemoveDown(oldest), &mut self.outcome);
             if self.foca.iter_membership_state().len() < before {
                 known.remove(&oldest.addr);
@@ -231,14 +235,15 @@ impl Swim {
         self.timers.first_key_value().map(|((due, _), _)| *due)
     }
 
-    /// Does what is due.
+    /// Runs foca's timers that are due: probes, the ends of suspicions, and gossip. A late timer, or silence from all
+    /// members, suggests that this node is the slow one, and stretches the time of suspicion.
     pub(super) fn timeout(&mut self, now: Steady) {
         while let Some(first) = self.timers.first_entry().filter(|first| first.key().0 <= now) {
             let ((due, _), timer) = first.remove_entry();
             let late = now - due > self.config.probe_rtt;
             let alone = self.foca.num_members() > 1 && now - self.heard > 2 * self.config.probe_period;
             self.adjust_strain(late || alone);
-            // An unfinished probe was cut short by a clock that was late.
+            // foca returns an error if a late clock has cut a probe short. That needs no handling.
             let _ = self.foca.handle_timer(timer, &mut self.outcome);
             self.drain(now);
         }
@@ -265,8 +270,8 @@ impl Swim {
         }
     }
 
-    /// Says farewell to every member; nothing else may follow. foca would tell only three, and the others could not tell
-    /// that from a failure.
+    /// Queues a farewell for every member: a gossip message that lists this one as down. Nothing else may follow. foca
+    /// would tell only three members, and to the others the leave would look like a failure.
     pub(super) fn leave(&mut self) {
         let src = *self.foca.identity();
         for member in self.foca.iter_members() {

@@ -79,6 +79,7 @@ pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener, security: Security
     keep_listening(node.core.driver(), listener, security)
 }
 
+/// Spawns the task that accepts connections and runs a link on each. It is the part of `listen` that is not generic.
 fn keep_listening(core: Arc<Driver>, listener: TcpListener, security: Security) -> Service {
     Service::spawn(accept(listener, sockets_max(&core.limits), move |stream| {
         let core = Arc::clone(&core);
@@ -278,7 +279,8 @@ impl Throttle for () {
 }
 
 /// Runs one link until it ends, over anything that carries frames. It adds the link to the node, reads and writes at
-/// the same time, and removes the link when either fails or the node cuts it.
+/// the same time, and removes the link when either fails or the node cuts it. `throttle` limits the rate of incoming
+/// frames. Returns `Ok` at once if the node takes no further link.
 pub(crate) async fn run<T: Throttle>(
     core: &Arc<Driver>,
     mut incoming: impl Stream<Item = io::Result<Bytes>> + Unpin,
@@ -286,6 +288,7 @@ pub(crate) async fn run<T: Throttle>(
     prepare: Prepare,
     throttle: &T,
 ) -> io::Result<()> {
+    // A relay may have dropped an idle document's data from memory. Load it, and keep it until the link is added.
     #[cfg(feature = "relay")]
     let awake = core.wake_for_link().await;
     let up = core.call(|core| core.link_up(prepare).map(|(peer, link)| (Up { core: Arc::clone(core), peer }, link)));
@@ -307,12 +310,15 @@ pub(crate) async fn run<T: Throttle>(
             let permit = throttle.admit(&frame, records_received.saturating_sub(records_charged)).await;
             let began = Instant::now();
             let is_cheap = throttle.is_cheap(&frame);
+            // For a short edit, the store's answer also comes back to this runtime, so that no worker has to wake.
             if is_cheap && frame.get(1) == Some(&PUSH) {
                 core.expect_answer_here();
             }
 
+            // Cheap frames, and short acknowledgements or presence, run on this thread if the node is idle. A worker
+            // takes all others.
             let taken = core.call_or_run(is_cheap || is_notice(&frame), move |core| {
-                // A refused frame is a strike against the peer; the machine closes the link when there are too many.
+                // The replica counts the frames that it refuses, and closes the link when there are too many.
                 let _ = core.receive(peer, &frame);
                 #[cfg(feature = "relay")]
                 core.keep_while_deferred(T::into_turn(permit));
@@ -321,8 +327,9 @@ pub(crate) async fn run<T: Throttle>(
                 core.records_from(peer)
             });
 
+            // Let other tasks run if this link has had its share of time.
             turn.end_frame(began).await;
-            // tokio would end the turn after a fixed number of operations.
+            // tokio would otherwise make this task yield after a fixed number of operations.
             next = unconstrained(incoming.next()).await;
 
             // By now the worker is mostly done, and need not wake this task.

@@ -38,7 +38,8 @@ impl Denials {
         })
     }
 
-    /// Waits for the work, unless the server denies its subject or its answer.
+    /// Waits for `work`, a request on `subject`. Fails at once if the server complains that the user may not use that
+    /// subject, or may not subscribe to answers. Otherwise the request would only time out, without a reason.
     pub(super) async fn guard<T>(&self, subject: &str, work: impl Future<Output = T>) -> Result<T, EngineError> {
         let mut each = self.each.subscribe();
         let mut of_inbox = self.of_inbox.subscribe();

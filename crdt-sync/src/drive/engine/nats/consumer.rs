@@ -1,4 +1,7 @@
 //! Reads a stream with the pull consumer of `async-nats`. The server sends only what was asked for, so a slow node needs no more memory.
+//!
+//! A *batch* is what one request to the server brings. A *page* is what has arrived when the reader of the log asks for
+//! more. A *ride* is the task that reads those pages for a node.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -20,10 +23,16 @@ use crate::drive::engine::{EngineError, Page, Pages};
 use crate::drive::net::buffers::Buffered;
 use crate::types::ScopeId;
 
+/// Returns the pages of a scope's log from the message `from` on, until the first error.
+///
+/// While the stream does not exist, it yields empty pages that mark the end of the log. It tries again when a writer
+/// announces the stream, or after `PULL_FOR`. The first page of an existing stream is empty, too, and only says whether
+/// messages follow.
 pub(super) fn pages(nats: &Nats, scope: ScopeId, from: u64) -> Pages<'_> {
     Box::pin(stream::try_unfold(Stage::New, move |stage| async move {
         let client = nats.client().await?;
         let created = match stage {
+            // Subscribe before looking for the stream, so that no announcement is missed in between.
             Stage::New => client.subscribe(format!("crdt.{scope}.created")).await.map_err(EngineError::new)?,
             Stage::NoStream(mut created) => {
                 let _ = timeout(PULL_FOR, created.next()).await;
@@ -122,12 +131,13 @@ impl Reader {
         if pulled.is_empty() {
             self.batch = None;
             if is_new {
-                // Whatever was left has been deleted.
+                // A new batch has brought nothing, so the messages that were left have been deleted.
                 self.left = 0;
             }
         }
 
-        // Otherwise a batch that is refused for lack of memory would bring no progress.
+        // Return the messages before an error now, and the error with the next call. Otherwise a batch that is refused
+        // for lack of memory would bring no progress.
         self.failure = pulled.pop_if(|last| last.is_err()).and_then(Result::err);
         if pulled.is_empty() {
             self.failure.take().map_or(Ok(()), Err)?;
@@ -191,7 +201,7 @@ async fn pull_batch(
                     .map_err(EngineError::without_memory)?;
                 drop(to.send(Ok(message)));
             }
-            // The next request would end in the same way.
+            // Even the first message is too large, so the next request would end in the same way.
             Err(why) if why.contains("Exceeds MaxBytes") && is_empty => {
                 return Err(EngineError::new("the stream has a foreign message of more than 4 MiB: delete it"));
             }
@@ -201,6 +211,7 @@ async fn pull_batch(
         is_empty = false;
     }
 
+    // The library ends an overdue batch without an error, so only the time shows that the server was silent.
     if start.elapsed() < PULL_FOR + GRACE {
         Ok(())
     } else {

@@ -10,7 +10,8 @@ use tokio_postgres::{Client, Config, Connection, Socket};
 
 use super::explain;
 
-/// With `prefer`, it tries again without TLS if the handshake fails, or if the server takes no TLS from this user.
+/// Connects to one host. With `prefer`, it tries again without TLS if the handshake fails, or if the server takes no
+/// TLS from this user. It warns once if `prefer` has led to a connection that is not encrypted.
 pub(super) async fn connect<T: MakeTlsConnect<Socket> + Clone>(
     mut config: Config,
     tls: T,

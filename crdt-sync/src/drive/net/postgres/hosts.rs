@@ -44,7 +44,11 @@ impl Hosts {
         Self { each, first: 0 }
     }
 
-    /// A frozen host accepts the socket, and the library's timeout ends there. So this times the whole handshake.
+    /// Tries `open` on each host in turn, and returns the first session, or else the errors of all. It begins with the
+    /// host that worked last.
+    ///
+    /// A frozen host accepts the socket, and the library's timeout ends there. So with several hosts, this limits the
+    /// time of the whole handshake.
     pub(crate) async fn connect<F>(&mut self, open: impl Fn(Config) -> F) -> Result<Session, String>
     where
         F: Future<Output = Result<Session, String>>,
@@ -52,7 +56,7 @@ impl Hosts {
         let first = self.first;
         let count = self.each.len();
         let mut reasons = Vec::new();
-        // The caller may give up before the second host has had its time.
+        // The caller may give up before the second host has had its time. Then the next call begins with that one.
         self.first = (first + 1) % count;
 
         for at in (first..count).chain(0..first) {
@@ -61,7 +65,8 @@ impl Hosts {
                 host.get_connect_timeout().filter(|_| count > 1).map_or(Duration::MAX, |set| HANDSHAKE_MIN.max(*set));
             let opening = open(host.clone());
 
-            // One name may have several addresses, of which the first is frozen.
+            // One name may have several addresses, of which the first is frozen. So later attempts try them in random
+            // order.
             host.load_balance_hosts(LoadBalanceHosts::Random);
             match timeout(within, opening).await {
                 Ok(Ok(session)) => {

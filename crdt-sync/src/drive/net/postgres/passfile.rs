@@ -12,7 +12,8 @@ pub(super) fn find(file: &str, wanted: [&str; 4]) -> Option<String> {
     })
 }
 
-/// Returns a field without its backslashes, and what follows its colon.
+/// Splits off the first field of a line, in which a backslash escapes the next character. Returns the unescaped field,
+/// and what follows its colon if it has one.
 fn first_field(line: &str) -> (String, Option<&str>) {
     let mut field = String::new();
     let mut letters = line.chars();

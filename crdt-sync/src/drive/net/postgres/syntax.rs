@@ -8,7 +8,8 @@ pub(super) type Setting = (String, Vec<u8>);
 /// Errors never quote the address, which may hold a password.
 const FORM: &str = "the address must be a postgresql:// URL, or a list such as host=db password='a b'";
 
-/// Returns the settings in the order in which they override each other.
+/// Parses a connection string of either form. Returns its settings in order, so that a later one can override an
+/// earlier one.
 pub(super) fn parse(address: &str) -> Result<Vec<Setting>, &'static str> {
     let url = address.strip_prefix("postgresql://").or(address.strip_prefix("postgres://"));
     url.map_or_else(|| of_list(address), of_url).ok_or(FORM)
@@ -48,10 +49,13 @@ fn split_login(url: &str) -> (&str, &str) {
     let Some((place, path)) = login.split_once('/') else { return (login, rest) };
     let is_port = |port: &str| port.bytes().all(|byte| byte.is_ascii_digit());
     let are_hosts = split_hosts(place).is_some_and(|hosts| hosts.iter().all(|(_, port)| is_port(port)));
+    // There is no login if the text before the slash can't be `user:password`, or if it is a list of hosts and the `@`
+    // lies in the query.
     if !place.contains(':') || are_hosts && path.contains('?') { ("", url) } else { (login, rest) }
 }
 
-/// Splits `a:1,[::1]:2` into hosts with their ports.
+/// Splits `a:1,[::1]:2` into hosts with their ports. A missing port is empty. Returns `None` if the brackets of an IPv6
+/// address are malformed.
 fn split_hosts(hosts: &str) -> Option<Vec<(&str, &str)>> {
     let split = |host| match str::strip_prefix(host, '[') {
         None => Some(host.split_once(':').unwrap_or((host, ""))),

@@ -77,7 +77,8 @@ impl Tls {
         self.authority.is_some() || self.certificate.is_some() || self.key.is_some()
     }
 
-    /// Returns whether it has options that only the built-in connector can carry out.
+    /// Returns whether it has options that only the built-in connector can carry out. Such an address is refused with
+    /// an application's own connector, which would ignore them.
     pub(crate) fn restricts_handshake(&self) -> bool {
         self.withholds_certificate || self.withholds_name || self.forbids_1_2 || self.forbids_1_3
     }

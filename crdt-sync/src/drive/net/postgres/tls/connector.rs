@@ -28,6 +28,8 @@ impl Tls {
             (Some("system"), _) | (None, Mode::VerifyCa | Mode::VerifyFull) => {
                 builder.with_root_certificates(trust::system_roots()?)
             }
+            // libpq's rules apply: the chain is checked if there is a file of authorities, and the name only with
+            // `verify-full`.
             (file, mode) => builder.dangerous().with_custom_certificate_verifier(Arc::new(Verifier {
                 roots: file.map(|file| trust::roots(&read(file)?)).transpose()?,
                 checks_name: mode == Mode::VerifyFull,

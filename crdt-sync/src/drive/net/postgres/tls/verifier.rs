@@ -44,6 +44,7 @@ impl Verifier {
         let known = self.algorithms.all;
         for below in 0..=INTERMEDIATES_MAX {
             check_usable(current, now)?;
+            // This code can't enforce name constraints, so a root that has some does not count.
             let is_root = |root: &TrustAnchor<'_>| {
                 root.name_constraints.is_none()
                     && current.is_signed_by(&root.subject, &root.subject_public_key_info, known)
@@ -79,8 +80,10 @@ fn check_usable(certificate: &Certificate<'_>, now: UnixTime) -> Result<(), Cert
 }
 
 /// Checks that the server's certificate names the host, exactly or by a wildcard for its first label. The common name
-/// counts only without an alternative name of the host's kind. webpki applies name constraints neither to it, nor to an
-/// address among the DNS names. So neither counts where an authority has such constraints.
+/// counts only if the certificate has no alternative name of the host's kind, DNS or IP.
+///
+/// `is_constrained` says that an authority may have name constraints. webpki applies those neither to the common name,
+/// nor to an IP address that is listed as a DNS name. So neither counts then.
 fn check_name(server: &Certificate<'_>, host: &ServerName<'_>, is_constrained: bool) -> Result<(), CertificateError> {
     let text = host.to_str();
     let address = text.parse().ok().map(|address: IpAddr| match address {

@@ -2,6 +2,9 @@
 //!
 //! The [`Table`] makes all decisions without I/O. *Seeds* are the host names at which the node looks for the first
 //! members.
+//!
+//! A *group* is the nodes that have found each other in this way. At the start, a node *searches* for members, and does
+//! not count as caught up until that has ended.
 
 use std::cell::Cell;
 use std::io;
@@ -108,10 +111,12 @@ impl Group {
     /// Returns the application's handle.
     pub(super) fn start(core: Arc<Driver>, mut membership: Membership, security: Security) -> Members {
         let queue = Inputs::default();
+        // A node has only one observer of each type, so remove that of an earlier group.
         core.dismiss::<Listener>();
         // The task finds out by itself that a node is closed.
         let _ = core.observe(Listener(Arc::downgrade(&queue.0)));
         core.with_replica(|replica, now| {
+            // All members link to each other, so push edits only to a few neighbours, which forward them.
             replica.bound_links();
             replica.set_searching(true, now);
         });
@@ -186,6 +191,7 @@ impl Group {
                     self.notify_replica(event);
                     let _ = self.events.send(event);
                 }
+                // No member was found, so there is nobody to catch up with.
                 Action::EndSearch { is_first: true } => self.core.with_replica(|replica, now| replica.note_first(now)),
                 Action::EndSearch { .. } => self.core.with_replica(|replica, now| replica.set_searching(false, now)),
                 Action::RetireSilent { delay } => self.retire_silent(delay),
@@ -272,5 +278,6 @@ async fn dial(core: Arc<Driver>, security: Security, addr: SocketAddr, queue: In
     };
     let ended = link.await;
     crate::drive::net::trace_link(&addr, &ended);
+    // A fresh backoff gives the least wait for this kind of end, which is long after a refusal.
     queue.push(Input::DialEnded(addr, Backoff::new().ended(&ended)));
 }
