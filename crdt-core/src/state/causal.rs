@@ -332,7 +332,9 @@ impl<S: DotStore> Causal<S> {
         }
     }
 
-    /// Lists the entries that merging a delta would add and remove, each ascending by dot.
+    /// Lists the entries that merging a delta would add and remove, each ascending by dot. An entry that outranks the
+    /// live one under its dot counts as added, and that one as removed. Call it before the merge, which drops the
+    /// removed entries.
     fn effect_of(&self, delta: &Delta<S>) -> Effect<S> {
         let mut effect = Effect { added: Vec::new(), removed: Vec::new() };
         let [fresh, known] = delta.entries.by_seen(&self.seen);
@@ -448,7 +450,9 @@ impl<S: DotStore> Causal<S> {
         self.merge_dots(&gone, &delta.own, &delta.retired) | grew
     }
 
-    /// Merges the entries of a delta that has many.
+    /// Merges the entries of a delta that keeps them in a store, `theirs`: copies those with unseen dots, and those
+    /// that outrank the live entry of their dot. Returns whether any entry was added or replaced. The caller then
+    /// removes the retired entries and updates the seen dots.
     #[inline(never)]
     fn merge_many(&mut self, delta: &Delta<S>, theirs: &Indexed<S>) -> bool {
         let replaced = self.outranked(delta, &self.known_in(delta));

@@ -185,8 +185,12 @@ impl<S: DotStore> Delta<S> {
         grew
     }
 
-    /// Copies the entries of another delta whose dots are unknown here. Returns whether an entry here gave way to a
-    /// different one under the same dot.
+    /// Does the adding part of `join`: copies the entries of another delta whose dots this one neither creates nor
+    /// retires. If both have different entries under one dot, because two replicas wrote under one id, it keeps the one
+    /// that a merge of states would keep.
+    ///
+    /// Returns whether that has replaced an entry here. New entries need no such flag, as `join` notices their new
+    /// dots.
     fn take_in(&mut self, other: &Self) -> bool {
         let seed = self.own.seed();
         if self.own.is_disjoint(&other.own) && self.retired.is_disjoint(&other.own) {
@@ -194,6 +198,7 @@ impl<S: DotStore> Delta<S> {
             return false;
         }
 
+        // Only the dots that both deltas know need a comparison, and their entries must not be copied.
         let mut known = other.own.intersection(&self.own);
         known.union_with(&other.own.intersection(&self.retired));
         let replaced = outranked(&other.entries.among(&known), &|dot| self.entries.get(dot), &other.entries);

@@ -2,6 +2,12 @@
 //!
 //! A cursor stands at one store inside the state. It *lifts* each entry that it writes into one of the store above, by
 //! adding its key, until the entry reaches the [`Transaction`] at the root. To *retire* a dot is to remove its entry.
+//!
+//! A *scope* is one link of that chain, and the *ledger* has the operations on the whole edit, which need no path. The
+//! *voters* are the servers that order commits; a set at the root lists them, and no cursor may remove its entries.
+//!
+//! A value is *unfit* if another program wrote it into a field whose Rust type cannot hold it. The struct around the
+//! field keeps such values; see `unfit.rs`. The build for browsers, `crdt_small`, has no typed structs.
 
 pub(crate) mod checkpoint;
 pub(crate) mod draft;
@@ -48,7 +54,8 @@ pub(crate) enum Reach<'a, S: DotStore> {
 }
 
 impl<'a, S: DotStore> Edit<'a, S> {
-    /// Turns the cursor into one for the only part of this store, which has the same entries.
+    /// Turns the cursor of a wrapper, such as `Red`, into one for the store inside it, which `get` returns. Both have
+    /// the same entries, so none is lifted.
     pub(crate) fn into_only<F: DotStore<Entry = S::Entry>>(self, get: for<'s> fn(&'s S) -> &'s F) -> Edit<'a, F> {
         Edit { reach: Reach::Inside(Box::new(Only { whole: self, get })) }
     }
@@ -74,7 +81,8 @@ impl<'a, S: DotStore> Edit<'a, S> {
         self.scope().store()
     }
 
-    /// The whole state. Only the cursor that an edit passes to its closure has that.
+    /// Returns the whole store with its index of live dots, for edits that find entries by dot, such as a restore or an
+    /// erasure. Panics unless this is the root cursor.
     pub(crate) fn held(&self) -> &Indexed<S> {
         self.scope().whole().expect("call this on the root cursor of the edit, not on a nested one")
     }
@@ -101,8 +109,8 @@ impl<'a, S: DotStore> Edit<'a, S> {
         self.retire_here(dot);
     }
 
-    /// Like [`retire`](Self::retire), for a dot that a data type has found in its own entries. It saves the look at the
-    /// voters.
+    /// Removes the entry of a dot without checking whether it belongs to the voters. Data types use it for dots that
+    /// they have found in their own entries, as the check lists all voters.
     pub(crate) fn retire_here(&mut self, dot: Dot) {
         self.scope_mut().retire(dot);
     }
@@ -118,7 +126,8 @@ impl<'a, S: DotStore> Edit<'a, S> {
         self.scope_mut().ledger().retire_overwritten(dot);
     }
 
-    /// Whether this edit is part of one agreed order.
+    /// Returns whether this edit is a commit, which the replicas make in one agreed order. Only such an edit may change
+    /// `Red` data or reclaim the rights of a counter.
     pub(crate) fn is_in_order(&mut self) -> bool {
         self.scope_mut().ledger().is_in_order()
     }
@@ -141,7 +150,11 @@ impl<'a, S: DotStore> Edit<'a, S> {
         dots.iter().filter(|run| !kept.contains(run.first())).map(|run| self.retire_runs(&[*run])).sum()
     }
 
-    /// Removes the values that do not fit this place, or the one a step below it: all, or those that a write there replaces.
+    /// Removes the unfit values at this place, or one step below it if `step` returns one. A removal or a write calls
+    /// this, as it cannot find those values in its own store.
+    ///
+    /// With `overwrites`, only those go that a write to this store replaces. Otherwise all go, at any depth. The root
+    /// cursor has no struct around it, and does nothing.
     #[inline]
     #[cfg_attr(crdt_small, allow(unused_variables, reason = "a page has no typed structs"))]
     pub(crate) fn retire_unfit(&mut self, step: impl Fn() -> Option<crate::Step>, overwrites: bool) {
@@ -154,8 +167,8 @@ impl<'a, S: DotStore> Edit<'a, S> {
         }
     }
 
-    /// Removes the values that do not fit this map, under the keys that `is_meant` accepts. It looks at all of this
-    /// map, for a caller who has only borrowed its key.
+    /// Removes the unfit values under the keys of this map that `is_meant` accepts. It tests all unfit values of the
+    /// map, for a caller that has only a borrowed key and so cannot build the step to it.
     #[inline]
     #[cfg_attr(crdt_small, allow(unused_variables, reason = "a page has no typed structs"))]
     pub(crate) fn retire_unfit_under(&mut self, is_meant: &dyn Fn(&crate::Step) -> bool) {
@@ -177,18 +190,21 @@ impl<'a, S: DotStore> Edit<'a, S> {
         }
     }
 
-    /// Removes entries that no reader sees. No undo puts them back.
+    /// Removes entries that no reader sees, such as edits inside a removed item. An undo history does not record this
+    /// removal, so no undo puts them back.
     pub(crate) fn retire_hidden(&mut self, dots: DotRun) {
         self.scope_mut().ledger().retire_hidden(dots);
     }
 
-    /// The first dot that the next entry will get if it takes `len` of them. None if the writer has used all of its dots,
-    /// or if the edit was refused.
+    /// Returns the first dot that the next entry will get if it takes `len` of them, without taking any. An entry that
+    /// contains its own id needs that in advance. Returns `None` if the writer has too few dots left, or if the edit
+    /// was refused.
     pub(crate) fn next_dot(&mut self, len: u64) -> Option<Dot> {
         self.scope_mut().ledger().next_dot(len)
     }
 
-    /// Whether the state had seen a dot before this edit.
+    /// Returns whether the state had seen a dot before this edit. That tells an entry that was removed from one that
+    /// has not arrived yet.
     pub(crate) fn has_seen(&mut self, dot: Dot) -> bool {
         self.scope_mut().ledger().has_seen(dot)
     }
@@ -225,7 +241,7 @@ pub(crate) fn dots_of<S: DotStore>(store: &S) -> SmallVec<[DotRun; 4]> {
     dots
 }
 
-/// Returns the dots in the field `$voters` of a store, if that is a record.
+/// Returns the dots in the field `$voters` of a store, if that is a record. Removals must spare them.
 fn dots_of_voters<S: DotStore>(store: &S) -> DotSet {
     let mut dots = DotSet::new();
     let fields = store.untyped().filter(|fields| !fields.is_empty());

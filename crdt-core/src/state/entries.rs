@@ -133,7 +133,8 @@ impl<S: DotStore> Entries<S> {
         if let Entries::Many(held) = self { Some(held) } else { None }
     }
 
-    /// Moves the entries into a store of their own, unless they are there already, and returns that store.
+    /// Moves the entries into a store of their own, unless they are there already, and returns that store. Callers need
+    /// it when the row is full, and to add a run of dots at once.
     pub(crate) fn many(&mut self, seed: u64) -> &mut Indexed<S> {
         if let Entries::Few(row) = self {
             let mut held = Indexed::with_seed(seed);
@@ -146,7 +147,8 @@ impl<S: DotStore> Entries<S> {
         }
     }
 
-    /// Splits the dots that have an entry into those outside `seen`, which come first, and those in it.
+    /// Splits the dots that have an entry into two lists: those outside `seen`, whose entries a merge adds, and those
+    /// in it, whose entries it only compares.
     pub(crate) fn by_seen(&self, seen: &DotSet) -> [SmallVec<[DotRun; 1]>; 2] {
         let mut fresh = SmallVec::<[DotRun; 1]>::new();
         let mut known = SmallVec::<[DotRun; 1]>::new();
@@ -158,6 +160,8 @@ impl<S: DotStore> Entries<S> {
             }
             Entries::Many(held) => {
                 held.live.unseen_by(seen, |dots, _| fresh.push(dots));
+
+                // Mostly all dots are new, which saves the second pass.
                 if fresh.iter().map(|dots| dots.len()).sum::<u64>() < held.len() as u64 {
                     held.live.seen_by(seen, |dots, _| known.push(dots));
                 }

@@ -19,14 +19,16 @@ pub(crate) type Clash<S> = (Dot, <S as DotStore>::Entry, <S as DotStore>::Entry)
 /// Finds the entry that a dot has here.
 type Mine<'m, S> = &'m dyn Fn(Dot) -> Option<<S as DotStore>::Entry>;
 
-/// Returns the dots among `dots` that have different entries here and in `theirs`. Stops once it has compared
-/// [`COMPARED_BYTES_MAX`].
+/// Returns the dots among `dots` that have different entries here and in `theirs`, each with both entries. It stops
+/// once it has compared [`COMPARED_BYTES_MAX`], and then misses any later ones.
 pub(crate) fn differing<S: DotStore>(dots: &[DotRun], mine: Mine<'_, S>, theirs: &Entries<S>) -> Vec<Clash<S>> {
     let mut room = COMPARED_BYTES_MAX;
     let mut clashes = Vec::new();
     for dot in dots.iter().through(|dots| dots.iter()) {
         let Some(mine) = mine(dot) else { continue };
         let Some(theirs) = theirs.get(dot) else { continue };
+
+        // Charge the estimated bytes of the larger entry, with its keys.
         let weight = S::weigh(&mine, DEPTH_MAX).max(S::weigh(&theirs, DEPTH_MAX)).unwrap_or(0);
         room = room.saturating_sub(weight.saturating_sub(COMPARED_BYTES_FREE));
         if room == 0 {

@@ -1,4 +1,7 @@
 //! A store together with an index from each live dot to the *place* of its entry in that store.
+//!
+//! A dot is *live* while its entry is in the store. A place is a slot at each level of nested stores. Consecutive dots
+//! often share one, as the letters of a word do.
 
 use alloc::vec::Vec;
 
@@ -130,7 +133,8 @@ impl<S: DotStore> PartialEq for Indexed<S> {
     }
 }
 
-/// Returns the dots among `dots` that have an entry, ascending, in the longest runs that share a place.
+/// Returns the dots among `dots` that have an entry, ascending, in the longest runs that share a place. Undo and
+/// erasure then work run by run, and not dot by dot.
 pub(crate) fn runs_among<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<DotRun> {
     let mut runs = Vec::<DotRun>::new();
     for (replica, first, last) in dots.runs() {

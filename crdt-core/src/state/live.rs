@@ -8,6 +8,9 @@
 //! - one place for each dot otherwise.
 //!
 //! Throughout, `number` is the number of a page, and `at` is a bit in it.
+//!
+//! A place is a slot at each level of nested stores, and an axis is one of those levels. The *digest* is the sum of the
+//! hashes of all live dots, by which replicas compare their states.
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
@@ -203,10 +206,13 @@ impl<P: Place> Places<P> {
     fn insert_off_line(&mut self, bits: &Bits, at: usize, place: P) {
         match self {
             Places::Line { .. } => *self = self.leave_line(bits, at, place),
+            // The last stretch covers this bit with the same place already.
             Places::Stretches(all) if all.last().is_some_and(|last| usize::from(last.0) <= at && last.1 == place) => {}
             Places::Stretches(_) => self.insert_stretch(bits, at, at, place),
             Places::Each(places) => {
                 places.insert(rank(bits, at), place);
+
+                // Look for a smaller form only when the vector is full, so that the scan is rare.
                 if places.len() == places.capacity() {
                     self.try_stretches(bits, at);
                 }
@@ -302,6 +308,7 @@ impl<P: Place> Places<P> {
             let only = set_bits(*bits).next().expect("one bit is set");
             let held = self.get(bits, only);
             for axis in 1..=P::AXES {
+                // The origin is the place of bit 0, so go back from the only dot by its bit number.
                 let origin = held.along(axis, (only as u32).wrapping_neg());
                 if origin.along(axis, at as u32) == place {
                     return Places::Line { origin, axis };
@@ -396,7 +403,7 @@ impl<P: Place> Pages<P> {
         is_new
     }
 
-    /// Returns the highest counter, or 0.
+    /// Returns the highest live counter, or 0. Counters above it can be appended without a search.
     fn highest(&self) -> u64 {
         let Some(page) = self.0.last() else { return 0 };
         let word = page.bits.iter().rposition(|word| *word != 0).unwrap_or(0);
@@ -421,7 +428,8 @@ impl<P: Place> Pages<P> {
         }
     }
 
-    /// Adds counters of one place, none of which is here.
+    /// Adds a run of counters that share a place and are known to be new. It is the general path for those that
+    /// `append` cannot take, or that are not above all others.
     #[inline(never)]
     fn insert_new(&mut self, run: Run, place: P) {
         let is_new = if run.first == run.last { self.insert(run.first, place) } else { self.insert_run(run, &place) };
@@ -480,7 +488,8 @@ impl<P: Place> Pages<P> {
         Some(place)
     }
 
-    /// Takes out those dots of a run that are here, and visits them with their places. Returns their number and their digest.
+    /// Removes the live dots of a run, and visits them with their places. Returns their number and their digest, which
+    /// the caller subtracts from its totals.
     fn drain(&mut self, replica: ReplicaId, run: Run, visit: Visit<'_, P>) -> (usize, u64) {
         let mut len = 0;
         let mut digest = 0u64;
@@ -630,6 +639,7 @@ impl<P: Place> Live<P> {
 
     /// Runs `add` with a function that inserts a run of dots with its place. All runs together must be the new dots
     /// from `first` on, without a gap. So the replica is looked up once, and the count and the digest are updated once.
+    /// An edit uses it to index many new entries at once.
     pub(crate) fn insert_from<R>(&mut self, first: Dot, add: impl FnOnce(&mut dyn FnMut(DotRun, P)) -> R) -> R {
         let pages = self.rows.entry(first.replica());
         let mut len = 0;

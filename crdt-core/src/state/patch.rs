@@ -3,6 +3,9 @@
 //! All decisions are made, so applying a patch only calls the cursors. Each edit is an [`Op`] with a path. A
 //! [`Writing`] carries it down from the root, and each store takes one step off the path. New items may come as
 //! [rows](crate::state::rows), which hold their data in one buffer.
+//!
+//! The *planner* compares plain data, such as JSON, with what is stored. A `Shape` describes the types of a store and
+//! of all stores in it. An item of a list or a node of a tree keeps its data in a map whose only key is null.
 
 use alloc::vec::Vec;
 
@@ -133,8 +136,8 @@ impl<'w> Writing<'w> {
         self.times.first
     }
 
-    /// Returns the rows of the edit, if it has arrived at its map and adds them as keys. The data of an empty item
-    /// counts as such.
+    /// Returns the rows of the edit, if it has arrived at its map and adds them there as new keys. Filling an empty
+    /// item counts as such, as that adds the only key of the item's map.
     pub(crate) fn new_keys(self) -> Option<&'w Rows> {
         match self.op {
             _ if !self.path.is_empty() => None,
@@ -151,11 +154,13 @@ impl<'w> Writing<'w> {
             Op::Rows(parent, index, rows) if rows.tag().has_ids() && !rows.tag().is_json() => {
                 (rows.clone(), *parent, *index)
             }
+            // These return the first dot of their rows, which is not recorded as a created item.
             Op::Rows(..) | Op::Fill(_) => return S::write_plain(edit, self).map(drop),
             _ => return S::write_plain(edit, self).map(|id| created.extend(id)),
         };
 
-        // Where rows find no room, a single item makes some. Its neighbours may have to move for that.
+        // A list declines rows that it cannot place together at the index. Inserting a single item makes room, as that
+        // may move its neighbours.
         let mut times = self.times;
         while rows.count() > 0 {
             let all = Op::Rows(parent, index, rows.clone());
@@ -180,7 +185,8 @@ impl<'w> Writing<'w> {
         Ok(())
     }
 
-    /// Takes the step into the item or node that the path begins with.
+    /// Takes the step into the item or node that the path begins with, which must be there. The result is at the item's
+    /// map of one key, which the next `below` enters.
     pub(crate) fn in_item(self) -> Self {
         Self { shape: self.shape.item(), path: &self.path[1..], is_at_item: true, ..self }
     }

@@ -2,6 +2,10 @@
 //!
 //! Each query is a struct with its arguments and its answer. It travels down the path of the entry through [`DotStore::undo`],
 //! and each store on the way adds what it knows. Some queries also rewrite the entry.
+//!
+//! An undo restores a removed entry as a *copy* under a new dot. The *rivals* of an entry are the writes at its place
+//! that replace each other, as in a register. A *whole* item of a list hides its content once it is removed, while a
+//! *plain* one stays as long as it has content. In JSON, a tag *owns* a container if the content belongs to that tag.
 
 use alloc::vec::Vec;
 
@@ -72,6 +76,7 @@ pub(crate) struct Tag {
 impl Tag {
     /// Returns whether an entry would still lie in the containers that it lay in, and nobody has written where those
     /// were removed. At each depth, either the tags are unchanged, or the tag that owns the container is still there.
+    /// An undo puts an entry back only then.
     pub(crate) fn are_same(before: &[Self], now: &[Self]) -> bool {
         let stays = |depth| before.iter().any(|tag| tag.depth == depth && tag.is_owner && now.contains(tag));
         before.iter().chain(now).all(|tag| before.contains(tag) && now.contains(tag) || stays(tag.depth))
@@ -343,6 +348,7 @@ impl Undoing {
     }
 
     /// Calls [`rivals`](Self::rivals) with all dots of a store, for a type in which each write replaces all others.
+    /// `store` is `None` if the state has nothing at that place.
     pub(crate) fn rivals_in<S: DotStore>(&mut self, store: Option<&S>) {
         self.rivals(|rivals| {
             if let Some(store) = store {
@@ -353,7 +359,8 @@ impl Undoing {
         });
     }
 
-    /// Returns the query if it asks whether the entry itself shows.
+    /// Returns the query if it asks whether the entry itself shows, and not only what lies around it. The innermost
+    /// store then answers whether a concurrent write has won.
     pub(crate) fn visibility(&mut self) -> Option<&mut Visibility> {
         match &mut self.query {
             Query::Visibility(visibility) if visibility.detail > Detail::Around => Some(visibility),
@@ -361,12 +368,14 @@ impl Undoing {
         }
     }
 
-    /// Returns the dot of the entry and the new names, if the entry moves to another id.
+    /// Returns the dot of the entry and the renaming, if a checkpoint is moving the entry to another replica id. A
+    /// store then renames the dots that the entry refers to.
     pub(crate) fn reissue(&self) -> Option<(Dot, &Renaming)> {
         if let Query::Reissue(reissue) = &self.query { Some((reissue.dot, &reissue.renaming)) } else { None }
     }
 
-    /// Sets the timestamp of an entry to the new one, if the query restores it and asks for that.
+    /// Overwrites the timestamp of an entry, if the query makes a copy of it and gives a new time. Last-writer-wins
+    /// stores call this for every query. Without a new time, a copy keeps that of its original.
     pub(crate) fn restamp(&self, stamp: &mut Timestamp) {
         if let Query::Restore(Restore { stamp: Some(new), .. }) = self.query {
             *stamp = new;

@@ -124,17 +124,20 @@ impl Rows {
     }
 
     /// Returns an upper bound on the [weight](crate::DotStore::weigh) of their entries, without the path to their
-    /// container.
+    /// container. An edit uses it in place of weighing each entry.
     pub(crate) fn heaviest(&self) -> usize {
         self.layout.heaviest
     }
 
-    /// Returns an upper bound on how deep their entries are nested, counted from their container.
+    /// Returns an upper bound on how deep their entries are nested, counted from their container. An edit checks the
+    /// depth limit by it, once for all entries.
     pub(crate) fn levels(&self) -> usize {
         self.layout.levels
     }
 
-    /// Splits the rows of a list or a tree into the content of the first item, and the other rows.
+    /// Splits the rows of a list or a tree into the content of the first item, and the other rows. Returns `None` if
+    /// there is no row. A caller that cannot insert all rows at once inserts that item by itself, and tries again with
+    /// the rest.
     pub(crate) fn split_first(&self) -> Option<(Self, Self)> {
         let [first, second, ..] = self.starts() else { return None };
 

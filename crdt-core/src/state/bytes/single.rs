@@ -1,4 +1,7 @@
 //! The short path for a delta with at most one entry, such as that of a keystroke: no store is made to write or read it.
+//!
+//! The general path puts the entries into a store and encodes that. Both paths give the same bytes. To check that,
+//! tests can turn this one off and count its uses, through `ShortPath`.
 
 use crate::codec::{Decoder, Encoder};
 use crate::state::entries::Entries;
@@ -28,8 +31,8 @@ impl<S: DotStore> Entries<S> {
         is_written
     }
 
-    /// Reads no entry or one, and returns it with its dot. Returns `None`, and leaves the decoder as it was, if the
-    /// bytes need the general path or are not canonical.
+    /// Decodes no entry or one, and returns the entries with the set of their dots. Returns `None`, and leaves the
+    /// decoder as it was, if the bytes need the general path or are not canonical.
     pub(crate) fn read_single(from: &mut Decoder<'_>) -> Option<(Self, DotSet)> {
         #[cfg(test)]
         crate::short_paths::ShortPath::Read.is_open().then_some(())?;

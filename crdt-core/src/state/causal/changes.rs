@@ -5,6 +5,9 @@
 //!
 //! For example, a delta overwrites the register `title`: it has one new entry, and retires the old one. Both lie at the
 //! same place, so there is one change, from the old value to the new one. Merging the delta again touches nothing.
+//!
+//! A *place* is one thing that a reader can see, such as a register or a list item. Each entry holds the path to its
+//! place.
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
@@ -101,7 +104,8 @@ impl<S: DotStore> Causal<S> {
         paths
     }
 
-    /// Visits the entries that merging this delta would add or remove, each with its path. The paths have no indexes.
+    /// Visits the entries that merging this delta would add or remove, each with its path. List items on the paths have
+    /// only their ids, and no indexes, as the state is not read for them.
     fn for_each_touched_path(&self, delta: &Delta<S>, mut visit: impl FnMut(&S::Entry, Path)) {
         // Observing an entry in an empty store gives its path, and reads no data.
         let empty = S::default();

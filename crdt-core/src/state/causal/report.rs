@@ -18,6 +18,9 @@
 //! A *whole* item of a list, a value of a whole map and a node of a tree hide their content when they are removed, and
 //! show it when they come back. Those entries are the *dependents* of the step. An *outline* reports a new item as one
 //! change, without its content.
+//!
+//! An *edge* is the entry that gives a node of a tree its parent. It is *overruled* if it would close a cycle. The
+//! *sharers* of a character are others at the same position of a text, as an undo writes them; a reader sees only one.
 
 use core::mem;
 
@@ -184,6 +187,7 @@ impl<S: DotStore> Reporter<S> {
         Self::new(state, wanted, false)
     }
 
+    /// Makes a reporter that has noted no place yet. `state` only supplies the hash seed.
     fn new(state: &Causal<S>, wanted: Reporting, is_edit: bool) -> Self {
         Self {
             wanted,
@@ -235,7 +239,8 @@ impl<S: DotStore> Reporter<S> {
     }
 
     /// Announces an entry that the open step adds or removes. Notes its place, and collects the entries that it may
-    /// show or hide.
+    /// show or hide. `entry` is that of the first dot in `touch`. `size` tells the stores how much the step may remove,
+    /// so that they can skip an item that stays in view anyway.
     pub(super) fn touch(&mut self, state: &Causal<S>, touch: Touch, entry: &S::Entry, size: StepSize) {
         // An added entry may replace another one under the same dot.
         let removed_max = size.removed + size.added;
@@ -277,7 +282,8 @@ impl<S: DotStore> Reporter<S> {
         matches!(self.places[place].path.last(), Some(Step::Item { id, .. }) if !state.seen.contains(*id))
     }
 
-    /// Returns whether a place was touched, and showed nothing before.
+    /// Returns whether a place was touched, and showed nothing before. An outline leaves out the content of such a
+    /// place.
     fn was_absent(&self, place: Option<usize>) -> bool {
         place.is_some_and(|place| self.places[place].before == Observed::Absent)
     }

@@ -1,4 +1,8 @@
 //! Moves a writer's latest edits to another id.
+//!
+//! A *running total* is the entry of a counter that holds all that one replica has counted so far. It is the only entry
+//! that moves *in part*: the amount from before the checkpoint stays with the old id. So a checkpoint saves these
+//! entries.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -92,7 +96,8 @@ impl<S: DotStore> Checkpoint<S> {
         Self::among(self.totals.seen.clone(), self.last, state, writer)
     }
 
-    /// Sets a checkpoint. Looks for running totals under the dots in `own`, and under the writer's dots after `since`.
+    /// Sets a checkpoint at the writer's last dot, and saves its running totals. It looks for them only under the dots
+    /// in `own`, which are the totals of an earlier checkpoint, and under the writer's counters after `since`.
     fn among(mut own: DotSet, since: u64, state: &Causal<S>, writer: &Writer) -> Self {
         let replica = writer.id();
         let last = writer.last();
@@ -102,7 +107,8 @@ impl<S: DotStore> Checkpoint<S> {
         }
 
         let mut totals = Causal::<S>::with_seed(held.live.seed());
-        // This renames no dot that there is, and only asks what an entry is.
+        // Only its store knows whether an entry is a running total. So ask how the entry would move, with a renaming
+        // that covers no dots.
         let renaming = Renaming { first: Dot::known(replica, COUNTER_MAX), len: 0, to: replica, later: Vec::new() };
         held.live.among(&own, |dots, place| {
             if rename::<S>(&mut held.store.entry(dots.first(), place), dots.first(), &renaming, None, None)

@@ -82,8 +82,9 @@ impl<S: DotStore> Draft<S> {
         Ok((answer, has_changed, reporter.map(|reporter| reporter.finish(&self.state)).unwrap_or_default()))
     }
 
-    /// Runs one closure in the open transaction, and suspends that again. Returns the result of the closure, and
-    /// whether it changed anything.
+    /// Runs one closure in the draft's transaction, and leaves that open for the next step. `observer` is told of each
+    /// write, for a report. Returns the result of the closure and whether it changed anything, or the error for which
+    /// the edit was refused.
     fn step<R>(
         &mut self,
         observer: Option<&mut dyn Observer<S>>,

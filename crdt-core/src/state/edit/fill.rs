@@ -4,6 +4,8 @@
 //! entry of their first dot is their *way*: it has the path to their container. The cursors above lift it to the root
 //! like any entry, and each store on the way down passes the rows on to the part that it leads into. Where a store
 //! cannot do that, the entries are put one by one.
+//!
+//! To *graft* is to add entries to a store. `UNFIT` is the error for rows that were planned for another type of store.
 
 use alloc::vec::Vec;
 
@@ -55,7 +57,7 @@ impl<S: DotStore> Edit<'_, S> {
     pub(crate) fn add_fill(&mut self, fill: &Fill, way: S::Entry) -> Result<(), EditError> {
         let mut built = Built { fill, levels: levels_of::<S>(&way), taken: 0 };
 
-        // Each entry that may be red has to be checked.
+        // Only commits may write red data. If the rows may have any, each entry has to be checked for that.
         if S::HAS_RED || !self.scope_mut().attach(way.clone(), &mut built) {
             return self.put_one_by_one(fill, &way);
         }
@@ -110,7 +112,7 @@ pub(crate) fn add_row_like<Like: DotStore, S: DotStore<Entry = Like::Entry>>(
     fits
 }
 
-/// Returns how many stores contain an entry.
+/// Returns how many nested stores contain an entry, from `S` down to the innermost one.
 fn levels_of<S: DotStore>(entry: &S::Entry) -> usize {
     let mut kinds = Vec::with_capacity(16);
     S::kinds_of(entry, &mut kinds);
@@ -118,8 +120,8 @@ fn levels_of<S: DotStore>(entry: &S::Entry) -> usize {
 }
 
 impl<'b> Built<'b> {
-    /// Wraps rows that are added once more, to another store. The caller knows their depth already, and must not ask
-    /// [`depth_on`](Self::depth_on).
+    /// Wraps rows that an undo history has kept, to build their entries once more in a scratch store. The caller has
+    /// kept their depth, too. It must not ask [`depth_on`](Self::depth_on), as `levels` is not computed.
     pub(crate) fn again(fill: &'b Fill) -> Self {
         Self { fill, levels: 0, taken: 0 }
     }
@@ -163,7 +165,7 @@ impl Built<'_> {
     pub(crate) fn depth_on<S: DotStore>(&self, way: &S::Entry) -> Option<usize> {
         let depth = levels_of::<S>(way) - self.levels;
 
-        // No store takes more than two levels.
+        // The depth limit counts levels of nesting, of which no store takes more than two.
         (self.fill.rows.levels().saturating_add(2 * depth) <= DEPTH_MAX).then_some(depth)
     }
 
@@ -174,7 +176,8 @@ impl Built<'_> {
         live.insert_from(self.fill.dots.first(), |visit| self.graft(store, way, depth, visit))
     }
 
-    /// Returns the dots that the container has taken.
+    /// Returns the dots that the container has taken, or `None` if it has taken none. The transaction then marks them
+    /// as used.
     pub(crate) fn dots(&self) -> Option<DotRun> {
         DotRun::new(self.fill.dots.first(), self.taken)
     }

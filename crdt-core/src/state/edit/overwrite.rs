@@ -1,4 +1,6 @@
 //! The short path on which a new write of a register takes the place of the old one. No entry is built, and no store is searched.
+//!
+//! A *place* is where a store keeps an entry, as the index of live dots remembers it.
 
 use crate::state::entries::Entries;
 use crate::state::indexed::Indexed;
@@ -25,7 +27,8 @@ pub struct Overwrite {
 }
 
 impl<S: DotStore> Indexed<S> {
-    /// Gives the place of the dot `old` to a write under the dot `new`. Returns the old write.
+    /// Replaces the register write of the live dot `old` by `write` under the dot `new`, in the store and in the index.
+    /// `swap` does it in the store, whose type only the caller knows. Returns the old write.
     pub(crate) fn swap_write(&mut self, old: Dot, new: Dot, write: Write, swap: Swap<S>) -> Write {
         let place = self.live.remove(old).expect("only a live write is overwritten");
         let before = swap(&mut self.store, &place, new, write);
@@ -34,7 +37,8 @@ impl<S: DotStore> Indexed<S> {
         before
     }
 
-    /// Copies the entry of a live dot into `entries`.
+    /// Copies the entry of a live dot into `entries`. That is how a delta or a rollback gets the entry of a write that
+    /// was swapped in place.
     pub(crate) fn copy_to(&self, dot: Dot, entries: &mut Entries<S>) {
         let place = self.live.get(dot).expect("the dot is live");
         entries.copy(dot.into(), &self.store, &place, self.live.seed());

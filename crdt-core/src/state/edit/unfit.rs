@@ -45,7 +45,8 @@ impl<S: DotStore, K: 'static, F: DotStore> Inside<'_, S, K, F> {
         let mut path = Path::from([Step::Field((*field).into())]);
         below(&mut path);
         for dot in unknown.unfit_at(path, which) {
-            // A commit may have taken the place for a free one, as it could not see the value.
+            // A commit, which is an edit in one agreed order, may have taken the place for a free one, as it could not
+            // see the value. So it is refused rather than overwrite that.
             if matches!(which, Which::Overwritten(_)) && self.up.ledger().is_in_order() {
                 return self.up.ledger().refuse(EditError::Mismatch);
             }

@@ -92,13 +92,16 @@ impl Layout {
         }
 
         let Measure { from, taken, items, heaviest, levels } = measure;
+
+        // So many dots may not fit one run or branch, so have each entry checked.
         let levels = if taken.dots > DOTS_MAX { usize::MAX } else { levels };
         (from.remaining() == 0).then_some(Self { tag, bytes, starts, items, heaviest, levels })
     }
 }
 
 impl Measure<'_> {
-    /// Returns whether the body goes on. If not, it skips the byte that ends it.
+    /// Returns whether the body goes on. If not, it skips the byte that ends it. Truncated bytes count as going on, so
+    /// that the next read fails.
     fn has_more(&mut self) -> bool {
         self.from.peek() != Some(END) || self.from.byte().is_err()
     }
@@ -123,6 +126,7 @@ impl Measure<'_> {
                 self.leaf(around.inside(label_weight))?;
             }
             Kind::List | Kind::Tree => self.item(inside)?,
+            // The value of a whole map is stored as an item of a list under its key, which is one more store.
             Kind::OrMap if tag.is_whole() => self.item(inside.inside(0))?,
             _ => {
                 // The check of each entry refuses a name that is too long.

@@ -2,6 +2,9 @@
 //!
 //! Rows hold new items, nodes or keys as nested *bodies*, each after a [`Tag`] that says how to read it. Each store
 //! reads its own body, and passes the reader on to the stores inside it.
+//!
+//! The *label* of a child is the value before its body: null in a list, and the parent in a tree. To *graft* is to add
+//! an entry to a store. The *small build* is the one for browsers.
 
 use core::fmt;
 
@@ -106,7 +109,8 @@ impl<'b> RowReader<'b> {
         Dot::known(self.replica, self.next)
     }
 
-    /// Returns the counter after the last dot that was handed out.
+    /// Returns the counter after the last dot that was handed out. Callers subtract two of these to count the dots that
+    /// a body has taken.
     pub(crate) fn next_counter(&self) -> u64 {
         self.next
     }
@@ -125,12 +129,13 @@ impl<'b> RowReader<'b> {
         self.stamp
     }
 
-    /// Returns the timestamp that was taken last.
+    /// Returns the timestamp that was taken last. The values inside a JSON container share it with that container.
     pub(crate) fn stamp(&self) -> Timestamp {
         self.stamp
     }
 
-    /// Grafts an entry under the next dot.
+    /// Adds an entry to `store` under the next dot, and calls `visit` with that dot and the entry's place, so that the
+    /// caller can index it.
     pub(crate) fn graft<S: DotStore>(
         &mut self,
         store: &mut S,

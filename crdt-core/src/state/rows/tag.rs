@@ -1,4 +1,7 @@
 //! The byte before each body in [rows](super). It holds the [`Kind`] of the store, and flags for how to read the body.
+//!
+//! *Rows* hold the data of new items, nodes or keys in one buffer, and a *body* is the part for one store. A value of
+//! JSON is stored as a register, beside which lies the *content* of an object or an array.
 
 use crate::Kind;
 use crate::data::shape::Type;
@@ -51,7 +54,8 @@ impl Tag {
         tag.kind().map(|_| tag)
     }
 
-    /// Returns the tag of a value of JSON, with the flags [`TIMED`] and [`WITH_ID`] as given.
+    /// Returns the tag of a value of JSON. With `is_timed`, the value takes a timestamp of its own. With `with_id`, its
+    /// content lies under an id, apart from that of concurrent values.
     pub(crate) fn of_json_value(is_timed: bool, with_id: bool) -> Self {
         Self(Kind::LwwRegister as u8 | JSON | if is_timed { TIMED } else { 0 } | if with_id { WITH_ID } else { 0 })
     }

@@ -17,6 +17,7 @@ pub(crate) struct RowWriter {
 }
 
 impl RowWriter {
+    /// Returns the number of bytes so far, to which `truncate` can go back.
     pub(crate) fn len(&self) -> usize {
         self.bytes.len()
     }
@@ -26,6 +27,7 @@ impl RowWriter {
         self.bytes.truncate(len);
     }
 
+    /// Writes the tag that says how to read the next body.
     pub(crate) fn tag(&mut self, tag: Tag) {
         self.bytes.push(tag.0);
     }
@@ -59,6 +61,7 @@ impl RowWriter {
         self.bytes.extend_from_slice(text.as_bytes());
     }
 
+    /// Writes a name, a key or a value in its usual encoding. Strings take a faster path to the same bytes.
     pub(crate) fn value(&mut self, value: &Value) {
         match value {
             Value::Text(text) => self.text(text),
@@ -74,7 +77,8 @@ impl RowWriter {
         self.bytes = to.into_bytes();
     }
 
-    /// Ends the body. Returns `None` if a value in it is too large or too deep to be read again.
+    /// Ends the body of the outermost container, whose tag is `tag`, and validates all of it. Returns `None` if a value
+    /// in it is too large or too deep to be read again.
     pub(crate) fn finish(mut self, tag: Tag) -> Option<Rows> {
         self.end();
         Rows::new(tag, self.bytes)
