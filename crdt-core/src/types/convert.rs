@@ -1,6 +1,9 @@
 //! Converts stored values to the form that a Rust type gives them, and hides those that do not fit it.
 //!
 //! One value can have several *spellings*, such as `2` and `2.0`, because JavaScript and Rust write it differently.
+//!
+//! An `Elements` holds the conversion for the Rust type of a register's values or a set's elements. A `Snapshot` is
+//! stored data as plain data, in which all spellings of a value are equal.
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;

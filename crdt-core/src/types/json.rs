@@ -9,6 +9,9 @@
 //! visibility.rs  decides which entries no reader sees
 //! sweep.rs       finds what is left of removed containers
 //! ```
+//!
+//! A *packed* array keeps its numbers in one register. The *planner* compares a new value with the stored one, and
+//! lists the writes that it takes as a *patch*.
 
 pub(crate) mod array;
 pub(crate) mod overwrite;
@@ -258,7 +261,8 @@ fn find<'j>(root: View<'j>, names: &[String], path: &mut Path) -> Option<View<'j
     })
 }
 
-/// Plans an edit at a pointer as a patch, without writing anything. Returns `None` if the place is not there.
+/// Plans an edit at a pointer as a patch, without writing anything. Returns `None` if the place is not there, and an
+/// error if the value is too large or is not JSON. The root can only be set.
 fn plan(root: View<'_>, pointer: &str, act: Act) -> Option<Result<Patch, EditError>> {
     let mut planner = Planner::new(true);
     let mut names = names_of(pointer)?;
@@ -272,6 +276,7 @@ fn plan(root: View<'_>, pointer: &str, act: Act) -> Option<Result<Patch, EditErr
         (Some((_, step)), Act::Remove) => {
             planner.push(around, Op::Remove(step.filter(|it| around.below(it).is_some())?))
         }
+        // Setting the index after the last item, which has no step, appends.
         (Some((Some(index), _)), Act::Insert(value)) | (Some((Some(index), None)), Act::Set(value)) => {
             planner.insert(around, Parent::Root, index, &value.into()).map(drop)
         }

@@ -1,4 +1,10 @@
 //! The counter that never falls below zero.
+//!
+//! Each replica writes only its own *row*, a `Rights`, whose amounts only grow. The *books* cache what all rows add up
+//! to. An edit first computes a *patch*, which is a row with the amounts that it raises. `complete` turns that into the
+//! row to write, and names the older rows that it replaces; see `patch.rs`.
+//!
+//! A *lineage* is the set of ids that end with the same 8 bytes, which a store can keep when it replaces its id.
 
 mod books;
 mod inherit;
@@ -375,6 +381,8 @@ impl Edit<'_, BoundedCounter> {
         self.write(&|counter, me| counter.spent(me, amount))
     }
 
+    /// Makes one edit of this replica's row. `patch` computes the change from the present counter, or fails, as it does
+    /// without enough rights. If that raises an amount, the new row is written and those that it replaces are removed.
     fn write(
         &mut self,
         patch: &dyn Fn(&BoundedCounter, ReplicaId) -> Result<Rights, EditError>,

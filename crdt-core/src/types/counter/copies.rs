@@ -39,11 +39,15 @@ fn label_of(dot: Dot) -> i64 {
 }
 
 impl Counter {
-    /// The copies that have an entry among these dots.
+    /// Finds the complete copies that have an entry among these dots, by the pattern of their four entries. Returns the
+    /// label, the amount and the first dot of each.
     fn copies_among(&self, dots: DotRun) -> Vec<(i64, i64, Dot)> {
         let replica = dots.first().replica();
         let mut copies = Vec::new();
         let Some(runs) = self.runs_of(replica) else { return copies };
+
+        // Equal amounts under consecutive dots form a run, so a copy begins at the last dot of a run of zeros. That may
+        // lie up to `LABEL_LEN` dots before the given ones.
         for zeros in runs.iter_from(runs.find(|run| run.last + LABEL_LEN < dots.first().counter())) {
             if zeros.last > dots.last().counter() {
                 break;
@@ -77,12 +81,14 @@ impl Counter {
     pub(super) fn answer(entry: &mut i64, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
         let old_label = |dot: Dot| Some(removed?.copies_among(dot.into()).pop()?.0);
         match (&mut undoing.query, now.and_then(|now| now.copies.as_deref())) {
+            // The undo writes the three entries of a label through this query.
             (Query::Label(part), _) => *entry = part.0,
-            // The entries of a copy come back as they are.
+            // An original increment gets a label when it is restored. The entries of a copy come back as they are.
             (Query::Restore(restore), _) if old_label(restore.dots.first()).is_none() => {
                 restore.label = Some(label_of(restore.dots.first()));
             }
-            // Equal amounts are different increments, unless they have the same label.
+            // The undo asks which removed entries may share one copy. Equal amounts are different increments, unless
+            // they have the same label.
             (Query::Identity(Identity { dot, key }), _) => {
                 *key = removed.filter(|removed| removed.copies.is_some()).map(|removed| {
                     let copy = removed.copies_among((*dot).into()).pop();
@@ -91,13 +97,14 @@ impl Counter {
                     })
                 });
             }
-            // A label goes with its amount.
+            // An undo that removes one entry of a copy removes all four.
             (Query::Removal(removal), Some(_)) => {
                 for (.., first) in now.map(|now| now.copies_among(removal.dots)).unwrap_or_default() {
                     removal.copies.insert_dots(DotRun::known(first, LABEL_LEN + 1));
                 }
             }
-            // Copies are looked for only within an item or a node that was brought back.
+            // The undo asks for the copies of some increments. They are looked for only within an item or a node that
+            // was brought back.
             (Query::Copies(query), _) if query.restorers.is_empty() => {}
             (Query::Copies(query), Some(copies)) => {
                 for dot in query.dots.iter() {
@@ -106,7 +113,8 @@ impl Counter {
                     }
                 }
             }
-            // An earlier release has written them back, without labels.
+            // The counter has no labels, so a release without them has written the increments back. Any equal entry may
+            // then be a copy.
             (Query::Copies(_), None) => undoing.rivals_in(now),
             _ => {}
         }

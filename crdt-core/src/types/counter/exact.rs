@@ -1,4 +1,8 @@
 //! The counter for keys that can be removed.
+//!
+//! Each increment is an entry under its own dot. Equal increments under consecutive dots are stored as one *run*, and
+//! the runs of one replica are its *row*. An undo restores an increment as a labelled *copy*, and copies with the same
+//! label count once; see `copies.rs`.
 
 use core::fmt;
 
@@ -99,6 +103,8 @@ impl Counter {
         self.note_copies(run.dots_of(replica), true);
     }
 
+    /// Stores a run of increments under dots that have none, and adds them to the value. It joins the run with equal
+    /// neighbours. The caller corrects the value for copies.
     fn put_entries(&mut self, replica: ReplicaId, run: Run) {
         self.value += run.sum();
         let at = self.rows.find(|row| row.replica < replica);
@@ -117,6 +123,8 @@ impl Counter {
             return;
         }
 
+        // It arrived out of order. Join it with the run after it, and then with the one before it, if they continue
+        // each other.
         let mut at = runs.find(|mine| mine.last < run.first);
         let mut run = run;
         if let Some(after) = runs.get(at).filter(|after| run.goes_on_in(after)) {
@@ -131,6 +139,8 @@ impl Counter {
         }
     }
 
+    /// Removes the increments under these dots, and subtracts them from the value. Dots without one are skipped. The
+    /// caller corrects the value for copies.
     fn take_entries(&mut self, dots: DotRun) {
         let replica = dots.first().replica();
         let first = dots.first().counter();
@@ -145,6 +155,8 @@ impl Counter {
             let Some(run) = runs.get_mut(at).filter(|run| run.first <= last) else { break };
             self.value -= run.within(first, last).sum();
             let is_last = last <= run.last;
+
+            // Keep the parts of the run that lie before and after the dots.
             match (run.first < first, last < run.last) {
                 (false, false) => {
                     runs.remove(at);

@@ -1,4 +1,7 @@
 //! Rights of bounded counters, for replicas that ask each other for them and need not know the type of the data.
+//!
+//! A replica names a counter by a delta with one *entry* of it, as that holds the path to the counter. At the end of
+//! the path lies a *row*: the running totals of what one replica has minted, spent, granted and reclaimed.
 
 use crate::state::causal::Causal;
 use crate::state::edit::Transaction;
@@ -79,6 +82,9 @@ impl<S: DotStore> Causal<S> {
         self.write_rights(writer, entry, &|counter, me| counter.inherited(me, None, is_own), allow)
     }
 
+    /// Edits the writer's row in the counter that `entry` names, without a typed cursor. `next_row` computes the
+    /// amounts to raise, and `allow` may refuse the finished delta, which undoes the edit. The delta is empty if there
+    /// is no such counter, or if no amount grows.
     fn write_rights(
         &mut self,
         writer: &mut Writer,
@@ -88,9 +94,12 @@ impl<S: DotStore> Causal<S> {
     ) -> Result<Delta<S>, EditError> {
         let mut delta = Delta::with_seed(self.held.live.seed());
         let Some((_, mut entry)) = entry.entries().next() else { return Ok(delta) };
+
+        // Reuse the entry for its path, and put the new row into it.
         let Some((counter, row)) = self.held.store.rights_at(&mut entry) else { return Ok(delta) };
         *row = next_row(counter, writer.id())?;
 
+        // Add the amounts that the row has to repeat, and find the writer's old rows that it replaces.
         let Some(replaced) = counter.complete(writer.id(), row) else { return Ok(delta) };
         let mut transaction = Transaction::new(self, writer, &mut delta, true);
         transaction.root().put(entry);

@@ -1,4 +1,7 @@
 //! Running totals per replica: what counters that only grow are made of.
+//!
+//! A *row* holds the totals of one replica, such as its increments and its decrements, which are its *parts*. A counter
+//! *stands alone* if it is used outside a `Causal`. Its rows then have no dots, and merge by the maximum of each part.
 
 mod parts;
 
@@ -301,14 +304,18 @@ impl<T: Total> Totals<T> {
         self.rows.iter().find_map(|row| Dot::new(row.replica, row.counter))
     }
 
-    /// Merges where both stand alone.
+    /// Merges two counters that stand alone, by keeping the greater amount of each part of each replica. Returns
+    /// whether this one grew.
     pub(super) fn merge(&mut self, other: &Self) -> bool {
+        // The delta of one edit has a single row, which takes one search.
         if let Some(delta) = other.rows.only() {
             return self.join_alone(delta);
         }
 
+        // Both are sorted by replica, and stored in chunks. Walk them side by side, and join matching rows in place.
         let mut grew = false;
-        // Rows that are new here, and rows of a counter that was copied out of a causal store.
+        // Rows that are new here, or whose counterpart still has a dot from a causal store, are joined afterwards, as
+        // that changes the chunks.
         let mut unmatched = Vec::new();
         let mut chunks = self.rows.chunks_mut();
         let mut mine: &mut [Row<T>] = &mut [];
@@ -414,6 +421,8 @@ impl<T: Total> Totals<T> {
         })
     }
 
+    /// Decodes what `encode_alone` wrote for a counter of this kind. A single 0 stands for an empty counter. Fails for
+    /// another kind, and unless the ids ascend and each has counted something, so that a counter has only one encoding.
     pub(super) fn read_alone(kind: Kind, bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
         read(bytes, limits, &[Form::Plain], |_, from| {
             let mut totals = Self::default();

@@ -3,6 +3,9 @@
 //! A *packed* array has its numbers in its tag, and no entry for each. Its items have fixed names in its list, whether
 //! or not an entry keeps them there. So other items can be put between them, and they can be moved. Under the index of
 //! each, the array's map has its later value, or a flag once it is removed.
+//!
+//! The *tag* of an array is the register value that stands for it. Its *list* and its *map* lie beside that register;
+//! see `shown.rs`. An *ordinary* item has an entry in the list, and holds its own value.
 
 use alloc::vec::Vec;
 
@@ -89,6 +92,8 @@ impl<'j> Container<'j> {
             return items;
         };
 
+        // Copy the listed items up to each exception, and then add its packed item. A last exception takes the rest.
+        // `add` skips the packed items that were removed.
         let mut listed = list.ids().zip(list.data());
         let mut done = 0;
         for (at, packed) in self.exceptions().into_iter().chain([(list.len(), None)]) {
@@ -120,6 +125,9 @@ impl<'j> Container<'j> {
     /// Returns the index of an item in the array, or `None` if no reader sees it.
     pub(crate) fn position(self, id: Dot) -> Option<usize> {
         let listed = self.list.and_then(|list| list.position(id));
+
+        // Start from the index in the list. Each unlisted packed item before it adds one, and each removed one that is
+        // still listed subtracts one. An unlisted item is itself among the exceptions.
         let mut shift = 0;
         for (at, packed) in self.exceptions().into_iter().take_while(|(at, _)| listed.is_none_or(|own| *at <= own)) {
             match packed {

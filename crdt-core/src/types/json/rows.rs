@@ -6,6 +6,9 @@
 //!
 //! The `Tag` has two flags. A *timed* value takes a timestamp of its own, and the values inside it share that. A value
 //! *with an id* keeps its content under that id, apart from the content of concurrent values at the same place.
+//!
+//! Rows hold the data of new items or keys in one buffer. `is_whole` selects the layout of `WholeJson`, in which one of
+//! two concurrently created containers wins whole, while `Json` merges them.
 
 use alloc::vec::Vec;
 

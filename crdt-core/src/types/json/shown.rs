@@ -120,21 +120,25 @@ impl<'j> Shown<'j> {
 }
 
 impl<'j> Container<'j> {
-    /// Returns what shows at a place in this container. `packed` is the value of a packed item until somebody writes
-    /// there.
+    /// Returns what a reader sees at a place in this container, or `None` if nothing shows. `slot` is all that is
+    /// stored there. `packed` is the value of a packed item until somebody writes there.
     pub(super) fn value(self, slot: Slot<'j, '_>, packed: Option<&'j Value>) -> Option<Shown<'j>> {
+        // `Json` has no marker, so it ignores a value that only another type can have written.
         let tag =
             slot.register().and_then(LwwRegister::get).or(packed).filter(|tag| self.is_whole || is_of_json(tag))?;
         if !matches!(tag, Value::List(_) | Value::Record(_)) {
             return Some(Shown::Scalar(tag));
         }
 
+        // The content lies beside the register, or one map deeper if the tag has an id.
         let (id, tag) = parts(tag);
         let home = id.map_or(slot, |id| Slot::under(slot.map(), id));
         let levels = self.levels + 1 + usize::from(id.is_some());
         let inner = Self { id, is_whole: self.is_whole, levels, ..Self::default() };
         Some(match tag {
             Value::List(packed) => {
+                // Only packed items have entries in the map. A list item is one more level, as it keeps its value in a
+                // map of its own.
                 let map = if packed.is_empty() { None } else { home.map() };
                 Shown::Array(Self { map, list: home.list(), packed, levels: levels + 1, ..inner })
             }

@@ -49,8 +49,11 @@ pub(super) fn owns(tag: &Value, key: Option<&Value>) -> bool {
     }
 }
 
-/// Adds some remains under the keys of a container, each with the dot of its tag if that is known. The content of a tag that has
-/// only lost stays: it shows again if the winner is undone.
+/// Collects the remains that lie right under the keys of the container `around`, each with the dot of its tag if that
+/// is known. To bound the cost of a write, it examines a large map only on some turns; see `is_due`. `sweep` says how
+/// sure it must be in a `Json`, where other types may share a key.
+///
+/// The content of a tag that has only lost to a concurrent write stays: it shows again if the winner is undone.
 pub(super) fn remains_in(around: Container<'_>, sweep: Sweep, turn: u64, remains: &mut Vec<(Option<Dot>, DotRun)>) {
     let Some(map) = around.map.filter(|map| sweep != Sweep::Never && is_due(map, turn, KEYS_MEAN)) else { return };
     for (key, node) in map.samples(usize::MAX) {
@@ -64,7 +67,9 @@ pub(super) fn remains_in(around: Container<'_>, sweep: Sweep, turn: u64, remains
             if register.is_some_and(|it| it.writes().any(|(_, (_, tag))| owns(tag, inner))) {
                 return;
             }
-            // At the top, a container without a tag may belong to another type.
+            // In `WholeJson`, all unowned content is remains. In `Json`, it may belong to another type, above all at
+            // the top. So it must look like JSON, and either have lost its tag at this replica, or be nested if `sweep`
+            // allows that.
             let is_nested = sweep == Sweep::Nested && around.levels > 1;
             if around.is_whole
                 || (is_nested || map.has_lost_tag(key))

@@ -34,6 +34,7 @@ enum Location<'e> {
 }
 
 impl<'e> Location<'e> {
+    /// Tells from the kind of an entry whether it lies at a place or in the content there.
     fn of(entry: &'e NodeEntry) -> Self {
         match entry {
             NodeEntry::OrMap(inner) => Self::InContent(Some(&inner.0)),
@@ -50,6 +51,7 @@ struct Loss {
     value: Value,
 }
 
+/// Adds the dots of all entries in a store, if there is one.
 fn add_dots_of(node: Option<&Node>, dots: &mut DotSet) {
     node.into_iter().for_each(|node| node.visit(&mut |run, _| _ = dots.insert_dots(run)));
 }

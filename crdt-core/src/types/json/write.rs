@@ -162,6 +162,8 @@ impl<'c, 'e> Cursor<'c, 'e> {
                 // `to` is the index after the move, and the item still counts among those before it.
                 let between = neighbours(to + usize::from(around.position(id)? < to));
                 self.enlist(id);
+
+                // From here on, indexes are those of the list, which may lack packed items of the array.
                 let gap = self.list_index_between(between)?;
                 let from = self.position(id)?;
                 self.list().move_to(from, gap - usize::from(from < gap));

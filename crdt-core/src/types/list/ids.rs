@@ -2,6 +2,9 @@
 //!
 //! The items are stored by the place where they were inserted, each in a *slot*. Short lists are scanned. Longer ones
 //! have a hash table from ids to slots.
+//!
+//! The *id* of an item is the dot of its insertion. Its `place` is its position in the list, or `None` while it is
+//! hidden.
 
 use core::cell::Cell;
 
@@ -41,7 +44,8 @@ impl SlotsById {
         }
     }
 
-    /// Returns true if the table has the right size for a list of so many items.
+    /// Returns true if the table has one entry for each of so many items, or none for a list that is short enough to be
+    /// scanned. Tests check that as an invariant.
     #[cfg(test)]
     pub(super) fn is_index_of(&self, items: usize) -> bool {
         self.0.len() == items || self.0.is_empty() && items <= SCANNED_MAX
@@ -79,7 +83,8 @@ impl<M: Removable> Items<M> {
         first.get().map(|(slot, _)| slot)
     }
 
-    /// Indexes the item that was put into a slot just now.
+    /// Indexes the item that was put into a slot just now. A list without an index gets one for all its items, once it
+    /// is too long to be scanned.
     pub(super) fn note_id(&mut self, slot: u32) {
         if self.slots_by_id.0.is_empty() {
             self.index_all();

@@ -3,6 +3,9 @@
 //! The items follow each other in one *branch* of the sequence, as single inserts would put them. The *rule* of a
 //! branch says whether its items are whole; see `rule.rs`. The functions that read rows call `visit` with the dots and
 //! the place of each entry that they add, and return `None` if the rows do not fit the type.
+//!
+//! An item is *whole* if removing it wins over concurrent edits in it. A `fill` is rows with the dots and times that
+//! they take. To *settle* an item is to show it at the position that its entries give it.
 
 use alloc::boxed::Box;
 
@@ -41,6 +44,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
             return Ok(None);
         }
 
+        // Like each edit of the list, clean up the entries that are left of removed items.
         self.retire_lone_moves();
         self.add_fill(&fill, ItemEntry { item: Name::new(&branch, first), what: What::Inserted })?;
         Ok(Some(first))
@@ -59,7 +63,8 @@ impl<M: Removable> Items<M> {
         self.add_items(branch, row, &mut |row| row.has_more() && row.skip_null(), visit)
     }
 
-    /// Adds one item as the value under a key of a whole map.
+    /// Adds one item as the value under a key of a whole map, which stores a list of concurrent values there. The rows
+    /// have no label and no end mark for that list, so exactly one item is read.
     pub(crate) fn add_value_row(&mut self, row: &mut RowReader<'_>, visit: Visit<'_, M>) -> Option<()> {
         let mut is_first = true;
         self.add_items(Rule::Value.branch(row.next_dot()), row, &mut |_| core::mem::take(&mut is_first), visit)

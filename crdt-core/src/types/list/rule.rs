@@ -100,7 +100,7 @@ impl<M: Removable> Items<M> {
     }
 
     /// Returns true for a whole item whose insertion is gone, so that only the copy that an undo writes can keep it
-    /// there.
+    /// there. The caller has checked that the item is there.
     pub(super) fn is_restored(&self, item: &Name) -> bool {
         Rule::of(&item.branch).is_whole() && self.find(item).is_some_and(|slot| !self.items.at(slot).1.is_inserted)
     }
@@ -113,7 +113,8 @@ impl<M: Removable> Items<M> {
         let keepers = keepers
             .map_or(0, |item| usize::from(item.is_inserted) + item.kept.as_ref().map_or(0, |kept| kept.enables()));
 
-        // The values under a key of a whole map hide each other, so there all items are affected.
+        // `Reveal` asks for a change report, `Near` for the entries that may have been hidden, and `Removal` for an
+        // undo. The values under a key of a whole map hide each other, so there the first two affect all items.
         let (found, is_all_items) = match (query, Rule::of(&item.branch)) {
             (Query::Reveal(reveal), _) if keepers > reveal.going => return,
             (Query::Reveal(Reveal { found, .. }) | Query::Near(Near { found, .. }), Rule::Value) => (found, true),

@@ -194,6 +194,7 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
         self.by_deadline.range(..=(now.ms(), u32::MAX)).map(|(_, slot)| *slot)
     }
 
+    /// Returns the value and the deadlines of the key in a slot, expired or not.
     fn at(&self, slot: u32) -> &Dated<V> {
         self.values.values.at(slot).1
     }
@@ -209,6 +210,8 @@ impl<K: Element, V: Removable> ExpiringMap<K, V> {
     fn index_graft(&mut self, slot: u32) {
         let dated = self.values.values.at(slot).1;
         let latest = dated.deadline_ms();
+
+        // If the index has this pair already, the deadline has not changed.
         if !self.by_deadline.insert((latest, slot)) {
             return;
         }

@@ -1,4 +1,7 @@
 //! The map whose keys only grow.
+//!
+//! Each key and its value lie in a numbered *slot*, by which the index of live dots finds an entry. `Twins` pairs the
+//! slots of equal long keys in two maps, so that a merge does not hash such a key for each entry.
 
 use core::borrow::Borrow;
 use core::fmt;
@@ -127,6 +130,7 @@ impl<K: Element, V: DotStore> GMap<K, V> {
     fn drop_if_empty(&mut self, slot: u32) {
         let value = self.values.at_mut(slot);
         if value.is_bottom() {
+            // Free the memory of the value, which stays in its slot until that is used again.
             *value = V::default();
             self.values.remove_slot(slot);
             self.twins.remove(slot);
@@ -361,10 +365,11 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
     }
 }
 
-/// Encodes the keys and values of several maps, after their sizes.
+/// Encodes the keys of several maps as one column, and then their values. The caller has written the size of each map.
+/// It is shared with stores that must have the same bytes as a map.
 pub(super) fn encode_pairs<K: Element, V: DotStore>(keys: &[&K], values: &[&V], to: &mut Encoder<'_>) {
     to.column(keys);
-    // One stretch of values of one kind; a map without types may have several.
+    // The format groups neighbouring values by kind, as a map without types may mix them. Here all form one group.
     to.varint(values.len() as u64);
     to.kind(V::KIND);
     V::encode_many(values, to);

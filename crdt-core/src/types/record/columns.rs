@@ -124,6 +124,8 @@ fn read_flagged(count: usize, from: &mut Decoder<'_>) -> Result<Vec<usize>, Deco
     Ok(present)
 }
 
+/// Reads which of `count` structs have a field, in the listed form: how many, and for each how many structs it skips.
+/// Returns their indexes, ascending. Fails if one is out of range.
 fn read_listed(count: usize, from: &mut Decoder<'_>) -> Result<Vec<usize>, DecodeError> {
     let mut present = Vec::new();
     let mut next = 0;

@@ -2,6 +2,10 @@
 //!
 //! A *converted* entry lies in its field, too, under the same dot. An *unfit* one lies only here. Entries of the struct carry the
 //! original, so deltas, undo and repair pass it on without knowing of it. The code of [`fields!`](crate::fields) calls all this.
+//!
+//! The *original* of an entry is the entry as its writer wrote it. It is converted if the Rust type can hold its value
+//! in another *spelling*, such as `2.0` for `2`, and unfit if it cannot hold it at all. A `Node` is a store without
+//! Rust types.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -194,7 +198,9 @@ impl Document {
         self.originals().is_some_and(|all| !all.respelled.is_empty())
     }
 
-    /// Returns new entries of this struct with their keys as those are stored, if any key is shown in another spelling.
+    /// Returns a copy of `new`, which holds new entries of this struct, with each key of a map in the spelling in which
+    /// that key is stored already. Without that, an edit below `2.0` would miss the `2` that another program reads.
+    /// Returns `None` if no key changes.
     pub(crate) fn with_stored_keys(&self, new: &Node) -> Option<Node> {
         let all = self.originals()?;
         let mut stored = Node::empty(Kind::Record, 0);
@@ -204,6 +210,8 @@ impl Document {
                 let mut entry = new.entry(dot, &place);
                 let NodeEntry::Record(in_field) = &entry else { continue };
                 let path = path_of(in_field);
+
+                // Pair each key in the entry with its step in the path. The null key of an item has no step.
                 let mut keys = (0..path.len()).filter(|at| matches!(path[*at], Step::Key(_)));
                 entry.visit_keys(&mut |key| {
                     let at = if *key == Value::Null { None } else { keys.next() };
@@ -295,7 +303,12 @@ pub fn decode_field<F: DotStore>(
 
 type Offer<'o> = dyn FnMut(usize, &mut Decoder<'_>) -> Result<(), DecodeError> + 'o;
 
-/// Decodes fields without types, and offers the bytes of each run of entries to the typed field of its struct.
+/// Decodes one field of `count` structs whose bytes its Rust type has refused, and returns the originals, each with the
+/// index of its struct and its dot.
+///
+/// It decodes the field without types, encodes each run of entries by itself, and passes that to `offer`, which adds it
+/// to the typed field or fails. A run that does not fit exactly is offered again with conversion, and is unfit if that
+/// fails too.
 fn sort_out(
     (field, kind, is_red): (&'static str, Kind, bool),
     shape: &Shape,
@@ -314,7 +327,7 @@ fn sort_out(
             }
 
             seen.insert_dots(dots);
-            // Each entry is copied with its keys.
+            // Each entry is copied with its keys, which counts against the decoder's memory limit.
             let weight = node.entry(dots.first(), &place).weigh(DEPTH_MAX).unwrap_or(usize::MAX);
             from.charge_copies(weight, 1)?;
 
@@ -336,7 +349,8 @@ fn sort_out(
                 )?;
                 for dot in dots.iter() {
                     let entry = node.entry(dot, &place);
-                    // The first step is the field.
+                    // Walk the path and the field's types together, to find the keys that show in another spelling. The
+                    // first step is the field itself.
                     let path = path_of(&(field.into(), entry.clone()));
                     let mut around = Some(shape);
                     let shown = |(index, step): (usize, &Step)| {
@@ -371,9 +385,13 @@ impl<'s> Columns<'s> {
         );
     }
 
+    /// Adds the column of a field that has originals, so that the bytes are those that its writers wrote. For each
+    /// struct, `typed` has the field as an untyped node, and `unknown` the untyped fields, which hold the originals.
     fn with_originals(&mut self, name: &'static str, kind: Kind, typed: Vec<Option<Node>>, unknown: &[&Document]) {
         let restored = typed.into_iter().zip(unknown).map(|(node, unknown)| {
             let mut node = node.unwrap_or_else(|| Node::empty(kind, 0));
+
+            // Take out the converted entries, and then add all originals, the unfit ones too.
             let mut converted = Vec::new();
             node.visit(&mut |dots, place| {
                 converted.extend(unknown.originals_in(dots).map(|(dot, _)| (*dot, place.clone())))

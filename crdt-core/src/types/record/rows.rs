@@ -2,6 +2,9 @@
 //!
 //! A *node* is the store of one kind under one name. Each function calls `visit` with the dots and the place of each
 //! entry that it adds, and returns `None` if the rows do not fit.
+//!
+//! Rows hold the data of new items or keys in one buffer, as nested *bodies* that each follow a *tag* with their kind.
+//! A *whole map* is one in which removing a key wins over concurrent edits of its value.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -62,6 +65,8 @@ impl<K: Name> Nodes<K> {
     /// The content of a container lies beside that register; see `json/shown.rs`.
     fn add_json_value(&mut self, key: K, row: &mut RowReader<'_>, visit: Visit<'_>) -> Option<()> {
         let tag = row.tag();
+
+        // A value without a timestamp of its own shares the one that was taken last.
         let stamp = if tag.is_timed() { row.take_stamp() } else { row.stamp() };
         let value: Value = row.element()?;
 

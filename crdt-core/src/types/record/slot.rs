@@ -1,4 +1,7 @@
-//! All kinds of data under one name.
+//! Reads all kinds of data under one name.
+//!
+//! Data without Rust types is stored by name and kind, so one name may have a register, a map and a list side by side,
+//! as JSON does. A `Slot` stands for such a name: a field of a struct, a key of a map, or the data of a list item.
 
 use core::any::Any;
 
@@ -26,7 +29,7 @@ impl<'a, 'name> Slot<'a, 'name> {
         }
     }
 
-    /// Returns the data of this kind, if there is any.
+    /// Returns the store of this kind under the name, if there is one. An item keeps its data under the only key `()`.
     pub(crate) fn get(self, kind: Kind) -> Option<&'a Node> {
         match self {
             Self::Empty => None,

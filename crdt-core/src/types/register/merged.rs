@@ -169,7 +169,8 @@ pub(crate) fn decode<T: DeserializeOwned>(stored: &Value) -> Option<T> {
     T::deserialize(Read(stored.clone())).ok()
 }
 
-/// Collects the names that lead to each field that is not null. Positions in lists do not count, as a hash set has no order.
+/// Collects the names that lead to each field that is not null. Positions in lists do not count, as a hash set has no
+/// order. `replaceable` compares these paths to find fields that the user's type drops.
 fn field_paths(value: &Value) -> BTreeSet<Vec<&str>> {
     /// Adds the path of each field within `value` to `paths`. `path` leads to `value`.
     fn collect<'v>(value: &'v Value, path: &mut Vec<&'v str>, paths: &mut BTreeSet<Vec<&'v str>>) {

@@ -71,12 +71,14 @@ impl<T: Element> MvRegister<T> {
         self.siblings.sorted().into_iter().map(|(_, value)| value).collect()
     }
 
-    /// Returns the dot and the value of its write, unless it has none or several.
+    /// Returns the dot and the value of its write, unless it has none or several. Only a single write can be
+    /// overwritten in place.
     pub(crate) fn only_write(&self) -> Option<(Dot, &T)> {
         self.siblings.iter().next().filter(|_| self.siblings.len() == 1).map(|(dot, value)| (*dot, value))
     }
 
-    /// Puts another write into a slot, and returns the value that was there.
+    /// Puts another write into the slot of a value, and returns the value that was there. An edit overwrites a register
+    /// in place with it, which saves adding one entry and removing another.
     pub(crate) fn swap(&mut self, slot: u32, dot: Dot, value: T) -> T {
         self.siblings.swap(slot, dot, value)
     }

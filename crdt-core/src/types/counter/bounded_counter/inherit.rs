@@ -1,4 +1,8 @@
 //! Lets a replica use the rights of its former ids.
+//!
+//! The *account* of an id is its balance of rights, which is negative for a debt. A replica writes only its own row, so
+//! it takes the rights of another id by *reclaiming* them, and pays a debt by *granting* rights to that id. A *patch*
+//! is a row with the amounts that an edit raises. A *lineage* is the set of ids that end with the same 8 bytes.
 
 use alloc::vec::Vec;
 
@@ -21,7 +25,8 @@ impl BoundedCounter {
         u64::try_from(rights.unwrap_or(0).min(self.balance()).max(0)).unwrap_or(u64::MAX)
     }
 
-    /// The patch that inherits. With `like`, only its lineage is looked at.
+    /// Returns the patch that moves the net balance of the former ids, which `is_own` names, to the id `me`. With
+    /// `like`, it looks only at the ids in the lineage of that one. Fails if an amount overflows.
     pub(crate) fn inherited(
         &self,
         me: ReplicaId,
@@ -32,7 +37,8 @@ impl BoundedCounter {
         let mut moves = Vec::new();
         let mut left = sum_of(&accounts);
         for (former, rights) in accounts {
-            // Rights and debts that cancel out stay. If several clones moved them at once, they would grow with each move.
+            // Clamp each move to what is left of the net balance, so that rights and debts that cancel out stay. If
+            // several clones moved those at once, they would grow with each move.
             let moved = rights.max(left.min(0)).min(left.max(0));
             left -= moved;
             let part = if moved > 0 { Part::Reclaimed(former) } else { Part::Granted(former) };

@@ -1,4 +1,7 @@
-//! Which row an edit writes, and which rows that replaces.
+//! Decides which row an edit of a bounded counter writes, and which rows that replaces.
+//!
+//! A *row* holds running totals of one replica, its *parts*: what it has minted and spent, and its *transfers*, which
+//! are what it has granted to or reclaimed from each other replica.
 //!
 //! A replica with few transfers has one row, and writes all of it each time. One with many writes a *patch*: what it has minted
 //! and spent, and only the transfers that change. Every release reads that, as the greatest amount among a replica's rows counts.
@@ -22,8 +25,10 @@ impl BoundedCounter {
         Ok(patch)
     }
 
-    /// Turns a patch into the row to write, and returns the dots of those that it replaces. `None` if it changes nothing.
+    /// Turns a patch of the replica `me` into the row to write, and returns the dots of the rows that it replaces.
+    /// Returns `None` if the patch raises no amount, so that nothing is to be written.
     pub(crate) fn complete(&self, me: ReplicaId, row: &mut Rights) -> Option<SmallVec<[Dot; 1]>> {
+        // Find the rows that now hold the greatest amount of each part in the patch.
         let mut grows = false;
         let mut holders = crate::DotSet::new();
         row.each_part(|part, amount| {
@@ -35,11 +40,13 @@ impl BoundedCounter {
             return None;
         }
 
+        // With few transfers, the new row repeats all of them, and replaces all old rows.
         if self.totals.each_of(me).flat_map(Rights::transfers).nth(REPEATED_TRANSFERS_MAX).is_none() {
             row.join(&self.totals.of(me));
             return Some(self.totals.dots_of(me));
         }
 
+        // Otherwise an old row may go only if the patch has each of its transfers, which would else be lost.
         let is_covered = |old: &Rights| old.transfers().all(|(part, _)| row.amount(part) > 0);
         Some(holders.to_dots().into_iter().filter(|dot| self.totals.at(*dot).is_some_and(is_covered)).collect())
     }

@@ -60,18 +60,20 @@ impl<P: Place> Place for DatedPlace<P> {
 }
 
 impl<V: Removable> Dated<V> {
-    /// The deadline of the key: the latest of its entries. A key that has only touches has expired.
+    /// Returns the deadline of the key: the latest of its entries and touches. It is 0 if the key has only touches, so
+    /// that those alone never keep a removed key.
     pub(super) fn deadline_ms(&self) -> u64 {
         let touched_ms = self.touches().map_or(0, Self::deadline_ms);
         self.parts.last().map_or(0, |part| part.deadline_ms.max(touched_ms))
     }
 
+    /// Returns the store of the touches, if there are any. It is a `Dated` too, with their deadlines unmarked.
     pub(super) fn touches(&self) -> Option<&Self> {
         self.touches.as_deref()
     }
 
     /// Returns each deadline that the key may have had before its newest entry was added: one of the last two of the
-    /// value or of the touches, or 0.
+    /// value or of the touches, or 0. The map tries each of them to remove the key's old entry from its index.
     pub(super) fn former_deadlines_ms(&self) -> impl Iterator<Item = u64> {
         let stores = core::iter::once(self).chain(self.touches());
         stores.flat_map(|store| store.deadlines_ms().rev().take(2)).chain([0])
