@@ -209,6 +209,8 @@ fn kept_tracks(old: &[Snapshot], new: &[Snapshot]) -> Vec<Option<usize>> {
     let found = sources(old, new);
     let mut kept = Vec::from_iter(found.iter().zip(rising(&found)).map(|(was, stays)| was.filter(|_| stays)));
     let taken = BTreeSet::from_iter(kept.iter().flatten().copied());
+
+    // Give each unmatched track the old one after its predecessor's, unless that has a match of its own.
     let mut free = 0;
     for was in &mut kept {
         *was = was.or(Some(free).filter(|free| *free < old.len() && !taken.contains(free)));
@@ -432,6 +434,8 @@ impl FlowEdit<'_, '_> {
     /// those of one key must not overlap.
     fn format_all(&mut self, marks: &[NewMark<'_>]) {
         let all = marks[0].range.start..marks.iter().map(|mark| mark.range.end).max().unwrap_or(0);
+
+        // A window has the stored marks of a range. Of the marks with one key, that of the highest rank shows.
         let window = Window::new(self.view(), all, WHOLE);
         let all = window.range.clone();
 
@@ -462,6 +466,7 @@ impl FlowEdit<'_, '_> {
             *next = next.and_then(|rank| rank.checked_add(1));
         }
 
+        // Remove the old marks that the new ones hide.
         if has_any {
             self.sweep(all);
         }

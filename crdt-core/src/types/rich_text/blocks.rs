@@ -1,4 +1,8 @@
 //! The blocks of a rich text as checked data. [`RichText::to_value`](super::RichText::to_value) has their plain form.
+//!
+//! A *flow* is the main text or a cell of a table, and consists of *blocks*, such as paragraphs. A block holds
+//! *inlines*: runs of text with their marks, and *embeds*, such as images and tables. The `Parser` validates plain
+//! data, and its errors have the path to the fault.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -54,7 +58,7 @@ impl Default for Cell {
     }
 }
 
-/// Whether these are the blocks of a flow in which nothing shows.
+/// Returns whether these are the blocks of an empty flow: one block without content and attributes.
 pub(super) fn is_blank(blocks: &[Block]) -> bool {
     blocks == [Block::default()]
 }
@@ -93,10 +97,14 @@ impl Parser {
         Ok(Block { attrs: under("attrs", self.attrs(attrs, None))?, content })
     }
 
+    /// Validates one inline: text with its marks, or an embed with its attributes and, for a table, its rows. Fails if
+    /// it is both or neither, or if the text contains a `\n`.
     fn inline(self, data: &Value) -> Checked<Inline> {
         const EXPECTED: &str = "expected { text, marks } or { embed, marks, rows }";
         let [text, marks, embed, rows] = parts(data, ["text", "marks", "embed", "rows"], EXPECTED)?;
         let marks = under("marks", Self { is_marks: true, ..self }.attrs(marks, None))?;
+
+        // The attribute `TABLE` holds the id of a stored table, so the caller's data must not set it.
         let mut embed = under("embed", self.attrs(embed, Some(TABLE)))?;
         let rows = if *rows == Value::Null { Vec::new() } else { under("rows", self.rows(rows))? };
         if !rows.is_empty() {
@@ -108,6 +116,7 @@ impl Parser {
                 return Err(BadValue.because("a \\n starts a new block: use U+2028 for a line break inside of one"));
             }
             Value::Text(text) if embed.is_empty() => text.clone(),
+            // An embed takes one placeholder character. Only a stored one may have no attributes.
             Value::Null if self.is_stored || !embed.is_empty() => EMBED.into(),
             _ => return Err(BadValue.because(EXPECTED)),
         };
@@ -156,6 +165,8 @@ impl Parser {
     }
 }
 
+/// Validates the layout of a table: it is a rectangle within the size limits, merged cells stay inside it and do not
+/// overlap, and exactly the cells that they cover are `None`.
 fn check_grid(rows: &[Row]) -> Checked<()> {
     let width = rows.first().map_or(0, |row| row.cells.len());
     if width == 0 || rows.iter().any(|row| row.cells.len() != width) {
@@ -171,7 +182,9 @@ fn check_grid(rows: &[Row]) -> Checked<()> {
         for (column, cell) in cells.iter().enumerate() {
             let [down, across] = cell.as_ref().map_or([0, 1], |cell| cell.span);
             match free.get_mut(column..column + across) {
+                // A missing cell must be covered by an earlier one.
                 Some([first]) if cell.is_none() && *first > row => {}
+                // Any other cell must find its whole span free, and then covers it.
                 Some(own) if down * across > 0 && row + down <= rows.len() && own.iter().all(|first| *first <= row) => {
                     own.fill(row + down);
                 }

@@ -10,6 +10,10 @@
 //!
 //! The places that the styles of a flow name form a sequence of their own, as the characters may be gone or in another delta.
 //! What no flow has is left out.
+//!
+//! A *flow* is the main text or a cell of a table. A *style* is a mark or an attribute, and a `Held` is one with its
+//! dot. Its *shape* says which it is, and how many *places* it names, which are positions of characters. Its *rank*
+//! decides between styles with one key.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -53,6 +57,8 @@ impl<'s> Listed<'s> {
         let mut places = Sequence::with_seed(seed);
         let names = styles.iter().through(|held| flow.names(held));
         let named: Vec<_> = names.map(|name| Point { branch: places.enter(&name.branch), index: name.index }).collect();
+
+        // Give each distinct place one element, so that it has an index.
         let mut each = named.clone();
         each.order();
         each.dedup();
@@ -60,6 +66,8 @@ impl<'s> Listed<'s> {
         Self { styles, places, named }
     }
 
+    /// Encodes the styles without their dots. Each place is written as the difference between its index in `places` and
+    /// that of the place before.
     fn write(&self, to: &mut Encoder<'_>) {
         let mut named = self.named.iter();
         let mut before = 0;
@@ -116,6 +124,8 @@ pub(super) fn write(stores: &[&RichText], to: &mut Encoder<'_>) {
     styled.iter().for_each(|listed| listed.write(to));
 }
 
+/// Decodes `count` rich texts. It reads the list of flows, then the columns that all flows share, and then deals those
+/// out to each flow while it reads the styles. Fails if a flow turns out to be empty.
 pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<RichText>, DecodeError> {
     let flows = read_flows(count, from)?;
     let with = |part: u8| Some(flows.iter().filter(|(.., parts)| parts & part != 0).count()).filter(|count| *count > 0);
@@ -124,6 +134,7 @@ pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<RichText>
     let mut dots =
         with(STYLES).map_or(Ok(Vec::new()), |count| from.dots(count, ENTRIES_PER_BYTE, STYLE_BYTES_MIN))?.into_iter();
 
+    // The journal of each store is told of all dots, as its revision is computed from them.
     let mut stores = Vec::new();
     stores.resize_with(count, || RichText::with_seed(from.seed()));
     for (store, id, parts) in flows {
@@ -149,7 +160,8 @@ pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<RichText>
     Ok(stores)
 }
 
-/// For each flow: the number of its rich text, its id and its parts.
+/// Decodes the list of flows of `count` rich texts. Returns for each flow the index of its rich text, its id, and the
+/// byte that says which parts it has. Fails unless each rich text has a flow, and its ids are valid and ascend.
 fn read_flows(count: usize, from: &mut Decoder<'_>) -> Result<Vec<(usize, FlowId, u8)>, DecodeError> {
     let mut flows = Vec::new();
     for store in 0..count {
@@ -164,9 +176,13 @@ fn read_flows(count: usize, from: &mut Decoder<'_>) -> Result<Vec<(usize, FlowId
                 .and_then(|start| FlowId::new(&[start, rest].concat()));
             let id =
                 id.filter(|id| before.as_ref() < Some(id)).ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?;
+
+            // The shared prefix takes memory but no bytes, so it counts against the decoder's limit.
             from.charge_copies(shared, 1)?;
 
             let parts = from.byte()?;
+
+            // A flow has text or styles or both, and `PLACES` only together with `STYLES`.
             if !matches!(parts, 1..=3 | 6 | 7) {
                 return Err(from.error(DecodeErrorKind::Unknown(parts)));
             }

@@ -195,6 +195,7 @@ impl FlowEdit<'_, '_> {
         let has_embeds = before.attributes.last().is_some_and(|(behind, _)| *behind > start);
         let is_plain = before.marks.is_empty() && before.loose.is_empty() && before.breaks.is_empty() && !has_embeds;
 
+        // A split may separate a block from its originals, so the values that it shows are written on it.
         let shown_originals = if splits { before.shown_originals() } else { Vec::new() };
         self.replace_text(old.clone(), text);
         self.retire(stale_markers);
@@ -327,7 +328,9 @@ impl FlowEdit<'_, '_> {
         self.retire(old);
     }
 
-    /// Writes a style for the characters at as many of these positions as its shape needs.
+    /// Writes a style, tied to the characters at as many of these positions as its shape needs. For a mark they are its
+    /// first character, its last one, and the one behind it. The entry has their names, which stay valid while the text
+    /// changes.
     fn put(&mut self, style: Arc<Style>, positions: &[usize]) {
         let flow = self.view();
         let name = |at: &usize| flow.order().name(flow.order().point_at(*at).expect("the position was checked"));

@@ -11,6 +11,10 @@
 //! The attributes at that place are the *originals*. Those of a removed `\n` are *loose*, as their character is gone. A
 //! loose attribute with the empty key is a *marker*: it says that the block around it takes its originals from that
 //! place.
+//!
+//! A *style* is a mark or an attribute, and a `Held` is one with its dot and its place. Of the styles with one key,
+//! that of the highest *rank* shows. A `Window` has the styles of a range. A *wrapper* is a list, an item or a quote
+//! around blocks.
 
 use core::ops::Range;
 
@@ -170,15 +174,19 @@ fn is_moved(style: &Style, copy: u64, of_first: &[&Held]) -> bool {
 }
 
 impl Flow {
-    /// Whether the `\n` at an index is one that a writer has given the first block, and others have written above it since. To undo
-    /// it would join two blocks, or give one the attributes of the other.
+    /// Returns whether an undo by `writer` has to keep the `\n` at an index: the writer has moved the first block to
+    /// that line, and others have written above it since. To undo it would join two blocks, or give one the attributes
+    /// of the other.
     pub(super) fn is_relied_on(&self, index: usize, writer: ReplicaId) -> bool {
+        // A line that the first block has moved to has a copy of `GONE`, whose rank tells which first block that was.
         let epoch_at = |behind: usize| {
             let window = Window::new(self, behind..behind, 0);
             let mut own = window.attributes_at(behind);
             own.find(|held| held.style.is_from_first() && held.style.key == GONE).map(|held| held.style.rank)
         };
         let own = epoch_at(index + 1);
+
+        // Go back to the nearest character of another writer. Nothing is searched if the line has no such copy.
         let mut behind = index;
         for run in self.origin_runs(0..own.map_or(0, |_| index)).iter().rev() {
             if run.first().replica() != writer {
@@ -190,7 +198,9 @@ impl Flow {
         false
     }
 
-    /// If an undo takes this copy out, it names the later copies from the same block.
+    /// Tells an undo which styles to remove together with that of `dot`, which lies at `names`. If the style is a copy
+    /// from a later block, it sets `copies` to all such copies on the same line, so that the block leaves the line as a
+    /// whole. For any other style, and if the block has to stay, it leaves `copies` as it is.
     pub(super) fn add_copies(&self, dot: Dot, style: &Style, names: &[Name], copies: &mut DotSet) {
         if style.rank % EPOCH != FROM_NEXT {
             return;

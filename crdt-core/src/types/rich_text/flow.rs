@@ -3,6 +3,9 @@
 //! A style is tied to up to three *places*, which are positions of characters that stay valid after the character is
 //! deleted. In memory a place is a `Point` in this flow's sequence, and in an entry it is a `Name`, which any replica
 //! can resolve. A `Held` is a style together with its dot and its places.
+//!
+//! Places lie in *branches* of the sequence. A *block* is a line of the text, and the `\n` before it holds its
+//! attributes. The first block has no such character; see `first.rs`.
 
 use core::fmt;
 use core::ops::{Range, RangeBounds};
@@ -108,8 +111,11 @@ impl Flow {
         self.text.places().map_or_else(Vec::new, |order| order.origins_at(range.start, range.len()))
     }
 
-    /// Names the `\n` among some characters whose blocks others have written in, and their attributes. To undo them would move that
-    /// text into the block before. A block that was split off has older text, and is joined again.
+    /// Tells an undo which entries have to stay when it removes the characters `dots`, the first of which has the name
+    /// `first`. It adds to `used` each `\n` among them whose block others have written in, with the block's attributes.
+    /// To remove it would move their text into the block before.
+    ///
+    /// A block that was split off has older text, and is joined again.
     pub(super) fn add_used_blocks(&self, dots: DotRun, first: &Name, used: &mut DotSet) {
         let order = self.order();
         let Some(slot) = order.find(&first.branch).filter(|_| first.id() == dots.first()) else { return };
@@ -119,10 +125,13 @@ impl Flow {
             let end = self.blocks_around(start..start).end;
             let is_foreign = |run: &DotRun| run.first().replica() != dots.first().replica();
             let is_relied_on = self.is_relied_on(start - 1, dots.first().replica());
+
+            // The first block has moved to this line and stays there, so the first line keeps its present attributes.
             if is_relied_on {
                 self.styles_of(Shape::FirstBlock).iter().for_each(|held| _ = used.insert(held.dot));
             }
 
+            // The block is new, and not split off, if its last character descends from the `\n` in the sequence.
             if self.origin_runs(start..end).iter().any(is_foreign)
                 && order.point_at(end - 1).is_some_and(|last| order.hangs_on(last, place))
                 || is_relied_on

@@ -57,7 +57,9 @@ impl RichText {
             .blocks(&self.bounded_value().ok_or_else(|| TooLarge.because("the rich text is too large to be read"))?)
     }
 
-    /// The plain blocks of two texts in Markdown, with the names that this rich text uses.
+    /// Parses two versions of Markdown, a base and an edited one, into plain blocks that can be assigned to this rich
+    /// text. Editors name types and marks differently, so it guesses the editor from the stored blocks, and uses its
+    /// names. BlockNote also nests blocks in its own way. Fails if a text exceeds a limit.
     pub(crate) fn parsed(&self, texts: [&str; 2]) -> Result<[Value; 2], PlainError> {
         let stored = self.blocks()?;
         let names = names::Names::of(&stored);

@@ -2,6 +2,9 @@
 //!
 //! The id of a table, row or column ends with a *stamp* of the dot that made it. It stays as it is when an undo copies entries.
 //! It changes only when that dot moves to another replica id, as another table may have been made under the same dot.
+//!
+//! Rows and columns are called *tracks*. They are ordered by their ids, which are fractions between 0 and 1, so a new
+//! one fits between any two.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -111,7 +114,9 @@ pub(super) fn renamed_track(id: &str, renaming: &Renaming) -> String {
     moved_dot(id, renaming).map_or_else(|| id.into(), |dot| stamped([id, ZERO].concat(), dot))
 }
 
-/// An id between those of two tracks. An empty one stands for an edge of the table.
+/// Makes the id of a new track that sorts between the ids `before` and `after`, and ends with the stamp of `dot`. An
+/// empty id stands for an edge of the table. It copies digits of `before` until it finds a position with a free digit
+/// between both.
 pub(super) fn track_between(before: &str, mut after: &str, dot: Dot) -> String {
     let mut id = String::new();
     loop {
@@ -120,17 +125,21 @@ pub(super) fn track_between(before: &str, mut after: &str, dot: Dot) -> String {
         let (low, high) = (ends.0.unwrap_or(0), ends.1.unwrap_or(1 << 32));
         let half = (high - low) / 2;
         if half > 0 {
+            // With a neighbour on one side only, stay near it, so that many more tracks can be added at that end before
+            // ids grow.
             let free = match ends {
                 (Some(_), None) => low + half.min(STEP),
                 (None, Some(_)) => high - half.min(STEP),
                 _ => low + half,
             };
             push_digit(&mut id, free);
-            // Tells it from what others insert there at the same time.
+            // The stamp tells it from the tracks that others insert there at the same time.
             return stamped(id, dot);
         }
 
         push_digit(&mut id, low);
+
+        // The id is now below `after` whatever follows, so that no longer limits its digits.
         if low < high {
             after = "";
         }

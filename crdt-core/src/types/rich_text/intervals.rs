@@ -2,6 +2,10 @@
 //! and the last place below it.
 //!
 //! Interval trees of libraries need keys that are `Ord`. Places can only be compared through their sequence.
+//!
+//! A *style* is a mark or an attribute, and a `Held` is one with its *places*, which are positions of characters. A
+//! mark may *expand* beyond its last place, up to its `bound`, or to the end of the block if its shape is `Open`. Open
+//! marks come last in the tree. Of the marks with one key, that of the highest *rank* shows.
 
 use core::cmp::Ordering;
 
@@ -95,6 +99,8 @@ struct Node {
 }
 
 impl Node {
+    /// Recomputes the height and the limits of this subtree from its own style and its children. Call it whenever one
+    /// of those has changed.
     fn update(&mut self, styles: &Styles<'_>) {
         self.height = 1;
         self.limits = Limits::of(styles.all.get(self.slot));
@@ -145,17 +151,24 @@ impl Intervals {
         self.balance(styles);
     }
 
-    /// It goes from the back, so it meets the top of a pile first.
+    /// Adds the styles of this subtree that match `search` to its results, and skips subtrees by their limits. `after`
+    /// is the style that comes right before the subtree in the tree's order, if any.
+    ///
+    /// It goes from the back, so it meets the top of a pile first, and can skip the marks that this one hides.
     pub(super) fn search(&self, search: &mut Search<'_, '_>, after: Option<&Held>) {
         let Some(node) = self.0.as_ref().filter(|node| search.wants(after, &node.limits)) else { return };
         let held = search.styles.all.get(node.slot);
         node.children[1].search(search, Some(held));
+
+        // The tree is ordered by bound, so if this style ends before the range, all earlier ones do.
         if held.style.shape != Shape::Open && search.styles.is_before(held.bound, search.from) {
             return;
         }
 
         if search.wants(Some(held), &Limits::of(held)) {
             search.found.push(held);
+
+            // A mark that reaches the range only by expanding is the new top, unless its ends are reversed.
             if search.styles.is_before(held.last(), search.from) && !search.styles.is_before(held.last(), held.first())
             {
                 search.top = Some(held);

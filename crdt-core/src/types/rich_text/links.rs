@@ -1,4 +1,12 @@
-//! Which characters and blocks of some data go on from which of an earlier one.
+//! Matches the characters and blocks of two versions of a rich text, so that an assignment writes only what differs.
+//!
+//! There are three versions: `now` is what is stored, `base` is what the caller started from, and `next` is the
+//! caller's data. `present` links each token of the base to a stored one, and `kept` each token of the data to one of
+//! the base.
+//!
+//! The attribute `path` of a block lists its *wrappers*, such as lists and quotes, from the outside. Each says whether
+//! the block begins it, or continues it (`more`). The first block in a wrapper stores the wrapper's attributes, under
+//! keys that begin with its type and `^`.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -47,6 +55,9 @@ pub(super) fn tokens(blocks: &[Block]) -> Vec<Token<'_>> {
     tokens
 }
 
+/// Diffs two lists of tokens by their characters. Returns for each new token the index of the old one that it
+/// continues, or `None` if it is inserted. All embeds have the same character, so those of different types are unlinked
+/// afterwards.
 pub(super) fn linked(old: &[Token<'_>], new: &[Token<'_>]) -> Links {
     let [before, after] = [old, new].map(|tokens| String::from_iter(tokens.iter().map(|token| token.character)));
     let splices = splices_between(&before, &after).into_iter().map(|it| (it.at.len, it.removed.len, it.inserted.len));
@@ -54,6 +65,9 @@ pub(super) fn linked(old: &[Token<'_>], new: &[Token<'_>]) -> Links {
     let mut links = vec![None; new.len()];
     let mut was = 0;
     let mut is = 0;
+
+    // Pair the unchanged tokens before each splice. `at` is a position in the new text, and a last, empty splice takes
+    // the rest.
     for (at, removed, inserted) in splices.chain([(new.len(), 0, 0)]) {
         pairs.extend((was..).zip(is..at).map(<[usize; 2]>::from));
         was = was + (at - is) + removed;
@@ -91,10 +105,11 @@ pub(super) fn link_first(links: &mut Links) {
     links[0] = Some(0);
 }
 
-/// All attributes that each block of the data shall store, by its token.
+/// Returns all attributes that each block of the data shall store, by the index of its first token.
 ///
-/// The base may lack attributes and outer wrappers, as Markdown has no columns. A block keeps those. A new one is in the wrappers
-/// before it, if one of them goes on. And a wrapper outlasts its first block.
+/// The base may lack stored attributes and *outer* wrappers, as Markdown has no columns. A block keeps those. A new
+/// block joins the outer wrappers of the block above it, if the one below is in them too. And a wrapper outlasts its
+/// first block.
 pub(super) fn block_attributes(
     [now, base, next]: [&[Token<'_>]; 3],
     present: &Links,
@@ -102,6 +117,8 @@ pub(super) fn block_attributes(
 ) -> BTreeMap<usize, Attrs> {
     let starts = |tokens: &[Token<'_>]| Vec::from_iter((0..tokens.len()).filter(|at| tokens[*at].character == '\n'));
     let stored = |was: usize| present[was].map_or(base[was].attrs, |is| now[is].attrs);
+
+    // Returns the outer wrappers of a block of the base: those at the start of its stored path that the base lacks.
     let outer_of = |was: usize| {
         let mut outer = path_of(stored(was));
         let known = path_of(base[was].attrs);
@@ -119,6 +136,9 @@ pub(super) fn block_attributes(
             attrs = stored(was).clone();
             outer = outer_of(was);
             attrs.extend(changes(base[was].attrs, next[at].attrs).map(|(key, value)| (key.into(), value)));
+
+            // If a block that was removed right before this one began an outer wrapper, this one begins it now, and
+            // takes over its attributes.
             for gone in Vec::from_iter(olds.by_ref().take_while(|old| *old < was)).into_iter().rev() {
                 for (own, lost) in outer.iter_mut().zip(outer_of(gone)).filter(|(own, lost)| **own == [lost[0], "more"])
                 {
@@ -133,6 +153,8 @@ pub(super) fn block_attributes(
             outer.clear();
         }
 
+        // Put the outer wrappers before the caller's, unless the stored path still holds, or the caller has a wrapper
+        // of one of their types.
         let inner = path_of(next[at].attrs);
         let stays = kept[at].is_some_and(|was| outer == outer_of(was) && inner == path_of(base[was].attrs));
         if !stays && !outer.is_empty() && outer.iter().all(|step| inner.iter().all(|other| other[0] != step[0])) {

@@ -29,7 +29,9 @@ impl Style {
     }
 }
 
-/// The keys and values to store for an attribute.
+/// Returns the keys and values to store for the attribute `name`. Mostly that is the attribute alone. A text of more
+/// than `PART_BYTES` is cut into parts at character boundaries, and the attribute itself follows with their hash. A
+/// text above `ATTRIBUTE_BYTES_MAX` stays whole, so the edit refuses it as too large.
 pub(super) fn split(name: &str, mut value: Value) -> Vec<(String, Value)> {
     let mut parts = Vec::new();
     if let Value::Text(text) = &value
@@ -52,7 +54,9 @@ pub(super) fn split(name: &str, mut value: Value) -> Vec<(String, Value)> {
     parts
 }
 
-/// The value of an attribute, from the winning styles that have its name, by key.
+/// Reverses `split`: returns the value of an attribute, given the winning style of each of its keys, in the order of
+/// the keys. The attribute's own key sorts first, and parts with another hash are ignored. The value is null if there
+/// are only parts.
 pub(super) fn joined(styles: &[&Style]) -> Value {
     let head = styles[0];
     let mut text = String::new();

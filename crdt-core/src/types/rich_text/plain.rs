@@ -1,4 +1,7 @@
 //! A rich text as one plain value, in the form of its snapshot in JavaScript.
+//!
+//! A *flow* is the main text or a cell of a table. A *block* is a line of it, and an *embed* is an object in a line,
+//! such as an image or a table. A line is *gone* if an editor has deleted its block but had to leave the empty line.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -54,7 +57,8 @@ impl RichText {
         Some(list_of(blocks))
     }
 
-    /// All text, and a hash of all that shows.
+    /// Returns a list of the text of all flows and a hash of their marks and attributes. The build for browsers uses it
+    /// in place of the blocks, which JavaScript builds there, as it only has to compare rich texts.
     pub(crate) fn digest(&self) -> Value {
         let mut text = String::new();
         let mut sum = 0;
@@ -112,8 +116,13 @@ impl Export<'_> {
         Some(value)
     }
 
+    /// Exports the blocks of a flow that lies inside `depth` tables. Each line is cut into pieces wherever a mark
+    /// begins or ends, and at each embed. Lines that are gone and the editors' internal attributes are left out.
     fn blocks(&mut self, flow: &Flow, depth: usize) -> Option<Vec<Value>> {
         let passage = flow.passage(..);
+
+        // List the starts and ends of all marks by position. An end sorts before a start of the same key, and `open`
+        // has the marks at the current position.
         let ends = passage
             .marks
             .iter()
@@ -175,6 +184,9 @@ impl Export<'_> {
         Some(())
     }
 
+    /// Exports the rows of the table `id`, which lies inside `depth` others. A table without columns has none. A cell
+    /// that a merged one covers is null, and the merged one gets `rowspan` and `colspan` in place of its stored span.
+    /// The attribute `HERE`, which only keeps an empty row there, is left out.
     fn rows(&mut self, id: &str, depth: usize) -> Option<Vec<Value>> {
         let all = self.all;
         let empty = Flow::default();

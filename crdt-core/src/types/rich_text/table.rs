@@ -1,4 +1,8 @@
 //! Tables. Each cell is a flow of its own: in one text, what is typed into a removed cell would end up in its neighbour.
+//!
+//! A *flow* is one text with its *styles*, which are marks and attributes. Each row and column has a flow too, for its
+//! attributes. Such a *track* exists while it has the attribute `HERE`, or any of its cells has text. A table stands in
+//! another flow as an *embed*, a character whose attribute names the table's id.
 
 use core::ops::{Range, RangeBounds};
 
@@ -226,6 +230,8 @@ impl Edit<'_, RichText> {
         self.remove_among(&now, axis, start..end);
     }
 
+    /// Removes a range of rows or columns of `table`, with their cells and the tables nested in those. Refuses the edit
+    /// if the range is out of bounds.
     fn remove_among(&mut self, table: &Table, axis: Axis, range: Range<usize>) {
         let Some(gone) = table.tracks(axis).get(range.clone()) else {
             return self
@@ -233,7 +239,8 @@ impl Edit<'_, RichText> {
         };
         let Some((first, last)) = gone.first().zip(gone.last()) else { return };
 
-        // A track across may be there only for text that goes now.
+        // A track of the other axis may exist only through text that is removed now. Give each of them `HERE`, so that
+        // it stays.
         let across = if axis == Axis::Rows { Axis::Columns } else { Axis::Rows };
         table
             .tracks(across)
@@ -253,7 +260,8 @@ impl Edit<'_, RichText> {
         }
     }
 
-    /// Returns the tables whose embeds were there.
+    /// Removes all text and styles from the flows of a table whose ids `goes` accepts. Returns the ids of the tables
+    /// that were embedded in them, which the caller removes in turn.
     fn remove_flows(&mut self, table: &str, goes: &dyn Fn(&FlowId) -> bool) -> Vec<String> {
         let mut dots = Vec::new();
         let mut inner = Vec::new();

@@ -13,6 +13,10 @@
 //! ```
 //!
 //! A [`Window`] is a range of a flow with the styles that reach into it.
+//!
+//! A `Visibility` query asks whether a reader sees the entry of one dot, and what shows instead. The report of
+//! conflicts is made from the answers. The `Shape` of a style says what it is for: a mark is `Fixed`, or it *expands*
+//! over text typed at its end, up to a third named character (`Bounded`) or to the end of the block (`Open`).
 
 use core::ops::Range;
 
@@ -155,7 +159,7 @@ impl Flow {
     }
 
     /// Makes a new mark cover only `range`. A mark that expands still does, but stops before the next character if
-    /// there is one.
+    /// there is one. `style` must not be shared yet, or its shape stays as it is.
     fn confine_mark(&self, style: &mut Arc<Style>, names: &mut Vec<Name>, range: Range<usize>) {
         // Name the first character, the last one, and the next one.
         let name_at = |at: &usize| Some(self.order().name(self.order().point_at(*at)?));

@@ -1,4 +1,12 @@
 //! A range of a flow, with the styles that reach into it and the attributes of its blocks. It costs what is in the range.
+//!
+//! A *flow* is one text with its *styles*, which are marks and attributes. A `Held` is a style with its *places*, which
+//! are positions of characters that stay valid after those are removed. A *block* is a line, and the `\n` before it
+//! holds its attributes. A mark that is not `Fixed` *expands* over text behind its last character, up to its third
+//! place or the end of the block.
+//!
+//! An editor may copy the attributes of a block to another line. Readers then see the *originals*, and a *marker* says
+//! where those are; see `first.rs`.
 
 use core::ops::Range;
 
@@ -45,7 +53,8 @@ pub(super) struct Placed<'a> {
 }
 
 impl<'a> Window<'a> {
-    /// A range, and on each side up to so many more characters of its blocks.
+    /// Collects the styles of a range, which is widened on each side by up to `margin` characters of its blocks. It
+    /// finds their present positions, and sorts them so that the winner among rivals can be read off.
     pub(super) fn new(flow: &'a Flow, range: Range<usize>, margin: usize) -> Self {
         let text = flow.text.slice(range.clone());
         let mut breaks = Vec::new();
@@ -62,8 +71,10 @@ impl<'a> Window<'a> {
         let mut styles = Vec::new();
         flow.find(Class::Marker, blocks.start, &blocks, &mut styles);
 
-        // The originals of a block's attributes may be anywhere in it.
+        // If there is a marker, the originals of a block's attributes may be anywhere in it.
         let attributed = if styles.is_empty() { &range } else { &blocks };
+
+        // The attributes of the first block lie at its start, which may be before the range.
         if blocks.start < attributed.start {
             flow.find(Class::Attribute, blocks.start, &(blocks.start..blocks.start), &mut styles);
         }
@@ -89,6 +100,8 @@ impl<'a> Window<'a> {
         window
     }
 
+    /// Finds the present position of a style, and adds it to `attributes`, `loose` or `marks`. A mark gets the range
+    /// that it covers, with what it expands over. Attributes of the whole flow are left out.
     fn place(&mut self, flow: &Flow, held: &'a Held) {
         let order = flow.order();
         let shape = held.style.shape;
@@ -96,6 +109,7 @@ impl<'a> Window<'a> {
             return self.attributes.extend((shape == Shape::FirstBlock).then_some((0, held)));
         };
 
+        // A character that is gone takes no room, so the positions before and behind it are equal.
         let behind = |place: Point| {
             let at = order.index_of(place);
             at + usize::from(order.point_at(at) == Some(place))
@@ -105,11 +119,11 @@ impl<'a> Window<'a> {
             return if start < end { self.attributes.push((end, held)) } else { self.loose.push(held) };
         }
 
-        // It may begin at the `\n` before a block.
+        // A mark that begins at the `\n` before the window's first block still counts as inside.
         let begins_inside = start + usize::from(self.range.start == self.blocks.start) >= self.range.start;
         let ends_inside = end <= self.range.end;
         if compare(order, held.first(), held.last()).is_gt() {
-            // No writer makes such a mark.
+            // Its ends are reversed, which no writer does. It covers nothing.
             end = 0;
         } else if shape != Shape::Fixed {
             let block_end = self.end_of_block(end);
@@ -138,10 +152,12 @@ impl<'a> Window<'a> {
         self.breaks.partition_point(|other| *other < at)
     }
 
-    /// Without the `\n` at its ends, which have no marks.
+    /// Returns a range without the `\n` at its ends, as those have no marks. The result is empty if nothing else is in
+    /// the range, or if it is reversed.
     pub(super) fn trimmed(&self, Range { mut start, mut end }: Range<usize>) -> Range<usize> {
         let are_breaks = |from: usize, to: usize| self.breaks_before(to) - self.breaks_before(from) == to - from;
-        // In doubling steps, or many marks on many empty blocks would cost their product.
+        // Finds the greatest length that `fits`, in doubling steps. Otherwise many marks on many empty blocks would
+        // cost their product.
         let count = |most: usize, fits: &dyn Fn(usize) -> bool| {
             let mut count = 0;
             let mut step = 1;
@@ -173,8 +189,9 @@ impl Flow {
         self.text.places().map_or(0..0, |order| order.lines_around(range))
     }
 
-    /// Adds the styles that name a place from the character before a range up to the one behind it, or reach over that. Marks may
-    /// expand there from the position `floor` on.
+    /// Searches the index of one class, and adds the styles that name a place from the character before a range up to
+    /// the one behind it, or reach over that. It also finds marks that expand into the range, if they end at the
+    /// position `floor` or later. For marks, that is the start of the block.
     fn find<'a>(&'a self, class: Class, floor: usize, range: &Range<usize>, found: &mut Vec<&'a Held>) {
         let index = &self.index[class as usize];
         if !index.is_empty() {

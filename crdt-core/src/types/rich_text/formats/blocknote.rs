@@ -1,4 +1,9 @@
-//! In BlockNote, items and quotes are types of blocks, and each block has a container in a group.
+//! Adapts parsed Markdown to the editor BlockNote, in which items and quotes are types of blocks, and each block has a
+//! container in a group.
+//!
+//! The attribute `path` of a block lists its *wrappers*, from the outside. Each has a type, and says whether the block
+//! begins it (`new`, `first`) or continues it (`more`). An attribute of a wrapper has a key such as
+//! `taskItem^0.checked`.
 
 use alloc::vec::Vec;
 
@@ -9,9 +14,12 @@ pub(super) fn wrote(block: &Block) -> bool {
     path_of(&block.attrs).first().is_some_and(|[name, _]| *name == "blockGroup")
 }
 
-/// Takes a block with the names of TipTap. Its own container is left out, so the editor adds one that has an id.
+/// Rewrites a block from the form of the editor TipTap, which the parser gives, to that of BlockNote. The block's own
+/// container is left out, so the editor adds one that has an id.
 pub(super) fn convert(Block { attrs, content }: &mut Block) {
     let path = path_of(attrs);
+
+    // The item that the block begins, or the quote right around it, becomes its type.
     let kind = match path[..] {
         [.., ["taskItem", "new"]] => Some("checkListItem"),
         [.., ["orderedList", _], ["listItem", "new"]] => Some("numberedListItem"),
@@ -20,6 +28,7 @@ pub(super) fn convert(Block { attrs, content }: &mut Block) {
         _ => None,
     };
 
+    // Each item that the block only continues becomes a parent, with a container and a group for its children.
     let parents = path.iter().filter(|[name, how]| name.ends_with("Item") && *how == "more");
     let groups = parents.flat_map(|_| [["blockContainer", "more"], ["blockGroup", "first"]]);
     let path = plain_path(&Vec::from_iter([["blockGroup", "more"]].into_iter().chain(groups)));

@@ -1,4 +1,7 @@
 //! Writes Markdown that reads back as the same characters.
+//!
+//! An `Inline` is a run of text with its marks, or an *embed*, such as an image. A mark is written with its *sign* in
+//! Markdown, such as `**`, or with its *tag* in HTML, such as `<strong>`.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -92,11 +95,15 @@ fn line(content: &[Inline]) -> String {
     }
 }
 
+/// Writes the content of one block as a line of Markdown. With `uses_signs`, marks get their signs where they have any,
+/// and otherwise tags. It escapes what a parser would take for syntax at the ends of the line.
 fn inlines(content: &[Inline], uses_signs: bool) -> String {
     let mut line = nested(content, 0, &leaf, &|[_, tag, sign], url, stored, inner| {
         let raw = || String::from_iter(stored.iter().map(|inline| inline.text.as_str()));
         match sign {
+            // A NUL marks the start of each link until the line is complete. Those in the text are escaped.
             _ if tag == "a" => format!("\0[{inner}]({})", destination(url)),
+            // A code span has no escapes, so code that needs any is written with a tag.
             "`" if uses_signs && !raw().contains(['`', '|', '\r', '\0', '\u{fffc}']) => format!("`{}`", raw()),
             "*" | "**" | "~~" if uses_signs => format!("{sign}{inner}{sign}"),
             _ => format!("<{tag}>{inner}</{tag}>"),
@@ -105,10 +112,13 @@ fn inlines(content: &[Inline], uses_signs: bool) -> String {
 
     // A `!` would turn the link behind it into an image.
     line = line.replace("!\0", "\\!").replace('\0', "");
+
+    // Escape a start that would read as a list item, a heading, its underline or a quote.
     let digits = line.bytes().take_while(u8::is_ascii_digit).count();
     if line[digits..].starts_with(if digits > 0 { &['.', ')'][..] } else { &['-', '+', '=', '#', '>'] }) {
         line.insert(digits, '\\');
     }
+    // A parser drops white space at both ends, and a `#` at the end of a heading. Character references keep them.
     if let Some(last) = line.chars().next_back().filter(|last| last.is_whitespace() || *last == '#' && line != "\\#") {
         line.replace_range(line.len() - last.len_utf8().., &entity(last));
     }
@@ -142,6 +152,8 @@ fn entity(character: char) -> String {
     format!("&#{};", u32::from(character))
 }
 
+/// Escapes text so that Markdown reads it literally. Control characters become character references. An `_` inside a
+/// word and an `&` before a space mean nothing in Markdown, and stay as they are to be readable.
 fn escaped(text: &str) -> String {
     let mut escaped = String::new();
     let mut rest = text.chars();

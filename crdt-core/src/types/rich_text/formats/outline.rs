@@ -1,4 +1,8 @@
-//! Flat blocks as nested lists and quotes, with only what Markdown and HTML can say.
+//! Turns flat blocks into a tree of lists and quotes, with only what Markdown and HTML can say.
+//!
+//! The attribute `path` of a block lists its *wrappers*, from the outside. Each has a type, and says how the block
+//! enters it: `new` always opens a wrapper, `first` joins an open list or quote of its type, and `more` continues the
+//! open one. An `Inline` is a run of text, or an *embed* such as an image or a table.
 
 use alloc::format;
 use alloc::string::String;
@@ -50,6 +54,8 @@ fn add<'a>(parts: &mut Vec<Part<'a>>, path: &[(Wrapper, &str)], block: &'a Block
     }
 }
 
+/// Appends the parts that one block becomes inside its wrappers: mostly one paragraph, heading or block of code. Rules
+/// and tables are stored as embeds, but cannot stand within a line, so they split the block.
 fn add_leaves<'a>(parts: &mut Vec<Part<'a>>, Block { attrs, content }: &'a Block) {
     let as_block = |inline: &'a Inline| match kind_of(&inline.embed) {
         "horizontalRule" | "divider" => Some(Part::Rule),
@@ -70,6 +76,7 @@ fn add_leaves<'a>(parts: &mut Vec<Part<'a>>, Block { attrs, content }: &'a Block
         parts.extend((start < at).then(|| text(&content[start..at])).into_iter().chain([part]));
         start = at + 1;
     }
+    // Add the text behind the last such embed. A block without any is added even if it is empty.
     parts.extend((start == 0 || start < content.len()).then(|| text(&content[start..])));
 }
 
@@ -83,7 +90,9 @@ pub(super) fn key_of(path: &[[&str; 2]], level: usize, name: &str) -> String {
     format!("{own}^{}.{name}", path[level + 1..].iter().filter(|step| step[0] == own).count())
 }
 
-/// Each list is followed by an item.
+/// Returns the quotes, lists and items around a block, from the outside, each with how the block enters it. Wrappers of
+/// other types are left out. Each list is followed by an item: a list without one is dropped, and an item without a
+/// list gets a bullet list.
 fn wrappers(attrs: &Attrs) -> Vec<(Wrapper, &str)> {
     let path = path_of(attrs);
     let mut wrappers = Vec::new();
@@ -113,6 +122,7 @@ fn wrappers(attrs: &Attrs) -> Vec<(Wrapper, &str)> {
         _ => return wrappers,
     };
 
+    // Each group but the outermost is one level of indentation, which becomes an item of an outer list.
     let parents = path.iter().filter(|[name, _]| *name == "blockGroup").skip(1);
     wrappers.extend(parents.flat_map(|_| [(Wrapper::List(None), "more"), (Wrapper::Item(None), "more")]));
     wrappers.extend([(Wrapper::List(first), "first"), (Wrapper::Item(tick), "new")]);

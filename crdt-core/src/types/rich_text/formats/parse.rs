@@ -2,6 +2,10 @@
 //!
 //! Markdown nests, while stored blocks are flat: each has a path of *wrappers*, which are the lists, items and quotes
 //! around it. The `Reader` consumes the events of the Markdown parser, and keeps the open wrappers and marks.
+//!
+//! Each wrapper in a path says `how` the block enters it: `new` always opens one, `first` joins an open one of its
+//! type, and `more` continues it. An *embed* is an image, a table or another object within a line, and its *label* is
+//! the text that stands for it. `weight` estimates the bytes of repeated paths and marks, to limit them.
 
 use alloc::format;
 use alloc::string::String;
@@ -244,6 +248,8 @@ impl Reader<'_> {
         }
     }
 
+    /// Handles a piece of HTML. It knows only the tags that the writer of Markdown uses: the `span` that holds an embed
+    /// as JSON, line breaks, paragraphs, and marks. Any other HTML stays as text.
     fn html(&mut self, tag: &str) {
         let name = tag.trim_matches(['<', '>', '/', ' ']);
         let json = tag.strip_prefix(EMBED_TAG[0]).and_then(|rest| rest.strip_suffix(EMBED_TAG[1]));
@@ -255,6 +261,7 @@ impl Reader<'_> {
             _ if name == "br" => self.push(Inline { embed: self.typed("hardBreak", None), ..Inline::default() }),
             _ if tag == "<p>" => self.open(Attrs::new()),
             _ if tag == "</p>" => {}
+            // The first mark is the link, which has no URL as a bare tag.
             _ if MARKS[1..].iter().any(|mark| mark[1] == name) => {
                 self.mark(name, (!tag.starts_with("</")).then(|| true.into()))
             }
@@ -283,15 +290,18 @@ impl Reader<'_> {
         self.state.wrappers.push(Wrapper { name, how, attribute });
     }
 
+    /// Turns the list item that has just begun into a task, when the parser reports its check box.
     fn task(&mut self, is_done: bool) {
         if let Some(item) = self.state.wrappers.last_mut() {
-            // Where all items have one type, the attribute tells tasks from others.
+            // An editor with a type for tasks needs `checked` only if it is true. Where all items have one type, the
+            // attribute tells tasks from others, so it is always stored.
             let is_stored = is_done || self.names.get("taskItem") != "taskItem";
             item.name = "taskItem";
             item.attribute = is_stored.then(|| ("checked", is_done.into()));
         }
     }
 
+    /// Begins a block with these attributes and the path of the open wrappers, after ending the block before it.
     fn open(&mut self, mut attrs: Attrs) {
         if self.state.is_open {
             self.close();
@@ -299,10 +309,13 @@ impl Reader<'_> {
 
         let state = &mut self.state;
         let mut path = Vec::from_iter(state.wrappers.iter().map(|wrapper| [self.names.get(wrapper.name), wrapper.how]));
+
+        // The parser tells only at an item that its list is one of tasks.
         for level in (1..path.len()).filter(|level| state.wrappers[*level].name == "taskItem") {
             path[level - 1][0] = self.names.get("taskList");
         }
 
+        // Only the first block in a wrapper stores the wrapper's attribute. Later blocks continue the wrapper.
         for (level, wrapper) in state.wrappers.iter_mut().enumerate() {
             attrs.extend(
                 wrapper.attribute.take().map(|(name, value)| (key_of(&path, level, self.names.get(name)), value)),
@@ -351,6 +364,8 @@ impl Reader<'_> {
         }
     }
 
+    /// Appends text or an embed to the open block, with the open marks, and begins a paragraph if no block is open.
+    /// Text joins the text before it if their marks are equal.
     fn push(&mut self, mut inline: Inline) {
         if !self.state.is_open {
             self.open(Attrs::new());
