@@ -153,7 +153,8 @@ impl Kind {
         Self::KNOWN.iter().copied().find(|kind| kind.code() == code)
     }
 
-    /// Whether a store of this kind may implement `DotStore::decode_one`.
+    /// Returns whether a store of this kind may implement `DotStore::decode_one`, the fast path that reads a delta of
+    /// one entry without building a store. A `GMap` of any other kind gives up that path before it reads a key in vain.
     pub(crate) const fn has_single_reader(self) -> bool {
         use Kind::{GMap, List, LwwRegister, OrMap, Record, RichText, Text};
         matches!(self, Text | RichText | LwwRegister | Record | OrMap | GMap | List)

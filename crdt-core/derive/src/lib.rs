@@ -12,6 +12,8 @@ pub fn derive(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
     expand(&parse_macro_input!(input)).unwrap_or_else(Error::into_compile_error).into()
 }
 
+/// Validates a struct, and returns the call of `fields!` that implements it. Exactly one field must be marked
+/// `#[crdt(unknown)]`, and no two of the others may have the same stored name.
 fn expand(input: &DeriveInput) -> Result<TokenStream> {
     let Data::Struct(DataStruct { fields: Fields::Named(fields), .. }) = &input.data else {
         return Err(Error::new_spanned(&input.ident, "`Crdt` needs a struct with named fields"));
@@ -51,7 +53,8 @@ fn expand(input: &DeriveInput) -> Result<TokenStream> {
     Ok(quote!(#library::fields!(@store #name, #unknown, #(#known),*);))
 }
 
-/// The name of a field in the encoded data. The field for unknown ones has none.
+/// Returns the name of a field in the encoded data: its identifier, or its `rename`. Returns `None` for the field
+/// marked `unknown`, which holds the data of all fields that the struct does not declare.
 fn stored_name(field: &syn::Field, ident: &Ident) -> Result<Option<LitStr>> {
     let mut name = Some(LitStr::new(&ident.unraw().to_string(), ident.span()));
     let mut is_set = false;

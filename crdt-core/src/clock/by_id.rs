@@ -1,4 +1,7 @@
-//! Rows found by replica id.
+//! A map from replica ids to *rows*. A row is what its owner keeps for one replica, such as the counters in a set of
+//! dots.
+//!
+//! `crdt_small` marks the WebAssembly build for web pages, which prefers small code.
 
 use alloc::boxed::Box;
 
@@ -117,12 +120,14 @@ impl<R> ById<R> {
     #[inline(never)]
     pub(crate) fn push(&mut self, id: ReplicaId, row: R) -> usize {
         let at = self.rows.len();
-        // Sets that gather what a frame brings would grow three times, and a page pays much for each.
+        // A set that collects the dots of a network frame would grow three times on its way to 8 rows, and each
+        // allocation is costly in WebAssembly.
         if cfg!(crdt_small) && at == 1 && self.rows.capacity() == 1 {
             self.rows.reserve(7);
         }
 
         self.rows.push((id, row));
+        // There are too many rows to scan, so index those that the table lacks: all at first, and later the new one.
         if at >= SCANNED_ROWS_MAX {
             let rows = &self.rows;
             let Index { table, key } = &mut **self.index.get_or_insert_with(|| {
@@ -141,6 +146,7 @@ impl<R> ById<R> {
     pub(crate) fn remove(&mut self, id: ReplicaId) {
         let Some(at) = self.position(id) else { return };
         let last = self.rows.len() - 1;
+        // Drop the index if the remaining rows are few enough to scan.
         if last <= SCANNED_ROWS_MAX {
             self.index = None;
         }

@@ -121,7 +121,7 @@ impl Writer {
         Some(dots)
     }
 
-    /// Issues the dots of a [`next_run`](Self::next_run), up to this one.
+    /// Marks all dots up to `last` as issued. The caller has previewed a run with `next_run`, and has used it this far.
     pub(crate) fn issue_up_to(&mut self, last: Dot) {
         self.last = last.counter();
     }

@@ -1,4 +1,9 @@
-//! Dots: as sets, and as a column beside values.
+//! Encodes dots: as sets, and as a column beside the values of stores. A *store* is one container, such as a register
+//! or a set, and each of its entries has a dot.
+//!
+//! A column consists of *segments*, which are runs of consecutive dots of one replica within one store. A segment
+//! usually takes one byte: the bit `LAST`, three bits for the *gap*, and four for its length minus 1. The gap is the
+//! number of counters skipped since the previous segment, or since the `origin` at which the column starts.
 
 use alloc::vec::Vec;
 
@@ -94,7 +99,7 @@ impl Encoder<'_> {
         self.segments(core::iter::once(dots), run_max);
     }
 
-    /// Dots that follow each other share a byte, up to `run_max` of them.
+    /// Writes the dots of some stores as segments of up to `run_max` dots, and marks the last segment of each store.
     fn segments(&mut self, stores: impl Iterator<Item: IntoIterator<Item = Dot>>, run_max: usize) {
         let mut column = None;
         for dots in stores {
@@ -115,6 +120,8 @@ impl Encoder<'_> {
         }
     }
 
+    /// Writes the segment that begins at `first`. `column` is the end of the previous segment, if there is one. `low`
+    /// has the bits of the byte apart from the gap: the length and `LAST`.
     fn segment(&mut self, column: Option<Origin>, first: Dot, low: u8) {
         let index = self.index_of(first.replica());
         let counter = first.counter();
@@ -122,6 +129,8 @@ impl Encoder<'_> {
             Some(column) => (column.replica == first.replica(), column.last),
             None => (false, 0),
         };
+        // A varint follows an escape. If it is even, it has the rest of a long gap. If it is odd, it names a replica,
+        // and the counter follows in full: a gap can neither change the replica nor lead backwards.
         if same && counter > from {
             let gap = counter - from - 1;
             self.byte(low | (gap.min(ESCAPE) as u8) << 4);
@@ -295,6 +304,8 @@ impl Decoder<'_> {
         })
     }
 
+    /// Reads the dots of `count` stores, as segments or packed, and returns one `R` for each store. `take` adds a run
+    /// to the `R` of its store, so that each caller chooses its own representation, and enforces the limits for that.
     fn dots_as<R: Default>(
         &mut self,
         count: usize,
@@ -322,6 +333,8 @@ impl Decoder<'_> {
                     return Err(self.error(DecodeErrorKind::NotCanonical));
                 }
 
+                // After an escape, an even varint has the rest of a long gap. An odd one names a replica, and the
+                // counter follows in full.
                 let mut gap = u64::from(byte >> 4 & 0x07);
                 let first = if gap < ESCAPE {
                     self.counter(column.last + 1, gap)?
@@ -338,7 +351,8 @@ impl Decoder<'_> {
 
                 column.last = self.counter(first, len - 1)?;
                 let run = DotRun::known(Dot::known(column.replica, first), len);
-                // Stores put each dot at its place: backwards, each would move all that came before it.
+                // The dots of a store must ascend. A store inserts each dot in order, so descending ones would each
+                // move all that came before.
                 match before.replace(run.last()) {
                     Some(before) if before == run.first() => return Err(self.error(DecodeErrorKind::DotTwice)),
                     Some(before) if before > run.first() => return Err(self.error(DecodeErrorKind::NotCanonical)),

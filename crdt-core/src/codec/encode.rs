@@ -129,8 +129,8 @@ impl<'t> Encoder<'t> {
         written
     }
 
-    /// Writes the start of a map with exactly one key: the number of keys, that key, and the header of a run of one
-    /// value of this kind. The caller writes the value.
+    /// Writes the start of a map with exactly one key, for the fast path that encodes a single entry: the number of
+    /// keys, that key, and the header of a run of one value of this kind. The caller writes the value.
     pub(crate) fn only_key<K: crate::Element>(&mut self, key: &K, kind: Kind) {
         self.byte(1);
         self.column(&[key]);

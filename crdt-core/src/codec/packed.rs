@@ -33,7 +33,8 @@ fn octets(width: usize, count: usize) -> Option<usize> {
 }
 
 impl Encoder<'_> {
-    /// Integers in a frame: its base, its width, and the distances, the lowest bit first.
+    /// Writes the base and the width of `frame`, and then each integer's distance from the base in that many bits, the
+    /// lowest bit first. `frame` must have been computed from the same integers.
     pub(super) fn packed(&mut self, frame: &Frame, ints: impl Iterator<Item = u64>) {
         self.varint(frame.base);
         self.byte(frame.width as u8);
@@ -65,7 +66,8 @@ impl Encoder<'_> {
 }
 
 impl Decoder<'_> {
-    /// `count` integers in a frame. The caller has bounded the count: they may take no bytes at all.
+    /// Reads `count` integers that `Encoder::packed` wrote. The caller must have bounded `count`: equal integers take
+    /// no bytes at all, so the length of the input does not limit the allocation.
     pub(super) fn packed(&mut self, count: usize) -> Result<Vec<u64>, DecodeError> {
         let base = self.varint()?;
         let width = usize::from(self.byte()?);

@@ -65,7 +65,8 @@ fn small_int(bytes: &[u8]) -> Option<(u32, usize)> {
 }
 
 impl<'b> Decoder<'b> {
-    /// Reads a value that is likely to be short. Returns `None` if the bytes are damaged.
+    /// Reads a value of any type, and tries the fast path for short ones first. Returns `None` if the bytes are
+    /// damaged.
     #[inline]
     pub(crate) fn likely_short_value(&mut self) -> Option<Value> {
         let Some((value, len)) = short_value(self.left()) else { return self.value().ok() };
@@ -73,7 +74,8 @@ impl<'b> Decoder<'b> {
         Some(value)
     }
 
-    /// Skips null, a boolean or a small integer from 0 up, and returns its length. Stays in front of any other value.
+    /// Skips null, a boolean or a small integer from 0 up, and returns its length in bytes. For any other value, it
+    /// returns `None` and consumes nothing.
     #[inline]
     pub(crate) fn skip_small_scalar(&mut self) -> Option<usize> {
         let len = small_scalar_len(self.left())?;
@@ -81,7 +83,8 @@ impl<'b> Decoder<'b> {
         Some(len)
     }
 
-    /// Reads the bytes of a value that is a string, without a copy. It may be longer than other values.
+    /// Reads the bytes of a value that is a string, without a copy. It validates neither UTF-8 nor the limit on the
+    /// size of values: the whole content of a text is read this way too, and may be longer.
     #[inline]
     pub(crate) fn text_bytes(&mut self) -> Option<&'b [u8]> {
         if let Some(text) = short_text(self.left()) {

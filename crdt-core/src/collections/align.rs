@@ -72,6 +72,7 @@ pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
         ([(_, was)], [_]) => Some(old.partition_point(|token| token.1 < *was)),
         _ => None,
     };
+    // For each token of `new`, this is its position in `old` if it is unique. A last anchor lies behind both ends.
     let mut anchors: Vec<_> = new.iter().map(only).collect();
     anchors.push(Some(old.len()));
 
@@ -90,7 +91,11 @@ pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
     pairs
 }
 
-/// Adds the pairs on the way that leads furthest within the bound, and returns where it ends.
+/// Runs Myers' search for up to `DIFFERENCES_MAX` insertions and removals. A *way* is a sequence of those, which has
+/// consumed `x` tokens of `old` and `y` of `new`.
+///
+/// Appends the pairs of equal tokens on the way that gets furthest, and returns its `(x, y)`. If that is short of the
+/// ends, the caller can search on from there.
 fn search(old: &[Token], new: &[Token], pairs: &mut Vec<(usize, usize)>) -> (usize, usize) {
     /// Where a way is after its last difference and the equal tokens behind that.
     #[derive(Clone, Copy)]
@@ -112,6 +117,8 @@ fn search(old: &[Token], new: &[Token], pairs: &mut Vec<(usize, usize)>) -> (usi
         if progress(&ends[best]) == old.len() + new.len() {
             break;
         }
+        // `ends` has a row for each number of differences, and in it one way for each number of removals among them.
+        // Each new way extends one of the previous row, which begins at `row`, by an insertion or a removal.
         let row = ends.len() - differences;
         for removed in 0..=differences {
             let inserts = removed == 0 || removed < differences && ends[row + removed - 1].x < ends[row + removed].x;
@@ -125,6 +132,7 @@ fn search(old: &[Token], new: &[Token], pairs: &mut Vec<(usize, usize)>) -> (usi
         }
     }
 
+    // Trace the best way back to its start. That finds its pairs in reverse.
     let start = pairs.len();
     for at in core::iter::successors(Some(best), |at| (*at > 0).then(|| ends[*at].previous)) {
         let End { x, y, equal, .. } = ends[at];

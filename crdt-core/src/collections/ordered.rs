@@ -181,6 +181,8 @@ impl<T> Ordered<T> {
         }
     }
 
+    /// Does the work of `find_number` where its direct guesses have missed: finds the chunk by binary search, and then
+    /// the item in it. The numbers of the items must ascend strictly.
     #[inline(never)]
     fn search_number(&self, number: u64, number_of: impl Fn(&T) -> u64) -> Result<At, At> {
         let begins_later = |chunk: &Chunk<T>| chunk.first().is_some_and(|first| number_of(first) > number);
@@ -202,7 +204,7 @@ impl<T> Ordered<T> {
             return Ok(At { chunk, item: guess });
         }
 
-        // For the same reason it lies no further back than this.
+        // The item lies at most as many places before the guess as their numbers differ.
         let from = (guess as u64).saturating_sub(number_of(&items[guess]).saturating_sub(number)) as usize;
         match items[from..=guess].binary_search_by_key(&number, number_of) {
             Ok(item) => Ok(At { chunk, item: from + item }),
@@ -236,17 +238,21 @@ impl<T> Ordered<T> {
         }
     }
 
+    /// Does the work of `insert` if there are items already. A full chunk is split in half, unless the item goes to one
+    /// of its ends.
     #[inline(never)]
     fn insert_among_others(&mut self, at: At, item: T) {
         let chunk = self.chunk_mut(at.chunk);
         if chunk.len() < Self::FULL {
             return chunk.insert(at.item, item);
         }
+        // Only the last chunk has a place behind its last item.
         if at.item == Self::FULL {
             return self.push(item);
         }
 
-        // Items that come before a full chunk fill whole chunks, too, whether they ascend or descend.
+        // An item before a full chunk joins the previous chunk, or else begins a new one. So a series of such items
+        // fills whole chunks, whether it ascends or descends.
         if at.item == 0 && at.chunk > 0 && self.chunk(at.chunk - 1).len() < Self::FULL {
             return self.chunk_mut(at.chunk - 1).push(item);
         }

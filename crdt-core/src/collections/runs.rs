@@ -1,4 +1,4 @@
-//! Runs of one replica's counters.
+//! The part of a set of dots that belongs to one replica: its counters, as *runs* of consecutive numbers.
 
 use crate::collections::ordered::{At, Ordered};
 
@@ -117,6 +117,8 @@ impl Runs {
         }
     }
 
+    /// Does the work of `insert` for a run that begins at or before the highest counter, and so may fill gaps or
+    /// overlap other runs. Returns true if a counter was new.
     #[inline(never)]
     fn insert_inside(&mut self, run: Run) -> bool {
         // Mostly it begins in the last run, which needs no search.
@@ -185,6 +187,8 @@ impl Runs {
         }
     }
 
+    /// Does the work of `union_with` unless `other` is a single run. Inserts its runs one by one if they are few, and
+    /// else merges both lists in one pass. Returns true if a counter was new.
     fn join(&mut self, other: &Self) -> bool {
         if other.count() * FEW_OF_MANY <= self.count() {
             return other.iter().fold(false, |grew, run| self.insert(run) | grew);
@@ -229,9 +233,10 @@ impl Runs {
         both
     }
 
+    /// Returns the counters that `other` lacks.
     pub(crate) fn difference(&self, other: &Self) -> Self {
         let mut rest = Self::default();
-        // In causal order both are one run, and they begin alike.
+        // This is the common case: where edits arrive in causal order, both sets are one run with the same start.
         if let (Some(mine), Some(theirs)) = (self.only(), other.only())
             && theirs.first <= mine.first
         {

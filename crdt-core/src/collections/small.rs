@@ -31,8 +31,8 @@ pub use crate::collections::hash::{of as hash_of, xxh3_64, xxh3_64_with_seed, xx
 pub use crate::collections::nested::Nested;
 pub use crate::collections::sort::Sort;
 
-/// A part of a data type that is larger than a register. A page keeps it on the heap, as each field of each item takes the room of
-/// the largest type.
+/// A part of a data type that is larger than a register. The small build, which is for web pages, keeps it on the heap:
+/// there, each field of each item takes the room of the largest data type.
 #[cfg(crdt_small)]
 pub(crate) type Large<T> = alloc::boxed::Box<T>;
 #[cfg(not(crdt_small))]

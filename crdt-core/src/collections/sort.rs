@@ -60,6 +60,7 @@ impl<T> Sort for [T] {
     }
 }
 
+/// Sorts in ascending order, in place and not stably.
 #[cfg(any(crdt_small, test))]
 fn heap_sort<T>(items: &mut [T], is_less: &mut dyn FnMut(&T, &T) -> bool) {
     let sorted = |items: &[T], is_less: &mut dyn FnMut(&T, &T) -> bool| {
@@ -71,7 +72,8 @@ fn heap_sort<T>(items: &mut [T], is_less: &mut dyn FnMut(&T, &T) -> bool) {
         return;
     }
 
-    // First every subtree is made a heap, then its top goes behind it, again and again.
+    // Both phases share one loop that sifts an item down. The first `len / 2` steps build the heap. Each later step
+    // swaps the greatest item to the end of the heap, which shrinks by one.
     let mut step = items.len() + items.len() / 2;
     while step > 0 {
         step -= 1;

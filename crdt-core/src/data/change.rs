@@ -218,7 +218,8 @@ pub(crate) struct Piece {
 /// Returns the ascending splices that turn an old text into a new one. `removed` are the pieces that only the old text
 /// has, at their positions there. `inserted` are those that only the new one has, at their positions there.
 ///
-/// If `may_stay` is set, a piece can be in both lists only because another dot shows it now. That is no change.
+/// Set `may_stay` if the same characters can be in both lists, because another dot shows them now. A splice that
+/// replaces a text by an equal one is then left out.
 pub(crate) fn splices_of_pieces(mut removed: Vec<Piece>, mut inserted: Vec<Piece>, may_stay: bool) -> Vec<Splice> {
     removed.order_by_key(|piece| piece.at.len);
     inserted.order_by_key(|piece| piece.at.len);

@@ -42,7 +42,8 @@ pub(crate) struct Merged {
     pub(crate) is_blend_of_insertions: bool,
 }
 
-/// Merges two texts that were both edited from `base`. A change that both made counts once.
+/// Merges two texts that were both edited from `base`. A change that both made counts once. It also tells whether the
+/// result is a *blend*, with a word that neither side typed, which the caller may report as a conflict.
 pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> Merged {
     if base == theirs {
         return Merged { text: mine.into(), is_blend: false, is_blend_of_insertions: false };

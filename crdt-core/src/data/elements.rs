@@ -23,7 +23,7 @@ impl Elements {
 
     /// Returns the conversion for the element type `T`.
     pub(crate) fn of<T: Element>() -> Self {
-        // Nothing decodes as a `&'static str`, but it can be read.
+        // `Value` holds anything. `&'static str` is exempt, as no value converts to it and all would be refused.
         let is_any = [TypeId::of::<Value>(), TypeId::of::<&str>()].contains(&TypeId::of::<T>());
         if is_any { Self::ANY } else { Self(Some(|value| Some(element::<T>(value)?.to_value()))) }
     }

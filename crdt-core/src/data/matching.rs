@@ -116,7 +116,8 @@ impl<'a> Matching<'a> {
         [OLD, NEW].map(|side| (0..self.is_done[side].len()).filter(|at| !self.is_done[side][*at]).collect())
     }
 
-    /// Also pairs items that have little but their place in common, and returns the old index of each new item.
+    /// Also pairs items that have little but their place in common, and returns the old index of each new item. It
+    /// works within each *gap*: the unpaired items between two pairs that keep their order.
     ///
     /// `has_parts` tells whether an item can be edited in part. `has_tuples` says that a short list of numbers is a
     /// tuple.
@@ -130,6 +131,8 @@ impl<'a> Matching<'a> {
                     |was: &usize| has_parts(&self.before[*was]) && resembles(&self.before[*was], &self.after[*is]);
                 let found = remaining.iter().take(TUPLE_MAX).position(|was| gone.len() == come.len() || is_edit(was));
                 if let Some(nth) = found {
+                    // An item with another id stays unpaired. It also proves that ids tell the items of this list
+                    // apart.
                     if is_replaced(&self.before[remaining[nth]], &self.after[*is]) {
                         self.has_ids = true;
                     } else {
@@ -204,6 +207,7 @@ impl<'a> Matching<'a> {
     /// a vote for that old one. `left_out` reads an old item that the caller has left out as unchanged.
     fn pair_similar(&mut self, left_out: &dyn Fn(usize) -> Snapshot) {
         let has_parts = |item: &Snapshot| !matches!(item, Snapshot::Scalar(_)) && !is_numeric(item);
+        // List the unpaired items that have parts. Only their indexes matter, so all get the hash 0.
         let [gone, come] = self.unpaired_tokens(&|item| has_parts(item).then_some(0));
 
         // One item that differs at its index will be paired by position. That spares reading all that were left out.
@@ -419,6 +423,7 @@ impl<'a> Members<'a> {
         Self(elements, Index::new(elements.iter().map(exact_print).zip(0..).collect()))
     }
 
+    /// Returns whether the set has an element. Hashes may collide, so it compares the candidates too.
     pub(crate) fn has(&self, element: &Snapshot) -> bool {
         self.1.get(exact_print(element)).iter().any(|(_, at)| self.0[*at] == *element)
     }

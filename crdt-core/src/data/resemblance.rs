@@ -110,7 +110,8 @@ impl Strings {
     }
 }
 
-/// Calls `each` with the strings in the fields of an item, and a hash of their path. An item that is a string has none.
+/// Calls `each` with the strings in the fields of an item, and a hash of their path. `path` is 0 for the item itself,
+/// so an item that is a bare string has none.
 fn visit_strings(data: &Snapshot, path: u64, each: &mut dyn FnMut(u64, &str)) {
     match data {
         Snapshot::Map(entries) => {

@@ -176,6 +176,9 @@ impl Shape {
     }
 
     /// Returns how many nested stores the outermost type takes in the encoding. They count against the limit of depth.
+    ///
+    /// A list or a tree keeps the data of each item in a map of its own, which makes two. A whole map keeps such a list
+    /// under each key, which makes three.
     pub(crate) fn levels(&self) -> usize {
         match self.of {
             Type::WholeMap => 3,

@@ -76,8 +76,10 @@ impl Copies {
         dots
     }
 
-    /// Replaces the originals that a record names, as its writes and in its guards, by their latest copies. Returns the
-    /// number of sets of dots that it has examined, as a measure of its cost.
+    /// Replaces the originals that the record of an edit names by their latest copies: the dots that the edit wrote,
+    /// and those in its *guards*, which list the dots that it left at the place of each removed entry.
+    ///
+    /// Returns the number of sets of dots that it has examined, as a measure of its cost.
     pub(super) fn follow_in<S: DotStore>(&self, record: &mut Record<S>) -> usize {
         self.follow(&mut record.added);
         record.guards.iter_mut().for_each(|guard| self.follow(&mut guard.rivals));

@@ -1,7 +1,8 @@
-//! Finds the entries that need no copy of their own.
+//! Finds the removed entries that need no copy of their own when an undo or a restore brings them back.
 //!
-//! If two writers remove an entry at once and both undo that, it has two copies. If each of those came back by itself the next time,
-//! their number would double with each such round.
+//! An entry comes back as a *copy* under a new dot. If two writers remove an entry at once and both undo that, it has
+//! two copies. If each of those came back by itself the next time, their number would double with each such round. So
+//! equal entries of one writer at one place are *duplicates*, and share one copy.
 
 use alloc::vec::Vec;
 
@@ -30,6 +31,7 @@ pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[R
         for dot in dots.iter() {
             let mut entry = first_entry(held, dot.into());
             let Some(key) = Identity { dot, key: None }.ask(&mut entry, None, Some(&held.store)).key else { break };
+            // An entry names its own path, so an empty store can tell it.
             let mut path = Path::new();
             empty.observe(&entry, &mut path);
             candidates.push(Candidate { key, path, dot, entry });

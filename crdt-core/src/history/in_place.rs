@@ -3,6 +3,9 @@
 //! An [`Overwrite`] replaces the only write of a register in place, without passing through a recorder. It names the
 //! `old` and the `new` dot, and has the writes `before` and `after`. That is enough to give the history what recording
 //! the edit would have.
+//!
+//! A *record* notes what one edit wrote and removed, and a *step* is the records that are undone together. The history
+//! keeps the entries that they name in two stores, `written` and `removed`.
 
 use alloc::vec::Vec;
 
@@ -51,8 +54,11 @@ impl History<Document> {
         record.added.insert(new);
         record.written.insert(new);
         record.removed.insert(old);
+        // Note what the overwrite has left in the register. An undo brings the old write back only if that is
+        // unchanged.
         let mut entry = held.entry(new).expect("the new write is live");
         record.guard(old.into(), Context::default().ask(&mut entry, Some(&held.store), None));
+        // The entries are in the history's stores already, so the recording has none.
         self.add_recording(
             Recording { step: Vec::from([record]), removed: None, written: None, undone: None, seed },
             super::Joins::Step,

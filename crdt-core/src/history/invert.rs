@@ -12,6 +12,13 @@
 //!
 //! The *rivals* of an entry are the live dots at its place, where writes replace each other. *Tags* stand for the JSON
 //! containers around it. To *retire* a dot is to remove its entry.
+//!
+//! The *record* of an edit has two kinds of condition for removed entries. A *guard* has the rivals and tags that the
+//! edit left at their place, and a *nesting* the number of items that it left around them. *Rows* are the compact form
+//! in which a record keeps many new items, without their entries.
+//!
+//! A *whole* item is removed together with all concurrent writes in it. These are *hidden* then, and any replica that
+//! has seen the removal may *sweep* them away. `whole(self.root)` is unrelated: it returns all entries of the state.
 
 use alloc::vec::Vec;
 
@@ -49,7 +56,8 @@ impl<S: DotStore> Recorder<'_, S> {
         earlier: &Copies,
         copies: &mut Copies,
     ) {
-        // A replaced result of a migration stays away, as the remaining one has the same data.
+        // Replicas that run a migration apart may each write a result, of which all but one are then removed. The
+        // entries of a removed result stay away, as the remaining one has the same data.
         let mut outdated = DotSet::new();
         for (writer, _) in record.removed.rows() {
             let last = self.last_seen(writer);
@@ -128,10 +136,10 @@ impl<S: DotStore> Recorder<'_, S> {
         !is_move && copies_of(whole(self.root), removed, dots, &entry, to_remove).is_subset(to_remove)
     }
 
-    /// Removes the marks that this undo has put back, and that show nowhere.
+    /// Removes the marks of rich text, such as bold, that this undo has put back, and that other marks cover entirely.
     ///
-    /// An edit of a rich text also removes the marks near it that have lost before. Their copies would lose again, and be reported
-    /// as edits of the writer who undoes.
+    /// An edit of a rich text also removes the marks near it that have lost before. Their copies would lose again, and
+    /// be reported as conflicts of the writer who undoes.
     fn drop_covered_copies(&mut self, removed: &Indexed<S>) {
         for dots in runs_among(whole(self.root), self.added()) {
             let query = Covered { dot: dots.first(), is_covered: false };
@@ -186,7 +194,11 @@ impl<S: DotStore> Recorder<'_, S> {
     }
 
     /// Writes copies of the entries that `removed` holds under `dots`, and notes in `copies` which new dot stands for
-    /// which old one. Duplicates share one copy.
+    /// which old one.
+    ///
+    /// Equal entries of one writer at one place are *duplicates*, and share one copy, or their number would double with
+    /// each round of concurrent undos. Those of `self.writers`, this history's own ids, are copied one by one, as a
+    /// later undo may have to remove just one of them.
     pub(super) fn put_back(
         &mut self,
         dots: &DotSet,
@@ -225,7 +237,8 @@ impl<S: DotStore> Recorder<'_, S> {
                 self.retire_set(&replaced);
                 done += 1;
             } else {
-                // The stores on the path turn the entry into its copy.
+                // The stores on the path turn the entry into its copy. By `since`, the first dot that the open record
+                // has written, a text finds the characters that are back already.
                 let since = first_of(self.added()).unwrap_or(next);
                 let query = Restore { dots, next, since, stamp: self.stamp, earlier: None, label: None };
                 let asked = query.ask(&mut entry, self.store(), Some(&removed.store));

@@ -32,6 +32,8 @@ pub(super) fn copies_of<S: DotStore>(
     let Equals { dots: equals, answer } = find_equals(held, Some(&written.store), dots, entry);
     let mut kinds = Vec::new();
     S::kinds_of(entry, &mut kinds);
+    // The innermost store decides. It lists `rivals`, the live dots at the place, only if it cannot name the copies. A
+    // *label* is what an undo writes before the copy of an amount, to say which increment that stands for.
     let copies_max = match kinds.pop() {
         // A labelled amount names its original. Without labels, each increment has at most one copy.
         Some(Kind::Counter) if answer.rivals.is_none() => return answer.labelled,
@@ -42,6 +44,7 @@ pub(super) fn copies_of<S: DotStore>(
         // All other entries have a name or a time, so an equal one is a copy.
         _ => return equals,
     };
+    // Keep the entries of the writers who have brought back an item on the path.
     equals.difference(known).iter().filter(|dot| answer.restorers.last(dot.replica()) > 0).take(copies_max).collect()
 }
 
@@ -52,8 +55,8 @@ struct Equals {
     answer: Copies,
 }
 
-/// Asks `held` for the copies of an entry. Where the store cannot know them, it lists the entries at the same place,
-/// and those that are equal count.
+/// Asks `held`, the state, for the copies of an entry. Where the store cannot know them, it lists the entries at the
+/// same place, and those that are equal count. `written` is the history's store of that entry, if there is one.
 fn find_equals<S: DotStore>(held: &Indexed<S>, written: Option<&S>, dots: DotRun, entry: &S::Entry) -> Equals {
     let mut answer = Copies::of(dots).ask(&mut entry.clone(), Some(&held.store), written);
     let mut equals = core::mem::take(&mut answer.known);

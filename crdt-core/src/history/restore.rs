@@ -12,6 +12,9 @@
 //!
 //! It writes as little as it can, so that concurrent edits stay. It leaves alone a place that reads the same on both
 //! sides, and an entry of which the other side has a copy under another dot.
+//!
+//! An entry is *hidden* if no reader sees it, as when an item around it is gone. A *plain* item is one of an ordinary
+//! list, which stays in view while any entry in it is live. The *shape* is the schema whose data is restored.
 
 use alloc::vec::Vec;
 
@@ -137,7 +140,8 @@ impl Comparison<'_> {
             return self.skipped.push(field);
         }
 
-        // Ask both sides whether the items around the entry show.
+        // Ask both sides whether the items around the entry show. Each answer also has `rewritten`: the entry that
+        // would bring the outermost hidden one into view, such as its insertion, or else this entry itself.
         let here = at.ask(&side.held.store, Detail::Around);
         let there = at.ask(&other.held.store, Detail::Around);
         let is_gone_here = here.visibility.hidden == Some(Hidden::Removed);
@@ -178,7 +182,7 @@ impl Comparison<'_> {
         }
 
         // Data that the shape does not show comes and goes only with an item that it shows. So it stays if both sides
-        // have the place around it.
+        // have the place around it. `steps` is the length at which its path leaves the shape.
         if let Some(steps) = at.fit.leaves_at {
             let do_both_show_its_items =
                 here.visibility.hidden.is_none() && there.visibility.hidden.is_none() && !there.visibility.lacks_item;
@@ -216,7 +220,7 @@ impl SharedPlaces {
     /// directly below it that both sides have.
     fn add(&mut self, version: View<'_>, present: View<'_>, path: &mut Path) {
         // Data that is too large to read may differ. And equal items need equal ids, as other restored data may name
-        // them by those.
+        // them by those. Ids are not compared at the root, or in JSON.
         let [before, now] = [version, present].map(View::read);
         let is_equal = before == now
             && !before.has_key(TOO_LARGE)
@@ -254,15 +258,16 @@ impl<S: DotStore> Edit<'_, S> {
         dots: &DotSet,
         stamp: Option<Timestamp>,
     ) -> Result<DotSet, EditError> {
+        // The recorder only lends its code for writing copies. What it records is dropped.
         let mut recorder = Recorder::new(self.scope_mut());
         recorder.stamp = stamp;
         recorder.put_back(dots, from, &mut Copies::default())?;
         Ok(recorder.added().clone())
     }
 
-    /// Writes copies of all entries of `removed`, a whole value that this edit has removed from this place. If several
-    /// replicas do so concurrently, each increment, character and item still counts once. On an error, the edit is
-    /// refused.
+    /// Writes copies of all entries of `removed`, a whole value that this edit has removed. An `ExpiringMap` moves a
+    /// value to a new deadline this way. If several replicas do so concurrently, each increment, character and item
+    /// still counts once. On an error, the edit is refused.
     pub(crate) fn put_value_back(&mut self, removed: &Indexed<S>) {
         // Only entries that are undone by dot can be copied here. A faulty peer can hide a running total among the
         // unknown fields of a struct.

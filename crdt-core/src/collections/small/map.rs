@@ -1,4 +1,4 @@
-//! Stands in for `BTreeMap`.
+//! Stands in for `BTreeMap` in the WebAssembly build, where it takes less code.
 
 use alloc::vec::{self, Vec};
 use core::borrow::Borrow;
@@ -162,6 +162,8 @@ fn find(order: &Ordered<usize>, compare: &dyn Fn(usize) -> Ordering) -> (At, Opt
     (at, order.get(at).copied().filter(|index| compare(*index).is_eq()))
 }
 
+/// Sorts the pairs of a map in place by calling `swap`, so that each comes to the position that its index has in
+/// `order`. Then resets `order` to 0, 1, 2 and so on. It is not generic, so that all maps share its code.
 fn line_up(order: &mut Ordered<usize>, swap: &mut dyn FnMut(usize, usize)) {
     if order.len() < 2 {
         return;

@@ -1,6 +1,8 @@
-//! A hash table of slots with linear probing, in place of hashbrown's.
+//! A hash table with linear probing. It stands in for hashbrown's in the WebAssembly build, where it takes less code.
 //!
-//! Each bucket keeps the low half of its hash. So the table grows and removes without calling a hasher, and all tables share that code.
+//! It stores only *slots*, the numbers under which its owner keeps the keys. So a search takes a predicate, `is_it`,
+//! that compares the key in a slot. Each bucket is a `Found`: a slot, and the low *half* of its hash. With that, the
+//! table grows and removes without calling a hasher, and all tables share that code.
 
 use alloc::boxed::Box;
 use alloc::vec;

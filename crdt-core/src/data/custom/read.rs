@@ -170,8 +170,8 @@ impl<'de> Deserializer<'de> for Read {
     }
 }
 
-/// Iterates over the fields of a record without [`OFFERED_ID`]. That is added to offer an item's id to a struct that
-/// asks for it, and is no data.
+/// Iterates over the fields of a record without `OFFERED_ID`. That field is no data: it is added to each item of a list
+/// before reading, so that a user's struct with the field `$itemId` can learn the id of its item.
 fn own_fields(fields: Fields) -> impl Iterator<Item = (String, Value)> {
     fields.into_iter().filter(|(name, _)| name != OFFERED_ID)
 }
@@ -281,6 +281,7 @@ impl<'de> de::EnumAccess<'de> for Variant {
 struct Content(Option<Value>);
 
 impl Content {
+    /// Returns a deserializer for the content. Fails if the data had only the name of the variant.
     fn read(self) -> Result<Read, ConvertError> {
         self.0.map(Read).ok_or_else(|| ConvertError::custom("expected a variant with content, not only its name"))
     }
