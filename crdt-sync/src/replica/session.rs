@@ -1,4 +1,7 @@
 //! Sessions: what one client sees, wherever it goes.
+//!
+//! A session's *token* names the newest edits that its client has read and written, by their dots. A replica that has
+//! those dots also has all their causes. A *ticket* names the write to the store after which a result may be shown.
 
 use core::convert::Infallible;
 use core::fmt;
@@ -184,7 +187,8 @@ impl Session {
         if last_of(replica) > before { self.note_edit(replica, before) } else { self.note_all_written(replica) }
     }
 
-    /// Adds all edits that the replica has to the token's writes, as if the client had made them.
+    /// Adds all edits that the replica has to the token's writes, as if the client had made them. This stands in for a
+    /// write that took no dots, or whose dots are not known.
     pub(crate) fn note_all_written<S: Model>(&mut self, replica: &mut Replica<S>) {
         let writes = with_missing(replica.newest(), self.token.writes(), replica.received());
         self.token = Token::of(self.token.scope(), self.token.reads(), &writes);
@@ -216,8 +220,8 @@ impl Session {
         &self.token
     }
 
-    /// Fails with the missing dots, unless the replica has all that it `needs`. Edits that were issued again are looked
-    /// for under their new dots.
+    /// Fails with the missing dots, unless the replica has received all of `needs`. After a restore of its store, a
+    /// replica may have issued its edits again under new dots, so those replace the old ones here.
     fn check<S: Model>(needs: DotSet, replica: &Replica<S>) -> Result<(), SessionError> {
         let missing = replica.with_reissued(needs).difference(replica.received());
         if missing.is_empty() { Ok(()) } else { Err(SessionError::NotYet(missing)) }
@@ -255,7 +259,8 @@ impl Session {
     }
 }
 
-/// Returns the counter of the last dot that a replica has made under its present id.
+/// Returns the counter of the last dot that a replica has made under its present id. Comparing it before and after an
+/// edit shows whether that edit wrote anything.
 pub(crate) fn last_of<S: Model>(replica: &Replica<S>) -> u64 {
     replica.received().last(replica.id())
 }

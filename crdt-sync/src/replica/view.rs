@@ -1,8 +1,12 @@
-//! What the later parts may read of the earlier ones. It does not name the data type, so code on it is compiled once.
+//! A read-only view of a replica's links, members and dots, for the parts that decide what to send. It does not name
+//! the data type, so code on it is compiled once.
 //!
 //! A *near* link pushes or announces all edits. Only a large group of servers has other links. A *hint link* leads to a
 //! shared message system: it has many senders, and no repair runs on it. An edit is *stable* once every active replica
 //! has it on disk.
+//!
+//! The *roster* lists the other replicas and what each is known to have. A *joiner* is one that has not caught up yet.
+//! A *repair* compares two replicas and exchanges what differs.
 
 mod alone;
 mod homes;
@@ -87,7 +91,7 @@ impl View<'_> {
         open.filter(|(id, peer)| fits(**id, peer)).map(|(id, _)| *id).collect()
     }
 
-    /// Calls `visit` with each open near link. In a large group, that costs nothing for the others.
+    /// Calls `visit` with each open near link. A large group keeps a list of those, so its other links are not scanned.
     pub(super) fn visit_near_peers(&self, mut visit: impl FnMut(PeerId, &Peer)) {
         #[cfg(feature = "drive")]
         if let Some(near) = self.near {
@@ -103,7 +107,8 @@ impl View<'_> {
         !self.has_rows && self.peers.len() == 1 && self.peers.values().all(|peer| peer.is_home)
     }
 
-    /// Returns whether the link is up and has room for a message that could be left out.
+    /// Returns whether the link is up, and the bytes that are queued for it here and in the driver are within their
+    /// limit. Callers drop optional messages otherwise, so that a slow peer can't fill the memory.
     pub(super) fn has_room(&self, link: PeerId) -> bool {
         self.peers.get(&link).is_some_and(|peer| peer.held_bytes + peer.backlog <= self.config.limits.link_bytes_max)
     }
@@ -142,6 +147,8 @@ impl View<'_> {
     /// enough.
     pub(super) fn all_have(&self, dots: &DotSet) -> bool {
         let is_behind = |replica| matches!(self.roster.standing(replica), Some(Standing::Joining | Standing::Dormant));
+
+        // Being stable does not show that joiners have the dots, as they may have come later.
         #[cfg(feature = "drive")]
         if self.has_rows && !self.roster.joiners_have(dots) {
             return false;
@@ -168,7 +175,7 @@ impl View<'_> {
     }
 
     /// Validates that no dot which a record names, as its own, as a cause or as removed, has an implausibly high
-    /// counter.
+    /// counter. One forged dot could otherwise use up the counters of an id.
     pub(super) fn check_record<S: Model>(&self, record: &Record<S>) -> Result<(), FrameError> {
         self.check_last(record.own.replica, record.own.last)?;
         self.check_jump(&record.after)?;

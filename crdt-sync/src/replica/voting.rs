@@ -3,6 +3,10 @@
 //! The *electorate* is the list of voters with its revision. Each *step* of a change is a commit that writes it into
 //! the state. Commits are written under a shared id, the *group*. Without configured voters, a relay *announces* its
 //! own to its clients, the *followers*. A store that is the only voter marks the scope as its own by a *claim*.
+//!
+//! A client's *homes* are the servers that it connects to. `fields` is the state, if its type has named fields and so
+//! can hold steps and claims. A store that votes alone commits under a group of its own, and its *mandate* says where
+//! it may do so: on the scopes that it has claimed, also on free ones, or on all.
 
 mod alone;
 
@@ -91,8 +95,11 @@ impl Voting {
         self.electorate.as_ref().map(|(_, electorate)| electorate)
     }
 
-    /// Adopts a newer step from the state, and puts its voters into `config`. Returns `None` if there is none, and
-    /// otherwise whether the same voters have decided all along.
+    /// Adopts a newer step from the state, and puts its voters into `config`. Returns `None` if there is none, or if a
+    /// store votes alone, as its voter changes by claims instead.
+    ///
+    /// Otherwise returns whether the same voters have decided all along, so that their Paxos promises still count. If a
+    /// revision was skipped, others may have voted in between.
     pub(super) fn follow(&mut self, fields: Option<&Document>, config: &mut Config) -> Option<bool> {
         let (since, before) = self.electorate.as_ref()?;
         let (since, after) = Electorate::read(fields?, self.group, *since).filter(|_| !self.is_of_store(config))?;
@@ -195,21 +202,25 @@ impl Voting {
             load(fields, config)
         };
         self.announcement = announced;
+
+        // A lone voter later takes any dot of the group that it has not decided for a forgery or a sign of a restore.
         self.note_decided(received.last(self.group));
     }
 
-    /// Returns the claim that [`read_claim`](Self::read_claim) has found.
+    /// Returns the claim that is in force, as [`read_claim`](Self::read_claim) has cached it.
     pub(super) fn claim(&self) -> Option<Claim> {
         self.claim
     }
 
-    /// Reads the claim that holds from the state, unless its field is unchanged since the last call.
+    /// Finds the claim that is in force in the state, and caches it. The field only grows, so it is read again only if
+    /// its length has changed. `claimed_as` is the store under whose id this copy of the scope last made a claim.
     pub(super) fn read_claim(&mut self, fields: Option<&Document>, config: &Config, claimed_as: ReplicaId) {
         let count = fields.and_then(|fields| fields.g_set(Document::VOTERS)).map_or(0, |elements| elements.len());
         if count != self.claim_field_len {
+            // Stores may have claimed the scope unaware of each other. The closure says whose claims win then.
             let read = |fields| match self.alone().map(|alone| alone.mandate) {
                 Some(Mandate::Free) => Claim::holding(fields, config.scope, &|store| self.is_own(store, claimed_as)),
-                // It has yet to depose any other store.
+                // Prefer another store's claim, so that this store sees that it has to take over.
                 Some(Mandate::All) => Claim::holding(fields, config.scope, &|store| !self.is_own(store, claimed_as)),
                 Some(Mandate::Claimed) | None => Claim::read(fields, config.scope),
             };
@@ -254,6 +265,8 @@ impl Voting {
         self.relay.as_ref().filter(|_| DECIDES)
     }
 
+    /// Makes this the replica of a relay, which announces its voters to clients. `alone` lets its store be the only
+    /// voter, unless voters are configured. `former` lists the stores that this one was restored from.
     #[cfg(feature = "relay")]
     pub(super) fn serve(&mut self, alone: Option<Alone>, former: &[ReplicaId]) {
         let relay = self.relay.get_or_insert_default();

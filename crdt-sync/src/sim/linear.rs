@@ -162,6 +162,7 @@ struct Search<'h, O: Object> {
     calls: &'h [Call<O>],
     /// Answered calls, in rows of which each call precedes the next: only the first that is left in a row can be next.
     rows: Vec<Vec<usize>>,
+    /// The calls without an answer, which may or may not have taken effect.
     unknown: Vec<usize>,
     /// For each call, how many calls of each row precede it.
     preceding: Vec<Box<[u32]>>,
@@ -185,13 +186,17 @@ struct Visit<O> {
 }
 
 impl<'h, O: Object> Search<'h, O> {
+    /// Prepares a search, in which `precedes` says whether one call must come before another. It sorts the answered
+    /// calls into rows in which each precedes the next. A set of finished calls is then just a count for each row,
+    /// which keeps the states small.
     fn new(calls: &'h [Call<O>], precedes: impl Fn(&Call<O>, &Call<O>) -> bool) -> Self {
         let (mut answered, unknown): (Vec<usize>, Vec<usize>) =
             (0..calls.len()).partition(|call| calls[*call].answered.is_some());
         answered.sort_by_key(|call| calls[*call].began);
         let mut rows: Vec<Vec<usize>> = Vec::new();
 
-        // The last call of each row by client: looked at first, as a client asks one thing at a time.
+        // Append each call to a row whose last call precedes it, or begin a new row. The row of the client's previous
+        // call is tried first, as a client asks one thing at a time.
         let mut of_client = BTreeMap::<u64, usize>::new();
         for call in answered {
             let follows = |row: &usize| rows[*row].last().is_some_and(|last| precedes(&calls[*last], &calls[call]));
@@ -211,11 +216,15 @@ impl<'h, O: Object> Search<'h, O> {
         Self { calls, rows, unknown, preceding }
     }
 
+    /// Searches depth first for an order that explains all answered calls, and returns it. No place is visited twice.
+    /// If there is no such order, the error describes the longest attempt.
     fn run(&self, object: &O) -> Result<Vec<usize>, Unexplained> {
         let done = vec![0; self.rows.len()].into();
         let start = Place { done, happened: vec![false; self.unknown.len()].into(), object: object.clone() };
         let mut seen = HashSet::from([start.clone()]);
         let mut path = vec![self.visit(start, None)];
+
+        // The calls of the longest dead end, and how far it came in each row.
         let mut longest = (Vec::new(), Box::from([]));
         while let Some(last) = path.len().checked_sub(1) {
             let visit = &mut path[last];
@@ -244,7 +253,9 @@ impl<'h, O: Object> Search<'h, O> {
         Err(Unexplained::Impossible(self.story(&order.into_iter().flatten().collect::<Vec<_>>(), &done)))
     }
 
-    /// A place with all that can follow there, the most urgent last.
+    /// Lists the calls that may happen next at `place`, each with the place that it leads to. `came_by` is the call
+    /// that led here. The search takes them from the end, so the most promising come last, and those of unknown outcome
+    /// first.
     fn visit(&self, place: Place<O>, came_by: Option<usize>) -> Visit<O> {
         let after = |call: usize| {
             let mut object = place.object.clone();
@@ -278,7 +289,7 @@ impl<'h, O: Object> Search<'h, O> {
             }
         }
 
-        // What changes nothing first: nothing else has to wait for it.
+        // Try calls that change nothing first, as they can't spoil another answer, and then those that ended earliest.
         next[unknown..].sort_by_key(|(call, after)| (after.object == place.object, Reverse(self.calls[*call].ended())));
         Visit { place, call: came_by, next }
     }

@@ -110,8 +110,10 @@ impl Link {
         self.ends.iter().position(|end| end.node == node)
     }
 
-    /// Takes a frame from one side.
+    /// Decides the fate of a frame that end `side` sends at `now`. A stream keeps its order and loses nothing, even
+    /// during a cut. A datagram may be lost, repeated or overtaken. The caller queues the arrival.
     pub(super) fn send(&mut self, side: usize, frame: &[u8], now: u64, weather: &Weather) -> Fate {
+        // Keep the first frames of a connection, which hostile peers replay or mutate.
         if self.heard[side].len() < HEARD_MAX {
             self.heard[side].push(frame.to_vec());
         }

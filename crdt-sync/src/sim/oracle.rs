@@ -8,6 +8,11 @@
 //! A *node* is the number of a simulated replica, which may have several ids in turn. Two edits *clash* if they have
 //! the same dot, as can happen after a disk was put back unnoticed. A run in which that has happened is *tainted*, and
 //! most checks are skipped from then on. `blind.holds` makes one check, unless the profile has switched it off.
+//!
+//! An edit is *stable* once every active replica has it on disk. A *ticket* names a write to a disk. A *page* is a
+//! replica that acts as a browser's does. The *roster* is the list of replicas, and retiring an id is an edit of it,
+//! which takes a dot. A replica that finds its disk put back *issues its edits again* under a new id, or else *hands
+//! them back* to its application. It *owes* that if it could know of the clash.
 
 pub(super) mod commits;
 mod history;
@@ -334,6 +339,7 @@ impl<S: Enrolled> Oracle<S> {
     /// Marks the edits of a node up to `ticket` as acknowledged, and returns their number. Fails if one is not on its
     /// disk.
     pub(super) fn acknowledged(&mut self, node: usize, ticket: Ticket) -> Result<u64, Violation> {
+        // After a clash and a change of id, the noted dots may not be those under which the edit is stored.
         let is_renamed = self.has_reused_dots() && self.nodes[node].ids.len() > 1;
         let knowledge = &mut self.nodes[node];
         let mut count = 0;
@@ -360,12 +366,17 @@ impl<S: Enrolled> Oracle<S> {
         Ok(count)
     }
 
-    /// A replica stopped; this is on its disk. What it had made beyond that is gone, and nobody may have heard of it.
-    /// Says how many edits were lost.
+    /// Notes that a replica has stopped with the dots in `durable` on its disk, and returns how many of its
+    /// unacknowledged edits are lost.
+    ///
+    /// If nobody can have seen those, their dots are freed, as the replica may use them again. That is so in a strict
+    /// run, and if the caller knows that nothing of this life was shown (`unshown`).
     pub(super) fn stopped(&mut self, node: usize, durable: &DotSet, unshown: bool) -> u64 {
         // These dots go on naming the edits of others, also if the crash has lost the edits that took them here.
         let clashing = self.nodes[node].provisional.clashing.clone();
         self.nodes[node].provisional.keep_only(durable);
+
+        // Edits that were issued again but not flushed may come back under their old dots.
         self.tainted |= self.nodes[node].reissued.take().is_some();
         let unseen = self.strict || unshown;
         let waiting = std::mem::take(&mut self.nodes[node].waiting);
@@ -385,6 +396,7 @@ impl<S: Enrolled> Oracle<S> {
             }
         }
 
+        // Free the dots of lost edits of the roster, too.
         if unseen {
             let nodes = &self.nodes[node];
             let lost = nodes.received.difference(durable).difference(&clashing);
@@ -411,7 +423,8 @@ impl<S: Enrolled> Oracle<S> {
         }
     }
 
-    /// A replica reports a clash, perhaps with the writer that it is about.
+    /// Notes that a replica has reported a clash, perhaps with the `writer` that it is about. The report counts only in
+    /// a tainted run, and not if it names a writer other than those whose dots were reused.
     pub(super) fn reported(&mut self, writer: Option<ReplicaId>) {
         let is_apt = |writer| self.reused.is_empty() || self.reused.last(writer) > 0;
         self.is_clash_reported |= self.tainted && writer.is_none_or(is_apt);
@@ -427,13 +440,15 @@ impl<S: Enrolled> Oracle<S> {
         self.owed.take_if(|(debtor, ..)| *debtor == node);
     }
 
-    /// A replica hands the edits under these dots to its application. Says whether it owed that.
+    /// Notes that a replica hands the edits under these dots back to its application, as they may be lost. That counts
+    /// as a report if one of the dots was reused. Returns whether the replica owed this, which settles the debt.
     pub(super) fn handed_back(&mut self, node: usize, dots: &DotSet) -> bool {
         self.is_clash_reported |= !self.reused.is_disjoint(dots);
         self.owed.take_if(|(debtor, dot, _)| *debtor == node && dots.contains(*dot)).is_some()
     }
 
-    /// Whether an edit of another replica has removed an entry with one of these dots.
+    /// Returns whether an edit of another node has removed an entry with one of these dots. A page may then mistake
+    /// that for a restore of its disk, so the run excuses its false alarm.
     pub(super) fn is_removed_elsewhere(&self, node: usize, dots: &DotSet) -> bool {
         self.edits.iter().any(|edit| edit.node != node && !edit.delta.retired().is_disjoint(dots))
     }
@@ -571,6 +586,7 @@ impl<S: Enrolled> Oracle<S> {
         }
 
         let knowledge = &mut self.nodes[node];
+        // Compare the read only if edits have arrived. The specification applies only if all their causes are known.
         if !std::mem::take(&mut knowledge.grew) || !self.execution.is_grounded(&knowledge.known) {
             return Ok(());
         }
@@ -597,7 +613,8 @@ impl<S: Enrolled> Oracle<S> {
     fn check_stable<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>) -> Result<(), Violation> {
         let active: Vec<ReplicaId> = replica.active().map(|(other, _)| other).collect();
         let before = std::mem::replace(&mut self.nodes[node].active, active);
-        // The replica no longer waits for some member, nor for those behind it.
+
+        // Once an id is retired, the replica no longer waits for that member, nor for those behind it.
         self.is_one_group &= replica.retired().next().is_none();
         if self.nodes[node].stable == *replica.stable() {
             return Ok(());

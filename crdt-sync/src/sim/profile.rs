@@ -143,7 +143,8 @@ impl Profile {
         }
     }
 
-    /// Limits so tight that what lies beyond them happens.
+    /// Tightens one random group of limits, so that a short run reaches the code that handles them. It also varies the
+    /// method of repair and some timeouts.
     fn draw_limits(config: &mut Config, tabs: bool, chance: &mut Chance) {
         let limits = &mut config.limits;
         match chance.below(10) {
@@ -175,6 +176,8 @@ impl Profile {
 
         // Small states would hardly ever be worth a sketch.
         config.plan = chance.pick(&[None, None, None, Some(Plan::Sketch), Some(Plan::Sketch), Some(Plan::LiveSet)]);
+
+        // Let silent replicas fall dormant within a run. That is drawn more often with `tabs`, whose pages may vanish.
         if chance.percent(if tabs { 70 } else { 20 }) {
             config.timing.dormant_after = Duration::from_secs(30);
         }

@@ -311,6 +311,8 @@ fn shrink<S: Enrolled>(
         let again = run::<S>(candidate).err()?;
         (again.check == violation.check).then(|| violation = again)
     };
+
+    // Try to drop each stretch of steps, and halve its length whenever none can go.
     let mut stretch = schedule.steps.len().div_ceil(2).max(1);
     loop {
         let mut at = 0;
@@ -372,7 +374,8 @@ impl<Op: fmt::Debug> fmt::Display for Counterexample<Op> {
     }
 }
 
-/// The limits that are not as they are by default.
+/// Lists the limits that differ from their defaults, for the report of a failed run. It compares the `Debug` texts
+/// field by field.
 fn differing(limits: &Limits) -> String {
     let fields = |limits: &Limits| format!("{limits:?}").split(", ").map(String::from).collect::<Vec<_>>();
     let told = fields(limits);

@@ -136,8 +136,8 @@ impl Damage {
 }
 
 impl<Op: Arbitrary + Debug> Step<Op> {
-    /// Draws one. Edits, waits and what breaks are about as frequent as each other; parcels are rare, unless replicas are
-    /// `apart`.
+    /// Draws a random step, with the widths of the ranges below as weights. Parcels, which carry edits without a link,
+    /// are rare unless the replicas begin `apart`, with all links cut.
     pub(super) fn draw(chance: &mut Chance, apart: bool) -> Self {
         let at = chance.below(8) as usize;
         let other = chance.below(8) as usize;
@@ -178,7 +178,8 @@ impl<Op: Arbitrary + Debug> Step<Op> {
         }
     }
 
-    /// Draws what a client wishes.
+    /// Draws a client's edit or read at a random replica, with a random acknowledgement or level. `patience` is its
+    /// timeout in milliseconds.
     pub(super) fn draw_client(chance: &mut Chance) -> Self {
         let client = chance.below(5) as usize;
         let at = chance.below(8) as usize;
@@ -208,7 +209,8 @@ impl<Op: Arbitrary + Debug> Step<Op> {
         Self::ClientRead(client, at, level, patience)
     }
 
-    /// Draws a commit, or a read that has to see all of them.
+    /// Draws a commit, or a linearizable read, which has to see all earlier commits. `patience` is its timeout in
+    /// milliseconds.
     pub(super) fn draw_commit(chance: &mut Chance) -> Self {
         let at = chance.below(8) as usize;
         let patience = chance.pick(&[20, 300, 1_000, 4_000]);

@@ -2,6 +2,11 @@
 //!
 //! A *node* is the number of a replica. Its *life* counts its starts and stops, so that what was queued for an earlier
 //! life is dropped. The *oracle* checks the replicas, and the *tally* counts the situations that the run has reached.
+//!
+//! The world plays each replica's driver. A *ticket* names a batch for the disk, and a *fetch* asks the disk for
+//! records. The *transcript* is a hash of all output. A *stranger* is a hostile peer, and a *tab* or *page* a replica
+//! in a browser. The oracle is *tainted* once a dot may name two edits, and *deceived* once a stranger has replayed a
+//! connection.
 
 mod clients;
 mod commits;
@@ -282,6 +287,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// Handles all output of a replica, as a driver does: writes its batches, answers its fetches, sends its frames and
     /// handles its events. Then the oracle checks it, and its next timeout is queued.
     fn drain(&mut self, node: usize) -> Result<(), Violation> {
+        // Tell the oracle first of new ids and decided commits, so that it knows all dots in the output.
         self.follow_reissue(node)?;
         self.take_former_id(node)?;
         self.note_slots(node)?;
@@ -315,9 +321,12 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             }
         }
 
+        // A page waits to hear whether another tab has read its unsent edits. No simulated tab does so.
         if self.replica(node).is_some_and(Replica::asks_for_readers) {
             return self.input(node, |replica, now| replica.tell_readers(false, now));
         }
+
+        // Clients that have waited for their causes edit now, which makes more output.
         if self.write_due(node)? {
             return self.drain(node);
         }
@@ -373,6 +382,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
 
         place.wake_at = None;
+
+        // The timeout was put off meanwhile. An empty input queues the new one.
         if place.alarm().is_none_or(|alarm| alarm > at) {
             return self.input(node, |_, _| ());
         }
@@ -396,12 +407,14 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.drain(node)
     }
 
-    /// Ends the flush of a node's disk, tells the replica the result, and starts the next flush if batches wait.
+    /// Ends the flush of a node's disk, and tells the replica the result. After a success it also releases the parcels
+    /// that waited for it, and starts the next flush if batches wait.
     fn flushed(&mut self, node: usize) -> Result<(), Violation> {
         let place = &mut self.nodes[node];
         let mut flush = place.disk.finish_flush();
         if matches!(flush, Some(Flush::Failed(_))) {
             self.tally.failed_flushes += 1;
+            // An injected bug that the checks must find: a driver must never retry a failed flush.
             if self.profile.config.faults.has(Fault::FlushRetried) {
                 flush = place.disk.retry_flush();
             }
@@ -571,7 +584,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Ok(())
     }
 
-    /// Stops a replica where it stands; of its batches that are not flushed, so many are on the disk.
+    /// Crashes a replica: it loses its memory, its links and the parcels that it has not handed out. The first `keep`
+    /// of its unflushed batches still reach the disk. Does nothing if it is stopped or sleeps.
     pub(super) fn stop(&mut self, node: usize, keep: usize) {
         let place = &mut self.nodes[node];
         let Some(replica) = place.replica.take() else { return };
@@ -585,7 +599,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.tally.crashes_in_flush += u64::from(place.disk.is_flushing());
 
         let (kept, lost) = place.disk.crash(keep);
-        // A stop and an opening take one number each.
+
+        // Every second stop, from the first on, restarts the whole machine. A stop and an opening each add one to
+        // `life`.
         place.disk.restarted |= self.profile.machines_stop && place.life % 4 == 2;
         self.tally.crashes_kept_part += u64::from(kept > 0 && lost > 0);
         self.oracle.durable(node, place.disk.received());
@@ -598,6 +614,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.lose_links(node);
     }
 
+    /// Adds a replica's statistics to the tally. They start anew with each opening, so this is called when it stops and
+    /// at the end of the run.
     pub(super) fn add_stats(&mut self, stats: &crate::wire::Stats) {
         self.tally.records_fresh += stats.records_fresh;
         self.tally.records_repeated += stats.records_repeated;
@@ -643,7 +661,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
     }
 
-    /// Looks closely at all replicas.
+    /// Makes the checks that run after each step instead of each input: every replica's reads, beliefs about its peers
+    /// and memory limits, and that no call is overdue.
     pub(super) fn look_closely(&mut self) -> Result<(), Violation> {
         for (number, node) in self.nodes.iter().enumerate() {
             if let Some(replica) = &node.replica {

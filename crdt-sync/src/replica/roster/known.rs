@@ -1,5 +1,8 @@
 //! Holds the dots that one member is known to have. Among many writers these are nearly the same for all members. So
 //! they share a *base* in memory, and each keeps only its *rest*.
+//!
+//! A *member* is another replica of the group. A *dot* names one write, by its writer and a counter. Memory is counted
+//! in *runs* of consecutive dots.
 
 use std::sync::{Arc, OnceLock};
 
@@ -84,12 +87,15 @@ impl Known {
         if self.base.is_none() { &self.rest } else { self.whole.get_or_init(|| self.to_dot_set()) }
     }
 
-    /// Adds dots, if that takes no more runs than there is `room` for. Returns how many it took, if there was news.
+    /// Adds dots that the member has. Returns how many runs that took, for the roster's budget, or `None` if nothing
+    /// was new or it would take more runs than `room`. `bases` lists the bases of all members, the newest last.
     pub(super) fn add(&mut self, dots: &DotSet, bases: &mut Vec<Arc<Base>>, room: usize) -> Option<usize> {
         let lacking = self.base.is_some().then(|| self.lacking(dots));
         let dots = lacking.as_ref().unwrap_or(dots);
         let runs = dots.run_count();
-        // Without room, only a long list is worth a look at all writers.
+
+        // Move to another base if the rest would name too many writers. That looks at all writers, so it is tried only
+        // if the new dots alone name too many, or if a new base may fit the room.
         let writers = dots.replica_count() + if runs <= room { self.rest.replica_count() } else { 0 };
         let may_have_base = dots.replica_count() > MANY_WRITERS || self.run_count_of_base() + writers <= room;
         if writers > MANY_WRITERS && may_have_base && !dots.is_subset(&self.rest) {
@@ -127,7 +133,8 @@ impl Known {
         Some(runs)
     }
 
-    /// Forgets what is not among these dots. `cut` has the bases that were too large, each with what is left of it.
+    /// Forgets all known dots that are not among `dots`, when the roster takes too much memory. Bases are shared, so
+    /// the caller has already trimmed each once with `Base::cut`, and `cut` pairs each old base with its replacement.
     pub(super) fn retain(&mut self, dots: &DotSet, cut: &[[Arc<Base>; 2]]) {
         if let Some(base) = &mut self.base
             && let Some([_, left]) = cut.iter().find(|[old, _]| Arc::ptr_eq(base, old))

@@ -1,4 +1,8 @@
-//! What the homes have said of the voters, and which of it holds.
+//! Decides which voters a client follows, from the answers of its *homes*, the servers that it connects to.
+//!
+//! Voters order the commits, which are written under a shared id, the *group*. A home's announcement is *settled*
+//! unless the home only offers to vote, as it knows of no commit yet. A *claim* is a commit by which a server that
+//! votes alone has marked the data as its own.
 
 use super::View;
 use crate::replica::links::peer::Peer;
@@ -21,7 +25,9 @@ impl View<'_> {
         peer.is_home && peer.kind == LinkKind::Stream && peer.open.as_ref().is_some_and(knows)
     }
 
-    /// Combines the answers of all homes into what holds.
+    /// Combines the answers of all homes into the voters to follow. Settled announcements win over mere offers. An
+    /// offer counts only once all homes have answered, and only if there are no commits here yet. All announcements
+    /// that count must agree.
     pub(crate) fn told(&self) -> Told<'_> {
         let mut homes = 0;
         let mut heard = 0;
@@ -29,10 +35,12 @@ impl View<'_> {
         for (link, home) in self.peers.iter().filter(|(_, peer)| peer.is_home) {
             let answer = self.voting.answer_of(*link);
             homes += 1;
+            // A home that can't announce voters counts as having answered that it has none.
             heard += usize::from(answer.is_some() || home.open.is_some() && !Self::announces(home));
             all.extend(answer.and_then(Option::as_ref));
         }
 
+        // A claim in the state confirms an offer for the same group.
         let claim = self.voting.claim();
         let is_settled = |said: &&Announcement| said.is_settled || claim.is_some_and(|claim| claim.group == said.group);
         if all.iter().any(is_settled) {

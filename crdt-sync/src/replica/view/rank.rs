@@ -1,6 +1,9 @@
-//! What the peer on a link is believed. `flow/admit.rs` applies this to each message.
+//! Decides how far the peer on a link is trusted, by its *rank*: reader, writer or server. `flow/admit.rs` applies this
+//! to each message.
 //!
-//! Only servers speak for the *reserved* ids: those of the voters and of the commits.
+//! Only servers speak for the *reserved* ids: those of the voters and of the commits. A dot of such an id is
+//! *unvouched* until a server has brought it, as a client could have made it up. Nothing is reserved unless configured
+//! voters or a sequencer order the commits (`has_order`).
 
 use std::borrow::Cow;
 
@@ -55,9 +58,12 @@ impl View<'_> {
         }
     }
 
-    /// Returns the dots of reserved ids in these sets that no server has brought.
+    /// Returns the unvouched dots in these sets: those of reserved ids that this replica has not seen. A client can't
+    /// bring such dots, so any that were seen came from a server.
     pub(crate) fn unvouched<'d>(&self, sets: impl IntoIterator<Item = &'d DotSet>) -> DotSet {
         let mut dots = DotSet::new();
+
+        // Cache the answer for the last id, as `is_reserved` scans the links and one id may have many runs.
         let mut checked = None;
         for set in sets.into_iter().filter(|_| self.voting.has_order()) {
             for (id, first, last) in set.difference(self.seen).runs() {

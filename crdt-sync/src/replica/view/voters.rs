@@ -1,4 +1,7 @@
-//! Who votes, who of them is linked, and which slot is open.
+//! Answers who votes, which voters are linked, and which slot is open.
+//!
+//! The *voters* are the replicas whose majority acknowledges edits and orders commits. Each commit takes a *slot* in
+//! that order, and is written under a shared id, the *group*. A *home* is a server that passes a client's questions on.
 
 use crdt_core::ReplicaId;
 use crdt_core::small::Sort as _;

@@ -2,6 +2,10 @@
 //!
 //! A commit that is proposed names nothing yet: several may want the same dots. Only the one that gets its slot is an edit
 //! like the others, and from then on it is held to all that they are.
+//!
+//! A *node* is the number of a simulated replica. The oracle is *in doubt* once disks were put back so that voters may
+//! have forgotten a decision, and *deceived* once a stranger has replayed somebody's connection. Both excuse some
+//! checks. `blind.holds` makes one check, unless the profile has switched it off.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -174,6 +178,7 @@ impl<S: Enrolled> Oracle<S> {
         shown
     }
 
+    /// Returns the shared id under which all commits of a run are written.
     pub(super) fn group(&self) -> ReplicaId {
         crate::types::group_of(crate::sim::profile::SCOPE)
     }

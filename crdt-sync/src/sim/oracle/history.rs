@@ -1,4 +1,7 @@
-//! What clients were told of commits, as one history. It is held against one object that does one thing after the other.
+//! Checks that the commits and the linearizable reads of a run are linearizable.
+//!
+//! The model is a counter of the *places* in the order of commits. A commit takes one place for each of its dots, and a
+//! read returns the last place that is taken.
 
 use std::collections::BTreeMap;
 
@@ -69,10 +72,13 @@ impl Told {
         self.reads.push((client, from, until, last));
     }
 
+    /// Searches for one order of all commits and reads that explains their answers and respects real time. Fails only
+    /// if there is provably none: a search that is too large to finish passes.
     fn check(&self) -> Result<(), Unexplained> {
         let mut history = History::<Order>::new();
+
+        // Each commit counts as a client of its own, with a number above those of the readers.
         for (commit, number) in self.commits.values().zip(1_000..) {
-            // Whoever commits asks for nothing else.
             let call = history.begin(number, commit.began, Ask::Commit(commit.places));
             if let Some((at, last)) = commit.answered {
                 history.end(call, at, last);

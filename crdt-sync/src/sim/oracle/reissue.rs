@@ -3,6 +3,9 @@
 //!
 //! Such an edit may take a dot that names another edit, and do no harm. The clash counts only once the replica keeps the dot.
 //! If it issues the edit again instead, both edits are held to all checks.
+//!
+//! Such edits are *provisional*. A *checkpoint* marks where those of one opening begin. The run is `rewound` once a
+//! disk was put back unnoticed, and `tainted` once a dot may name two edits for good, which switches most checks off.
 
 use crdt_core::laws::Enrolled;
 use crdt_core::laws::execution::EventId;
@@ -127,6 +130,9 @@ impl<S: Enrolled> Oracle<S> {
         twice.into_iter().try_for_each(|(dot, name)| self.bind(&DotSet::from_iter([dot]), name))
     }
 
+    /// Repeats in the oracle's model what a replica did when it issued the edits under `from` again under `to`: rolls
+    /// the node's state back to their checkpoint, applies them under the new dots, and moves all notes there. Fails if
+    /// `from` is not what the node made since that checkpoint.
     fn rename(&mut self, node: usize, from: DotRun, to: DotRun) -> Result<(), Violation> {
         let knowledge = &mut self.nodes[node];
         let made = std::mem::replace(&mut knowledge.provisional, Provisional::new());
@@ -136,6 +142,7 @@ impl<S: Enrolled> Oracle<S> {
         let mut checkpoint = first.ok_or_else(unknown)?;
         names.iter().for_each(|(dot, _)| checkpoint.followed_by(dot.replica()));
 
+        // Rolling back yields the running totals that the edits had replaced, which have to be merged again.
         let old = DotSet::from_iter([from]);
         let fresh = to.first().replica();
         let again = checkpoint.reissue(&knowledge.model, fresh).ok_or_else(unknown)?;
@@ -154,6 +161,8 @@ impl<S: Enrolled> Oracle<S> {
 
         // A datagram that names the old dots may arrive after the one with the new id.
         self.truth.entry(fresh).or_default().union_with(&old);
+
+        // Bind each edit to its new dot. An old dot that clashed goes on naming the other edit.
         let mut new_dots = to.iter();
         for (dot, name) in names {
             let new = if old.contains(dot) { new_dots.next().ok_or_else(unknown)? } else { dot };

@@ -1,7 +1,11 @@
-//! What clients were shown, and whether it is true.
+//! Checks what clients are shown and told: session guarantees, read levels and acknowledgements.
 //!
-//! Of each client is noted all that it was ever shown and told, as whole sets and without any token. What the machine says
-//! of a read is held against that, and against what lay on the disks at the time.
+//! The oracle keeps all dots that each client has read and written, as whole sets instead of a token. It compares a
+//! replica's claims with those, and with what lay on the disks at the time.
+//!
+//! A read asks for a *level*, and its answer says which one was *achieved*. A *node* is the number of a simulated
+//! replica. Checks are excused once a dot has named two edits (a *clash*), or the notes on disks are *in doubt*.
+//! `blind.holds` makes one check, unless the profile has switched it off.
 
 use core::time::Duration;
 
@@ -137,7 +141,9 @@ impl<S: Enrolled> Oracle<S> {
         })
     }
 
-    /// A client is shown what it has read, with these guarantees.
+    /// Checks a read as it is shown to a client, and adds its dots to what the client has read. The read must keep the
+    /// `promised` session guarantees and meet its level, and each claim in `achieved` must be true. A linearizable read
+    /// is also added to the history that is checked at the end of the run.
     pub(in crate::sim) fn shown(
         &mut self,
         client: usize,
@@ -150,7 +156,7 @@ impl<S: Enrolled> Oracle<S> {
             self.check_session(client, node, sight, promised)?;
         }
 
-        // What is confirmed after the read is looked at where it is told.
+        // Being committed or stable is confirmed only after the read, so `achieved` need not say so.
         self.blind.holds(Check::Honest, achieved.meets(&level.before_reading()), || {
             format!("client {client} asked replica {node} for {level:?}, and got {achieved}")
         })?;
@@ -179,6 +185,8 @@ impl<S: Enrolled> Oracle<S> {
         Ok(())
     }
 
+    /// Checks that a read includes the client's earlier writes and reads, as far as these guarantees were `promised`,
+    /// or the replica claims to have achieved them.
     fn check_session(&self, client: usize, node: usize, sight: &Sight, promised: Guarantees) -> Result<(), Violation> {
         let Sight { received, achieved, .. } = sight;
         let truth = &self.sessions.clients[client];
@@ -214,7 +222,8 @@ impl<S: Enrolled> Oracle<S> {
         })
     }
 
-    /// A client is told that its edit is made, with these guarantees.
+    /// Notes an edit that is confirmed to a client. Checks that the replica had the client's earlier writes and reads
+    /// when it made the edit, as far as these guarantees were `promised`.
     pub(in crate::sim) fn told(
         &mut self,
         client: usize,

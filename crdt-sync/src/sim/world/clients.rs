@@ -4,6 +4,11 @@
 //!   client ── token, what it wants ──► replica: waits until it may ──► reads or edits ──► waits for the disk ──► client
 //! ```
 //! A replica that stops takes its visitors' wishes with it: the client was told nothing, and goes elsewhere.
+//!
+//! A *visit* is one request of a client at a *node*, the number of a replica. A node's *life* counts its starts and
+//! stops. A *call* is a request that the replica answers later, and a *ticket* names a write to its disk. A *sight* is
+//! the record of one read, which the *oracle* checks. The *tally* only counts what the run has reached, and `drain`
+//! handles a replica's output.
 
 use core::time::Duration;
 
@@ -77,7 +82,9 @@ impl<S: Enrolled> Client<S> {
 }
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
-    /// A client turns to a replica; none if there are no clients, it still waits elsewhere, or nobody is there.
+    /// Opens a session at `node` with a client's token, and returns it with the client's index. Returns `None` if there
+    /// are no clients, this one still waits elsewhere, or the replica is stopped or keeps no sessions. A refused token
+    /// is a violation, unless dots were reused.
     fn welcome(&mut self, client: usize, node: usize) -> Result<Option<(usize, Session)>, Violation> {
         if self.clients.is_empty() {
             return Ok(None);
@@ -113,7 +120,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.expected.push(Expected { node, life: self.nodes[node].life, call, due: self.now + ms });
     }
 
-    /// A client wants to read, and waits so many milliseconds at most.
+    /// Begins a client's read: asks the replica to reach `level` within `ms` milliseconds. It notes now which edits and
+    /// commits a strong read will have to show. `read_for` goes on once the replica answers.
     pub(super) fn client_reads(&mut self, client: usize, node: usize, level: Level, ms: u64) -> Result<(), Violation> {
         let Some((number, session)) = self.welcome(client, node)? else { return Ok(()) };
         let now = self.nodes[node].now(self.now);
@@ -169,7 +177,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.tally.waits += u64::from(matches!(stage, Some(Stage::Reading { .. } | Stage::Writing { .. })));
     }
 
-    /// A replica answers a call.
+    /// Handles a replica's answer to a call. Checks that the call was open and that the answer is true, and moves the
+    /// commit or the visit that waited for it to its next stage.
     pub(super) fn answered(&mut self, node: usize, call: Call, outcome: Outcome) -> Result<(), Violation> {
         let life = self.nodes[node].life;
         let place = self.expected.iter().position(|one| (one.node, one.life, one.call) == (node, life, call));
@@ -229,6 +238,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
     }
 
+    /// Makes the read of client `number`, once the replica has answered its request for a level. If the level was not
+    /// reached, the client falls back to what is there. A committed or stable read then waits until other replicas have
+    /// acknowledged what was read. In the end each read waits for the disk.
     fn read_for(
         &mut self,
         number: usize,
@@ -283,7 +295,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Ok(())
     }
 
-    /// Makes the edits that are due at a replica. Says whether there were any.
+    /// Makes the edits of the clients at this node whose causes have arrived, and returns whether there were any. It
+    /// runs after all pending events are handled, as those describe the state without these edits.
     pub(super) fn write_due(&mut self, node: usize) -> Result<bool, Violation> {
         let life = self.nodes[node].life;
         let mut wrote = false;
@@ -349,7 +362,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.wait_for_disk(number, node, session, News::Written(writing))
     }
 
-    /// Nothing is told before it is on disk.
+    /// Takes the session's new token, and holds it back with the `news` until all that they name is on the replica's
+    /// disk. The client is answered at once if that is so already.
     fn wait_for_disk(&mut self, number: usize, node: usize, mut session: Session, news: News) -> Result<(), Violation> {
         let now = self.nodes[node].now(self.now);
         let life = self.nodes[node].life;
@@ -363,7 +377,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.tell_clients(node, flushed)
     }
 
-    /// All up to this ticket is on the disk of a replica: clients that waited for it have their answers.
+    /// Answers the clients at this node that have waited for a ticket up to `durable`. Each gets its new token, and the
+    /// oracle checks what it is shown or told.
     pub(super) fn tell_clients(&mut self, node: usize, durable: Ticket) -> Result<(), Violation> {
         let life = self.nodes[node].life;
         for number in 0..self.clients.len() {

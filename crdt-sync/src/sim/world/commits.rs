@@ -1,4 +1,7 @@
 //! Proposes commits at simulated replicas, and follows each until its caller learns the outcome.
+//!
+//! A *commit* is an edit that takes effect only once the voters have given it a *slot* in their order. A *node* is the
+//! number of a replica, and its *life* counts its starts and stops. The *oracle* checks what callers are told.
 
 use core::time::Duration;
 
@@ -17,7 +20,9 @@ const FOLLOWED_MS: u64 = 5_000;
 pub(super) struct Commit {
     node: usize,
     life: u64,
+    /// The call that proposed it.
     name: Call,
+    /// The call whose answer is due: `name`, or the one that follows the commit after a timeout.
     waits_for: Call,
     own: Own,
     hash: u64,
@@ -59,7 +64,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         replica.slots_taken().into_iter().try_for_each(|(own, hash)| self.oracle.decided(node, own, hash))
     }
 
-    /// A replica says what became of a commit, if this call is about one.
+    /// Handles the answer to a call, if it is about a commit. A success is reported to the oracle once it is on disk,
+    /// and a rejection at once. A commit that is still undecided is followed by one more call, and then given up.
     pub(super) fn commit_answered(&mut self, node: usize, call: Call, outcome: &Outcome) -> Result<(), Violation> {
         let life = self.nodes[node].life;
         let now = self.nodes[node].now(self.now);

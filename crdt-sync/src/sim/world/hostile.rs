@@ -1,4 +1,7 @@
 //! Strangers: what they send may be refused or skipped, and must do no harm.
+//!
+//! A *stranger* is a peer that belongs to no simulated replica. It builds its frames from those that it has *overheard*
+//! on real links. A *node* is the number of a replica.
 
 use crdt_core::ReplicaId;
 use crdt_core::laws::Enrolled;
@@ -15,6 +18,8 @@ use crate::wire::{FrameWriter, Message, with_check};
 const CROWD: u128 = 10;
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
+    /// Attacks a running replica in the way that `what` says: replays an overheard connection, or sends a few malformed
+    /// frames, each on a new link.
     pub(super) fn harass(&mut self, node: usize, what: Hostile, seed: u64) -> Result<(), Violation> {
         if self.nodes[node].replica.is_none() {
             return Ok(());
@@ -23,6 +28,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let mut chance = Chance::new(seed);
         let (kind, overheard) = self.overhear(&mut chance);
         if what == Hostile::Replay {
+            // A replay is valid traffic, so the replica may now believe wrong things of its original sender.
             self.oracle.deceived |= !overheard.is_empty();
             let peer = self.stranger(node, kind)?;
             for frame in overheard {
@@ -42,7 +48,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Ok(())
     }
 
-    /// Their ids are the lowest, so the replica opens a repair with each of them. None answers.
+    /// Links many strangers to a replica, which introduce themselves and then stay silent for `ms` milliseconds. Checks
+    /// that they take none of its limited slots for repairs. Their ids are the lowest, so it is up to the replica to
+    /// open a repair with each.
     pub(super) fn crowd(&mut self, node: usize, ms: u64) -> Result<(), Violation> {
         let slots = |world: &Self| world.replica(node).map(|replica| replica.load().repairs);
         let Some(before) = slots(self) else { return Ok(()) };
@@ -66,6 +74,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         peers.into_iter().try_for_each(|peer| self.leave(node, peer))
     }
 
+    /// Brings up a link from a new stranger to a replica, and returns its id. What the replica sends on it is
+    /// discarded.
     pub(super) fn stranger(&mut self, node: usize, kind: LinkKind) -> Result<crate::types::PeerId, Violation> {
         let peer = self.fresh_peer();
         self.nodes[node].strangers.push(peer);
@@ -73,6 +83,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Ok(peer)
     }
 
+    /// Closes a stranger's link, unless the replica has closed it or was stopped meanwhile.
     pub(super) fn leave(&mut self, node: usize, peer: crate::types::PeerId) -> Result<(), Violation> {
         if self.nodes[node].strangers.contains(&peer) {
             self.close(node, peer)?;
@@ -110,6 +121,8 @@ fn made_up(overheard: &[Vec<u8>], what: Hostile, chance: &mut Chance) -> Vec<u8>
     with_check(spoil(&overheard.iter().map(bare).collect::<Vec<_>>(), what, chance))
 }
 
+/// Picks an overheard frame, without its checksum, and damages it as `what` says. Returns random bytes if nothing was
+/// overheard.
 fn spoil(overheard: &[Vec<u8>], what: Hostile, chance: &mut Chance) -> Vec<u8> {
     let noise = |chance: &mut Chance| {
         let len = chance.below(80);
@@ -142,6 +155,7 @@ fn spoil(overheard: &[Vec<u8>], what: Hostile, chance: &mut Chance) -> Vec<u8> {
             frame.extend(noise(chance));
         }
         Hostile::Unknown => {
+            // The first three bytes are the version, the kind and the flags.
             let place = chance.below(frame.len().min(3) as u64) as usize;
             frame[place] = chance.draw() as u8;
         }

@@ -1,4 +1,7 @@
 //! Readers and writers that claim more than their rank allows.
+//!
+//! A link's *rank* is reader, writer or server. Only servers may speak for the voters and for the *group*, the id under
+//! which commits are written.
 
 use std::sync::Arc;
 
@@ -65,7 +68,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     }
 }
 
-/// Each way to say that a dot exists, or that its id is lost. `slot` is the next commit.
+/// Builds one message for each way in which a client could claim that the dot `forged` exists, or that its id is
+/// retired or in use. The replica must believe none of them. `slot` has the dot of the next commit, and `voters` is the
+/// hash of the voters.
 fn claims<S: Enrolled>(forged: Own, slot: Own, voters: u32) -> Vec<Message<S>> {
     let Own { replica, last, .. } = forged;
     let dots = forged.to_dot_set();

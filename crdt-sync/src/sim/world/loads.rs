@@ -10,6 +10,8 @@ use crate::sim::violation::{Check, Violation};
 const ONE_PUSH: usize = 4_096;
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
+    /// Checks that each buffer of a running replica is within its limit, and that its total of bytes that wait for the
+    /// disk equals the sum over its links. Some limits may be exceeded by one record, push or frame.
     pub(super) fn check_loads(&self, node: usize) -> Result<(), Violation> {
         let Some(replica) = &self.nodes[node].replica else { return Ok(()) };
         let stats = replica.stats();

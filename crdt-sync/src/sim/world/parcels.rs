@@ -1,6 +1,8 @@
-//! Parcels: what is carried by hand between any two replicas, as late and as often as somebody likes.
+//! Simulates *parcels*, by which replicas sync without a link. A *request* says what one replica has, and an *answer*
+//! brings what it lacks. They lie in a shared pool, and any replica may take them, however late and however often.
 //!
-//! A parcel is handed on once its ticket is durable, as a driver does it; one whose maker stops before that is lost.
+//! A parcel enters the pool once its ticket is durable, as a driver does it; one whose maker stops before that is lost.
+//! A *node* is the number of a replica.
 
 use crdt_core::DotSet;
 use crdt_core::laws::Enrolled;
@@ -41,7 +43,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         (node, self.nodes[node].memory)
     }
 
-    /// A replica says what it has.
+    /// Has a running replica export a request, and adds that to the pool.
     pub(super) fn request(&mut self, node: usize) -> Result<(), Violation> {
         let now = self.nodes[node].now(self.now);
         let memory = self.memory(node);
@@ -50,7 +52,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.put(node, What::Request(memory), asked)
     }
 
-    /// A replica answers a request; the newest has the number 0. Where there is none, it packs all that it has.
+    /// Has a running replica answer another one's request from the pool, and adds the answer. `which` chooses the
+    /// request; the newest has the number 0. If there is none, it packs all that it has.
     pub(super) fn pack(&mut self, node: usize, which: usize) -> Result<(), Violation> {
         let others = |parcel: &Parcel| parcel.from != node && matches!(parcel.what, What::Request(_));
         let found = self.about(which, others);
@@ -68,7 +71,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         };
         let received = replica.received().clone();
 
-        // A parcel may show edits before any peer has said what it has now.
+        // A parcel exports edits before any peer has said what it has. So the oracle can no longer demand that a
+        // restored replica notices a reused dot in time.
         self.oracle.owe(None);
         self.tally.parcels_for_all += u64::from(of.is_none());
         self.put(node, What::Answer { of, received }, packed)

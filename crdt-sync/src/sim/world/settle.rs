@@ -1,4 +1,8 @@
 //! The end of a run: faults stop, and all must soon be equal.
+//!
+//! A *repair* compares two replicas and exchanges what differs. After a disk was put back unnoticed, one dot may name
+//! two edits; the oracle is then *tainted*. Replicas must *report* such a clash by an event. They find it by comparing
+//! hashes of their content, and by telling each other of the *openings* of their stores.
 
 use crdt_core::laws::Enrolled;
 
@@ -126,7 +130,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         bytes.all(|other| Some(other) == first)
     }
 
-    /// One dot names two edits, and replicas hold different ones. They have to find that out by themselves.
+    /// Runs until all states are equal, when replicas hold different edits under one dot. Fails unless their periodic
+    /// content hashes bring that about in time, and some replica reports the clash.
     fn reconcile(&mut self) -> Result<(), Violation> {
         let ms_max = CONTENT_ROUNDS * self.profile.config.timing.content_hash_every.as_millis() as u64;
         let start = self.now;
@@ -140,7 +145,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             .holds(self.oracle.is_clash_reported, || "replicas differed, and none of them has reported it".into())
     }
 
-    /// One dot names two acknowledged edits, and the replicas agree. Word of the lost opening has to reach its writer.
+    /// Waits for a report if two acknowledged edits share a dot although the replicas agree, so that one edit is lost.
+    /// News of the lost opening has to travel to its writer, so this allows two rounds of content hashes for each node.
+    /// Fails if no report comes.
     fn await_report(&mut self) -> Result<(), Violation> {
         let round_ms = self.profile.config.timing.content_hash_every.as_millis() as u64;
         for _ in 0..2 * self.nodes.len() {
@@ -165,7 +172,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Ok(())
     }
 
-    /// At rest a repair finds nothing to do, whoever opens it.
+    /// Opens a repair on a random link after all replicas are equal, and checks that it ends in time and finds nothing
+    /// to exchange.
     fn check_rest(&mut self) -> Result<(), Violation> {
         self.run(REST_MS)?;
         let up: Vec<usize> = (0..self.links.len()).filter(|link| self.links[*link].is_up()).collect();
@@ -201,7 +209,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
     }
 
-    /// How many ended with nothing to do, and how many with what else.
+    /// Counts the finished repairs of all running replicas: those that found no difference, and the others by their
+    /// method.
     fn repairs_so_far(&self) -> (u64, [u64; 4]) {
         use crate::types::RepairTier::{LiveSet, Log, Same, Sketch, Whole};
         let by = |tier| {

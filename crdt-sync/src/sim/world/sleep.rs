@@ -182,6 +182,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.input(node, |replica, now| replica.resume(deferred, now))
     }
 
+    /// Wakes all sleepers, before a step that would take a sleeper for a stopped replica.
     pub(super) fn wake_all(&mut self) -> Result<(), Violation> {
         (0..self.nodes.len()).try_for_each(|node| self.wake_up(node))
     }

@@ -2,6 +2,9 @@
 //!
 //! Steps name nodes by any number, which is taken modulo the number of nodes. The *oracle* is told of all that changes
 //! what must be true.
+//!
+//! A node's *life* counts its starts and stops. A *marker* is a number that is kept outside a disk, to reveal that the
+//! disk was put back. A *page* is a replica in a browser. The *tally* counts what the run has reached.
 
 use crdt_core::laws::Refused;
 use crdt_core::laws::{Enrolled, StoreOp};
@@ -149,7 +152,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
     }
 
-    /// Closes a replica in good order: the last batch is on disk before the process ends.
+    /// Closes a replica in good order, with all its batches on disk, and queues its reopening after a random delay.
     fn close_cleanly(&mut self, node: usize) -> Result<(), Violation> {
         if self.nodes[node].replica.is_none() {
             return Ok(());
@@ -157,6 +160,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.tally.closes += 1;
         self.nodes[node].disk.fail_next = false;
         self.input(node, |replica, now| replica.close(now))?;
+
+        // Keep all batches. `stop` counts a crash, which this is not.
         self.stop(node, usize::MAX);
         self.tally.crashes -= 1;
         let life = self.nodes[node].life;
@@ -169,8 +174,9 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// The oracle is told which edits may now be lost, and which dots may be made twice.
     fn replace_disk(&mut self, node: usize, image: &Image, marker: Marker) -> Result<(), Violation> {
         self.stop(node, 0);
+        // The old disk's edits can no longer be issued again under other dots.
         self.oracle.keep_dots_before(node, &[])?;
-        // Whatever it had promised and accepted since is gone with it.
+        // As a voter, it forgets what it has promised and accepted since the image was taken.
         self.oracle.commits.rewinds += 1;
         self.nodes[node].disk.replace(image, marker);
         self.nodes[node].memory += 1;
@@ -248,6 +254,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         Check::Retirement.holds(read == read_after, || {
             format!("retiring {id} at replica {node} changed what is read from {read:?} to {read_after:?}")
         })?;
+
+        // A retirement is an edit without data, and takes a dot.
         self.oracle.edited_roster(node, &took)?;
         self.drain(node)
     }

@@ -1,4 +1,7 @@
-//! Tabs, which borrow the ids that they write under; and somebody else's message system, which all are at.
+//! Simulates *tabs*, replicas in browsers, and an external message system that broadcasts frames to all replicas.
+//!
+//! A tab borrows the id under which it writes from its *home*, a full replica that it is linked with. A *node* is the
+//! number of a replica. A *record* is a batch of one replica's edits, as the log keeps it.
 
 use crdt_core::laws::Enrolled;
 use crdt_core::{DotSet, ReplicaId};
@@ -14,10 +17,12 @@ const OFFERED: usize = 2;
 const VANISHED_MS: u64 = 60_000;
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
-    /// Returns whether a tab may doubt its edits under these dots although its store was not put back.
+    /// Returns whether a tab has an excuse for reporting its edits under these dots as possibly lost, although its
+    /// store was not put back.
     ///
-    /// That is so if another replica has removed one of them, and a peer has them without their first record. The tab
-    /// then hears just what it would hear if its store had been put back, and the lost edits had been removed.
+    /// That is so if another replica has removed one of them, and a peer has them without their first record, or is not
+    /// running. The tab then hears just what it would hear if its store had been put back, and the lost edits had been
+    /// removed.
     pub(super) fn looks_like_restore(&self, node: usize, dots: &DotSet) -> bool {
         let Some(first) = dots.iter().next().filter(|_| self.role(node) == Role::Tab) else { return false };
         let lacks_record = |peer: usize| {
@@ -66,7 +71,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.run(VANISHED_MS)
     }
 
-    /// A link of a tab to a replica that keeps data.
+    /// Returns the tab's peer id for its first live link to a full replica, at which it can borrow or return an id.
     fn home_of(&self, tab: usize) -> Option<crate::types::PeerId> {
         self.links.iter().find_map(|link| {
             let side = link.side_of(tab)?;

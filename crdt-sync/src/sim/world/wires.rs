@@ -1,4 +1,8 @@
 //! The simulated network: brings links up and down, and carries frames over them with delay, loss and damage.
+//!
+//! A *node* is the number of a replica, and a *peer id* is its name for one connection. A link has two *sides*, and its
+//! *generation* counts its connections, so that frames of an earlier one are dropped. A *cut* blocks a direction:
+//! datagrams are lost, and the frames of a stream *stall*.
 
 use crdt_core::laws::Enrolled;
 
@@ -14,7 +18,8 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         PeerId(self.peers)
     }
 
-    /// Takes a frame from a replica to the network.
+    /// Puts a replica's frame on the link that it calls `peer`, and queues its arrival unless it is lost or stalls. It
+    /// may arrive damaged, or twice. A frame for the external message system (`engine`) goes to all other replicas.
     pub(super) fn send(&mut self, node: usize, peer: PeerId, frame: Vec<u8>) {
         if self.nodes[node].engine == Some(peer) {
             return self.hand_out(node, &frame);
@@ -232,7 +237,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         self.links.iter().position(|link| link.side_of(one).is_some() && link.side_of(other).is_some() && one != other)
     }
 
-    /// All cuts end; what was stalled goes on.
+    /// Ends all cuts, and queues the arrival of the stalled frames in their order.
     pub(super) fn heal(&mut self) {
         for number in 0..self.links.len() {
             for side in 0..2 {
