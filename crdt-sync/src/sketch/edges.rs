@@ -20,7 +20,8 @@ pub(crate) fn of(dots: &DotSet) -> DotSet {
     edges
 }
 
-/// Rebuilds the set that has these edges.
+/// Rebuilds the set that has these edges. Each replica's edges alternate between the start of a run and the dot after
+/// its end. A run without a second edge reaches the greatest counter.
 fn between(edges: &DotSet) -> DotSet {
     let mut dots = DotSet::new();
     let mut edges = edges.iter().peekable();

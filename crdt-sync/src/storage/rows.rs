@@ -16,6 +16,9 @@
 //!
 //! Browsers have a store of another form, which asks a batch for its dots alone. With `--cfg crdt_small`, as `cargo xtask wasm`
 //! has it, rows have no bytes.
+//!
+//! An *entry* is the stored value under one dot. A *staged* row holds entries that an unfinished repair has brought,
+//! which are kept so that the next repair need not send them again.
 #![cfg_attr(crdt_small, allow(dead_code, reason = "what makes the bytes"))]
 
 mod packing;
@@ -79,7 +82,7 @@ pub(crate) fn read<S: Model>(data: DataType<S>, at: Dot, row: &[u8], seed: u64) 
 }
 
 /// Decodes a staged row, which is a delta with any number of entries or has the form of the other rows. Returns `None`
-/// if it is damaged or holds more than plain entries.
+/// if it is damaged, removes anything, or names a dot without its entry.
 pub(crate) fn read_staged<S: Model>(data: DataType<S>, row: &[u8], seed: u64) -> Option<S::Delta> {
     let bytes = split_shared(row).map_or(row, |(_, bytes)| bytes);
     let entries = data.decode_within(bytes, DecodeLimits { seed, ..DecodeLimits::of_len(bytes.len()) }).ok()?;

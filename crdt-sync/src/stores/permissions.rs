@@ -26,7 +26,8 @@ pub(crate) fn create_like(path: &Path, store: &Path) -> io::Result<File> {
     Ok(file)
 }
 
-/// Opens an existing file, unless its name is a symbolic link. The options must not truncate it.
+/// Opens an existing file, unless its name is a symbolic link, through which root could be led to any file. The check
+/// follows the opening, so the options must not truncate the file.
 pub(crate) fn open_no_link(path: &Path, options: &fs::OpenOptions) -> io::Result<File> {
     let file = options.open(path)?;
     if system::is_same(&file.metadata()?, &fs::symlink_metadata(path)?) {
@@ -59,7 +60,8 @@ pub(crate) fn give_to_folder_owner(path: &Path) {
     let _ = system::inherit_owner_at(path, folder_of(path));
 }
 
-/// Lets all users read a file without secrets if they may all write to its folder. The service's user is unknown then.
+/// Lets all users read a file that holds no secrets, if they may all write to its folder. The owner of such a folder
+/// does not tell which user runs the service, and that user has to read the file.
 pub(crate) fn share_in_public_folder(file: &File, folder: &Path) {
     let _ = system::share_in_public_folder(file, folder);
 }

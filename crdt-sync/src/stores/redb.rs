@@ -1,4 +1,8 @@
 //! A store in one file, with the embedded database `redb`.
+//!
+//! The *marker* is a file beside the store, and the *memo* a note in the computer's memory. Both repeat a random number
+//! from the store and its count of commits, to reveal a store that was copied or put back. The *log* holds *records*,
+//! the edits as peers get them, each under the first of its dots.
 
 mod backup;
 #[cfg(test)]
@@ -138,8 +142,12 @@ impl RedbStorage {
         outcome
     }
 
+    /// Commits these batches, and the position in an external message log if there is one, in one durable transaction.
+    /// Then it brings the marker and the memo up to date.
     fn write(&mut self, batches: &[Batch], cursor: Option<&[u8]>) -> Result<(), StorageFault> {
         let commits = self.commits + 1;
+
+        // A new number goes to the marker file first. That keeps the old one too, so both sides of a crash match.
         if let Some(meta) = batches.iter().rev().find_map(|batch| batch.meta.as_ref()) {
             self.marker.will_be(meta.marker, self.commits)?;
         }
@@ -158,6 +166,8 @@ impl RedbStorage {
         Ok(())
     }
 
+    /// Reads the records of the log that have any of these dots, up to `bytes_max` bytes. The first one is returned at
+    /// any size, or it could never be read.
     fn read_records(&self, dots: &DotSet, bytes_max: usize) -> Result<Vec<LogRecord>, StorageFault> {
         let read = self.database().begin_read()?;
         let (Some(index), Some(log)) = (look::table(&read, LOG_INDEX)?, look::table(&read, LOG)?) else {
@@ -172,6 +182,7 @@ impl RedbStorage {
             for row in before.into_iter().chain(index.range::<&Key>(&key(replica, first)..=&key(replica, last))?) {
                 let (at, entry) = row?;
                 let entry = look::log_entry(*at.value(), entry.value())?;
+                // Skip an earlier record that ends before this run, and one that the previous run has found.
                 if entry.own.last < first || records.last().is_some_and(|record| record.own == entry.own) {
                     continue;
                 }

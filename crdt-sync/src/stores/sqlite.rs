@@ -5,6 +5,9 @@
 //!
 //! New entries of all documents go to one *journal*, and a *sweep* later moves them to the chunks of their documents.
 //! The *tail* of a document is its rows in the journal, which are indexed in memory.
+//!
+//! A relay *locks* a document to become its only writer. The lock says whether the document may be a *copy*, whose
+//! replica must not go on under the stored id. The *reserve* is a file that keeps disk space free for deletions.
 
 mod catalog;
 mod cluster;
@@ -57,7 +60,7 @@ impl Sqlite {
     pub(crate) fn open(path: &Path, host: Host, overwrites: Arc<AtomicBool>) -> Stored<Self> {
         file::warn_of_old_library();
         if host == Host::Device {
-            // Earlier releases made one there, too.
+            // A device keeps no reserve, so remove one that an earlier release has made.
             room::spend_reserve(path);
         }
 
@@ -83,6 +86,8 @@ impl Sqlite {
         let store =
             Self { path, queue, tails, readers: Watch::default(), thread: Watch::default(), is_read_only: true };
         store.queue.update(|queue| queue.is_closed = true);
+
+        // No writer has swept the journal, so index its rows. `whole` is an error if one of them is lost.
         let (found, whole) = store.read_tables(|tables| Ok(tables.tails()))?;
         store.tails.update(|tails| *tails = found);
         whole.map(|()| store)

@@ -82,7 +82,8 @@ impl Rows {
     }
 
     /// Makes the rows of the entries under these dots. A single entry, or a few small ones, get rows of their own at
-    /// once. Others are first encoded together, which gives the budget for their rows.
+    /// once. Others are first encoded together, which gives the budget for their rows. `packing` says which of them
+    /// always share rows, and of what size.
     pub(super) fn with_packing<S: Model>(copy: &dyn Fn(&DotSet) -> S::Delta, dots: &DotSet, packing: Packing) -> Self {
         let mut rows = Self::default();
         if dots.len() < 2 {
@@ -133,10 +134,12 @@ impl Rows {
             return self.put_shared(all);
         }
 
-        // If the entries are alike, each part repeats about what one of them takes alone. Else halves set the kinds
-        // apart.
+        // Estimate what each part repeats by what the first entry takes alone. If the entries are unlike, no such count
+        // fits, and halves set the kinds apart.
         let repeated = copy(&first_of(dots).into_iter().collect()).encode().len() + RUN_BYTES;
-        // A part of a list repeats more than its first entry shows. Halves would then be cut again and again.
+
+        // A part of a list repeats more than its first entry shows, so try fewer parts before falling back to halves,
+        // which would be cut again and again.
         let part_counts = [1, 2, 4].into_iter().map(|times| spare / (times * repeated) + 1).filter(|count| *count > 2);
         let Some(parts) = part_counts.chain([2]).find_map(|count| split_evenly::<S>(copy, dots, count, bytes_max))
         else {
@@ -218,7 +221,8 @@ impl EncodedEntries {
     }
 }
 
-/// Returns whether most of these entries are letters, by a few evenly spaced samples.
+/// Returns whether most of these entries are letters of a text, by a few evenly spaced samples. Letters always share
+/// rows, as each is far smaller than its path.
 fn is_mostly_text<S: Model>(entries: &S::Delta) -> bool {
     let stretches = pieces(entries.own(), entries.own().len().div_ceil(TEXT_PROBES));
     let sample = entries.restrict(&stretches.iter().filter_map(first_of).collect());
@@ -229,8 +233,8 @@ fn is_mostly_text<S: Model>(entries: &S::Delta) -> bool {
     2 * letters > sample.entry_count()
 }
 
-/// Returns the budget for the rows of entries that take `len` bytes together. With it, a row is split in two only if it
-/// has as much of its own as both parts would repeat.
+/// Returns the budget for the rows of entries that take `len` bytes together: half as much again, for the paths that
+/// the rows repeat. So a row is split in two only if its own data is at least as large as what both parts repeat.
 pub(super) fn with_overhead(len: usize) -> usize {
     len + len / 2
 }

@@ -3,6 +3,8 @@
 //! Most entries have a row of their own. A *shared* row holds several under the first of their dots, so a change of one
 //! entry replaces the whole row. A *long* row holds one entry, and may mostly repeat a path that others have too. Long
 //! rows are measured from time to time, and packed anew if that halves them.
+//!
+//! A build with `crdt_small` is for browsers, whose store reads only the dots of a batch. It keeps no index.
 
 use std::sync::Arc;
 
@@ -98,9 +100,10 @@ impl Stored {
         }
     }
 
-    /// Takes one shared row that overlaps this run out of the index, and returns all its dots. Returns `None` if there
-    /// is no such row.
+    /// Takes one shared row that overlaps this run of dots out of the index, and returns all its dots, so that the
+    /// caller can rewrite it. Returns `None` if there is no such row.
     fn forget_row_within(&mut self, (replica, first, last): (ReplicaId, u64, u64)) -> Option<DotSet> {
+        // Indexed runs are disjoint, so if any overlaps, the last one that begins up to `last` does.
         let (start, (end, row)) = self.runs.range(..=Dot::new(replica, last)?).next_back()?;
         if start.replica() != replica || *end < first {
             return None;
@@ -121,7 +124,7 @@ impl Stored {
         }
     }
 
-    /// Notes a row of `len` bytes with one entry, if it is long.
+    /// Adds a row of `len` bytes with one entry to the candidates for repacking, if it is long.
     fn note_alone(&mut self, dot: Dot, len: usize) {
         if len > LONG_BYTES {
             self.long.insert(dot);

@@ -2,6 +2,9 @@
 //!
 //! An entry holds one batch of changes. The content has the *rows* of the data, the sets of dots, and the *log* of
 //! records.
+//!
+//! A *record* is one replica's edits as they are sent to peers. *Staged* rows wait for the end of a repair, and the
+//! *cursor* says how far an external message log was read.
 
 use crdt_core::{Document, DotSet};
 
@@ -72,7 +75,8 @@ impl Content {
         Self { loaded: Loaded { staged: Vec::new(), ..self.loaded }, log: Vec::new(), ..self }
     }
 
-    /// Packs the rows, and keeps only a tail of the log. If a row can't be read, all stays as it is.
+    /// Shrinks the content of an idle document: joins its short rows, and keeps only those records of the log that
+    /// peers may still need. If a row can't be read, all stays as it is.
     pub(crate) fn into_snapshot(mut self, document: ScopeId) -> Self {
         let data = data_type::<Document, Document>();
         let seed = u64::from_le_bytes(random());

@@ -3,6 +3,10 @@
 //! A document is a run of numbered *entries*, each with one batch. New ones are appended. A *compaction* replaces them
 //! all by fewer entries with the same effect. Writes return before they are durable, and only one is under way at a
 //! time. After a failed write, all further calls fail.
+//!
+//! A batch changes the *rows* of the data and the *log* of records, which are edits as peers get them. The *outline* is
+//! an index of the entries in memory. When a document is locked, the backend gives a *verdict* on whether its store may
+//! be an older copy; the replica then decides whether it can keep its id. An *engine* is an external message log.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -74,7 +78,8 @@ impl DocumentStorage {
         Self { backend, id, numbers, verdict, outline: Outline::default(), write_state: Arc::default() }
     }
 
-    /// Returns `None` if there is no such document. Call [`load`](Self::load) next.
+    /// Makes this the only writer of a stored document. Returns `None` if there is no such document, and fails with
+    /// `InUse` if it exists but can't be locked. Call [`load`](Self::load) next.
     pub(crate) fn lock(backend: Arc<dyn Backend>, id: ScopeId) -> Stored<Option<Self>> {
         let locked = wait(|done| backend.lock(id, done))?;
         // This also fails if only a part of it is left.
@@ -129,11 +134,13 @@ impl DocumentStorage {
         self.append(batches.into_iter().map(Entry::of), kind, metadata, done);
     }
 
+    /// Returns the last stored position in the engine's log, from which reading goes on after a restart.
     pub(crate) fn cursor(&self) -> Option<Vec<u8>> {
         self.outline.cursor.clone()
     }
 
-    /// Appends the cursor of the engine. Nobody waits for it: if it can't be written, the next commit fails.
+    /// Appends an entry with the position in the engine's log. Nobody waits for it: if it can't be written, the next
+    /// commit fails.
     pub(crate) fn set_cursor(&mut self, cursor: &[u8]) {
         self.append(
             [Entry { cursor: Some(cursor.to_vec()), ..Entry::default() }],
@@ -254,6 +261,8 @@ impl DocumentStorage {
         if snapshot_bytes + saved_min <= stored && self.backend.has_spare_room(snapshot_bytes) {
             self.compact(entries, Box::new(drop));
         }
+
+        // Reset the estimate even if nothing was written, so that the document is not measured again until it changes.
         self.outline.reclaimable_bytes = 0;
     }
 

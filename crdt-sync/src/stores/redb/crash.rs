@@ -224,7 +224,9 @@ struct Ledger {
     dots: Vec<Dot>,
 }
 
-/// Edits of one run; the disk stops it somewhere, or not.
+/// Connects `here` to `peer` on a new link, and makes one edit for each round: it inserts a word, and every third one
+/// also removes the word before. Each edit is stored and synced before the `ledger` counts it as acknowledged. Fails
+/// when the disk stops. The number of the link also keeps the words and times of two runs apart.
 fn edit(
     storage: &mut RedbStorage,
     here: &mut Replica<Words>,
@@ -266,7 +268,9 @@ fn edit(
     Ok(())
 }
 
-/// Both sides talk until nothing is left to say; the peer's disk never fails.
+/// Drives both replicas until neither has output: commits the batches of `here` to `storage`, and passes frames both
+/// ways. The peer's batches count as durable at once. Fails if the store does, and panics on an event that reports a
+/// conflict of ids or a bad frame.
 fn exchange(
     storage: &mut RedbStorage,
     here: &mut Replica<Words>,
@@ -318,7 +322,9 @@ fn exchange(
     }
 }
 
-/// One life with a disk that stops at an operation, and one after it. Answers how many operations the first had.
+/// Edits on a disk that stops at operation `stop_at`, and reopens the store with the unflushed writes that are `kept`.
+/// Asserts that nothing acknowledged or sent is lost, and that further edits reuse no dot. Returns how many disk
+/// operations the first run made, so that the test can stop at each.
 fn crash_and_reopen(stop_at: Option<u64>, kept: Kept) -> u64 {
     let folder = tempfile::tempdir().unwrap();
     let marker = folder.path().join("marker");

@@ -38,7 +38,8 @@ fn batch(counter: u64) -> Batch {
     }
 }
 
-/// The bytes of a store of many commits, closed or killed, and what it holds.
+/// Writes a store in several commits, and returns the bytes of its file with what it loads. Unless `closed`, the bytes
+/// are taken while it is open, as a killed process leaves them.
 fn written(marker: &Path, closed: bool) -> (Vec<u8>, Loaded) {
     let disk = Disk::new(made(), None);
     let mut store = open(&disk, marker).unwrap();
@@ -73,7 +74,8 @@ fn opened(bytes: Vec<u8>, marker: &Path) -> Result<(RedbStorage, Loaded), Storag
     Ok((store, loaded))
 }
 
-/// Damages a store in one way after the other; says how many were refused, and how many opened all the same.
+/// Opens each damaged copy of a store that `damages` makes from its bytes, each with a description. Asserts that none
+/// loses data silently. Returns how many were refused or reported a lost commit, and how many loaded intact.
 fn refused_or_whole(closed: bool, damages: impl Fn(&[u8]) -> Vec<(String, Vec<u8>)>) -> (usize, usize) {
     let folder = tempfile::tempdir().unwrap();
     let marker = folder.path().join("marker");

@@ -17,7 +17,7 @@ pub(crate) fn write_backup(mut batches: impl Iterator<Item = Batch>, to: &Path) 
         let mut tables = Tables::open(&write)?;
         batches.try_for_each(|batch| tables.apply(&batch))?;
 
-        // Store the checksum of the tables, as after the first commit of a store.
+        // Store the checksum of the tables, with a count of one commit.
         tables.seal(1, &write)?;
         write.commit()?;
         drop(database);

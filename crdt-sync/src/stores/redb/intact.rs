@@ -1,4 +1,7 @@
 //! Recovers the entries of a damaged file that a checksum proves to be intact.
+//!
+//! An *entry* is the stored value under one dot. In the current format each row ends with a checksum, its *seal*. Rows
+//! of the older format 2 have none, so they count only if a record of the log, which has a hash, confirms them.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -32,10 +35,11 @@ pub(super) struct Intact {
 }
 
 impl Intact {
-    /// Reads all that is intact in the file at `path`. Fails if it is not a store.
+    /// Reads all that is intact in the file at `path`. Fails if it is not a store, or a newer version wrote it.
     pub(super) fn of(path: &Path) -> Result<Self, StorageFault> {
         let rows_max = fs::metadata(path)?.len() / ROW_BYTES_MIN;
         let is_current = unchecked(path, Format::of) == Some(Some(Format::Current));
+        // Without seals, first try a normal load. If all pages pass their checksums, every entry is intact.
         if !is_current {
             match RedbStorage::look(path) {
                 Ok(loaded) => {
@@ -53,6 +57,7 @@ impl Intact {
             }
         }
 
+        // A damaged page ends a scan, so each table is read from both ends.
         let mut intact = Self { meta: unchecked(path, meta).flatten(), ..Self::default() };
         from_both_ends(path, ROWS, rows_max, |_, at, row| {
             match unseal(at, row) {

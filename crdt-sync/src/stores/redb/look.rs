@@ -1,4 +1,8 @@
-//! What a store holds, read and held against what was written.
+//! Reads the tables of a store, and verifies them.
+//!
+//! Each row of data ends with a checksum, its *seal*, except in the older format `Unsealed`. The *sum* is the count and
+//! the added hashes of the rows of all tables, and reveals lost rows. The *marker* is a file beside the store that
+//! reveals a store which was copied or put back.
 
 use std::io;
 use std::path::Path;
@@ -114,7 +118,8 @@ pub(super) fn commits(read: &ReadTransaction) -> Result<Option<u64>, StorageFaul
     commits.map(Some).ok_or_else(|| StorageFault::Damaged("the count of commits is missing".to_owned()))
 }
 
-/// Everything but the bytes of the log.
+/// Loads all of a store but the bytes of its log, and verifies its sum. The result also says, by the `marker`, whether
+/// the store may be an older copy. A store that was never committed loads as empty.
 pub(super) fn load(read: &ReadTransaction, marker: &Marker) -> Result<Loaded, StorageFault> {
     let Some((format, commits)) = Format::of(read)?.zip(commits(read)?) else {
         return Ok(Loaded { is_newest: true, ..Loaded::default() });
@@ -135,7 +140,8 @@ pub(super) fn load(read: &ReadTransaction, marker: &Marker) -> Result<Loaded, St
     Ok(loaded)
 }
 
-/// What the tables hold, and its sum, with `rows` as the table of entries.
+/// Reads all tables, verifies the seals, and returns the content with its sum, which the caller compares with the
+/// stored one. `rows` is the table of the data; a migration passes its new copy to verify it.
 pub(super) fn content(
     read: &ReadTransaction,
     rows: TableDefinition<'_, &'static Key, &'static [u8]>,
@@ -209,7 +215,8 @@ fn each<K: RedbKey + 'static, V: Value + 'static>(
     each_as(read, name, name.name(), sum, take)
 }
 
-/// The same, as if the table had the name `summed_as`.
+/// Passes each row of a table to `take`, and adds it to `sum`. A missing table counts as empty. Hashes depend on the
+/// table's name, so `summed_as` lets a migration sum its copy under the name that it will get.
 fn each_as<K: RedbKey + 'static, V: Value + 'static>(
     read: &ReadTransaction,
     name: TableDefinition<'_, K, V>,

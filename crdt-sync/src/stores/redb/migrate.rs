@@ -7,6 +7,8 @@
 //! Until the last one is durable, the file is a whole store of format 2, which its own release can still use. A copy that
 //! an interrupted attempt left may therefore be stale, and is made again. Unlike a new file under the old name, this keeps
 //! the lock, the owner and the links of the file.
+//!
+//! Format 2 has no checksums of its own. The current one adds a *seal* to each entry, and a *sum* over all rows.
 
 #[cfg(test)]
 mod tests;
@@ -34,6 +36,8 @@ pub(super) fn migrate(database: &Database, commits: u64) -> Result<(), StorageFa
     switch(database, sum, commits)
 }
 
+/// Does step 1: writes each entry with its seal to the table `COPY`, in place of what an interrupted attempt left
+/// there.
 fn copy(database: &Database) -> Result<(), StorageFault> {
     let write = database.begin_write()?;
     write.delete_table(COPY)?;

@@ -108,8 +108,11 @@ pub(crate) fn salvaged<S: DotStore>(found: &Causal<S>, loaded: &Loaded) -> Optio
         return None;
     }
     let mut batch = Batch::rescued(Rows::of::<S>(&|dots| found.restrict(dots), &lacking).put, None);
+
+    // The frontier, the newest dots in causal order, replaces the stored one. So it has to cover the old data too.
     batch.frontier = batch.frontier.map(|new| join_frontiers((&loaded.frontier, &loaded.received), (&new, &lacking)));
-    // The feed would lack these changes, so its consumers start anew.
+
+    // The change feed would lack these entries. Delete its rows, so that its consumers start anew.
     batch.feed = loaded.feed.keys().map(|number| (*number, None)).collect();
     Some((batch, lacking.len()))
 }

@@ -18,6 +18,8 @@ pub(super) fn add(table: &mut Runs<'_>, dots: &DotSet) -> Result<(), redb::Stora
     Ok(())
 }
 
+/// Adds the counters `first..=last` of a replica to the table. Stored runs that overlap or adjoin them are merged into
+/// one row with them.
 fn add_run(table: &mut Runs<'_>, replica: ReplicaId, mut first: u64, mut last: u64) -> Result<(), redb::StorageError> {
     // The last run that begins no later than this one, if it reaches it.
     if let Some(row) = table.rows().range::<&Key>(&key(replica, 0)..=&key(replica, first))?.next_back() {

@@ -102,6 +102,7 @@ impl<'t, K: Key + 'static, V: Value + 'static> Summed<'t, K, V> {
         Ok(())
     }
 
+    /// Removes all rows, one by one, so that each is subtracted from the sum.
     pub(super) fn clear(&mut self) -> Result<(), StorageError> {
         let seed = self.seed;
         let change = &mut self.change;

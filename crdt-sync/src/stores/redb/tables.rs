@@ -1,4 +1,7 @@
 //! What lies in which table, and how a batch changes it.
+//!
+//! The *sum* is the count and the added hashes of the rows of all tables, and reveals lost rows. A `Summed` table
+//! tracks how its writes change it. Each row of data also ends with a checksum of its own, its *seal*.
 
 use crdt_core::Canonical as _;
 use redb::{ReadableTable, Table, TableDefinition, WriteTransaction};
@@ -72,6 +75,8 @@ impl<'t> Tables<'t> {
         })
     }
 
+    /// Writes one batch into the tables. The order matters: rows are removed before they are put, dots are withdrawn
+    /// before they are added, and records are added to the log before they are dropped.
     pub(super) fn apply(&mut self, batch: &Batch) -> Result<(), StorageFault> {
         for dot in &batch.remove {
             self.rows.remove(&key_of(*dot))?;
@@ -141,7 +146,8 @@ impl<'t> Tables<'t> {
         Ok(self.small.put(ENGINE, cursor)?)
     }
 
-    /// Closes them, with how often the store was committed and what is in it now.
+    /// Finishes the writes of a transaction: stores the format and the count of `commits`, and adds the changes of all
+    /// tables to the stored sum. Call this last before the commit, or the store will load as damaged.
     pub(super) fn seal(mut self, commits: u64, write: &WriteTransaction) -> Result<(), StorageFault> {
         self.small.put(FORMAT, FORMAT_VERSION)?;
         self.small.put(COMMITS, commits.to_le_bytes().as_slice())?;

@@ -1,8 +1,9 @@
 //! The file beside the store, by which a store that was copied or put back is found out.
 //!
-//! It holds a copy of the identity's marker, the one before it, what tells this file from a copy of it, and how many
-//! commits the store had when it was written. A store that comes without it, with a copy of it, or that has fewer commits
-//! than it says (an older one put back in place) may not be the newest there is of the memory that the identity names.
+//! The *marker* is a random number that the store has inside, too. The file holds it, the one before it, what tells
+//! this file from a copy of it, and how many commits the store had. A store may be an older copy if it comes without
+//! the file, with a copy of it, or with fewer commits than it says. Its replica must then take a fresh id, or it could
+//! use a dot twice.
 //!
 //! Three things tell a copy. The inode; the moment at which the file was made, as a file system gives the inode of a file
 //! that is gone to the next one; and the moment of its last change, which is that of its last line unless somebody else
@@ -164,6 +165,7 @@ impl Marker {
         let mut new = self.path.clone().into_os_string();
         new.push(".new");
         let _ = fs::remove_file(&new);
+        // Without its extension, the path is that of the store, whose owner and mode the file takes.
         let mut file = crate::stores::permissions::create_like(new.as_ref(), &self.path.with_extension(""))?;
         let id = FileId::of(&file.metadata()?);
 
@@ -251,13 +253,15 @@ fn nanos(time: SystemTime) -> u64 {
     u64::try_from(since.as_nanos()).unwrap_or(u64::MAX)
 }
 
-/// When the file was last changed, its rights and name included.
+/// Returns when the file was last changed, its rights and name included, in nanoseconds since 1970. Unlike the time of
+/// modification, a program that copies files can't set this.
 #[cfg(unix)]
 fn changed(metadata: &Metadata) -> u64 {
     use std::os::unix::fs::MetadataExt as _;
     u64::try_from(i128::from(metadata.ctime()) * 1_000_000_000 + i128::from(metadata.ctime_nsec())).unwrap_or(0)
 }
 
+/// Returns when the file was last modified, in nanoseconds since 1970, or 0 if the system does not say.
 #[cfg(not(unix))]
 fn changed(metadata: &Metadata) -> u64 {
     metadata.modified().map_or(0, nanos)

@@ -32,7 +32,8 @@ pub(in crate::stores) struct Written {
 const BOOT_TIME_SLACK: u64 = 2;
 
 impl Written {
-    /// Pairs these numbers with the boot time as the clocks show it now.
+    /// Builds the contents of a memo from the store's marker and count of commits. It adds the boot time as the clocks
+    /// show it now, by which `has_clock_jumped` later detects a restored virtual machine.
     pub(in crate::stores) fn now(marker: u64, commits: u64) -> Self {
         Self { marker, commits, boot_time: boot_time().unwrap_or(0) }
     }

@@ -1,6 +1,9 @@
 //! The tables of format 2: the index of names, tombstones, and webhooks that are due.
 //!
 //! A relay adds them when it opens a store of format 1. Commands work on either format, as an earlier release may be running.
+//!
+//! A *tombstone* marks a deleted document, so that it is not made again. A value is *sealed* with a checksum. The
+//! *tails* are an index of the entries that are still in the journal.
 
 use super::file::{VERSION, broken, fault};
 use super::rows::{seal, unseal};
@@ -72,6 +75,8 @@ impl Tables<'_> {
         self.run_if_upgraded("DELETE FROM names WHERE document = ?", &[&document.to_bytes()])
     }
 
+    /// Returns one page of the documents whose names begin with `prefix`, ordered by name and id, each with its size
+    /// and time of change. `after` is the last document of the previous page.
     pub(super) fn list(
         &self,
         prefix: &str,
@@ -81,7 +86,8 @@ impl Tables<'_> {
     ) -> Stored<Vec<Listed>> {
         let after = after.filter(|(name, _)| *name >= prefix);
         let (name, document) = after.map_or((prefix, Vec::new()), |(name, id)| (name, id.to_bytes().to_vec()));
-        // No text has this byte.
+
+        // UTF-8 never has the byte 0xff, so this lies above all names with the prefix.
         let end = [prefix.as_bytes(), &[0xff]].concat();
         let mut found = Vec::new();
         let sql = "SELECT document, name FROM names WHERE (name, document) > (?, ?) AND name < ? ORDER BY name, document LIMIT ?";
@@ -110,6 +116,9 @@ impl Tables<'_> {
         }
     }
 
+    /// Returns up to `limit` deleted documents, in order from the id `from` on, and an error beside them if a row is
+    /// damaged. It goes on after a changed row, so that a rebuild keeps all that it can. The sealed id counts if it is
+    /// intact, and otherwise the key.
     pub(super) fn tombstones_from(&self, from: ScopeId, limit: usize) -> (Vec<ScopeId>, Stored<()>) {
         let mut found = Vec::new();
         let mut intact = Ok(());
@@ -159,6 +168,8 @@ impl Tables<'_> {
         }
     }
 
+    /// Returns up to `limit` documents that have an undelivered webhook, each with its bytes, in order after the id
+    /// `after`. A damaged row gives empty bytes, and does not fail the others.
     pub(crate) fn due(&self, after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>> {
         let after = after.map_or_else(Vec::new, |id| id.to_bytes().to_vec());
         let mut found = Vec::new();

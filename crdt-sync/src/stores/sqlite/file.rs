@@ -136,6 +136,7 @@ fn connect_with(path: &Path, first: &str) -> Stored<Connected> {
         _ => return Err(StorageFault::Foreign("it is not the store of a relay".to_owned())),
     }
 
+    // Flush each commit to the medium, check pages for damage, and keep the cache small (128 KiB).
     let settings =
         "PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; PRAGMA cell_size_check = ON; PRAGMA cache_size = -128;";
     connection.execute_batch(settings).map_err(fault)?;

@@ -21,7 +21,8 @@ pub(crate) const READERS_WAIT: Duration = Duration::from_secs(5);
 /// A write that nobody has asked for leaves so much room to edits.
 const FOR_EDITS_BYTES: u64 = 4 << 20;
 
-/// Whether the disk can take so many more bytes of the store, and edits after them. True if the system does not tell.
+/// Returns whether the disk can take `bytes` more of the store, and still leave room for edits. Optional writes such as
+/// compactions ask this first. Returns true if the system does not tell.
 pub(super) fn has_spare_room(store: &Path, bytes: u64) -> bool {
     // Each page is written to the log, and then to the file.
     fs4::available_space(store).ok().is_none_or(|free| free >= 2 * bytes + FOR_EDITS_BYTES)
@@ -56,8 +57,8 @@ pub(super) fn spend_reserve(store: &Path) -> Option<u64> {
     fs::remove_file(reserve_of(store)).ok().map(|()| bytes)
 }
 
-/// Runs `work`, and again with the room of the reserve if the disk fails it. Then the reserve takes back as much as there is, so
-/// that the next deletion finds room, too.
+/// Runs `work`, such as a deletion. If that may have failed for a full disk, it removes the reserve and retries.
+/// Afterwards it refills the reserve as far as there is room, so that the next deletion finds some, too.
 pub(crate) fn with_reserve<T>(
     store: &Path,
     mut work: impl FnMut() -> Result<T, StorageError>,

@@ -142,7 +142,11 @@ impl State {
         Self { epoch: 2, copied_before: 1, ..Self::default() }
     }
 
-    /// Applies a verdict to all documents.
+    /// Records a verdict on whether the store is an older copy, for all documents at once. Each document keeps the
+    /// epoch in which it was last opened, and `trust` compares that with this row.
+    ///
+    /// `Doubted` begins a new epoch. `Copied` begins two, so that `copied_before` lies between: all documents are below
+    /// it, and it remains free to stand for one that is only doubted.
     pub(super) fn judge(&mut self, trust: Trust) {
         if let Trust::Copied { commits_missing } = trust {
             self.epoch += 1;

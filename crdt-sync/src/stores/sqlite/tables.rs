@@ -4,6 +4,10 @@
 //! it serves. A *sweep* moves them to the chunks of their documents, and empties the journal.
 //!
 //! The *tail* of a document is its rows in the journal. Its *head* is the row that says which numbers its chunks hold.
+//!
+//! An *entry* is one numbered batch of a document's changes, with a checksum. A *chunk* is a row with consecutive
+//! entries. A large compaction *stages* its new chunks over several transactions, and they count only once the head
+//! names them.
 
 mod streaming;
 
@@ -176,16 +180,20 @@ impl Tables<'_> {
         all
     }
 
-    /// The rows of the journal that can be found, and whether those are all. A lost one may be the newest of any document.
+    /// Scans the journal, and returns an index of its intact rows by document. The second result is an error if a row
+    /// is lost, which concerns the whole store: it may have been the newest entry of any document.
     pub(crate) fn tails(&self) -> (Tails, Stored<()>) {
         let mut tails = Tails::default();
         let mut last = self.state.swept;
-        // An entry follows its length and its number.
+
+        // Read only the start of each entry, which tells whether it changes data. It follows 16 bytes of length and
+        // number.
         const ROWS: &str = "SELECT place, label, length(bytes), substr(bytes, 17, 64) FROM journal ORDER BY place";
 
         let read = self.query(ROWS, &[], &mut |row| {
             let [place, bytes] = [0, 2].map(|column| row.get(column).map_or(0, i64::cast_unsigned));
             if let Some((document, number)) = rows::read_label(place, blob(row, 1)) {
+                // Places are consecutive, so `last` stops at the first gap.
                 last += u64::from(place == last + 1);
                 let changed = Entry::changes_data(blob(row, 3)).then_some(self.state.changed);
                 tails.add(document, Journaled { place, number, bytes: bytes as usize, changed });
@@ -240,7 +248,8 @@ impl Tables<'_> {
         Ok(replay)
     }
 
-    /// The entries of a damaged document that can still be read, in order.
+    /// Returns the entries of a damaged document that can still be read, in order, and skips the others. The head may
+    /// be lost too, so it asks for all numbers that fit a signed integer of SQLite.
     pub(crate) fn remains(&self, document: ScopeId, tails: &Tails) -> Stored<Vec<Vec<u8>>> {
         let first = self.head(document).ok().flatten().map_or(0, |head| head.first);
         let mut found = BTreeMap::new();
@@ -261,6 +270,8 @@ impl Tables<'_> {
             let mut wanted = rows::read_chunk(document, blob(row, 0)).filter(|(number, _)| numbers.contains(number));
             wanted.try_for_each(|(number, entry)| each(number, entry))
         };
+
+        // Begin with the last chunk that starts at or before the first wanted number, as it may contain that.
         let chunks = "SELECT rowid FROM chunks WHERE document = ?1 AND first < ?3
             AND first >= coalesce((SELECT max(first) FROM chunks WHERE document = ?1 AND first <= ?2), 0) ORDER BY first";
         let mut places: Vec<(&str, i64)> = Vec::new();

@@ -41,6 +41,8 @@ impl Tables<'_> {
         Ok(self.one("SELECT name FROM sqlite_schema WHERE name = 'version_heads'", &[])?.is_some())
     }
 
+    /// Reads the saved versions of a document by joining the pieces that its head names. Returns `None` if it has none.
+    /// Fails if the head or a piece is damaged or lost.
     pub(crate) fn versions(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
         if !self.keeps_versions()? {
             return Ok(None);
@@ -72,6 +74,9 @@ impl Tables<'_> {
         Ok(self.one(sql, &[&document.to_bytes(), &first.cast_signed(), &next.cast_signed()])?.is_some())
     }
 
+    /// Does one flush's share of replacing the versions of a document. It writes the step's piece, and with the last
+    /// piece the new head, which switches over atomically. From then on, each step deletes one piece that the head does
+    /// not name.
     pub(super) fn step_versions(&self, document: ScopeId, Step { head, piece }: &Step) -> Stored<()> {
         let id = document.to_bytes();
         if !self.keeps_versions()? {
@@ -81,6 +86,7 @@ impl Tables<'_> {
             let sealed = seal(&key(document, *number), piece);
             self.run("REPLACE INTO version_pieces VALUES (?, ?, ?)", &[&id, &number.cast_signed(), &sealed])?;
             if number + 1 < head.next {
+                // Pieces without a head read as damage, so a document's first write gets an empty head meanwhile.
                 let none = VersionsHead::default().encode(&id);
                 return self.run("INSERT OR IGNORE INTO version_heads VALUES (?, ?)", &[&id, &none]);
             }

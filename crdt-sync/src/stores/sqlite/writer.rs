@@ -3,6 +3,10 @@
 //! New entries go to a journal, which a *sweep* moves to the chunks of their documents. Each opening of the store draws
 //! a random *marker*. The *witness* keeps it outside the store, with the count of commits, to detect a store that was
 //! copied or put back.
+//!
+//! A document's *head* says which entries it has, and which opening of the store has locked it (its *holder*). The
+//! store's *epoch* grows whenever it may have been put back. Comparing that with the epoch in a head gives the
+//! *verdict* on whether the document's replica may keep its id.
 
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -172,6 +176,9 @@ impl Writer {
         let commits = tables.state.commits + 1;
         tables.state.marker = self.marker;
         tables.state.commits = commits;
+
+        // A jump of the clock may mean that a virtual machine was put back with this process in it. Documents that are
+        // opened from now on must then doubt their stores.
         if jobs.iter().any(|job| matches!(job.change, Change::Lock)) && self.witness.has_clock_jumped() {
             tables.state.judge(Trust::Doubted);
         }
@@ -201,7 +208,8 @@ impl Writer {
         tables.sweep_own(&self.tails.read(Tails::clone))
     }
 
-    /// Applies a job, and stores its metadata unless the job is refused.
+    /// Applies a job, and unless it is refused, stores its metadata in the same transaction: the document's name and
+    /// users (`claims`), and the webhook that is `due`.
     fn apply_with_metadata(&self, tables: &mut Tables<'_>, job: &Job) -> Stored<Answer> {
         let answer = self.apply(tables, job)?;
         let WriteMetadata { claims, due } = &job.metadata;
@@ -215,6 +223,7 @@ impl Writer {
     /// Applies the change of one job. The outer error ends the transaction. The inner one refuses this job, which has
     /// then changed nothing.
     fn apply(&self, tables: &mut Tables<'_>, &Job { document, ref change, .. }: &Job) -> Stored<Answer> {
+        // These cases need no look at the document's head.
         match change {
             Change::Append(first, entries, None) => {
                 return self.append(tables, document, *first, entries).map(|()| Ok(None));
@@ -240,6 +249,7 @@ impl Writer {
             | (Change::Append(..) | Change::Stage(..) | Change::Compact(..) | Change::Versions(_), None) => {
                 return Ok(Err(StorageFault::InUse));
             }
+            // Nothing is left to do: the document is missing, the change was handled above, or `flush` sweeps.
             (_, None)
             | (
                 Change::Append(.., None)
@@ -253,9 +263,12 @@ impl Writer {
                 tables.set_head(document, &Head { holder: self.marker, ..head })?;
                 let numbers = tables.numbers(&head, &tail());
                 let state = tables.state;
+
+                // Drop what an interrupted compaction has left, as new entries will take those numbers.
                 tables.drop_staged(document, numbers.end)?;
                 return Ok(Ok(Some(Locked { numbers, trust: state.trust(head.epoch), epoch: state.epoch })));
             }
+            // The replica has acted on the verdict, so the document moves to that epoch.
             (Change::Append(first, entries, Some(epoch)), Some(head)) => {
                 tables.set_head(document, &Head { epoch: *epoch, ..head })?;
                 self.append(tables, document, *first, entries)?;
