@@ -55,6 +55,8 @@ impl Here<'_> {
         self.config.voters.as_ref().map_or(&[], |voters| voters.ids())
     }
 
+    /// Returns how many voters decide a slot. Without voters it is `usize::MAX`, which no count reaches. Tests can
+    /// inject a fault that lowers it, to show that the checks notice.
     pub(crate) fn majority(&self) -> usize {
         let majority = self.config.voters.as_ref().map_or(usize::MAX, crate::types::Voters::majority);
         if faulty!(self.config, MinorityDecides) { majority - 1 } else { majority }

@@ -205,7 +205,8 @@ impl Bounds {
         Search { bounds: self, config, met: Default::default() }
     }
 
-    /// Goes through all that may happen.
+    /// Explores all states within these bounds, and asserts that every property holds. It also asserts that the search
+    /// met exactly those rare cases that the bounds allow, so that it can't pass vacuously.
     fn hold(self) {
         let start = Instant::now();
         let checker = self.search().checker().threads(2).spawn_bfs().join();
@@ -213,12 +214,15 @@ impl Bounds {
         let depth = checker.max_depth();
         eprintln!("{self:?}: {states} states, depth {depth}, {:.1} s", start.elapsed().as_secs_f64());
         checker.assert_properties();
+
+        // The cases: finishing another's record, leading into a later slot, recovering a vote, and a read that waits.
         let due = [self.campaigns > 1, self.slots > 1, self.rewinds > 0, self.reads > 0];
         let met = checker.model().met.each_ref().map(|met| met.load(Ordering::Relaxed));
         assert_eq!(met, due, "what is rare was met");
     }
 
-    /// What the first state breaks in which a fault shows.
+    /// Searches until a property fails, and returns its name. Tests use it to show that an injected fault is found.
+    /// Panics if all properties hold.
     fn broken(self) -> &'static str {
         let start = Instant::now();
         let checker = self.search().checker().threads(2).finish_when(HasDiscoveries::AnyFailures).spawn_bfs().join();

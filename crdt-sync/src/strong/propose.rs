@@ -1,4 +1,8 @@
 //! A proposer: what the voters have promised it, and who has accepted what it offers.
+//!
+//! This is Paxos, in which each *slot* gets one record. A *campaign* is one attempt to lead, under one ballot. `at` is
+//! the counter of the last commit that a voter has, so the slot after it is *open*. A vote is *doubted* if its store
+//! may be an older copy, and so may have forgotten promises.
 
 use crdt_core::ReplicaId;
 
@@ -60,7 +64,8 @@ impl<V: Clone> Seat<V> {
         self.campaign = None;
     }
 
-    /// Counts its own vote, which is on disk as it is now.
+    /// Counts this voter's own promise and acceptance towards its campaign. Call this only when the vote is on disk, as
+    /// a crash could otherwise take it back. A doubted vote does not count.
     pub(crate) fn count_own(&mut self, here: &Here<'_>) {
         let Some(campaign) = &mut self.campaign else { return };
         if self.vote.promised > campaign.ballot {
@@ -193,9 +198,11 @@ impl<V: Clone> Seat<V> {
         Some(offer.value.clone())
     }
 
-    /// Votes again after its store was in doubt, once so many others have promised that there is one in each majority that
-    /// it was part of. What it may have accepted, one of those has accepted as well, or never will. It takes that over once all
-    /// that it was made on is here: whoever reports a record has to be able to hand that on. Says whether it votes again.
+    /// Ends the doubt about this vote, if its campaign has promises from enough others. Returns whether it votes again.
+    ///
+    /// Enough means one of each majority that it was part of. A record that was chosen with its forgotten vote is then
+    /// known to one of them, so it adopts the accepted record of the newest ballot. It waits until that record's causes
+    /// are here (`is_ready`), as a voter must be able to hand on what it reports.
     pub(crate) fn recover(&mut self, here: &Here<'_>, is_ready: impl Fn(&V) -> bool) -> bool {
         let Some(campaign) = self.campaign.as_ref().filter(|_| self.vote.is_doubted) else { return false };
         // Those that are ahead know commits that are not here yet.

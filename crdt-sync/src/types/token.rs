@@ -81,7 +81,8 @@ impl Token {
         self.reads.is_subset(received) && self.writes.is_subset(received)
     }
 
-    /// Returns a token of the same scope, with `f` applied to the dots of its reads and to those of its writes.
+    /// Returns a token of the same scope, with `f` applied to the dots of its reads and to those of its writes. It
+    /// translates a token whose edits have moved to new dots after a restore.
     pub(crate) fn map(&self, f: &dyn Fn(DotSet) -> DotSet) -> Self {
         Self::of(self.scope, &f(self.reads.clone()), &f(self.writes.clone()))
     }
@@ -145,6 +146,8 @@ impl Token {
         if token.encode() == bytes { Ok(token) } else { Err(TokenError::Format) }
     }
 
+    /// Parses the bytes that `encode` writes: the version, the scope, a table of ids, the reads, and the writes unless
+    /// they are the same. Returns `None` if they are malformed, or a set has more than one dot of a replica.
     fn read(bytes: &[u8]) -> Option<Self> {
         let none = Ids::default();
         let mut head = Decoder::new(bytes, &none);

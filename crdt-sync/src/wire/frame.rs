@@ -15,6 +15,10 @@
 //!
 //! The *dictionary* numbers the replica ids, so that a body names each by a short index. A *bare* frame is one that is
 //! not packed and has no check yet. A *postmark* is an extension that names an opening of the sender's store.
+//!
+//! A *packed* frame is compressed against earlier ones of its stream. A *long* frame is sent in parts. A reader is *out
+//! of step* once it may have missed ids or packed bytes, and then refuses all. An *outdated* peer runs a release whose
+//! frames have no check. A *hint link* leads to an external message system.
 
 mod body;
 #[cfg(not(crdt_small))]
@@ -96,7 +100,8 @@ pub(crate) const KNOWN: u8 = 18;
 #[cfg(any(feature = "drive", feature = "sim"))]
 pub(crate) const GOSSIP: u8 = 25;
 
-/// The bytes of a frame or record, with the version that their data needs in the first one.
+/// Finishes a frame or a record, and overwrites its first byte with the version that its data needs. That is known only
+/// once the data is encoded.
 pub(crate) fn with_version(to: Encoder<'_>) -> Vec<u8> {
     let version = to.version();
     let mut bytes = to.into_bytes();
@@ -133,7 +138,7 @@ pub(crate) fn is_notice(frame: &[u8]) -> bool {
 }
 
 /// Returns whether a frame is a short edit, or another short one that a typist sends and that gets no long answer: at
-/// most 1 KiB as sent, and 2 KiB unpacked.
+/// most 1 KiB as sent, and 2 KiB unpacked. A relay treats such frames as cheap to handle.
 #[cfg(feature = "relay")]
 pub(crate) fn is_routine(frame: &[u8]) -> bool {
     matches!(frame, [_, PUSH | SAME | KNOWN, ..]) && frame.len() <= 1 << 10 && plain_len(frame) <= 2 << 10
@@ -145,7 +150,8 @@ pub(crate) fn may_ask_for_data(frame: &[u8]) -> bool {
     !matches!(frame, [_, OPEN | PUSH | HAVE | ENTRIES | GOSSIP | HEARD, ..])
 }
 
-/// Returns whether this frame may carry entries or records, or a part of some, by its kind alone.
+/// Returns whether this frame may carry entries or records, or a part of some, by its kind alone. A relay counts such
+/// frames against its memory budget before it decodes them.
 #[cfg(feature = "relay")]
 pub(crate) fn may_bring_data(frame: &[u8]) -> bool {
     matches!(frame, [_, PUSH | ENTRIES | long::PART, ..])

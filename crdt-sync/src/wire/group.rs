@@ -9,6 +9,9 @@
 //! update   := version · links_min · members · dots
 //! members  := count · their indexes, by id
 //! ```
+//!
+//! The members form a tree. A *report* goes up and says what a subtree has on disk, and a *result* goes down and says
+//! what the whole tree has. Ids are written as indexes into the link's *dictionary*.
 
 use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{DecodeErrorKind, DotSet, ReplicaId};

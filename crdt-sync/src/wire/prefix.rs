@@ -28,7 +28,8 @@ pub(crate) fn without_gap(dots: &DotSet, writer: ReplicaId, last: u64) -> u64 {
     low
 }
 
-/// The same dots in pieces of at most `len` dots.
+/// Splits a set, in order, into pieces of `len` dots each, of which the last may be shorter. Runs are cut where needed.
+/// `len` must not be 0 unless the set is empty.
 pub(crate) fn pieces(dots: &DotSet, len: u64) -> Vec<DotSet> {
     let mut pieces = Vec::new();
     let mut piece = DotSet::new();

@@ -1,4 +1,9 @@
 //! Three voters, what they say to each other, and their disks.
+//!
+//! The voters run Paxos to give each *slot* one record. A *place* is one voter with its disk, and `at` is mostly its
+//! index. Its *seat* is the real code under test. A *campaign* is an attempt to lead. A record is *ready* at a voter
+//! that has the edit on which it builds, its *cause*. A voter whose disk was put back must *recover* its vote from the
+//! others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -172,7 +177,9 @@ impl World {
         self.store(at, config);
     }
 
-    /// What a replica does after each input, as `replica/flow/propose.rs` has it.
+    /// Lets a voter do all that it can after an input, as `replica/flow/propose.rs` does: count its own vote once that
+    /// is on disk, recover, apply a chosen record, offer the next one, and send its questions. It repeats until nothing
+    /// changes.
     pub(super) fn advance(&mut self, at: usize, config: &Config) {
         loop {
             let place = &mut self.places[at];
@@ -195,6 +202,7 @@ impl World {
                 continue;
             }
 
+            // The flaws: a voter that reuses its ballot offers a record of another name, and `id(VOTERS)` is no voter.
             let by = if place.reuses_ballot { at + VOTERS } else { at };
             let own = (place.log.len() < self.slots).then_some(Value { at: here.at, by });
             let offered = place.seat.offer(&here, own, |value| is_ready(value.by));
@@ -224,6 +232,8 @@ impl World {
         self.advance(at, config);
     }
 
+    /// Hands a message to its receiver, stores that voter's vote if it has changed, queues the answer, and lets it
+    /// advance. An offer of a record that is not ready there is ignored.
     pub(super) fn deliver(&mut self, sent: &Sent, config: &Config) {
         let Sent { from, to: at, message } = sent.clone();
         let place = &mut self.places[at];
@@ -327,7 +337,9 @@ impl World {
         });
     }
 
-    /// The first `lost` voters never come back, and what only they have is gone.
+    /// Plays a copy of this world to its end without further faults, to check that all slots can still be decided. The
+    /// voters campaign in turn, for a bounded number of rounds. The first `lost` voters never come back, and what only
+    /// they have is gone.
     pub(super) fn end(&self, lost: usize, config: &Config) -> End {
         let mut world = self.clone();
         world.left = [0; 4];

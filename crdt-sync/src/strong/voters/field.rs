@@ -5,6 +5,9 @@
 //! ```
 //! Every record keeps fields that it does not know, so an application declares nothing. `remove` and `retire_all` leave
 //! the elements, and only those count that a commit wrote.
+//!
+//! A *step* is one revision of the list of voters. A *seal* is the step that begins a change, and names the next
+//! voters. Commits are written under a shared id, the *group*.
 
 use crdt_core::small::Nested as _;
 use crdt_core::{Causal, Delta, Document, Dot, DotStore, ReplicaId, Value, Writer};
@@ -16,7 +19,8 @@ use crate::types::Voters;
 const FIELD: &str = Document::VOTERS;
 
 impl Electorate {
-    /// The newest step that the group wrote after the counter `since`, with its counter.
+    /// Returns the newest valid step that `group` wrote after the counter `since`, with its counter. Elements under
+    /// other ids are ignored, as any writer can add to the field.
     pub(crate) fn read(fields: &Document, group: ReplicaId, mut since: u64) -> Option<(u64, Self)> {
         let steps = fields.g_set(FIELD)?;
         let mut newest = None;
@@ -43,8 +47,8 @@ impl Electorate {
         adding(bytes, writer).encode()
     }
 
-    /// Returns whether a delta has an entry in the field `$voters`. It merges the delta into an empty state to see its
-    /// fields.
+    /// Returns whether a delta has an entry in the field `$voters`, as a client's commit must not. It merges the delta
+    /// into an empty state to see its fields.
     pub(crate) fn is_written_by<S: Model>(delta: &S::Delta) -> bool {
         let mut alone = delta.data_type().state_with_seed(0);
         alone.merge_borrowed(delta);

@@ -78,6 +78,9 @@ impl State {
         Some(())
     }
 
+    /// Lets replica `at` commit `step` as the next revision of the voters, and apply it. Returns `None`, so that the
+    /// action is impossible, unless it and a majority of its voters have all earlier revisions. The edit becomes a
+    /// cause of the step if that replica has it.
     fn commit(&mut self, at: usize, step: Electorate) -> Option<()> {
         let newest = self.steps.len() - 1;
         let voters = &self.view(at).voters;

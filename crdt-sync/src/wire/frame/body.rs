@@ -2,6 +2,9 @@
 //!
 //! The numbers in `match` arms are the kinds of frames, as in [`Message::kind`]. A body names replicas by their index
 //! in the link's dictionary. Each value has one encoding, so decoding refuses an optional field that holds its default.
+//!
+//! A *repair* compares two replicas and exchanges what differs. `Hello` opens it, a summary says what one side has, and
+//! `Finish` ends one side. *Cells* are the parts of a sketch, from which the difference of two sets of dots is decoded.
 
 use std::sync::Arc;
 
@@ -442,7 +445,8 @@ impl Open {
         write_code(&MODES, &self.mode, to);
     }
 
-    /// The scope stands in the frame's head.
+    /// Decodes the introduction of a replica. The `scope` comes from the frame's head. A replica without a former id
+    /// repeats its present one in that place.
     fn read(scope: ScopeId, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let versions = (from.byte()?, from.byte()?);
         let features = from.varint()?;
@@ -471,6 +475,8 @@ fn read_newest(limits: &Limits, from: &mut Decoder<'_>) -> Result<DotSet, FrameE
 }
 
 impl Ask {
+    /// Encodes a question about what the peer has on disk. A byte of flags says which optional fields follow, and holds
+    /// the two booleans.
     fn write(&self, to: &mut Encoder<'_>) {
         to.varint(self.call);
         to.byte(
@@ -532,6 +538,8 @@ impl Hello {
         }
     }
 
+    /// Decodes the message that opens a repair: two hashes of what the sender has, and then a summary and a hash of the
+    /// content if the flags announce them.
     fn read(from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let repair = read_repair(from)?;
         let received_hash = read_u64(from)?;
@@ -553,6 +561,8 @@ impl SummaryOf {
         [&self.received, &self.ahead, &self.frontier, &self.staged].into_iter().chain(&self.left_out)
     }
 
+    /// Encodes a summary without its repair's id, which the caller writes. A byte of flags says which optional fields
+    /// follow; those that hold their default are left out.
     fn write(&self, to: &mut Encoder<'_>) {
         to.byte(
             flag(0, self.base.is_some())
@@ -591,6 +601,7 @@ impl SummaryOf {
         }
     }
 
+    /// Decodes a summary for this `repair`. Each bit of `has` announces one optional field, in the order of `write`.
     fn read(repair: RepairId, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let has = read_flags(0b11_1111, from)?;
         let plan = read_code(&PLANS, from)?;
@@ -647,6 +658,8 @@ impl Finish {
         }
     }
 
+    /// Decodes the last message of one side of a repair. Bits 0 to 4 of `has` announce the five sets, bit 5 the count
+    /// and hash of the entries, and bit 6 the check. What is announced must not be empty or zero.
     fn read(from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let repair = read_repair(from)?;
         let has = read_flags(0b111_1111, from)?;
@@ -679,6 +692,8 @@ fn write_cells(cells: &[Cell], to: &mut Encoder<'_>) {
     }
 }
 
+/// Decodes the cells of a sketch, as `write_cells` lays them out. It checks their count against the bytes that are left
+/// and the limit before it allocates. Wide symbols are refused if narrow ones would do.
 fn read_cells(limits: &Limits, from: &mut Decoder<'_>) -> Result<Vec<Cell>, FrameError> {
     let head = from.varint()?;
     let wide = head & 1 == 1;

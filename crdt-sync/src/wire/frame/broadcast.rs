@@ -2,6 +2,9 @@
 //!
 //! The bytes of a frame depend only on its records and on the state of its writer. So this remembers both, with the frame and
 //! the next state. Each link still packs and checks its own copy, and gets the very bytes that it would have written itself.
+//!
+//! A *push* is a message with new records. A stream's *dictionary* numbers the replica ids that it has sent. A *packer*
+//! compresses a frame against earlier ones, and a *postmark* is an extension for one link.
 
 use std::sync::Arc;
 
@@ -16,7 +19,7 @@ use crate::wire::{Message, Record};
 /// Links differ in their dictionaries and in the records that they lack. So many variants are remembered.
 const ENCODINGS_MAX: usize = 16;
 
-/// The pushes that writers of one replica have encoded lately. The one that was used last comes first.
+/// The pushes that writers of one replica have encoded lately. One that is reused moves to the front.
 pub(crate) struct Broadcast<S: Model>(Vec<Encoding<S>>);
 
 /// One encoded push, with the state of the writer before and after it.

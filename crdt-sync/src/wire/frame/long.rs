@@ -78,7 +78,8 @@ impl FrameReader {
         self.parts.len()
     }
 
-    /// Drops the parts of an unfinished message, and returns the error for that. Nothing more can be read on this link.
+    /// Drops the parts of an unfinished message once they exceed the `allowed` bytes, and returns the error for that.
+    /// The next part could not be told from a first one, so nothing more can be read on this link.
     pub(crate) fn give_up_parts(&mut self, allowed: usize) -> FrameError {
         self.parts = Vec::new();
         self.out_of_step = true;
@@ -110,6 +111,7 @@ impl FrameReader {
             return Ok(None);
         }
 
+        // The joined frame brings its own ids, so a separate reader decodes it.
         self.earlier_bytes = frame.len() - bytes.len();
         Self::new(LinkKind::Hint, self.scope, &limits).seeded(self.seed).read_bare(data, &frame)
     }

@@ -13,7 +13,8 @@ pub(crate) const OPEN_HEAD: [u8; 3] = [1, OPEN, SCOPE | NEW_IDS];
 /// Where the former id belongs: behind the head, the scope, one new id, two versions, the features and the replica.
 const FORMER_AT: usize = 3 + 16 + 18 + 4;
 
-/// Whether this is, to its last byte, the first frame of that release.
+/// Returns whether this frame is exactly an `Open`, the first frame of a link, as that release writes it. The version
+/// does not tell, so all fields are parsed. Such a peer can then be told to update, instead of being taken for damage.
 pub(crate) fn is_open(frame: &[u8]) -> bool {
     let fits = |from: &mut Decoder<'_>| -> Result<bool, DecodeError> {
         let head = from.raw(3)?;
@@ -36,7 +37,8 @@ pub(crate) fn respell_open(frame: &[u8]) -> Option<Vec<u8>> {
     is_open(frame).then(|| [&frame[..FORMER_AT], &[0], &frame[FORMER_AT..]].concat())
 }
 
-/// The refusal that it can read on a stream, for a server that has no replica for it.
+/// Builds a frame that tells a peer of that release that its version is refused. It has no check, so that the peer can
+/// read it. A relay sends it before it has opened a document.
 #[cfg(feature = "relay")]
 pub(crate) fn refusal() -> Vec<u8> {
     use crate::types::{FrameError, Limits, LinkKind, RefuseReason, ScopeId};

@@ -59,7 +59,8 @@ pub(crate) struct Pieces {
 }
 
 impl Pieces {
-    /// Takes a piece. Returns the whole frame if that was the last one missing.
+    /// Validates and buffers a piece, and returns the whole frame, with a new check, if that was the last one missing.
+    /// A repeated piece replaces its earlier copy, and a full buffer drops its oldest piece.
     pub(crate) fn join(&mut self, piece: &[u8], limits: &Limits) -> Result<Option<Vec<u8>>, FrameError> {
         let piece = checked(piece, false).ok_or(FrameError::Damaged)?;
         let count_max = bytes_max(limits).div_ceil(room(limits));
@@ -69,6 +70,7 @@ impl Pieces {
             return Err(FrameError::too_large("datagram_bytes_max", limits.datagram_bytes_max as u64));
         }
 
+        // The first piece shows the kind of its frame, by which the caller tells whether a repair is making progress.
         if index == 0 {
             self.kind = piece.get(HEAD_BYTES + 1).copied();
         }

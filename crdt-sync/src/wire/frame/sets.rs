@@ -1,4 +1,7 @@
 //! Sets of dots in forms that only some messages need.
+//!
+//! A *live set* has the dots of all entries that are not removed, which a repair sends to reveal removals. A *row* is
+//! the part of a set that belongs to one replica, as *runs* of consecutive counters.
 
 use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{COUNTER_MAX, DecodeErrorKind, Dot, DotSet, ReplicaId};
@@ -124,6 +127,8 @@ impl Row {
     }
 }
 
+/// Decodes a live set, as `write_live` lays it out. Fails unless its replicas are ascending and within their limit. A
+/// few bits can stand for a run, so the runs are limited by the memory that they take once decoded.
 pub(crate) fn read_live(limits: &Limits, from: &mut Decoder<'_>) -> Result<DotSet, FrameError> {
     let mut set = DotSet::with_seed(from.seed());
     // What is kept of it in memory: 16 bytes a run.
@@ -151,7 +156,8 @@ pub(crate) fn read_live(limits: &Limits, from: &mut Decoder<'_>) -> Result<DotSe
     Ok(set)
 }
 
-/// None: too many runs.
+/// Decodes one replica's counters into `row`, from runs or from bits. Returns `Ok(None)` if they exceed the row's
+/// budget of runs. Fails unless the shorter form was used, without padding, so that each set has one encoding.
 fn read_row(row: &mut Row, from: &mut Decoder<'_>) -> Result<Option<()>, FrameError> {
     let base = from.varint()?;
     let head = from.varint()?;
@@ -198,6 +204,7 @@ fn read_row(row: &mut Row, from: &mut Decoder<'_>) -> Result<Option<()>, FrameEr
         for nth in 0..count {
             if nth > 0 {
                 let gap = from.varint()?;
+                // Runs never adjoin, so the next one begins at least two counters later.
                 at = counter(from, at + 2, gap)?;
             }
             let len = from.varint()?;

@@ -1,4 +1,6 @@
 //! Frees the buffers of a link on which no edits travel. The peer notices nothing.
+//!
+//! Frames are *packed* by referring to the bytes of earlier ones, so both ends of a link keep a history of those.
 
 use super::pack::Packer;
 use super::{FrameReader, FrameWriter};
@@ -17,7 +19,7 @@ impl FrameReader {
         self.parts.shrink_to_fit();
     }
 
-    /// Returns how many bytes of earlier frames are kept to unpack later ones.
+    /// Returns how many bytes of earlier frames are kept to unpack later ones, for a relay's estimate of its memory.
     #[cfg(feature = "relay")]
     pub(crate) fn past_bytes(&self) -> usize {
         self.past.len()

@@ -12,6 +12,8 @@
 //! ```
 //!
 //! The dots it creates stand in front, so its delta does not repeat them, and columns of dots start at the first one.
+//!
+//! A *record* holds some edits of one replica. `own` is the run of dots that it creates, and `after` has its causes.
 
 use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids, VERSION_MAX};
 use crdt_core::small::xxh3_64;
@@ -156,6 +158,9 @@ impl<S: Model> Record<S> {
         }
     }
 
+    /// Encodes the record in the layout at the top of this file. Its dots and its time are written relative to
+    /// `before`, the previous record of the frame, which is then updated to this one. The encoder's table must have all
+    /// its ids.
     pub(crate) fn write(&self, before: &mut Before, to: &mut Encoder<'_>) {
         let follows = before.is_followed_by(self.own);
         let one = self.own.first == self.own.last;
@@ -239,6 +244,9 @@ impl<S: Model> Record<S> {
     }
 }
 
+/// Decodes the run of dots that a record creates. The flags in `head` say whether it continues the previous record and
+/// whether it has one dot; these parts are then left out. Fails if such a flag could have been set but was not, or if
+/// the run is out of range or too long.
 fn read_own(head: u8, before: &Before, limits: &Limits, from: &mut Decoder<'_>) -> Result<Own, FrameError> {
     let (replica, first) = if head & FOLLOWS == 0 {
         (from.replica()?, from.varint()?)
@@ -287,6 +295,8 @@ pub(crate) fn write_extensions(extensions: &[Extension], to: &mut Encoder<'_>) {
     }
 }
 
+/// Decodes a non-empty list of extensions, within the limits on their number and their bytes. One with an even tag is
+/// optional, and is kept as it is. One with an odd tag is refused.
 pub(crate) fn read_extensions(limits: &Limits, from: &mut Decoder<'_>) -> Result<Vec<Extension>, FrameError> {
     let count = from.count(2)?;
     if count > limits.extensions_max {

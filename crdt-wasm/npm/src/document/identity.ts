@@ -1,4 +1,8 @@
 // The id under which a document writes: a random one, the one of its store, or one that a server has lent.
+//
+// Every id that has edited stays in the document's version for ever, so ids are reused where that is safe. `kind` says
+// which of the three it is: "ephemeral", "stored" or "home". A store that may come from a backup gives a new id, and
+// lists those that it has replaced as *earlier* ids. The *machine* is the replica in wasm, called through `seam`.
 import { hex, unhex } from "../base/bytes.js";
 import { attempt, randomBytes, steady } from "../base/host.js";
 import type { WasmDoc } from "../ffi/doc.js";
@@ -124,7 +128,7 @@ export class WriterIdentity {
     this.#isReturned = false;
   };
 
-  /** Whether the present id can be dropped without leaving a trace. */
+  /** Whether the document is open and can still change its id: this one has made no edit and is not pinned. */
   get #isUnused(): boolean {
     return this.made === 0 && !this.isPinned && !this.#document.isClosed();
   }
@@ -133,7 +137,7 @@ export class WriterIdentity {
   #adoptStoredId(id: Uint8Array | undefined): void {
     [this.kind, this.made, this.#storedId] = ["ephemeral", 0, id];
     if (!id) return;
-    // It goes on from where its known edits end: all of them are in the rows.
+    // The counter 1 is only a lower bound. The wasm goes on after this id's last edit, which it loaded from the store.
     this.#machine.adopt(id, 1);
     this.kind = "stored";
     [this.made] = this.#lastCounters(this.#machine.replica);
@@ -145,6 +149,7 @@ export class WriterIdentity {
    */
   #guardAgainstReuse(): void {
     const earlier = (this.#kept?.id && this.#kept.earlier) ?? [];
+    // Ids are 32 hex digits each, and are passed as one run of bytes.
     const ids = this.#machine.replica + earlier.filter((id) => id.length === 32).join("");
     ok(seam.guard(this.#machine.doc, unhex(ids)));
   }
@@ -161,7 +166,7 @@ export class WriterIdentity {
 
   /**
    * Returns the counter up to which this replica has all edits of an id, and the highest such counter of any other
-   * replica.
+   * replica. These tell whether a lent or an earlier id can be used without repeating a counter.
    */
   #lastCounters(id: string): [here: number, elsewhere: number] {
     const from = answerOf(seam.inspect(this.#machine.doc));
