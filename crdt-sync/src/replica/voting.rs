@@ -203,7 +203,8 @@ impl Voting {
         };
         self.announcement = announced;
 
-        // A lone voter later takes any dot of the group that it has not decided for a forgery or a sign of a restore.
+        // Count the commits so far as decided. To a lone voter, any other dot of its group shows a forgery or a
+        // restore.
         self.note_decided(received.last(self.group));
     }
 

@@ -12,7 +12,7 @@
 //! An edit is *stable* once every active replica has it on disk. A *ticket* names a write to a disk. A *page* is a
 //! replica that acts as a browser's does. The *roster* is the list of replicas, and retiring an id is an edit of it,
 //! which takes a dot. A replica that finds its disk put back *issues its edits again* under a new id, or else *hands
-//! them back* to its application. It *owes* that if it could know of the clash.
+//! them back* to its application. It *owes* one of the two if it could know of the clash.
 
 pub(super) mod commits;
 mod history;
@@ -339,7 +339,6 @@ impl<S: Enrolled> Oracle<S> {
     /// Marks the edits of a node up to `ticket` as acknowledged, and returns their number. Fails if one is not on its
     /// disk.
     pub(super) fn acknowledged(&mut self, node: usize, ticket: Ticket) -> Result<u64, Violation> {
-        // After a clash and a change of id, the noted dots may not be those under which the edit is stored.
         let is_renamed = self.has_reused_dots() && self.nodes[node].ids.len() > 1;
         let knowledge = &mut self.nodes[node];
         let mut count = 0;
@@ -350,7 +349,7 @@ impl<S: Enrolled> Oracle<S> {
             if edit.ticket > ticket {
                 return true;
             }
-            // It may be there under the dots that it had before.
+            // An edit that was issued again may be on disk under the dots that it had before.
             if !edit.dots.is_subset(&knowledge.durable) && knowledge.reissued.is_none() && !is_renamed {
                 lied = Some(*id);
             }

@@ -138,7 +138,7 @@ pub(crate) fn is_notice(frame: &[u8]) -> bool {
 }
 
 /// Returns whether a frame is a short edit, or another short one that a typist sends and that gets no long answer: at
-/// most 1 KiB as sent, and 2 KiB unpacked. A relay treats such frames as cheap to handle.
+/// most 1 KiB as sent, and 2 KiB unpacked. A relay may treat such frames as cheap to handle.
 #[cfg(feature = "relay")]
 pub(crate) fn is_routine(frame: &[u8]) -> bool {
     matches!(frame, [_, PUSH | SAME | KNOWN, ..]) && frame.len() <= 1 << 10 && plain_len(frame) <= 2 << 10

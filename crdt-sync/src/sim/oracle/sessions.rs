@@ -4,7 +4,7 @@
 //! replica's claims with those, and with what lay on the disks at the time.
 //!
 //! A read asks for a *level*, and its answer says which one was *achieved*. A *node* is the number of a simulated
-//! replica. Checks are excused once a dot has named two edits (a *clash*), or the notes on disks are *in doubt*.
+//! replica. Many checks are excused once a dot has named two edits (a *clash*), or the notes on disks are *in doubt*.
 //! `blind.holds` makes one check, unless the profile has switched it off.
 
 use core::time::Duration;

@@ -1,7 +1,7 @@
 //! What lies in which table, and how a batch changes it.
 //!
-//! The *sum* is the count and the added hashes of the rows of all tables, and reveals lost rows. A `Summed` table
-//! tracks how its writes change it. Each row of data also ends with a checksum of its own, its *seal*.
+//! The *sum* is the count and the added hashes of the rows of all tables but the log, and reveals lost rows. A `Summed`
+//! table tracks how its writes change it. Each row of data also ends with a checksum of its own, its *seal*.
 
 use crdt_core::Canonical as _;
 use redb::{ReadableTable, Table, TableDefinition, WriteTransaction};
