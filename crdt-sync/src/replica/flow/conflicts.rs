@@ -3,6 +3,9 @@
 //! A *conflict* is a write that lost against a concurrent one. It is found by comparing the affected places before and
 //! after a merge. Reports about a value that writers keep overruling are delayed, so that only the last one is made
 //! (`replica/conflicts.rs`). Conflicts of replica ids are another matter: see `id_conflict.rs`.
+//!
+//! A *record* holds consecutive edits of one writer, and is pushed to peers. A *repair* is an anti-entropy session. The
+//! *frontier* of a state is the set of its newest dots.
 
 use core::any::Any;
 
@@ -88,14 +91,15 @@ impl<S: Model> Replica<S> {
         self.state.removed_around(self.conflicts.as_ref()?.watch(), path)
     }
 
-    /// Returns the conflicts of the events that were not polled yet, one slice for each event.
+    /// Returns the conflicts of the events that were not polled yet, one slice for each event. A driver stores them
+    /// with the batch of their merge, so that a crash before the event loses no report.
     #[cfg(feature = "documents")]
     pub(crate) fn queued_conflicts(&self) -> impl Iterator<Item = &[Conflict]> {
         self.events.iter().filter_map(|event| if let Event::Conflicts(all) = event { Some(&all[..]) } else { None })
     }
 
-    /// Takes the snapshot that [`after_watched_merge`](Self::after_watched_merge) needs. Call this just before the
-    /// merge.
+    /// Takes the snapshot that [`after_watched_merge`](Self::after_watched_merge) needs: the places that `delta`
+    /// affects, and what its sender had seen, as far as `arrival` tells. Call this just before the merge.
     pub(super) fn before_watched_merge(&self, delta: &S::Delta, arrival: Arrival<'_, S>) -> Merging {
         let sender = |seen: Option<&DotSet>, frontier: Option<&DotSet>, has_causes| {
             let retired = delta.retired().clone();
@@ -128,6 +132,7 @@ impl<S: Model> Replica<S> {
         let mut reports =
             timing.filter(|_| !found.is_empty()).map(|Timing { now, .. }| conflicts.release(now)).unwrap_or_default();
         for conflict in found {
+            // Only a conflict about a whole value can be delayed. `hold` returns the report that is due now, if any.
             reports.extend(match timing.filter(|_| self.state.is_whole_value(conflicts.watch(), &conflict)) {
                 Some(Timing { is_live, now }) => conflicts.hold(conflict, is_live, now),
                 None => Some(conflict),
@@ -136,7 +141,7 @@ impl<S: Model> Replica<S> {
         self.report_conflicts(reports);
     }
 
-    /// Reports the delayed conflicts whose wait has ended.
+    /// Reports the delayed conflicts whose wait has ended. The timer calls this.
     pub(super) fn release_conflicts(&mut self, now: Steady) {
         let ended = self.conflicts.as_mut().map(|conflicts| conflicts.release(now));
         self.report_conflicts(ended.unwrap_or_default());

@@ -6,6 +6,11 @@
 //!
 //! A *repair* is an anti-entropy session in which two replicas find and exchange what differs. A *hint link* leads to a
 //! shared message system: it has many senders, and no repair runs on it.
+//!
+//! The *roster* lists the other replicas and what they have. One that was silent for long is *dormant*, and edits no
+//! longer wait for it to become stable. A *retired* id makes no more edits. An *opening* is one run of a replica on its
+//! store. Peers remember it, and the `rescue` part tells a writer of its earlier ones, so that it notices if its store
+//! was restored from an older copy.
 
 use crdt_core::DotSet;
 
@@ -159,6 +164,7 @@ impl<S: Model> Replica<S> {
             return self.refuse(from, 0, reason);
         }
 
+        // A relay records which user owns which id.
         let owners = self.links.get(from).and_then(|peer| peer.owners.as_ref());
         if owners.is_some_and(|owners| !owners.claim(open.replica)) {
             // Two users may share a device. For this reason every client takes a fresh id, and keeps its edits.
@@ -176,9 +182,12 @@ impl<S: Model> Replica<S> {
             self.send_refusal(from, OPEN, RefuseReason::Busy);
         }
 
+        // The previous introduction on this link is about to be replaced, so note how far its opening has got.
         self.with_rescue(|rescue, cx| rescue.remember_opening(cx, from));
         self.show_edits_to_tab(&open, now);
         let Some(peer) = self.links.get(from) else { return };
+
+        // Let large repairs run in resumable parts. A client that no quota limits may buffer less here.
         if peer.kind == LinkKind::Stream && open.features & Open::TRANSFERS != 0 {
             let is_bounded = peer.rank != Rank::Server && self.quota.bytes_max().is_none();
             self.delivery.repairs.make_paced(from, is_bounded, now.steady);
@@ -211,7 +220,8 @@ impl<S: Model> Replica<S> {
             self.roster.rename(temporary, replica);
         }
 
-        // One that goes by another name is not two that count.
+        // One store must not count as two members. So forget its former id, and its previous id on this link unless
+        // another run has written under that.
         let gone = before.filter(|before| is_same_run || self.state.seen().last(*before) == 0);
         former.into_iter().chain(gone).for_each(|gone| self.roster.forget(gone));
         let Some(peer) = self.links.get(from) else { return };
@@ -219,6 +229,7 @@ impl<S: Model> Replica<S> {
             self.roster.heard(member, &DotSet::new(), now.steady, &self.config.limits);
         }
 
+        // Report the peer, and let each part begin what waited for it.
         self.identity.hear_lent(replica, now);
         self.events.push_back(Event::PeerOpened { peer: from, replica });
         self.with_rescue(|rescue, cx| rescue.send_earlier_openings(cx, from));
@@ -248,18 +259,20 @@ impl<S: Model> Replica<S> {
         if open.mode != self.config.mode {
             return Some(RefuseReason::Mode);
         }
-        // One that says nothing holds whatever comes.
+        // A peer that names no schema (0) accepts any data.
         let differs = open.schema != 0 && open.schema != self.schema();
         differs.then_some(RefuseReason::Schema)
     }
 
     /// Returns why a peer is refused, if it is: it is incompatible, uses an id that it must not, or is not authorised.
+    /// If another run uses this replica's own id, this replica also gives that id up.
     fn reason_to_refuse(&mut self, from: PeerId, open: &Open, now: Now) -> Option<RefuseReason> {
         if let Some(reason) = self.incompatibility(open) {
             return Some(reason);
         }
 
-        // Not `IdInUse`: a true voter with a client's token would give up its id, and its vote with it.
+        // A client may not use a reserved id, such as a voter's. The reason is not `IdInUse`: a true voter that has
+        // connected with a client's token would then give up its id, and its vote with it.
         if !open.names().all(|id| self.view().may_go_by(from, id)) {
             return Some(RefuseReason::Forbidden);
         }
@@ -278,12 +291,13 @@ impl<S: Model> Replica<S> {
         (!may).then_some(RefuseReason::Forbidden)
     }
 
-    /// Handles a peer's refusal of this replica, of its id, or of one message.
+    /// Handles a peer's refusal of this replica, of its id, or of one message. Depending on the reason, it closes the
+    /// link, gives up the id, or abandons the request that was refused.
     pub(super) fn handle_refusal(&mut self, from: PeerId, refuse: &Refuse, now: Now) {
         match refuse.reason {
             RefuseReason::IdInUse => {
                 let own_link = self.links.get(from).and_then(|peer| peer.open.as_ref());
-                // Refused before it said who it is, or by another one under this id.
+                // The id is in use elsewhere, unless this replica has dialled itself and sees its own instance.
                 let other = own_link.is_none_or(|open| open.instance != self.identity.instance());
                 if other && self.config.role == Role::Replica {
                     self.identity_lost(None, now);
@@ -300,11 +314,12 @@ impl<S: Model> Replica<S> {
                 }
                 self.handle_read_only(from, now);
             }
-            // One thing was refused; the link goes on without.
+            // Only one message was refused, and the link stays up.
             RefuseReason::Busy | RefuseReason::Unsupported | RefuseReason::Malformed => match refuse.kind {
                 BORROW => self.handle_not_lent(from, refuse.reason),
-                // A repair that lost one of its frames comes to no end. Records may be a part of one.
+                // A repair cannot complete without one of its frames, and pushed records may belong to one.
                 PUSH | HELLO..=CANCEL => self.drop_repair(from, now),
+                // The peer is linked with another run under this replica's former id, so it cannot confirm that id.
                 OPEN => self.links.note_knows_another(from),
                 _ => {}
             },
@@ -329,7 +344,8 @@ impl<S: Model> Replica<S> {
         self.events.push_back(Event::BadFrame { peer: from, error: error.clone() });
         let Some(peer) = self.links.get(from) else { return error };
         if error == FrameError::Damaged {
-            // The peer did nothing wrong, and whatever it were told would take the same bad way.
+            // The frame was damaged in transit, so the peer gets no blame and no refusal. A stream cannot be decoded
+            // beyond a lost frame.
             if peer.reader.is_out_of_step() {
                 self.links.end_link(&mut self.events, from);
             }
@@ -337,13 +353,14 @@ impl<S: Model> Replica<S> {
         }
 
         let kind_of_link = peer.kind;
-        // Before the two have agreed on a version, another one is no mistake, and there is none in common.
+        // An unknown version before the introduction means that the two have no version in common.
         if matches!(error, FrameError::Version(_)) && !peer.is_open() {
             self.refuse(from, kind, RefuseReason::Version);
             return error;
         }
 
-        // Data can't be skipped as a message can, so nothing gets through until one end is updated.
+        // One end runs too old a release. An unknown message could be skipped, but unknown data cannot, so nothing gets
+        // through until that end is updated.
         let is_newer = matches!(error, FrameError::Version(_) | FrameError::Malformed(_)) && error.is_newer();
         if error == FrameError::Outdated || is_newer && kind_of_link != LinkKind::Hint {
             self.links.set_outdated(from, !is_newer);
@@ -353,14 +370,14 @@ impl<S: Model> Replica<S> {
             return error;
         }
 
-        // Whoever speaks of what came later does nothing wrong.
+        // A message of a later release is refused, but only malformed frames count towards closing the link.
         let reason = match error {
             FrameError::Unsupported(_) => RefuseReason::Unsupported,
             _ => RefuseReason::Malformed,
         };
         let must_close = self.links.count_strike(&self.config, from, reason);
 
-        // On somebody else's message system everybody would hear it, and have it to refuse.
+        // On a hint link every subscriber would receive the refusal, and would have to refuse it in turn.
         if kind_of_link != LinkKind::Hint {
             let detail = error.to_string();
             self.send(from, Message::Refuse(Refuse { reason, kind, detail }));
@@ -375,6 +392,8 @@ impl<S: Model> Replica<S> {
     pub(super) fn note_alive(&mut self, from: PeerId, now: Now) {
         if let Some(member) = self.links.get(from).and_then(Peer::member) {
             self.roster.heard(member, &DotSet::new(), now.steady, &self.config.limits);
+
+            // Tests can switch on this deliberate bug.
             #[cfg(any(test, feature = "sim"))]
             if faulty!(self.config, DormantCounts) {
                 self.roster.count_at_once(member);

@@ -5,7 +5,12 @@
 //!
 //! The *route* of a writer is the one link on which this replica wants that writer's records pushed. `Prune` asks a
 //! peer to stop pushing them, and `Graft` to resume. A member *counts* if an edit is stable only once that member has
-//! it. One that was silent for long is *dormant*, and does not count.
+//! it. One that was silent for long is *dormant*, and does not count. A *joining* one is new, and has not caught up
+//! yet.
+//!
+//! Members elect a spanning tree, send *reports* of what they have up to its root, and get the *result* back. A
+//! *repair* is an anti-entropy session. `Have` announces dots without their records, and `Ask` is a question about what
+//! a peer has on disk.
 
 use std::sync::Arc;
 
@@ -32,14 +37,15 @@ impl<S: Model> Replica<S> {
         self.group.bound();
     }
 
-    /// Makes this replica form no group on the links that come up from now on.
+    /// Makes this replica form no group on the links that come up from now on. A relay calls this: its cluster is
+    /// small, and a group's heartbeats would wake its sleeping documents.
     #[cfg(feature = "relay")]
     pub(crate) fn stay_out_of_groups(&mut self) {
         self.group.exclude();
     }
 
-    /// Offers the peer on a new link to form a group, if this replica may. A page forms no group, and neither does a
-    /// tab.
+    /// Offers the peer on a new link to form a group, if this replica may. Browser tabs form none, and neither do
+    /// replicas whose store keeps the state in its own form instead of rows, as that of a web page does.
     pub(super) fn offer_group(&mut self, link: PeerId) {
         if self.config.role == Role::Replica && self.journal.has_rows() && !self.group.is_excluded() {
             self.links.offer_group(link);
@@ -83,10 +89,12 @@ impl<S: Model> Replica<S> {
         }
         self.load_in_turn(now);
         if self.group.has_links() {
-            // After a restart, a member that counts must still hold back what it lacks.
+            // Store new members, so that stability still waits for them after a restart.
             if self.roster.take_has_new_members() {
                 self.journal.save_meta();
             }
+
+            // Newly durable edits may be news for the next report.
             self.group.note_durable(self.journal.durable_ticket(), self.journal.durably_received(), now.steady);
             self.with_group(now, Group::advance);
         }
@@ -102,7 +110,8 @@ impl<S: Model> Replica<S> {
     }
 
     /// Counts the joining replicas that another member has named. A replica that counts there also counts here, even if
-    /// its own link has not been repaired yet.
+    /// its own link has not been repaired yet. `rows` are those of a `Known` message, of which only the ids matter
+    /// here.
     pub(super) fn count_introduced(&mut self, from: PeerId, rows: &[(ReplicaId, DotSet)], now: Now) {
         for (member, _) in rows.iter().filter(|_| self.group.has_link(from)) {
             if self.roster.standing(*member) == Some(Standing::Joining) && !self.roster.counts(*member) {
@@ -116,6 +125,7 @@ impl<S: Model> Replica<S> {
     fn introduce(&mut self, to: PeerId, Introduction { members, returned }: Introduction) {
         let ids_max = self.view().ids_per_frame(to).min(self.config.limits.roster_max.max(1));
         for part in members.chunks(ids_max) {
+            // A `Known` row without dots only names a member.
             self.send(to, Message::Known(part.iter().map(|member| (*member, DotSet::new())).collect()));
         }
         for part in returned.chunks(ids_max) {
@@ -136,6 +146,8 @@ impl<S: Model> Replica<S> {
     /// peer is sent all dots that are here.
     fn set_lane(&mut self, link: PeerId, lane: Lane, now: Now) {
         let Some(peer) = self.links.get(link) else { return };
+
+        // A direct link still brings the peer's own edits, so that writer needs no other route.
         let writer = peer.member().filter(|_| lane != Lane::Far);
         self.links.set_lane(link, lane);
         if lane != Lane::Near {
@@ -149,7 +161,7 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Pushes the own records of a batch on the direct links, which get no others.
+    /// Pushes the own records of a batch on the direct links, which carry no records of other writers.
     pub(super) fn push_directly(&mut self, records: &[Outgoing<S>]) {
         if self.links.near().is_none() {
             return;
@@ -214,8 +226,8 @@ impl<S: Model> Replica<S> {
         self.group.has_link(link) && (self.links.near().is_some() || self.group.is_sparse())
     }
 
-    /// Pushes the records that a voter on a far link is about to be asked to confirm. They would otherwise take several
-    /// hops, with a flush at each.
+    /// Pushes the records that a voter on a far link is about to be asked to confirm (`ask.need`), unless it has them
+    /// or was sent them. They would otherwise take several hops, with a flush at each.
     pub(super) fn push_ahead_of(&mut self, to: PeerId, ask: &Ask) {
         let Some(peer) = self.links.get(to).filter(|peer| peer.lane == Lane::Far && ask.voters.is_some()) else {
             return;
@@ -226,8 +238,9 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Announces what is here to a member, just before it gets the answer to a question. In a large group, ordinary
-    /// announcements come late or not at all. An answer that names the frontier needs none.
+    /// Announces what is here to a member, just before it gets the answer to its question `asked`. In a large group,
+    /// ordinary announcements come late or not at all. None is needed if the answer itself is to name the newest dots
+    /// (`asked.tell`).
     pub(super) fn announce_ahead_of(&mut self, to: PeerId, asked: &Ask, now: Now) {
         if self.links.near().is_none() || !self.group.has_link(to) || asked.tell {
             return;
@@ -238,7 +251,8 @@ impl<S: Model> Replica<S> {
         } else if !asked.need.is_empty() {
             asked.need.clone()
         } else {
-            // A probe asks for all that is here.
+            // A question that needs no dots is a probe, by which the peer measures how far it is behind. So it is told
+            // of all that is here. In causal mode, the newest dots imply all others.
             self.commit(now);
             if self.config.mode == Mode::Causal { self.journal.frontier() } else { self.journal.received() }.clone()
         };

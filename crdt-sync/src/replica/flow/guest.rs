@@ -2,6 +2,9 @@
 //!
 //! They do not use the relay's own id. That may be a voter's, whose edits no client can bring back after a restore. They use an id
 //! that can be lent, as if a tab had borrowed it for one edit. So ids do not grow with the edits, or with the openings.
+//!
+//! A *tab* is a replica in a browser, which may borrow its id from the relay. A *spare* id has been given back, and can
+//! be lent again. The *quota* limits the size of the document.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -32,6 +35,8 @@ impl Replica<Erased> {
     ) -> Result<Result<(), E>, EditError> {
         self.check_editable()?;
         let present = <Erased as Holds<Document>>::as_state(&*self.state);
+
+        // An equal state means that this request is a repetition.
         if exists(present) {
             return Ok(if present.summary() == state.summary() {
                 Ok(())

@@ -22,17 +22,22 @@ impl<S: Model> Replica<S> {
         self.try_hint(from, frame, now).inspect_err(|_| self.stats.frames_refused += 1)
     }
 
-    /// Decodes a frame, validates its records, and applies them. Returns the records, or an error for any other
-    /// message.
+    /// Decodes a frame, validates its records, applies them, and returns them. Fails if the frame is invalid, or holds
+    /// another message than a push of records.
     fn try_hint(&mut self, from: PeerId, frame: &[u8], now: Now) -> Result<Vec<Arc<Record<S>>>, FrameError> {
+        // As for a frame on any other link: if the machine was suspended, forget how fresh the data was known to be.
         self.calls.notice_sleep(now);
+
+        // A frame yields no message if it is of an unknown kind that may be skipped, or a part of a longer one.
         let Some((message, postmark, _)) = self.links.read(self.data_type(), &mut self.stats, from, frame)? else {
             return Ok(Vec::new());
         };
         let Message::Push(records) = message else {
+            // The second byte of a frame is the kind of its message.
             return Err(FrameError::OutOfTurn(frame.get(1).copied().unwrap_or_default()));
         };
 
+        // Received bytes bound how long the next write to the store may be put off.
         self.journal.count_frame(frame.len());
         self.rescue.remember_postmark(&view!(self), from, postmark);
         records.iter().try_for_each(|record| self.view().check_record(record))?;
@@ -44,14 +49,16 @@ impl<S: Model> Replica<S> {
         Ok(records)
     }
 
-    /// Makes the batch and answers the calls, after one or more of [`take_hint`](Self::take_hint).
+    /// Stores the received records, and answers the calls that waited for them. Call this after one or more of
+    /// [`take_hint`](Self::take_hint), so that their frames share one write.
     pub(crate) fn end_hints(&mut self, now: Now) {
         self.commit_received(now);
         self.process_pending(now);
     }
 
-    /// Opens a hint link to a log. The log may hold lost edits of this store. So edits that can still be issued again do not go
-    /// there before [`log_read`](Self::log_read).
+    /// Opens a hint link to a shared log. If this store is an older copy, the log may hold its lost edits, under the
+    /// dots that new ones have taken. So own edits that can still get new dots are held back until
+    /// [`log_read`](Self::log_read).
     #[cfg(feature = "engine")]
     pub(crate) fn log_up(&mut self, link: PeerId, now: Now) {
         let waits = self.may_reissue();
@@ -59,6 +66,8 @@ impl<S: Model> Replica<S> {
             self.commit(now);
         }
         self.peer_up(link, crate::types::LinkKind::Hint, now);
+
+        // Unsent own edits are held back from a link for as long as this count is above zero.
         self.rescue.set_tries_left(link, waits.into());
     }
 

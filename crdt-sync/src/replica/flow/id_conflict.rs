@@ -6,6 +6,10 @@
 //! entries without merging them, or decides by weaker *signs*.
 //!
 //! To *reissue* edits is to roll them back to a *checkpoint*, and make them again under a fresh id.
+//!
+//! A *repair* is an anti-entropy session, which opens with a `Hello` and *summaries* of the dots that each side has. A
+//! *hint* is a frame from a shared message system, and a *parcel* is a repair's data as one byte string. Browser tabs
+//! may share a store, so there the *guard* first asks the driver whether another tab has read the edits.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -28,6 +32,7 @@ impl<S: Model> Replica<S> {
     /// message must be dropped: it is held back, or it answers a peek. The next repair brings the edits that were held
     /// back.
     pub(super) fn may_conflict_with_own_edits(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
+        // The answers to a peek are only evidence, and are never merged.
         if let Some(sight) = self.with_rescue(|rescue, cx| rescue.take_peek(cx, from, message)) {
             if self.rescue.checks_id_conflicts(&self.view()) && !matches!(sight, Sight::Nothing) {
                 self.rescue.note_sight(&view!(self), &self.state, sight);
@@ -47,6 +52,7 @@ impl<S: Model> Replica<S> {
             self.rescue.guard_mut().stop_asking();
         }
 
+        // Another run uses this id, but the own edits could not be reissued. So the id is given up.
         if let Some(other_run) = self.rescue.take_missed().filter(|dot| dot.replica() == self.id()) {
             self.identity_lost(Some(other_run), now);
         }
@@ -99,6 +105,7 @@ impl<S: Model> Replica<S> {
             return false;
         }
 
+        // The peer has no record to give as a proof. Peek at its entries if there is time and that could tell more.
         if let (Message::NotInLog(missing), Some((first, due))) = (message, self.rescue.proof_of(from))
             && missing.contains(first)
         {
@@ -108,10 +115,13 @@ impl<S: Model> Replica<S> {
             return self.decide_without_proof(from, now);
         }
 
+        // Find how far the message claims that the own ids were used, if its sender is believed.
         let mut named = DotSet::new();
         if self.view().may_witness(from, self.id()) {
             named.extend(dots.runs().filter_map(|(id, ..)| Dot::new(id, self.last_named(from, message, id))));
         }
+
+        // Nothing is decided while the driver's answer is awaited.
         if self.rescue.guard().is_asking() {
             return is_repair || !named.is_empty();
         }
@@ -125,6 +135,8 @@ impl<S: Model> Replica<S> {
             Finding::Same => self.reopen_declined_repairs(now),
             Finding::Clash(first) => self.reissue(first, now),
             Finding::Open(first) => {
+                // The peer has the dot, and has not shown its record. Hold the message back while a proof is awaited,
+                // if the signs cause a reissue, or while the driver is asked.
                 self.ask_for_proof(from, first, is_repair, now)
                     || self.reissue_by_signs(now)
                     || self.rescue.guard_mut().ask(None)
@@ -132,13 +144,15 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Ends the wait for this peer's proof. Unless another peer may still bring one, the signs decide. Returns whether
-    /// edits were reissued.
+    /// Ends the wait for this peer's proof. Unless another peer may still bring one, the signs decide: the edits are
+    /// reissued, or the declined repairs go on. Returns whether edits were reissued.
     fn decide_without_proof(&mut self, from: PeerId, now: Now) -> bool {
         if self.rescue.give_up_proof(from, now) {
             return false;
         }
         self.rescue.resume_repairs(now);
+
+        // Without a disk, the peer may simply have got these very edits from the application. Then there is no clash.
         if self.rescue.may_be_handed_out(&self.view()) {
             self.rescue.acquit();
             self.show_edits(now);
@@ -146,7 +160,8 @@ impl<S: Model> Replica<S> {
         self.reissue_by_signs(now) || self.reopen_declined_repairs(now)
     }
 
-    /// Notes the signs, and compares the records. It drops the checkpoints whose edits the sender has as well.
+    /// Notes the signs of a clash in what a peer has `shown`, and compares its records with the own ones under the same
+    /// dots. It drops the checkpoints whose edits the peer has as well.
     fn compare_with_own_edits(&mut self, shown: &Shown<'_, S>, now: Now) -> Finding {
         let Some(named) = self.rescue.note_signs(&self.state, shown) else { return Finding::Nothing };
         self.close_record(now);
@@ -158,14 +173,16 @@ impl<S: Model> Replica<S> {
         self.rescue.clash_by_signs(&self.view(), &self.state).is_some_and(|first| self.reissue(first, now))
     }
 
-    /// Opens the repairs that were declined. Returns false, as nothing is held back any more.
+    /// Lets repairs run again after the wait for a proof, and opens one with each peer in place of those that were
+    /// declined. Always returns false, which callers pass on to say that nothing is held back.
     fn reopen_declined_repairs(&mut self, now: Now) -> bool {
         self.rescue.resume_repairs(now);
         self.view().partners(|_, _| true).into_iter().for_each(|peer| self.repair_with(peer, now));
         false
     }
 
-    /// Ends the repair that a message belongs to, so that neither side waits for it.
+    /// Cancels the repair that a held-back message belongs to, so that neither side waits for it. If edits were
+    /// reissued, all repairs begin anew.
     fn decline_repair(&mut self, from: PeerId, message: &Message<S>, now: Now) {
         let tries_left = self.rescue.tries_left(from);
         match message {
@@ -177,7 +194,8 @@ impl<S: Model> Replica<S> {
             _ => {}
         }
 
-        // The link is not to blame, so the edits go on waiting.
+        // A failed repair uses up one of the tries after which a link is sent unshown edits all the same. The link is
+        // not to blame for this one, so its count is restored.
         self.rescue.set_tries_left(from, tries_left);
         if self.reissued().is_some() {
             self.restart_repairs(now);
@@ -211,7 +229,9 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Asks a peer for its record of a dot, once or `again`. Returns false if it is no use to wait for that.
+    /// Asks a peer for its record of the dot `first`, or peeks if there is no own record to compare it with. A pending
+    /// request is repeated only if `again` is set. Returns false if the link cannot bring a proof, or the wait for it
+    /// has expired.
     fn ask_for_proof(&mut self, link: PeerId, first: Dot, again: bool, now: Now) -> bool {
         let dot = DotSet::from_iter([first]);
         let has_record = self.rescue.own_hash(self.journal.log(), first).is_some();
@@ -242,6 +262,9 @@ impl<S: Model> Replica<S> {
         }
 
         self.commit(now);
+
+        // A peek is a repair whose summary leaves out the dots in question, so that the peer sends its entries under
+        // them. If `first` can no longer be reissued, a clash can only be reported.
         let mut doubted = self.rescue.reissuable(&self.state);
         let may_move = doubted.contains(first);
         doubted.insert_run(
@@ -259,7 +282,8 @@ impl<S: Model> Replica<S> {
         summary.plan = Plan::LiveSet;
         let received_hash = self.journal.sketch().key().set(&summary.received);
 
-        // A peer that has just these dots would take an equal hash and another state for a fault.
+        // Invert the hash, so that it matches no peer's. A peer with just these dots and another state would otherwise
+        // report that the two have diverged.
         let hello =
             Hello { repair, received_hash: !received_hash, state_hash: 0, summary: Some(summary), content_hash: None };
         self.send(link, Message::Hello(hello));
@@ -327,6 +351,7 @@ impl<S: Model> Replica<S> {
         let mut replaced = reissued_delta.own().difference(&DotSet::from_iter([to]));
         replaced.union_with(&old);
 
+        // Remove the entries under the old dots, and roll the state back to the checkpoint.
         self.merge_own(&self.data_type().retiring(DotSet::new(), replaced.clone()), &mut news);
         let totals = checkpoint.roll_back(&mut self.state);
 
@@ -354,6 +379,8 @@ impl<S: Model> Replica<S> {
 
         self.events.push_back(Event::Reissued { from, to });
         self.report_news(news);
+
+        // The store is an older copy, so the ids that it holds as free for tabs may have been lent since.
         self.identity.doubt_lent(&self.config);
 
         // Calls and proposals that wait may name the old dots.
@@ -474,6 +501,7 @@ impl<S: Model> Replica<S> {
 }
 
 /// Returns the greatest counter of an id that these records name: as their own dots, as causes, or as removed dots.
+/// That shows how far their sender knows the id to be used.
 fn last_in<S: Model>(records: &[Arc<Record<S>>], id: ReplicaId) -> u64 {
     let in_record = |record: &Arc<Record<S>>| {
         let own = if record.own.replica == id { record.own.last } else { 0 };

@@ -7,6 +7,9 @@
 //!
 //! An *opening* is one run of a replica on its store, named by a random nonce. A *postmark* on a frame names the
 //! opening that made the sender's edits. A *retired* replica will make no more edits.
+//!
+//! A *repair* is an anti-entropy session. A peer that has completed one has brought all that it had, and so is a
+//! *witness* for the former id. A *home* is the server through which a client syncs.
 
 use crdt_core::{Dot, DotSet, ReplicaId, Writer};
 
@@ -61,7 +64,8 @@ impl<S: Model> Replica<S> {
         self.doubt_former(replica, last, now);
     }
 
-    /// Looks at the postmark of a frame after its edits. A message system hands a writer its own frames, too.
+    /// Gives up the id if a frame's postmark names a lost opening of this store. A message system also hands a writer
+    /// its own frames, including those of earlier runs. Call this after the frame's edits have been handled.
     pub(super) fn check_postmark(&mut self, from: PeerId, postmark: Option<Opening>, now: Now) {
         if let Some(own) = postmark.filter(|postmark| postmark.replica == self.id())
             && self.view().may_witness(from, own.replica)
@@ -125,7 +129,8 @@ impl<S: Model> Replica<S> {
 
     /// Counts a peer as a witness for the former id. A repair with it has ended, so everything that it had is here.
     pub(super) fn ask_for_former(&mut self, peer: PeerId, now: Now) {
-        // One that may only read here has brought nothing.
+        // A peer that may only read here has brought nothing. One that is linked with another run under the former id
+        // cannot confirm it either.
         let witness = self.links.get(peer).filter(|peer| peer.member().is_some() && !peer.only_reads());
         let Some(open) = witness.filter(|peer| !peer.knows_another).and_then(|peer| peer.open.as_ref()) else { return };
         if self.identity.meet_witness(&self.config, open, witness.is_some_and(|peer| peer.is_home)) {
@@ -134,10 +139,12 @@ impl<S: Model> Replica<S> {
         self.try_resume_former_id(false, now);
     }
 
-    /// Takes the former id again if enough peers have confirmed it, and the others have answered or have had their time.
+    /// Takes the former id again if enough peers have confirmed it, and the others have answered. With `has_waited`,
+    /// their time is over, and they are not waited for.
     pub(super) fn try_resume_former_id(&mut self, has_waited: bool, now: Now) {
         if self.identity.confirm_former(&self.config, &self.roster, has_waited, now) {
-            // What it has promised and accepted is in no repair.
+            // The former id may be a voter's. Repairs bring back edits, but not the promises and votes that an older
+            // copy of the store has forgotten. So the vote has to be recovered before it counts.
             self.with_order(now, |order, cx| order.doubt_vote(cx, true));
             self.resume_former_id(now);
         }
@@ -205,7 +212,8 @@ impl<S: Model> Replica<S> {
             self.introduce_again();
         }
 
-        // Nobody writes under these any more. In a group, distant members wait even for one that never has.
+        // Retire the temporary ids that have made edits. In a group of servers, retire all of them, as distant members
+        // wait even for an id that never wrote.
         #[cfg(feature = "drive")]
         let is_in_group = self.group.has_links();
         #[cfg(not(feature = "drive"))]
@@ -272,7 +280,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Reports that the home lends no id. Whatever comes later was not asked for.
+    /// Reports that the home has refused to lend an id, if it was asked for one. That ends the request, so an id that
+    /// it sends later is ignored.
     pub(super) fn handle_not_lent(&mut self, from: PeerId, reason: RefuseReason) {
         if self.links.set_borrowing(from, false) {
             self.events.push_back(Event::NotLent { peer: from, reason });
@@ -334,17 +343,17 @@ impl<S: Model> Replica<S> {
             owners.lend(replica);
         }
 
-        // That it is out is durable before the tab hears of it.
+        // The loan is durable before the tab hears of it, so that a crash cannot lead to lending the id twice.
         self.journal.save_meta();
         self.commit(now);
-        // Whatever was said when it came back: no dot that is known here is made again.
+        // The last holder may have understated its last counter, and no dot that is known here may be made again.
         let last = last.max(self.state.seen().last(replica));
         self.send(to, Message::Lent { replica, next: last + 1 });
     }
 
     /// Takes back a lent id, whose last counter is `last`.
     pub(super) fn take_returned_id(&mut self, from: PeerId, replica: ReplicaId, last: u64, now: Now) {
-        // Only who writes under it can say that it is done.
+        // Only the tab that writes under the id may return it.
         let peer = self.links.get(from).filter(|peer| peer.kind == LinkKind::Stream);
         let holder = peer.and_then(|peer| peer.open.as_ref()).map(|open| open.replica);
         if self.config.role == Role::Replica && holder == Some(replica) && self.identity.note_returned(replica, last) {

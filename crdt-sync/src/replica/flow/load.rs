@@ -3,6 +3,8 @@
 //! A *repair* is an anti-entropy session, which one side opens with a `Hello`. A newcomer that ran one with each member
 //! at once would download the state many times. So while it is *loading*, only one link has the *turn*. Repairs on
 //! other links wait, also those that peers open. `group/loading.rs` holds the queue.
+//!
+//! The *members* are the servers of the group. In a *bounded* group, each sends edits only to a few neighbours.
 
 use crate::model::Model;
 use crate::replica::Replica;
@@ -30,8 +32,9 @@ impl<S: Model> Replica<S> {
         !self.group.loading.take_turn(link, now.steady)
     }
 
-    /// Returns whether it is up to the peer to open the first repair, as it has the higher id. If both ends opened one,
-    /// replicas would wait for each other's turns in a circle.
+    /// Returns whether this side must leave the first repair on this link to the peer, which has the higher id. If both
+    /// ends opened one, replicas would wait for each other's turns in a circle. With a single link there is no other
+    /// turn to wait for.
     pub(super) fn awaits_first_repair(&self, link: PeerId) -> bool {
         let is_theirs = |peer: &Peer| !peer.is_repaired && !peer.has_failed_repair && peer.member() > Some(self.id());
         self.takes_turns(link) && self.links.peers().len() > 1 && self.links.get(link).is_some_and(is_theirs)
@@ -105,8 +108,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Decides whether the replica is loading. It does so after it was opened, and again after it has lost all its
-    /// peers.
+    /// Updates whether the replica is loading. It is until it has caught up with its peers after being opened, and
+    /// again whenever no open link has had a successful repair.
     pub(super) fn review_loading(&mut self) {
         let has_source = self.links.peers().values().any(|peer| peer.is_repaired && peer.is_open());
         self.group.loading.set_over(has_source && self.calls.has_caught_up());

@@ -3,6 +3,9 @@
 //! A store holds the entries as *rows*, unless it keeps the state in its own form. Its `Meta` holds the identity and
 //! the roster. A random *marker* is stored both in it and beside it, and shows if the store was copied. The *instance*
 //! is a random number for this run.
+//!
+//! A *batch* is one atomic write to the store. The *roster* lists the other replicas and what they have. The `rescue`
+//! part notices if the store was restored from an older copy, and then makes the unsent edits again under a fresh id.
 
 use std::collections::VecDeque;
 
@@ -105,7 +108,8 @@ impl<S: Model> Replica<S> {
         let mut draw = Draw::new(seed);
         let store_seed = draw.next();
         let state = loaded.state_as(data, store_seed)?;
-        // Peers remember no openings of tabs, so a tab could not find out later that its store was put back.
+        // Peers do not remember the runs of a browser tab, so a tab could not find out later that its store is an older
+        // copy. It therefore always assumes so, and takes a fresh id.
         let loaded = Loaded { is_newest: loaded.is_newest && config.role == Role::Replica, ..loaded };
         let stored = Stored::load::<S>(&loaded.rows, &state);
         Self::open_on(state, Some(stored), &loaded, config, Randomness { fresh, seed, draw, store_seed }, now)
@@ -127,11 +131,14 @@ impl<S: Model> Replica<S> {
         }
 
         let voting = Voting::open(state.untyped(), &mut config);
-        // Not of the seed alone: a copy of this store may be opened with the same one.
+        // The instance and the marker also depend on the fresh id, as a copy of this store may be opened with the same
+        // seed.
         let mut per_run = Draw::new(seed_with(seed, fresh));
         let instance = per_run.next();
         let marker = per_run.next();
         let identity = Identity::open(loaded, &config, fresh, instance, now);
+
+        // A replica whose present or former id is among the voters must be configured to keep what it acknowledges.
         if identity.stands(&config) && !may_vote(&config) {
             return Err(OpenError::MayNotVote);
         }
@@ -143,6 +150,9 @@ impl<S: Model> Replica<S> {
         let journal = Journal::open(loaded, stored, &config, identity.writer().last(), marker, now);
         let links = Links::new(store_seed);
         let view = view!(config, state, roster, identity, journal, links, voting);
+
+        // The rescue part derives further fresh ids from this generator. The inverted seed keeps its numbers apart from
+        // those of `per_run`.
         let id_draw = Draw::new(seed_with(seed.map(|byte| !byte), fresh));
         let mut replica = Self {
             rescue: Rescue::open(&view, &*state, loaded, fresh, id_draw, now),
@@ -171,7 +181,8 @@ impl<S: Model> Replica<S> {
 
         #[cfg(feature = "drive")]
         {
-            // Own edits alone are not the group's data.
+            // A replica that starts without its peers' data waits longer before it counts as caught up. Own edits alone
+            // are not such data, so the store must also have met another replica.
             let has_met_others = replica.roster.known().next().is_some() || !replica.identity.past().peers().is_empty();
             replica.calls.note_opened(has_met_others && !loaded.received.is_empty());
         }
@@ -212,6 +223,8 @@ impl<S: Model> Replica<S> {
 
     /// Collects the identity and the roster for the next batch.
     pub(super) fn meta(&mut self) -> Meta {
+        // Remember the linked peers that may write. After a restart, they can confirm that the stored id is safe to
+        // use.
         let writers = self.links.peers().values().filter(|peer| peer.member().is_some() && !peer.only_reads());
         self.identity.review_past(&self.roster, writers.flat_map(|peer| peer.names()));
         let (acked, stable) = self.roster.to_store(self.journal.received(), &self.written());

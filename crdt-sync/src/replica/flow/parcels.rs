@@ -3,6 +3,10 @@
 //! One replica exports a *request* that says what it has. Another answers with a *parcel*: the messages that a repair
 //! would send, packed into one byte string. A parcel also names *openings*, the runs of a replica on its store, by
 //! which a writer notices that its store was restored from an older copy.
+//!
+//! A *repair* is an anti-entropy session. A *record* holds consecutive edits of one writer, and the *open record*
+//! gathers the latest own ones. A *postmark* names the opening that has made the sender's own edits. A *retired*
+//! replica will make no more edits.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -85,7 +89,8 @@ impl<S: Model> Replica<S> {
         self.export_answer(&Asked::nothing(), &[], self.config.limits.staged_bytes_max, u32::MAX, now)
     }
 
-    /// Exports a parcel for every peer that has received these dots. It gives up once its entries have more than `bytes_max`.
+    /// Exports a parcel for any peer that has received the dots `base`, without a request. Fails once its entries take
+    /// more than `bytes_max`.
     #[cfg(feature = "drive")]
     pub(crate) fn export_since(
         &mut self,
@@ -190,7 +195,8 @@ impl<S: Model> Replica<S> {
         Ok(())
     }
 
-    /// Checks the openings of a parcel against this store's own, and stores those of other replicas.
+    /// Handles the openings in a parcel from the replica `packer`. One of this replica's id may show that the store is
+    /// an older copy. Those of other replicas are stored, so that their writers can be told of them later.
     fn take_parcel_openings(&mut self, packer: ReplicaId, openings: &[crate::types::Opening], now: Now) {
         openings.iter().for_each(|opening| self.take_opening(*opening, opening.replica == packer, now));
         self.with_rescue(Rescue::remember_openings);
@@ -206,7 +212,8 @@ impl<S: Model> Replica<S> {
         frame_bytes_max: u32,
         now: Now,
     ) -> Result<(Vec<u8>, Ticket), ParcelError> {
-        // A replica that asks for its own edits may have been put back. Records show best whether it has other ones.
+        // A replica that lacks its own edits may have been restored from an older copy, and may have used their dots
+        // again. Records show that best, so they are preferred unless they make the parcel too large.
         let lacks_own = |id: &ReplicaId| self.journal.received().last(*id) > asked.received().last(*id);
         let wants_records = asker.iter().any(lacks_own);
         let mut pack = |wants_records| self.pack_answer(asked, asker, wants_records, (bytes_max, frame_bytes_max), now);
@@ -214,6 +221,8 @@ impl<S: Model> Replica<S> {
             Err(ParcelError::TooLarge { .. }) if wants_records => pack(false),
             packed => packed,
         }?;
+
+        // Own edits leave with this parcel, so they must keep their dots from now on.
         self.with_rescue(Rescue::show);
         self.commit(now);
         Ok((bytes, self.journal.last_ticket()))
@@ -249,7 +258,8 @@ impl<S: Model> Replica<S> {
             rows.chunks((frame_bytes / 2 / RETIREMENT_BYTES).max(1)).map(|part| Message::Retirements(part.to_vec()));
         messages.extend(parts);
 
-        // A message system carries many small parcels for all. Its readers have seen the postmarks themselves.
+        // The openings of others go only into an answer to a request, or a parcel of all data. Other parcels are small
+        // and frequent, as on a message system, whose readers have seen the postmarks themselves.
         let is_passed_on = !asker.is_empty() || asked.received().is_empty();
         let others = if is_passed_on { self.rescue.openings_for_parcel(&self.view(), asker) } else { Vec::new() };
         let own = self.rescue.postmark(&self.view(), self.journal.received().last(self.id()));
@@ -280,7 +290,8 @@ impl<S: Model> Replica<S> {
         if all.is_subset(&received) { Ok(()) } else { Err(ParcelError::Gap) }
     }
 
-    /// Applies the records of a parcel, and compares those that are here already with the log.
+    /// Applies the new records of a parcel. Those that are here already are compared with the log, to detect two
+    /// different edits under one dot.
     fn take_records(&mut self, records: Vec<Arc<Record<S>>>, now: Now) {
         let mut news = News::default();
         for record in records {

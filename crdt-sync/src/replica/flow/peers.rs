@@ -3,6 +3,9 @@
 //!
 //! A driver with a membership protocol also reports here what that finds. `calls/lag.rs` uses it to decide whether this
 //! replica has *caught up*, which means that it has had all edits of its linked peers at some time.
+//!
+//! The *roster* lists the other replicas and what they are known to have. A *receipt* says which of them have confirmed
+//! an edit. The *members* are the servers that the membership protocol has found by *gossip*.
 
 use core::time::Duration;
 
@@ -78,26 +81,28 @@ impl<S: Model> Replica<S> {
         self.process_pending(now);
     }
 
-    /// Returns whether the store had edits when it was opened. Later ones may be all that new replicas have told each
-    /// other.
+    /// Returns whether the store had edits, and had met other replicas, when it was opened. Later edits prove less:
+    /// they may be all that new, empty replicas have told each other.
     #[cfg(feature = "foca")]
     pub(crate) fn had_data(&self) -> bool {
         self.calls.had_data()
     }
 
-    /// Reports how often members send gossip, or that there are none.
+    /// Reports how often members send gossip, or that there are none. While gossip is expected, silence counts as being
+    /// behind.
     #[cfg(feature = "foca")]
     pub(crate) fn expect_gossip(&mut self, every: Option<Duration>) {
         self.calls.expect_gossip(every);
     }
 
-    /// Reports whether a member has stopped answering without a farewell.
+    /// Reports whether a member has stopped answering without a farewell. A replica that has lost most members counts
+    /// as being behind.
     #[cfg(feature = "foca")]
     pub(crate) fn set_lost(&mut self, member: ReplicaId, is_lost: bool) {
         self.calls.set_lost(&view!(self), member, is_lost);
     }
 
-    /// Reports that a member is new, or has come back.
+    /// Reports that a member is new, or has come back. It replaces one of the lost members, if there are any.
     #[cfg(feature = "foca")]
     pub(crate) fn note_joined(&mut self, member: ReplicaId) {
         self.calls.note_joined(&view!(self), member);

@@ -4,7 +4,13 @@
 //! A *slot* is a position in the total order of commits. Commits are written under a shared id, called the *group*, so
 //! the counter of a dot names a slot. A proposal is drafted on the state and rolled back. It takes effect only if it
 //! wins its slot. A store that is the only voter votes *alone*, and begins its group with a *claim* on the scope. A
-//! change of the voters takes two commits: a *seal*, and then its end.
+//! change of the voters takes two commits: a *seal*, and then its end. The *open* slot is the first one after the
+//! commits that are here.
+//!
+//! The voters run a consensus like Paxos, unless an external *sequencer* decides the slots. A vote is *in doubt* while
+//! its store may be an older copy. A *call* names a request whose outcome comes later, as an event, by the deadline
+//! `by`. A *repair* is an anti-entropy session. The method `commit` is unrelated to commits: it hands pending changes
+//! to the store as one *batch*.
 
 use std::sync::Arc;
 
@@ -44,19 +50,25 @@ impl<S: Model> Replica<S> {
     /// Returns a writer whose first dot names the open slot. Fails if this replica cannot propose a commit now.
     fn writer_for_open_slot(&mut self, now: Now) -> Result<Writer, EditError> {
         self.check_editable()?;
+
+        // A client without configured voters asks its server for them.
         self.seek_voters(now);
         if self.config.voters.is_none() && !self.is_sequenced() || self.config.mode != Mode::Causal {
             return Err(EditError::NoOrder);
         }
+
+        // Commits have stopped, as two different ones were seen in one slot.
         if self.order.is_contradicted() {
             return Err(EditError::Contradicted);
         }
 
+        // A commit is here without an earlier one, which has to arrive first.
         if self.view().lacks_a_slot() {
             return Err(EditError::Busy);
         }
 
-        // It comes after all that is here, which others have to have before they accept it.
+        // The proposal names the newest dots here as its causes, which voters must have before they accept it. If they
+        // are too many for a message, an empty edit (a fold) covers them with one dot.
         self.commit(now);
         let limits = &self.config.limits;
         if self.journal.frontier().run_count() > limits.token_dots_max.min(limits.ask_dots_max) {
@@ -86,6 +98,8 @@ impl<S: Model> Replica<S> {
         }
 
         let own = Own { replica, first, last };
+
+        // Earlier commits of the group are implied by the slot, and need not be named.
         let after = self.journal.frontier().iter().filter(|dot| dot.replica() != replica).collect();
         let record =
             Record { own, after, time: self.stamp(now), payload: Payload::Edit(delta), extensions: Vec::new() };
@@ -114,9 +128,11 @@ impl<S: Model> Replica<S> {
         call
     }
 
-    /// Queues a peer's proposal, unless it is meant for other voters or has to be retried later.
+    /// Queues a peer's proposal, unless it is meant for other voters or has to be retried later. `call` is the peer's
+    /// number for it, `hops` counts the replicas that have passed it on, and the peer waits for `within_ms`.
     fn take_proposal(&mut self, from: PeerId, call: u64, hops: u8, within_ms: u32, record: Arc<Record<S>>, now: Now) {
-        // Whoever proposes under the scope's own group has other voters than a store.
+        // A proposal under another group is meant for other voters. A relay that announces its own voters still takes
+        // one for an earlier group of a store, but not for the scope's default group.
         let is_for_others = record.own.replica != self.voting.group()
             && (!self.voting.serves() || record.own.replica == group_of(self.config.scope));
         if self.config.voters.is_none() || self.is_sequenced() || is_for_others {
@@ -124,21 +140,23 @@ impl<S: Model> Replica<S> {
         }
 
         if hops == 0 && record.own.replica == self.voting.group() {
-            // Whoever made it has all that it was made on.
+            // The peer has made the proposal itself, so it has its causes and all earlier commits.
             let mut has = record.after.clone();
             has.union_with(&self.voting.slots_to(record.own.first - 1));
             self.note_peer_has(from, &has, now);
             self.notice_gaps(now);
         }
 
-        // Either this replica made the proposal, or it names lost edits with the same dots. The first repair shows which.
+        // The proposal names dots of own edits that were never sent. Either it came from here, or this store is an
+        // older copy and those dots name lost edits. The first repair shows which, so the peer has to retry.
         if self.rescue.names_unshown(&self.view(), &record) {
             return self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Busy }));
         }
         self.with_order(now, |order, cx| order.keep_proposal(cx, (from, call), hops, within_ms, record, now));
     }
 
-    /// Does what there is to do about slots. After each input, before calls are answered: they see what it brings.
+    /// Runs the consensus until no further record is chosen, and sets its timer. It runs after each input, before calls
+    /// are answered, so that they see the new commits. It does nothing while there are no voters to be had.
     pub(super) fn advance_order(&mut self, now: Now) {
         if !self.voting.has_order() && !self.voting.seeks() || self.journal.has_failed() {
             return;
@@ -150,6 +168,7 @@ impl<S: Model> Replica<S> {
     /// Takes one step of the consensus on the open slot. Returns whether a record was chosen, so that there may be more
     /// to do.
     fn step_order(&mut self, now: Now) -> bool {
+        // Answer the proposals that are decided or have expired. A replica without a vote only passes the others on.
         self.with_order(now, |order, cx| order.settle(cx, now));
         if !self.view().decides() {
             self.order.stop_leading();
@@ -161,7 +180,8 @@ impl<S: Model> Replica<S> {
             self.begin_group(now);
         }
         if self.voting.alone().is_some() {
-            // The batch with the record decides it: nobody hears of it before that is durable.
+            // The only voter needs no round of votes. Storing the record decides the slot, as nobody hears of it before
+            // that is durable.
             let Some(record) = self.order.next_in_turn(&self.view(), now) else { return false };
             self.with_order(now, |order, cx| order.offered(cx, &record));
             self.voting.note_decided(record.own.last);
@@ -170,6 +190,8 @@ impl<S: Model> Replica<S> {
             return true;
         }
 
+        // As a voter: retry an offer that came before its causes, and count the own vote once it is durable. That may
+        // also end the doubt about the vote.
         self.with_order(now, Order::take_early_offer);
         let durable = self.journal.durable_ticket();
         let was_doubted = !self.order.knows_order(&self.view());
@@ -184,6 +206,7 @@ impl<S: Model> Replica<S> {
             return true;
         }
 
+        // Pass proposals on to the leader, or try to lead and offer the next one.
         self.with_order(now, |order, cx| order.pass_on(cx, now));
         if self.with_order(now, |order, cx| order.campaign(cx, now)) {
             self.with_order(now, |order, cx| order.offer_next(cx, now));
@@ -193,6 +216,8 @@ impl<S: Model> Replica<S> {
         false
     }
 
+    /// Applies a record that has won its slot like one from a peer, and stores it at once, which also sends it to
+    /// peers.
     fn take_chosen(&mut self, record: Arc<Record<S>>, now: Now) {
         let mut news = News::default();
         self.deliver_or_park(record, None, &mut news, now);
@@ -259,12 +284,13 @@ impl<S: Model> Replica<S> {
         let Some(voter) = member.filter(|id| voters.contains(*id)) else { return Ok(()) };
         let hash = voters.hash();
 
-        // It is not heard, but its link stays: ordinary edits go on.
+        // A message with an implausibly high ballot is ignored. The link stays up, so that ordinary edits go on.
         if self.order.is_absurd(&message) {
             return Ok(());
         }
 
         match message {
+            // Records of another group are ignored.
             SlotMessage::Accept { value, .. }
             | SlotMessage::Promise { promise: Promise { accepted: Some((_, value)), .. }, .. }
                 if value.own.replica != self.voting.group() => {}
@@ -274,13 +300,14 @@ impl<S: Model> Replica<S> {
             SlotMessage::Accept { ballot, voters, value } if voters == hash => {
                 self.view().check_record(&value)?;
                 self.check_named(&value, now);
-                // It offers only what it could take in itself.
+                // A leader offers a record only if it has its causes and all earlier commits.
                 let mut has = value.after.clone();
                 has.union_with(&self.voting.slots_to(value.own.first - 1));
                 self.note_peer_has(from, &has, now);
                 self.with_order(now, |order, cx| order.take_offer(cx, from, ballot, value));
             }
-            // It asks again, and counts the promise once it has all edits of that voter.
+            // This voter may lack edits that it has acknowledged. So it counts a promise only after a repair with that
+            // voter, and asks for the promise again.
             SlotMessage::Promise { .. }
                 if self.order.may_lack_edits(&self.view())
                     && self.links.get(from).is_some_and(|peer| !peer.is_repaired) =>
@@ -306,7 +333,7 @@ impl<S: Model> Replica<S> {
                 }
                 self.with_order(now, |order, cx| order.take_reply(cx, voter, ballot, reply, now));
             }
-            // A voter of another set, or one that is to be asked and not heard.
+            // The sender has another list of voters, or the message is no vote.
             _ => {}
         }
 
@@ -329,12 +356,17 @@ impl<S: Model> Replica<S> {
         if DECIDES && !have_same_voters {
             self.with_order(now, Order::reseat);
         }
+
+        // A linked client may be using the id of a new voter.
         self.refuse_impostors();
         #[cfg(feature = "drive")]
         self.group.plan_review(now.steady);
         self.ask_present_voters(now);
     }
 
+    /// Makes the waiting reads and acknowledgements ask the voters anew, after the voters have changed or the doubt
+    /// about the own vote has ended. This replica counts towards their quorum only if it votes and has forgotten
+    /// nothing.
     pub(super) fn ask_present_voters(&mut self, now: Now) {
         let counts = DECIDES
             && (self.order.knows_order(&self.view()) || self.is_sequenced() && self.order.knows_edits(&self.view()));
@@ -373,8 +405,11 @@ impl<S: Model> Replica<S> {
         self.propose_record(delta, is_awaited, by, now).map_err(SealError::Refused)?.ok_or(SealError::NotARecord)
     }
 
-    /// Works towards the end of a change, after each input.
+    /// Drives a change of the voters to its end, after each input. Once the seal is committed, it asks the old and the
+    /// new voters what they have. It then proposes the commit that activates the new ones, or keeps the old ones if
+    /// time has run out.
     pub(super) fn advance_voter_change(&mut self, now: Now) {
+        // With a sequencer, or as the only future voter, no round of votes could end the doubt. Repairs do that.
         if self.order.is_doubted_after_change() && !self.journal.has_failed() {
             self.with_order(now, Order::end_doubt_by_repairs);
             if !self.order.is_doubted_after_change() {

@@ -7,6 +7,10 @@
 //! *route* of a writer is the one link on which this replica wants that writer's records pushed. A *near* link pushes
 //! or announces all edits. Only a large group of servers has other links. A *repair* is an anti-entropy session in
 //! which two replicas find and exchange what differs.
+//!
+//! The *outbox* holds the records and dots of the last batch that was handed to the store. A *direct* link carries only
+//! the edits of its two ends. A *hint link* leads to a shared message system. A *leaf* is a client whose only link
+//! leads to its server.
 
 use std::sync::Arc;
 
@@ -63,6 +67,8 @@ impl<S: Model> Replica<S> {
     pub(super) fn push_new(&mut self, to: PeerId, records: &[Outgoing<S>]) -> DotSet {
         let none = DotSet::new();
         let Some(peer) = self.links.get(to) else { return none };
+
+        // This replica may only read there.
         if peer.takes_nothing {
             return none;
         }
@@ -224,7 +230,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Requests missing dots from a peer, and makes its link the route of their writers.
+    /// Requests missing dots from a peer, and makes its link the route of their writers. It does not if that peer's
+    /// edits exceed the quota, or a large download from it is under way.
     pub(super) fn request_from(&mut self, holder: PeerId, dots: DotSet) {
         if self.quota.holds(holder)
             || self.delivery.repairs.transfer(holder).is_some_and(|transfer| !transfer.is_upload)

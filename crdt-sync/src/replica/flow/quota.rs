@@ -7,6 +7,10 @@
 //! Such a writer is *held*. A *repair* is an anti-entropy session, and the entries that a writer sends in one are its
 //! *upload*. The *stage* keeps the entries of interrupted repairs for the next attempt. `replica/quota.rs` has the
 //! accounting.
+//!
+//! A *writer* is a client that may edit, unlike a reader or a trusted server. The *ceiling* is the quota, or the
+//! present size of the data if that is larger. A repair opens with a `Hello`, and a large one runs as a *transfer*,
+//! which its sender offers first. `Have` announces dots without their records.
 
 use crdt_core::DotSet;
 
@@ -48,13 +52,14 @@ impl<S: Model> Replica<S> {
         self.quota.measure::<S>(&self.state)
     }
 
-    /// Returns the amount of entries that unfinished repairs hold in memory.
+    /// Returns the amount of entries that unfinished repairs hold in memory. A relay charges it to its memory budget.
     #[cfg(feature = "relay")]
     pub(crate) fn unmerged(&self) -> crate::repair::Amount {
         self.delivery.repairs.unmerged()
     }
 
-    /// Returns the bytes that are buffered for long messages which have arrived only in part.
+    /// Returns the bytes that are buffered for long messages which have arrived only in part. A relay charges them to
+    /// its memory budget.
     #[cfg(feature = "relay")]
     pub(crate) fn unfinished_bytes(&self) -> usize {
         self.links.unfinished_bytes()
@@ -81,12 +86,13 @@ impl<S: Model> Replica<S> {
             all.union_with(&peer.acked) && self.journal.sketch().key().set(&all) == hash
         };
         match (message, self.quota.bars(from)) {
-            // Edits without a record may be deletions.
+            // A held writer announces edits that are new here. They may be deletions, so it gets another attempt.
             (Message::Have(dots), _) if self.quota.holds(from) && !dots.difference(received).is_subset(&peer.acked) => {
                 self.quota.hold(from, true);
                 false
             }
-            // It lacks nothing, so it would only send the same again.
+            // A refused writer opens a repair although it has nothing new and lacks nothing. It would only send the
+            // same edits again.
             (Message::Hello(hello), Some(_)) if has_only_refused_edits(hello.received_hash) => {
                 self.cancel_repair_as_busy(from, hello.repair, now);
                 true
@@ -103,7 +109,8 @@ impl<S: Model> Replica<S> {
             }
             (Message::Slot(SlotMessage::Propose { call, value, .. }), _) => {
                 let Payload::Edit(delta) = &value.payload else { return false };
-                // If its slot is taken, it has to hear by which commit.
+                // A proposed commit is refused only while its place in the order (its slot) is undecided. Otherwise the
+                // writer has to hear which commit has won.
                 let is_open = value.own.first > self.view().slot();
                 let Some(over) = self.check_delta(delta).err().filter(|_| is_open) else { return false };
                 self.report_over_quota(from, over);
@@ -204,6 +211,8 @@ impl<S: Model> Replica<S> {
         let Some(excess) = self.quota_of(from).and_then(|_| self.quota.check::<S>(&self.state, delta).err()) else {
             return false;
         };
+
+        // Remember which dots were refused, so that a mere repetition can be recognised.
         self.note_peer_has(from, received, now);
         self.refuse_repair(from, repair, excess, now);
         true
@@ -243,7 +252,8 @@ impl<S: Model> Replica<S> {
         self.events.push_back(Event::OverQuota { peer, over });
         // Only a repair ends the refusal, so the link must not rest.
         self.links.set_behind(peer, true);
-        // After a refused commit it succeeds at once. If the server had opened a refused repair, it brings the server's part.
+        // After the first refusal, open a repair. It succeeds at once if only a proposed commit was refused. If the
+        // server had opened the refused repair, this one brings the server's part.
         if self.quota.note_refusal(peer, over) {
             self.repair_with(peer, now);
         }
@@ -265,6 +275,7 @@ impl<S: Model> Replica<S> {
             return;
         }
         for peer in self.quota.take_attempts::<S>(&self.state, &|peer| self.delivery.repairs.is_open(peer), now) {
+            // Records from the log would be judged one by one again.
             self.delivery.repairs.avoid_log(peer, now.steady);
             self.repair_with(peer, now);
         }

@@ -8,6 +8,11 @@
 //! A *batch* is one atomic write to the store, and its *ticket* is its sequence number. The *frontier* is the set of
 //! the newest received dots: every other received edit is a cause of one of them. An edit is *stable* once every active
 //! replica has it on disk. A *retired* replica will make no more edits.
+//!
+//! A client may open its first repair *at once*, before the server has introduced itself. Unconfirmed own edits are *in
+//! doubt* if a peer had their dots before it was sent them: it may have other edits under them, so its record is
+//! requested and compared. The *stage* keeps the entries of interrupted transfers. `faulty!` is false outside tests,
+//! where it switches on a deliberate bug.
 
 use std::borrow::Cow;
 
@@ -59,6 +64,7 @@ impl<S: Model> Replica<S> {
             // The repair may have timed out while the peer was silent.
             self.repair_with(link, now);
         } else if peer.owes_first_repair() {
+            // The peer opens it, and this side answers in as few round trips as it can.
             self.delivery.repairs.save_trips(link, None, now.steady);
         } else if self.id() > other {
             self.repair_with(link, now);
@@ -85,10 +91,12 @@ impl<S: Model> Replica<S> {
             if self.defer_repair(peer, now) {
                 return;
             }
+
+            // A member of a group has to hear who counts for stability before it learns what is here.
             self.introduce_members(peer);
         }
 
-        // A repair speaks of closed records alone.
+        // A repair covers only closed records, so the latest own edits are flushed first.
         self.commit(now);
         let mut actions = Vec::new();
         self.with_repairs(Some(peer), now, |repairs, view| repairs.open(peer, view, &mut actions));
@@ -98,6 +106,7 @@ impl<S: Model> Replica<S> {
 
     /// Hands a peer's message to its repair, applies the resulting actions, and reports the progress of a transfer.
     pub(super) fn take_repair(&mut self, from: PeerId, message: Message<S>, frame_bytes: usize, now: Now) {
+        // As when a repair is opened here: name the group's members, and flush own edits before anything is answered.
         #[cfg(feature = "drive")]
         self.introduce_members(from);
         self.links.count_repair_bytes(from, frame_bytes);
@@ -121,15 +130,18 @@ impl<S: Model> Replica<S> {
         self.apply_repair_actions(actions, now);
         self.report_open_repair(from);
 
-        // Such a repair ends as soon as the last batch is durable, which it may be already.
+        // A repair that needs no `Done` ends as soon as the last batch is durable, which it may be already.
         if let Some(repair) = self.repair_needing_no_done(from) {
             self.delivery.rounds.await_disk(self.journal.last_ticket(), from, repair);
             self.repairs_durable(self.journal.durable_ticket(), now);
         }
     }
 
-    /// Returns the repair with a server that is over as soon as its result is stored here, if there is one. This side
-    /// had nothing to send in it, and awaits no record to compare, so the server's `Done` would tell nothing.
+    /// Returns the open repair with a server, if it may end as soon as its result is stored here. That saves the wait
+    /// for the server's `Done`, which has nothing to acknowledge if this side had nothing to send.
+    ///
+    /// This applies only on a link whose first repair was opened at once, and only while no own edits are in doubt
+    /// there.
     fn repair_needing_no_done(&self, server: PeerId) -> Option<RepairId> {
         self.links.get(server).filter(|peer| peer.is_repaired_at_once && !self.rescue.has_doubts(server))?;
         self.delivery.repairs.with_empty_reply(server)
@@ -152,14 +164,18 @@ impl<S: Model> Replica<S> {
         };
         let Some(summary) = summary else { return };
         self.check_identity(&self.view().credible(from, &summary.received), now);
+
+        // Only a summary without a base lists all that the peer has. It may show that this client's server is new and
+        // empty, and so cannot confirm the id that the client had before a restart.
         if summary.base.is_none() {
             self.check_home(from, &summary.received);
         }
 
         let (count, theirs) = summary.retired;
         self.links.note_retirements(from, theirs);
-        // Tables that differ are made equal first: summaries leave out what both know. Whoever has more rows may know how
-        // this table was, and tell what came since; if it does not, the end of the repair is early enough.
+        // Make the tables of retired replicas equal first, as summaries leave out the retirements that both know. A
+        // peer with more rows goes first: it may recognise this table, and send only what came since. If it does not,
+        // the end of the repair is early enough.
         if count <= self.roster.retired_digest().0 {
             self.exchange_retirements(from, now);
         }
@@ -272,7 +288,7 @@ impl<S: Model> Replica<S> {
         self.repair_in_turn(now);
     }
 
-    /// Opens a repair with whoever waits for one, if there is room by now.
+    /// Opens a repair with the next peer in the queue, if there is room by now. Only `repairs_max` repairs run at once.
     fn repair_in_turn(&mut self, now: Now) {
         if !self.delivery.repairs.is_awaited() {
             return;
@@ -311,6 +327,7 @@ impl<S: Model> Replica<S> {
         self.delivery.outbox.announce(&news.received);
         self.journal.note_remote_state(received, frontier);
         if !faulty!(self.config, VotersBesideState) {
+            // The delta may hold a change of the voters.
             self.follow_voters(now);
         }
 
@@ -346,13 +363,14 @@ impl<S: Model> Replica<S> {
             return self.merge_foreign(delta, seen, frontier, now);
         }
 
+        // The delta may name dots of this replica's id that another run has made.
         self.with_rescue(|rescue, cx| rescue.check_unshown(cx, &received));
         self.check_identity(&received, now);
         if received.is_subset(self.journal.received()) && self.state.moves_of(&delta) == Moves::default() {
             return Ok(true);
         }
 
-        // As in a repair: what is open was made before this.
+        // Close the open record first, as its edits were made without this delta.
         self.commit(now);
 
         // Without a plausible frontier, the last dot of each writer stands in for it.
@@ -360,8 +378,8 @@ impl<S: Model> Replica<S> {
         let frontier = if !frontier.is_empty() && frontier.is_subset(&last) { frontier } else { &last };
         self.merge_remote_state(delta, &received, frontier, None, now);
 
-        // At once, even if the disk is busy. A store that makes its rows from the state would otherwise write the batch above
-        // with the removals of this one, and without their replacements.
+        // Make the batch at once, even if the disk is busy. A store that makes its rows from the state would otherwise
+        // write the batch above with the removals of this one, and without their replacements.
         self.commit(now);
         self.process_pending(now);
         Ok(true)
@@ -388,7 +406,8 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Applies the records in the inbox that waited for the dots which have `arrived`.
+    /// Applies the records that were parked in the inbox because their causes were missing, and for which these have
+    /// now `arrived`.
     fn wake_parked(&mut self, arrived: &DotSet, from: Option<PeerId>, news: &mut News, now: Now) {
         for record in self.delivery.inbox.ready(arrived, self.journal.received(), self.config.mode) {
             self.deliver_or_park(record, from, news, now);
@@ -414,6 +433,8 @@ impl<S: Model> Replica<S> {
         #[cfg(feature = "drive")]
         let is_first = self.links.get(peer).is_some_and(|peer| !peer.is_repaired);
         let bytes = self.links.end_repair(&mut self.events, peer, tier.is_some());
+
+        // Remind the peer of its earlier runs, by which it notices if its store is an older copy.
         self.with_rescue(|rescue, cx| rescue.resend_earlier_openings(cx, peer));
 
         let Some(tier) = tier else {
@@ -427,16 +448,20 @@ impl<S: Model> Replica<S> {
         self.calls.review_catch_up(&view!(self), now);
         #[cfg(feature = "drive")]
         self.note_repaired_in_group(is_first, now);
+
+        // If the quota had refused this peer's edits, they have passed now.
         self.end_hold(peer, now);
         self.rescue.watch_mut().repaired(peer);
         self.events.push_back(Event::Repaired { peer, by: tier, bytes });
 
-        // The two replicas are level now. So stability waits for the peer, and all that waited for this repair goes on.
+        // The two replicas have the same edits now, so stability waits for the peer from here on.
         let Some(link) = self.links.get(peer) else { return };
         if let Some(member) = link.member() {
             self.roster.caught_up(member, now.steady);
         }
 
+        // Go on with what waited for this repair: own records that were held back, the check of edits in doubt, and the
+        // confirmation of the id that this replica had before a restart.
         self.push_held_back(peer);
         self.peek_for_watch(peer, now);
         self.ask_for_former(peer, now);
@@ -481,18 +506,18 @@ impl<S: Model> Replica<S> {
         if self.roster.advance(self.journal.durably_received(), &self.config.limits) {
             self.calls.wake_active();
             self.delivery.rounds.note_more_stable();
-            // Not worth a commit of its own: what is on disk of it holds less, which is true as well.
+            // This is not worth a batch of its own: the stored set is smaller, and so is still true.
             self.events.push_back(Event::Stable(self.roster.share_stable()));
         }
 
-        // Who counts is kept: after a restart it must still hold back what it lacks.
+        // Store new active members, so that stability still waits for them after a restart.
         if self.roster.admit() {
             self.journal.save_meta();
             self.calls.wake_active();
         }
 
         for replica in self.roster.settle() {
-            // What showed it is stored, so that it is reported once.
+            // Store the stable dots that have completed the retirement, so that it is reported only once.
             self.journal.save_meta();
             self.events.push_back(Event::Retired(replica));
         }

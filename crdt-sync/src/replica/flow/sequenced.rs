@@ -2,6 +2,10 @@
 //!
 //! A record takes effect only after the edits that it is based on. If only a dead node had those, no commit could ever follow.
 //! So an entry carries the edits that the entry before it did not depend on.
+//!
+//! A *sequencer* is an external log, such as etcd, that orders commits in place of the voters. A *slot* is a position
+//! in that order, and an *entry* holds the record that has won it. The edits that a record is based on are its
+//! *causes*, and travel as a *parcel*: a byte string with what a peer lacks.
 
 use std::sync::Arc;
 
@@ -77,13 +81,16 @@ impl<S: Model> Replica<S> {
         self.order.unsettled(&self.view())
     }
 
-    /// Ends the proposals that still wait for this slot after the sequencer was asked for it. Its entry was trimmed.
+    /// Ends the proposals that still wait for the slot that begins at the counter `first`. The driver calls this after
+    /// it has read that slot again. If proposals are left then, the sequencer has trimmed the entry, and nobody can say
+    /// who won.
     pub(crate) fn give_up_slot(&mut self, first: u64, now: Now) {
         self.order.forget_slot(first);
         self.process_pending(now);
     }
 
-    /// Takes in an entry of the sequencer. If its causes are missing, the record waits for them like a pushed one.
+    /// Validates an entry of the sequencer, imports the causes that it carries, and applies its record. If causes are
+    /// still missing, the record waits for them like a pushed one.
     pub(crate) fn take_entry(&mut self, entry: &Entry<S>, now: Now) -> Result<(), SequencerError> {
         let record = &entry.record;
         if record.own.replica != self.voting.group() || !matches!(record.payload, Payload::Edit(_)) {
@@ -91,7 +98,8 @@ impl<S: Model> Replica<S> {
         }
 
         self.view().check_record(record).map_err(SequencerError::damaged)?;
-        // Causes that seem to be here may be lost edits with the dots of unshown ones.
+        // Import the causes also if they seem to be here, but have the dots of own edits that were never sent. If this
+        // store is an older copy, those dots name other edits.
         if !entry.causes.is_empty()
             && (!record.after.is_subset(self.journal.received()) || self.rescue.names_unshown(&self.view(), record))
         {

@@ -99,6 +99,8 @@ impl<S: Model> Replica<S> {
         if !self.is_at_rest() {
             return None;
         }
+
+        // The hashes come from the sketch, a digest of the live entries that is built on first use.
         self.journal.wake_sketch(&self.state);
         let sketch = self.journal.sketch();
         Some(Version {
@@ -132,8 +134,11 @@ impl<S: Model> Replica<S> {
             && self.rescue.reissuable(&self.state).is_empty()
     }
 
-    /// Returns whether a link can do without repairs from this side, as a sleeping replica opens none. Clients open
-    /// their own. Another server may sleep, too, so it must have all edits and know all retired replicas.
+    /// Returns whether a link can do without repairs from this side, as a sleeping replica opens none.
+    ///
+    /// It must be a stream. Unless the peer only reads, its last repair must have succeeded, with no pushes dropped or
+    /// refused since. Clients open their own repairs. Another server may sleep, too, so it must have all edits and know
+    /// all retired replicas.
     fn needs_no_repair(&self, link: PeerId, peer: &Peer) -> bool {
         let has_retirements = peer.retirements_heard == Some(self.roster.retired_digest().1)
             || peer.retirements_sent == self.roster.newest_change();
@@ -203,6 +208,7 @@ impl<S: Model> Replica<S> {
             stats,
         };
 
+        // Peers may not have heard yet what the other replicas have. That is sent during the sleep.
         sleeping.plan_known();
         sleeping
     }
@@ -225,7 +231,8 @@ impl<S: Model> Sleeping<S> {
         self.needs_data
     }
 
-    /// Reads the data from what the store holds.
+    /// Decodes the data that the driver has loaded from the store, and validates it against the version. Pass the
+    /// result to [`wake`](Self::wake).
     ///
     /// # Errors
     /// If that is damaged, or is not what the replica had when it fell asleep.

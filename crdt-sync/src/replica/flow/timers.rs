@@ -6,6 +6,10 @@
 //! A *repair* is an anti-entropy session in which two replicas find and exchange what differs. A *near* link pushes or
 //! announces all edits. Only a large group of servers has other links. An edit is *stable* once every active replica
 //! has it on disk.
+//!
+//! A *call* is a read or another request that waits, perhaps for the dots in a client's session token. The *inbox*
+//! holds records whose causes are missing. A *dormant* replica was silent for so long that stability no longer waits
+//! for it.
 
 use crdt_core::{DotSet, ReplicaId};
 
@@ -129,12 +133,14 @@ impl<S: Model> Replica<S> {
         let is_due =
             |peer: &Peer| may_repair && !rest.spares(&self.view(), peer) && self.view().is_worth_a_repair(peer);
         let mut candidates = self.view().partners(|id, peer| {
+            // A peer that has promised to open the first repair is left to do so.
             let is_busy = self.delivery.repairs.is_open(id) || peer.owes_first_repair() && !peer.is_repaired_at_once;
             // Only a repair makes a dormant replica count again.
             let is_dormant = || peer.member().and_then(|id| self.roster.standing(id)) == Some(Standing::Dormant);
             (checks_all && (peer.is_near() || is_dormant()) || !peer.is_in_step()) && !is_busy && is_due(peer)
         });
 
+        // While this replica loads from its group, the peer with the higher id opens the first repair.
         #[cfg(feature = "drive")]
         candidates.retain(|link| !self.awaits_first_repair(*link));
         // Peers for which pushes were dropped come first.
@@ -150,7 +156,9 @@ impl<S: Model> Replica<S> {
         }
     }
 
-    /// Returns the dots that are known to exist and are missing here.
+    /// Returns the dots that are known to exist and are missing here: causes of records in the inbox, dots that peers
+    /// have announced, and dots that calls wait for. Those of a writer that is over its quota are left out, as they
+    /// would be refused.
     fn missing_dots(&mut self) -> DotSet {
         let mut exist = self.delivery.inbox.causes();
         exist.union_with(&self.delivery.gaps.claimed(&view!(self), &|link| !self.quota.holds(link)));
@@ -204,6 +212,7 @@ impl<S: Model> Replica<S> {
         }
 
         if needs_repair {
+            // Tests can switch on this deliberate bug.
             if faulty!(self.config, HoleVoid) {
                 self.journal.note_all_received(&wanted);
             }
@@ -234,20 +243,23 @@ impl<S: Model> Replica<S> {
         }
 
         let chosen = partners[self.draw.below(partners.len())];
-        // Announcements and repairs tell the peer that, too, and name only the writers that are new.
+        // The own dots are left out if they have many writers. Announcements and repairs tell them, too, and name only
+        // the writers that are new.
         let own = Some(self.journal.durably_received())
             .filter(|dots| dots.replica_count() <= MANY_WRITERS)
             .cloned()
             .map(Known::of);
 
         let rows: Vec<_> = self.roster.active().chain(own.iter().map(|own| (self.id(), own))).collect();
+
+        // Within a large group, the spanning tree already tells what its members have.
         #[cfg(feature = "drive")]
         let rows: Vec<_> =
             rows.into_iter().filter(|(id, _)| !(self.group.has_link(chosen) && self.group.aggregates(*id))).collect();
         let start = self.draw.below(rows.len());
         let bytes_max = self.view().frame_bytes_max(chosen) / 2;
 
-        // As much as fits a frame; from another place on each time, so that each row has its turn.
+        // Send as many rows as fit a frame. They begin at a random one, so that each has its turn.
         let rows = (start..start + rows.len()).map(|at| rows[at % rows.len()]).collect::<Vec<_>>();
         let rows = self.links.take_unsent(chosen, &rows, &self.roster, bytes_max);
         if !rows.is_empty() {

@@ -1,4 +1,5 @@
-//! Collects the paths that edits and merges write to, while somebody follows one.
+//! Collects the paths that edits and merges write to, while the application *follows* a path: it wants to be told when
+//! the data there changes. The driver takes the paths, and wakes those followers.
 
 use crdt_core::Path;
 

@@ -5,7 +5,9 @@
 //! replicas have), and a `Hello` that opens a repair between equal states. Any other input is *deferred*, and makes the
 //! driver wake the replica.
 //!
-//! An edit is *stable* once every active replica has it on disk.
+//! An edit is *stable* once every active replica has it on disk. The *roster* lists the other replicas, its *members*,
+//! and what they have. A *retired* one makes no more edits, and its retirement is *complete* once all its edits are
+//! stable.
 
 use crdt_core::{DotSet, ReplicaId};
 
@@ -118,16 +120,20 @@ impl<S: Model> Sleeping<S> {
 
     /// Notes that a peer has these dots on disk, and advances stability. All of them must be here.
     fn note_peer_has(&mut self, from: PeerId, dots: &DotSet, now: Now) {
+        // Other peers should hear of this progress.
         if self.links.get(from).is_some_and(|peer| !dots.is_subset(&peer.acked)) {
             self.plan_known();
         }
+
+        // If own edits have got new dots, this may show how many of their old ones another run has used.
         self.rescue.note_taken(dots);
         self.links.note_has(&self.config, self.journal.received(), from, dots);
         self.note_alive(from, dots, now);
         self.advance_stable();
     }
 
-    /// Notes what a peer says that other replicas have. Readers are not believed, nor writers about reserved ids.
+    /// Notes what a peer says that other replicas have. Readers are not believed, and clients that may write are not
+    /// believed about reserved ids, such as those of voters.
     fn take_known(&mut self, from: PeerId, rows: &[(ReplicaId, DotSet)], now: Now) {
         let rank = view!(self).rank(from);
         for (replica, has) in rows {
@@ -146,6 +152,7 @@ impl<S: Model> Sleeping<S> {
         let summary = hello.summary.as_deref();
         (hello.received_hash, hello.state_hash) == (self.state.received_hash, self.state.state_hash)
             && hello.content_hash.is_none_or(|theirs| theirs == self.state.content_hash)
+            // A peer that asks for a repair by whole states is not answered from the hashes.
             && summary.is_none_or(|theirs| theirs.plan != Plan::Whole && theirs.retired == self.roster.retired_digest())
     }
 
@@ -207,6 +214,7 @@ impl<S: Model> Sleeping<S> {
 
     /// Sends one `Known` message, to the first queued peer for which there is news.
     fn send_known_rows(&mut self) {
+        // The own dots are included, unless they have too many writers to be sent this often.
         let own = Some(self.journal.durably_received()).filter(|dots| dots.replica_count() <= MANY_WRITERS);
         let me = self.id();
         let own = own.cloned().map(Known::of);
@@ -252,6 +260,7 @@ impl<S: Model> Sleeping<S> {
         self.advance_stable();
     }
 
+    /// Queues a message for a peer, unless its link is closed.
     fn send(&mut self, to: PeerId, message: Message<S>) {
         if self.links.get(to).is_some_and(Peer::is_open) {
             self.links.enqueue(&self.config, &self.journal, self.identity.id(), to, message);
@@ -279,6 +288,7 @@ impl<S: Model> Sleeping<S> {
         self.send(peer, Message::Gossip(bytes));
     }
 
+    /// Changes the limits on the encoded size and on the memory of the data, without waking the replica.
     pub(crate) fn set_quota(&mut self, bytes_max: u64, memory_max: u64) {
         self.quota.set(bytes_max);
         self.quota.set_memory(memory_max);
@@ -288,6 +298,7 @@ impl<S: Model> Sleeping<S> {
         self.links.set_backlog(peer, bytes);
     }
 
+    /// Returns how many records this link has brought that were new here.
     pub(crate) fn records_from(&self, peer: PeerId) -> u64 {
         self.links.get(peer).map_or(0, |peer| peer.records_fresh)
     }
