@@ -41,6 +41,10 @@
 //! text.rs        whole texts, and UTF-16
 //! ```
 
+// An assignment first *plans*: a `Planner` compares the data with a `View` of what is stored, and collects the edits in
+// a `Patch`. Only then is the patch applied, so refused data changes nothing. A *loss* is an edit since the base that
+// the patch takes away. *Red* data may be edited only in a *commit*, an edit that all replicas apply in one order.
+
 #[cfg(feature = "serde")]
 mod base;
 #[cfg(feature = "serde")]
@@ -193,6 +197,8 @@ impl Shape {
     ) -> Result<Vec<Conflict>, PlainError> {
         let mut planner = self.run_planner(edit, plan)?;
         let losses = core::mem::take(&mut planner.losses);
+        // With `Witnessed`, a write to JSON also drops the hidden remains of containers whose removal this replica has
+        // seen.
         Ok(planner.finish().apply_reporting(losses, edit, self, stamp, Sweep::Witnessed)?)
     }
 

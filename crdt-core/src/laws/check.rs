@@ -135,8 +135,9 @@ pub fn search_reporting<T: Subject>(plan: &Plan) -> Result<Report, Box<Counterex
     Ok(report)
 }
 
-/// Generates the random history of a seed. Two of three histories are narrow, so that edits meet. The others have many
-/// values, and one in 17 of those is long enough to fill a bounded type.
+/// Generates the random history of a seed. Two of three histories are *narrow*: they draw from four values of each
+/// type, so that edits often meet at one key. The others draw from one of the `WIDE_BOUNDS` in turn, and one in 17 of
+/// those is long enough to fill a type that holds a bounded number of values.
 fn history_of<Op: Operation>(seed: u64, steps: usize) -> History<Op> {
     let g = &mut Gen::from_size_and_seed(steps, seed);
     if seed % 3 != 2 {

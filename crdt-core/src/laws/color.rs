@@ -111,7 +111,9 @@ impl<S: DotStore> Audit<S> {
         Colors(colors)
     }
 
-    /// The smallest history that breaks what must hold, given the colours found so far, with the operation to blame.
+    /// Searches breadth first for the shortest history that breaks the invariant, given the colours found so far.
+    /// Returns the index of the operation to blame, its new colour, and the history as text. Returns `None` if no
+    /// history breaks it.
     fn first_break(&self, colors: &[Found]) -> Option<(usize, Color, String)> {
         let replica = |number| Replica { state: Causal::new(), writer: 0, knows: EventSet::new(), number };
         let start = World { replicas: (0..REPLICAS).map(replica).collect(), edits: Vec::new(), story: Vec::new() };
@@ -120,6 +122,8 @@ impl<S: DotStore> Audit<S> {
         while let Some(world) = worlds.pop_front() {
             for (at, step) in self.steps(&world, colors) {
                 let mut next = world.clone();
+                // Decide whom to blame if this step breaks the invariant. No order can help a local edit. If an
+                // arriving edit breaks it, a blue operation that took part turns red.
                 let blame = match step {
                     Step::Edit(operation) => {
                         if !next.edit(at, operation, &self.operations[operation]) {
@@ -147,6 +151,9 @@ impl<S: DotStore> Audit<S> {
         None
     }
 
+    /// Lists the steps that can happen next, each with the index of its replica. A replica may run a blue operation at
+    /// any time, a red one only if it knows all red edits, and a broken one never. It may hear of an edit once it knows
+    /// all that this had known.
     fn steps(&self, world: &World<S>, colors: &[Found]) -> Vec<(usize, Step)> {
         let mut steps = Vec::new();
         for (at, replica) in world.replicas.iter().enumerate() {

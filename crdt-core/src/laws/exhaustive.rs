@@ -3,6 +3,9 @@
 //! Random histories are long but leave gaps. This search leaves no gap among the short ones. If two orders of steps
 //! lead to the same edits, each knowing the same others, only one of them is followed.
 
+// A *world* is the replicas with their states, and with the edits, or *events*, that each knows. A *letter* is one
+// operation of the type's alphabet. The *trail* of a history is all states that its replicas have been in.
+
 use super::erased::{Opaque, State};
 use super::execution::EventSet;
 use super::lattice::{check_pair, check_triple};
@@ -87,7 +90,8 @@ impl Met {
         Ok(new)
     }
 
-    /// Adds the state that a replica is in to a trail, and asks for the laws of two and three on all that is new there.
+    /// Adds the state of replica `at` to the trail of a point. Before that, it checks the lattice laws on each pair and
+    /// triple that this state forms with those on the trail, unless they were checked already.
     fn arrive(&mut self, at: usize, point: &mut Point) -> Result<(), Broken> {
         let (newest, state) = self.number(&point.world.replicas[at].state)?;
         for (older, other) in &point.trail {
@@ -123,6 +127,8 @@ pub fn explore<T: Subject>(replicas: usize, depth: usize) -> Result<Covered, Bro
     explore_from(State::bottom::<T>(), &letters, replicas, depth)
 }
 
+/// Does the work of `explore` without its type parameter. It searches breadth first from the empty state `bottom`. In
+/// each round, every point of the frontier is continued by every possible step.
 fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize) -> Result<Covered, Broken> {
     assert!((1..=REPLICAS_MAX).contains(&replicas), "one to four replicas, not {replicas}");
     assert!(depth <= EVENTS_PER_REPLICA as usize, "at most sixteen steps, not {depth}");
@@ -134,6 +140,8 @@ fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize
     let mut frontier = std::vec![first];
     for step in 1..=depth {
         let mut next = Vec::new();
+        // Check the state that a step has led to, and continue from there unless another order of steps got there
+        // first.
         let mut follow = |mut after: Point, at: usize| -> Result<(), Broken> {
             met.arrive(at, &mut after)?;
             if known.insert(name(&after.world, &after.edits)) && step < depth {
@@ -143,6 +151,7 @@ fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize
         };
 
         for point in &frontier {
+            // Make each edit at each replica. A refused edit adds no event, and is not followed.
             for (letter, op) in letters.iter().enumerate() {
                 for at in 0..replicas {
                     let mut after = point.branch();
@@ -153,6 +162,7 @@ fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize
                     }
                 }
             }
+            // Deliver each delta that a replica lacks, and merge each state that knows something new.
             for to in 0..replicas {
                 let all = &point.world.replicas;
                 let missing = |event: &usize| !all[to].known.contains(*event);
@@ -179,9 +189,11 @@ fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize
     })
 }
 
-/// A configuration by what was asked where and what was known, whatever the order of steps that led there.
+/// Returns a key that identifies a configuration, whatever order of steps has led there: the events that each replica
+/// knows, and the letter of each event with the events that it had seen. `edits` has the letter of each event.
 fn name(world: &World, edits: &[u8]) -> Vec<u64> {
-    // Events are named by writer and place among that writer's edits.
+    // Event numbers depend on the order of steps. So each event gets a bit instead, by its writer and its position
+    // among the edits of that writer.
     let mut places = [0u32; REPLICAS_MAX];
     let mut bits = Vec::new();
     for event in 0..world.execution.len() {

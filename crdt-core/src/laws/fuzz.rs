@@ -49,8 +49,8 @@ pub fn fuzz_subject<T: Subject>(bytes: &[u8]) {
     }
 }
 
-/// Decodes a history from the input of a fuzzer. Bit 0 of `head` chooses 3 or 4 replicas, and bit 1 whether causes
-/// arrive first. Each chunk of `steps` seeds the generator of one step.
+/// Decodes a history from the input of a fuzzer. Bit 0 of `head` chooses 3 or 4 replicas, and bit 1 whether deltas
+/// arrive only in causal order. Each chunk of `steps` seeds the generator of one step.
 fn history_of<Op: Operation>(head: u8, steps: &[u8]) -> History<Op> {
     let (seeds, _rest) = steps.as_chunks::<STEP_BYTES>();
     let step = |seed| Step::arbitrary(&mut Gen::from_size_and_seed(GEN_SIZE, u32::from_le_bytes(seed).into()));

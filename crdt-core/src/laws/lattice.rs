@@ -1,8 +1,14 @@
-//! The laws of one, two and three states.
+//! Checks the laws that make merging a join, on one, two and three states.
+//!
+//! `a ⊔ b` is the merge of two states, and `a` is *below* `b` if merging it into `b` changes nothing. `since` and
+//! `difference` compute the delta that another state lacks, from its seen dots and from its exact summary. `law.rs`
+//! states each `Law`.
 
 use super::erased::State;
 use super::law::{Broken, Law};
 
+/// Checks that merging two states is commutative, gives an upper bound of both, and returns true exactly if it changed
+/// something. Also checks that the deltas between them lead to the same join, and the type's own laws of two states.
 pub(super) fn check_pair(a: &State, b: &State) -> Result<(), Broken> {
     let mut ab = a.clone();
     let grew = ab.merge(b);
@@ -31,6 +37,8 @@ pub(super) fn check_pair(a: &State, b: &State) -> Result<(), Broken> {
     a.check_pair(b)
 }
 
+/// Checks that merging is associative and gives the least upper bound, and that a delta from `since` stays valid while
+/// its receiver merges other states.
 pub(super) fn check_triple(a: &State, b: &State, c: &State) -> Result<(), Broken> {
     let ab = a.join(b);
     let left = ab.join(c);

@@ -134,7 +134,9 @@ impl<T: Few, U: Few> Few for (T, U) {
     }
 }
 
-/// All rows of these signs, the short ones first. So many begin alike.
+/// Returns the sequence of `signs` that has this number, for `Few::numbered`. It counts in bijective numeration: 0 is
+/// the empty sequence, then come all of one sign, all of two, and so on. So different numbers give different sequences,
+/// and many of them share a prefix.
 fn digits<T: Copy>(mut number: u64, signs: &[T]) -> impl Iterator<Item = T> {
     std::iter::from_fn(move || {
         let rest = number.checked_sub(1)?;

@@ -376,7 +376,8 @@ fn parts<S: DotStore>(delta: &Delta<S>) -> Vec<Delta<S>> {
     own.chain(retired).collect()
 }
 
-/// L7: a state is the join of its parts, and without any of them it is less.
+/// Checks the law L7: a state is the join of its *parts*, the deltas of one dot each. No part can be split further, and
+/// the join without any one of them is a smaller state.
 fn check_decomposition<S: Enrolled>(state: &Causal<S>) -> Result<(), Broken> {
     let parts = parts(&state.to_delta());
     let join_without = |left_out: usize| {
@@ -387,6 +388,7 @@ fn check_decomposition<S: Enrolled>(state: &Causal<S>) -> Result<(), Broken> {
         joined
     };
 
+    // No part has the index `usize::MAX`, so this joins them all.
     same(Law::L7, "a state and the join of its parts", &join_without(usize::MAX), state)?;
     for part in &parts {
         Law::L7.equal("a part, taken apart again", &self::parts(part), &[part.clone()].to_vec())?;

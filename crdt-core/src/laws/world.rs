@@ -5,6 +5,11 @@
 //! and whatever is missing (L9). And if the causes of all of these edits are in the set, the value is what the
 //! specification says (L11).
 
+// An *event* is one edit, and its *causes* are the events that its writer knew. A set of events is *closed* if it has
+// the causes of each, and *grounded* if each of its edits was also made from a closed set. A specification applies only
+// to a grounded set. `bottom` is the empty state, and the `tally` counts the situations that a run has met, to show
+// that it tested them. `law.rs` states the numbered laws.
+
 use super::erased::{Author, Opaque, State};
 use super::execution::{EventId, EventSet, Execution};
 use super::history::{History, Step};
@@ -102,6 +107,9 @@ impl World {
         }
     }
 
+    /// Performs one step of a history, and checks the laws that apply to it. Its numbers are taken modulo how many
+    /// replicas, deltas or copies there are. With `causes_first`, a delta that would arrive before its causes is not
+    /// delivered.
     fn take(&mut self, step: &Step<Opaque>, causes_first: bool) -> Result<(), Broken> {
         let replica = |number: &u8| usize::from(*number) % self.replicas.len();
         match step {
@@ -116,6 +124,7 @@ impl World {
             }
             Step::Resend { to } => {
                 let to = replica(to);
+                // Deliver the oldest missing delta, and prefer one that fills a gap.
                 let known = &self.replicas[to].known;
                 let missing = || self.sent.iter().copied().filter(|&event| !known.contains(event));
                 let is_cause =
@@ -163,6 +172,7 @@ impl World {
                 let lost = replica(lost);
                 let Some(copy) = nth_back(self.copies.len(), *back) else { return Ok(()) };
                 let (state, known) = self.copies[copy].clone();
+                // A replica that is restored from an old copy must write under a new id, or it would reuse dots.
                 self.replicas[lost] = Replica::new(self.writers, state, known);
                 self.writers += 1;
                 self.check(lost)
@@ -236,8 +246,10 @@ impl World {
         self.deliver_group(to, &group, causes_first)
     }
 
+    /// Joins the deltas of some events into one, merges that into replica `to`, and checks the laws. With
+    /// `causes_first`, it delivers nothing if the replica would then lack a cause of something that it knows.
     pub(super) fn deliver_group(&mut self, to: usize, group: &EventSet, causes_first: bool) -> Result<(), Broken> {
-        // Newest first, as the order must not matter.
+        // The newest delta goes first, to test that the order does not matter.
         let mut members: Vec<&Opaque> = group.iter().map(|event| &self.deltas[event]).collect();
         let newest = members.pop();
         let Some(delta) = self.bottom.group(&mut newest.into_iter().chain(members)) else { return Ok(()) };
@@ -328,7 +340,9 @@ impl World {
         self.check_after(at, true)
     }
 
-    /// The same after a step; of a state that did not change only what depends on what is known.
+    /// Checks a replica after a step. Its state and bytes must equal the join of the deltas that it knows, and its
+    /// value must be the specified one if those are grounded. The laws of a single state are checked only if the step
+    /// has `changed` it.
     fn check_after(&mut self, at: usize, changed: bool) -> Result<(), Broken> {
         let known = self.replicas[at].known.clone();
         let (expected, expected_bytes) = self.join_of(&known).clone();
@@ -364,7 +378,8 @@ impl World {
         self.check_quiescence()
     }
 
-    /// The laws of two and three states, on states met in this history: on all of them if they are few.
+    /// Checks the laws of two and three states on the states that this history has met: on all combinations if there
+    /// are up to three, and else on four samples.
     fn check_samples(&mut self) -> Result<(), Broken> {
         // In order of the events known, as the table has no order of its own.
         let mut sets: Vec<&EventSet> = self.joins.keys().collect();
@@ -387,10 +402,12 @@ impl World {
                     [round * 7 + size, round * 11 + size / 2, round * 13 + size / 3].map(|index| pool[index % size]);
                 check_pair(a, b)?;
                 check_triple(a, b, c)?;
+                // The law of the least upper bound needs a third state above the other two.
                 check_triple(a, b, &a.join(b).join(c))?;
             }
         }
 
+        // These checks are slow, so only two states get them.
         for state in pool.iter().rev().take(2) {
             state.check_parts()?;
         }
@@ -414,7 +431,8 @@ impl World {
         Law::L15.equal("all deltas in two groups and one by one", &grouped, &expected)
     }
 
-    /// L12: after everybody has heard from everybody, nobody differs.
+    /// Checks convergence (L12): merges all states into the last replica, and that one back into all. Then all must
+    /// have equal bytes.
     fn check_quiescence(&mut self) -> Result<(), Broken> {
         let last = self.replicas.len() - 1;
         for from in 0..=last {

@@ -1,5 +1,9 @@
 //! Finds the edits that users have made in the result of a migration, and the entries that must go with a removed one.
 //!
+//! A *result* is the data that one run of a migration has written, under a writer id of its own. Of rival results one
+//! stays, and the *losers* are removed. A *draft* is a result in a saved version that is being restored. A *remover* is
+//! the dot that the removal of a writer takes. The *payload* is the lower half of a writer's id.
+//!
 //! An entry *rests on* a writer if it names an item, a node or a character that this writer has made. Its [`Bond`] says
 //! whether it only refers to that, or keeps it in view.
 //!
@@ -43,6 +47,8 @@ pub(super) fn tag(writer: ReplicaId) -> u64 {
 }
 
 /// Returns the marker of a restore that copies from `source` into a state with these seen dots and this live result.
+///
+/// The lowest bits are a hash of `seen`, so that restores into different states have different markers.
 pub(super) fn restore_marker(migration: Migration, live: Option<ReplicaId>, source: ReplicaId, seen: &DotSet) -> Dot {
     let tags = live.map_or(NO_RESULT, tag) << LIVE_TAG_SHIFT | tag(source) << SOURCE_TAG_SHIFT;
     Dot::known(migration.id(Part::Restore, tags | seen.digest() >> (64 - SOURCE_TAG_SHIFT)), 1)

@@ -1,5 +1,8 @@
 //! Tells the old fields of a migration from the new ones, and finds the fields that a saved version lacks.
 //!
+//! A migration fills new fields from old ones. A *result* is the data that one run has written, and its *record* lists
+//! the fields that it has filled.
+//!
 //! A *field* is identified by its names in the structs around it, and by its kind. So the register `title` and the text
 //! `title` are two fields, and a migration can fill one from the other. A field ends at the first store that is no
 //! struct: an entry at `board.cards[3].text` lies in the field `board.cards`.
@@ -35,6 +38,7 @@ pub(super) fn field_of<S: DotStore>(entry: &S::Entry) -> Field {
     let mut key = Vec::new();
     S::default().observe(entry, &mut path);
     S::kinds_of(entry, &mut kinds);
+    // Keep one step for each of the structs that the entry lies in, from the root down to the first other store.
     path.truncate(kinds.iter().take_while(|kind| **kind == Kind::Record).count());
 
     // No UTF-8 has the byte 0xff, so it separates the names.
@@ -88,7 +92,8 @@ fn filled_fields<S: DotStore>(held: &Indexed<S>, is_selected: &dyn Fn(Migration)
     fields
 }
 
-/// Removes the fields from `shape` that `other` has, too. If that would leave none, it returns `shape` unchanged.
+/// Narrows the old fields in `shape` to those that the application has dropped, which are those that its present schema
+/// `other` lacks. If it has dropped none, `shape` is returned unchanged.
 pub(super) fn without_fields_of(mut shape: Shape, other: &Shape) -> Shape {
     let is_dropped = |field: &(String, Shape)| !other.fields.iter().any(|it| is_same_field(it, field));
     if shape.fields.iter().any(is_dropped) {
@@ -155,7 +160,8 @@ pub(super) fn leads_into(shape: &Shape, path: &[Step]) -> bool {
     shape.fields.iter().any(|(field_name, field)| field_name == name.as_str() && leads_into(field, rest))
 }
 
-/// Counts the fields of a shape. A nested struct counts as the fields in it.
+/// Counts the fields of a shape. A nested struct counts as the fields in it, so the number can be compared with that of
+/// `fields_of`.
 pub(super) fn count_fields(shape: &Shape) -> usize {
     if shape.kind() == Some(Kind::Record) { shape.fields.iter().map(|(_, field)| count_fields(field)).sum() } else { 1 }
 }

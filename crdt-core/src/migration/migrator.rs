@@ -5,6 +5,10 @@
 //! that would keep items of a loser in view. The [parent module](super) explains these terms and the ids of the
 //! writers.
 //!
+//! The *history* of a result is the dots that it had seen, with those of them that were live in the old fields. An old
+//! edit outside it is *missed*, until the application *dismisses* it. `handled` is the history with the dismissed
+//! edits. A *reader* is a replica that may only read at its server.
+//!
 //! A migrator never changes a state. It returns another state to merge, whose seen dots without entries are removals.
 //! A run has three steps, which bindings call one by one:
 //!
@@ -469,7 +473,8 @@ impl Migrator {
         (!seen.is_empty()).then_some(MissedDots { result, edits: Summary { seen, live } })
     }
 
-    /// Finds the leftovers that this replica may remove. [`LeftoverSearch`] explains the arguments.
+    /// Finds the leftovers that this replica may remove. It ignores the entries of `skipped`. `losers` are the results
+    /// that are about to be removed, and `has_result` says whether one is live after that.
     fn leftovers<S: DotStore>(
         &self,
         state: &Causal<S>,

@@ -1,5 +1,8 @@
 //! Reads and writes the records that say which edits of the old fields the result of a migration has seen.
 //!
+//! A *result* is the data that one run of a migration has written, under a writer id of its own. The *payload* is the
+//! lower half of such an id.
+//!
 //! Each record is one element of the `GSet` in [`Migration::FIELD`], under a writer of its own. That writer's id
 //! repeats the count of the edits seen, so that a replica can rank results even if it has nothing but its seen dots.
 //!
@@ -60,6 +63,8 @@ impl Record {
     /// Returns a state that holds this record. If the data type is no struct, or the record is too large, it has only the dot.
     pub(super) fn to_state<S: DotStore>(&self, migration: Migration, part: Part) -> Causal<S> {
         let bytes = self.encode();
+        // Equal records get equal ids, so they merge into one. The id of a record also has the number of edits seen,
+        // and the end of the id of its result; `edits_seen` reads both.
         let user_edits = self.history.seen.difference(&Migration::dots_among(&self.history.seen)).len();
         let result_tag = u64::from(payload_of(self.result) as u16);
         let hash = xxh3_64(&bytes);
@@ -87,7 +92,8 @@ impl Record {
         is_about_result.then_some(payload_of(writer) >> HASH_BITS)
     }
 
-    /// Counts the states in which a migration has run. Replicas that had seen equally many edits count once.
+    /// Counts the states in which a migration has run. Replicas that had seen equally many edits count once. The
+    /// migrator computes a result again less readily as this number grows.
     pub(super) fn count_states(migration: Migration, seen: &DotSet) -> usize {
         let mut edits_seen: Vec<_> =
             migration.writers(Part::Record, seen).iter().map(|it| payload_of(*it) >> HASH_BITS).collect();
@@ -101,6 +107,7 @@ impl Record {
         self.fields.iter().zip(&self.sizes).find(|(key, _)| **key == field).map_or(0, |(_, size)| *size)
     }
 
+    /// Encodes the record in the format at the top of this file.
     fn encode(&self) -> Vec<u8> {
         let no_ids = Ids::default();
         let mut to = Encoder::new(&no_ids);
@@ -113,6 +120,7 @@ impl Record {
         to.into_bytes()
     }
 
+    /// Decodes a record. Returns `None` if it is damaged, or has another format.
     fn decode(bytes: &[u8]) -> Option<Self> {
         let no_ids = Ids::default();
         let mut from = Decoder::new(bytes.strip_prefix(&[FORMAT])?, &no_ids);

@@ -7,6 +7,10 @@
 //!
 //! For example, a user deletes "b" from the list `[a, b]` of one result. A merge replaces that result by `[a, b, c]`,
 //! so "b" is back. The conflict has `[a]` as written and `[a, b, c]` as shown, and writing it again gives `[a]`.
+//!
+//! The *watch* finds the conflicts of each merge. Its *shape* is the schema that it reports on. An edit *rests on* a
+//! result if it names an item or a character that this has made, and its `Bond` says whether it only refers to that, or
+//! keeps it in view. The *record* of a result has the number of dots that it wrote into each field.
 
 use alloc::vec::Vec;
 

@@ -1,7 +1,8 @@
 //! Decides which result of a migration stays, and whether a new one is needed.
 //!
 //! A *result* is the data that one run of a migration has written. Its *history* is the old data that it was computed
-//! from, as its *records* describe it. A result is *outdated* if another one has seen all of its history, and more.
+//! from, as its *records* describe it: all dots that it had seen, and those that were live in the old fields. A result
+//! is *outdated* if another one has seen all of its history, and more. The result that stays is the *winner*.
 //!
 //! Keeping a result hides the edits that users have made in the others, and the old edits that only those have seen.
 //! The one that hides the fewest stays. At a tie the one with more edits of users stays, as the old fields keep what it
@@ -127,6 +128,7 @@ impl Results {
         Self { candidates: writers.into_iter().map(candidate).collect(), removed, dismissed }
     }
 
+    /// Returns the result of this writer, even if it is removed or empty.
     pub(super) fn get(&self, writer: ReplicaId) -> Option<&Candidate> {
         self.candidates.iter().find(|result| result.writer == writer)
     }

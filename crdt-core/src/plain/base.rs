@@ -2,6 +2,9 @@
 //!
 //! An assignment writes only the differences between its *base* and its data. With the reduced snapshot as the base,
 //! fields that the type does not know are in neither, so a value of the type leaves them alone.
+//!
+//! A *row* is the user's struct for one item of a list. It may have a field `$itemId`, which receives the id of its
+//! item.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;

@@ -10,7 +10,7 @@ use super::{Patch, Snapshot, spell_id};
 use crate::data::custom::{ITEM_ID, OFFERED_ID};
 use crate::{Dot, Value};
 
-/// Returns the placeholder id of a row that is not a stored item yet.
+/// Returns the placeholder id of a row that is not a stored item yet. Its replica, `Patch::NEW`, is reserved for that.
 pub(super) fn new_row() -> Dot {
     Dot::known(Patch::NEW, 1)
 }

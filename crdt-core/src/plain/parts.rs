@@ -1,6 +1,9 @@
 //! Counts the letters, marks and attributes of a rich text, to tell whether an edit has added or removed some.
 //!
-//! Pages do this in `fields/rich/parts.ts`, as they write their rich texts themselves.
+//! The save of a form uses this to detect lost edits. Its *base* is the data that the form was filled from. A rich text
+//! reads as *blocks*, such as paragraphs, whose inline content is letters with marks, embeds and tables.
+//!
+//! Web pages do this in `fields/rich/parts.ts`, as they write their rich texts themselves.
 
 use alloc::collections::BTreeMap;
 
@@ -73,7 +76,8 @@ impl Parts {
     }
 }
 
-/// Whether stored blocks differ from their base by more than deletions.
+/// Returns whether stored blocks differ from their base by more than deletions. Only then would removing the text lose
+/// an edit.
 pub(super) fn has_additions(stored: &Snapshot, base: &Snapshot) -> bool {
     let [stored, base] = [stored, base].map(|data| Parser::STORED.blocks(&data.to_value()).unwrap_or_default());
     let are = Parts::of(&stored);

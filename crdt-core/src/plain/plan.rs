@@ -23,6 +23,9 @@
 //! items of a list. *Red* data may be edited only by a commit. A *whole* map, list or JSON removes a value together
 //! with all concurrent edits in it.
 //!
+//! *Rows* are a compact encoding in which one edit adds many new items or keys. They are *open* while more may join
+//! that edit. The *rows of a serde type* are something else: the elements of the lists in a user's Rust value.
+//!
 //! This file dispatches by type, and plans structs and maps. The rest is in `plan/`:
 //!
 //! ```text
@@ -113,7 +116,8 @@ impl Planner {
         self.patch
     }
 
-    /// Returns the number of edits so far. It closes the open rows first, so any later change raises that number.
+    /// Returns the number of edits so far, so that a caller can tell whether a later step has planned anything. It
+    /// closes the open rows first, or a new row could join them without raising the number.
     fn count_edits(&mut self) -> usize {
         self.close_rows();
         self.patch.writes.len()
@@ -299,6 +303,7 @@ impl Planner {
         let base = with_stored_keys(now, base)?;
         let next = with_stored_keys(now, next)?;
 
+        // Before a removal, note what it takes away: fields that a serde type does not know, and edits since the base.
         for (key, data) in base.entries() {
             if !data.is_absent() && next.under(key).is_none_or(Snapshot::is_absent) {
                 #[cfg(feature = "serde")]

@@ -81,7 +81,8 @@ impl Patch {
 }
 
 impl Loss {
-    /// Reads the place of this loss: the position of a moved item, and otherwise the data there.
+    /// Reads the place of this loss: the position of a moved item, and otherwise the data there. For a rich text, it
+    /// also tells whether it has all *parts*, such as letters and marks, that must survive the save.
     fn read(&self, root: View<'_>) -> Reading {
         if self.kind == ConflictKind::Moved {
             return Reading { data: position(root, &self.path).unwrap_or_default(), has_all_parts: false };
@@ -92,6 +93,7 @@ impl Loss {
 
         #[cfg(not(crdt_small))]
         if let Some(parts) = &self.parts {
+            // A plain shape reads the text as blocks, even if the caller reads it as Markdown.
             let blocks = View::new(&Shape::new(place.shape.of), place.stored).read();
             return Reading { data: place.read(), has_all_parts: parts.is_within(&super::parts::Parts::read(&blocks)) };
         }
@@ -129,6 +131,7 @@ impl Conflict {
         let is_move = self.kind == ConflictKind::Moved;
         let patch = shape
             .plan(root, &|planner, view| planner.write_again(view, &self.path, is_move, [&self.written, &self.shown]));
+        // Any failure to plan is reported as a place that is gone.
         patch.map_err(|_| EditError::NoSuchNode)?.apply(root, &shape, stamp, Sweep::Witnessed)
     }
 }

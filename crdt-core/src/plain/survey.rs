@@ -116,13 +116,14 @@ impl<'a> View<'a> {
             });
         }
 
-        // Containers alone are most likely those of a map. That is worth a notice, but no refusal.
+        // Containers without any tag or scalar beside them are most likely those of a map. That is worth a notice, but
+        // no refusal, so the result both has another kind and fits. It takes 8 samples, or all keys, to say so.
         let is_untagged = shape.of == Type::Json && !all.fits && all.other.is_none() && samples >= map.len().min(8);
         if is_untagged { other.or(Survey::FITS) } else { all }
     }
 
     /// Returns true if the item `id` holds data, but none of the kind that the shape expects. A reader takes it for
-    /// empty.
+    /// empty, so an assignment that leaves it out must not remove it.
     pub(super) fn has_item_of_other_kind(self, id: crate::Dot) -> bool {
         let step = item(id);
         let own = self.slot(&step).zip(self.shape.item().kind());

@@ -8,7 +8,8 @@ use crate::codec::{Decoder, Encoder, Ids, Memo};
 use crate::types::sequence::tests::{Chance, seeds};
 use crate::{Causal, Delta, Document, DotStore, ReplicaId, Writer};
 
-/// Returns a table of replica ids like that of a connection: not ascending, and without one of the writers.
+/// Returns a table of replica ids like that of a connection: not ascending, and without the writer 2, whom the tests
+/// add later.
 fn table() -> Ids {
     let mut ids = Ids::with_seed(7);
     [9, 3, 1].into_iter().for_each(|id| _ = ids.insert(ReplicaId::from_u128(id)));
@@ -72,6 +73,7 @@ fn keystrokes(seed: u64) -> Vec<Delta<Document>> {
     let _ = state.edit(&mut writers[0], |root| (0..2).for_each(|_| _ = root.list("lines").push()));
     for _ in 0..12 {
         let writer = &mut writers[chance.below(2)];
+        // Choose one of the two items, or with `None` the text.
         let line = chance.below(3).checked_sub(1);
         let place = chance.below(100);
         let mut cursor = None;

@@ -1,4 +1,5 @@
-//! Random schemas, and random plain data for them.
+//! Draws random schemas, and random plain data for them, for the tests of the short paths. `Chance` is a seeded
+//! generator. Most functions take the `old` data and change it a little, so that an assignment edits what is there.
 
 use std::format;
 use std::prelude::rust_2024::*;
@@ -50,6 +51,7 @@ impl Schema {
         }
     }
 
+    /// Converts this schema to the shape by which plain data is read and assigned.
     pub(super) fn shape(&self) -> Shape {
         match self {
             Self::Leaf(of) => Shape::new(*of),
@@ -106,6 +108,7 @@ fn field<'v>(value: Option<&'v Value>, name: &str) -> Option<&'v Value> {
     if let Some(Value::Record(fields)) = value { fields.get(name) } else { None }
 }
 
+/// Draws a string, a boolean or an integer.
 fn scalar(chance: &mut Chance) -> Value {
     match chance.below(3) {
         0 => format!("word {}", chance.below(99)).as_str().into(),

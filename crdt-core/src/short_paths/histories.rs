@@ -1,4 +1,7 @@
-//! Three writers assign random data, undo, redo and merge.
+//! Plays random histories in which three writers assign plain data, undo, redo and merge.
+//!
+//! A *short path* is an optimisation for a common case. The tests play a history with it *open* and again with it
+//! *closed*, so that the general code runs, and compare the results.
 #![allow(dead_code, unreachable_pub, reason = "a struct for tests does not use all that the macro makes")]
 
 use std::format;
@@ -23,7 +26,7 @@ crate::fields! {
     pub struct Board { a: List<Card>, b: OrMap<String, Card>, c: WholeMap<String, Card>, d: Tree<Card> }
 }
 
-/// Returns a fixed schema with the same card in a list, a map, a whole map and a tree.
+/// Returns the schema of the struct `Board`, which has the same card in a list, a map, a whole map and a tree.
 pub(super) fn board() -> Schema {
     let leaf = |kind| Schema::Leaf(Type::Of(kind));
     let around = |of, item| Schema::Around(of, Box::new(item));

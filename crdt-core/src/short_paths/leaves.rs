@@ -1,4 +1,5 @@
-//! Two writers load a long text, edit it, undo and merge.
+//! Tests that a long text behaves the same whether it is loaded into large leaves of its rope or into small ones. Two
+//! writers load it, edit it, undo and merge.
 
 use std::prelude::rust_2024::*;
 
@@ -26,6 +27,7 @@ fn synced(state: &Causal<Text>, chance: &mut Chance) -> Causal<Text> {
     }
     let mut copy = Causal::<Text>::new();
     copy.merge(&stage);
+    // The parts have only the live dots. This adds the dots of what was removed.
     copy.merge(state);
     copy.validate().unwrap();
     assert!(copy.encode() == state.encode());

@@ -78,7 +78,9 @@ fn decode_canonical<T: Canonical>(bytes: &[u8], limits: DecodeLimits) -> Result<
     check_spelling(&value.encode(), bytes).map(|()| value)
 }
 
-/// Decodes a state or delta of the store `S`, in the spelling of any release.
+/// Decodes a state or delta whose root is the store `S`. If that fails, it tries the *flagged* encoding, in which one
+/// earlier release wrote many structs with many fields: it converts that, and decodes again. If the bytes are not
+/// flagged, it returns the first error.
 fn decode_with_root<T: Canonical, S: DotStore>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
     decode_canonical(bytes, limits)
         .or_else(|error| decode_canonical(&flagged::to_canonical::<S>(bytes, limits).ok_or(error)?, limits))
@@ -157,8 +159,9 @@ pub(crate) fn read<T>(
     Ok(value)
 }
 
-/// Converts a store to another type of the same kind, by encoding it as a field of a struct and decoding that. `dots`
-/// are its dots. Returns `None` if the other type refuses the bytes.
+/// Converts a store to another type of the same kind, such as a typed store to an untyped one, by encoding it as a
+/// field of a struct and decoding that. `dots` are its dots, which give the table of ids. Returns `None` if the other
+/// type refuses the bytes.
 pub(crate) fn recode<T>(
     dots: &DotSet,
     kind: Kind,
@@ -180,7 +183,8 @@ pub(crate) fn recode<T>(
     read(&bytes, limits, &[Form::State], |_, from| from.kind().and_then(|_| decode(from))).ok()
 }
 
-/// Reads the header of a buffer. Returns its form, its ids, and the offset of its body.
+/// Validates and reads the header of a buffer. Returns its form, which must be among those `wanted`, its ids, and the
+/// offset of its body.
 fn open(bytes: &[u8], limits: &DecodeLimits, wanted: &[Form]) -> Result<(Form, Ids, usize), DecodeError> {
     let mut ids = Ids::with_seed(limits.seed);
     let no_ids = Ids::default();

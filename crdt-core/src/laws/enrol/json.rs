@@ -1,4 +1,8 @@
-//! JSON.
+//! Connects `Json` and `WholeJson` to the law tests: how to make an edit, and how to read the result.
+//!
+//! A *way* is a path as the specification has it, with a number for each step: a key, or an item counted in the order
+//! of ids. A *pointer* is the JSON Pointer to the same place. *Remains* are concurrent writes in a container that was
+//! removed. They are hidden, and a later edit nearby may *sweep* them away.
 
 use super::register::stamp;
 use crate::laws::op::{JsonOp, JsonValue};
@@ -38,6 +42,7 @@ fn observed(json: &impl DotStore) -> BTreeSet<(Path, Observed)> {
     all
 }
 
+/// Reads all values that show, each under its way, for comparison with the specification.
 fn read(json: Reader<'_>) -> BTreeMap<Vec<u8>, JsonValue> {
     let mut shown = BTreeMap::new();
     let mut open = Vec::from([(Vec::new(), String::new())]);
@@ -152,8 +157,11 @@ mod swept {
         JsonOp { way: way.to_vec(), write: Some((0, value)) }
     }
 
-    /// Replica 0 removes the object at `/0/0` while replica 1 writes in it. Then it hears of that, and writes beside it. Meanwhile
-    /// replica 2 creates the object again. Returns whether the late write shows there in the end.
+    /// Replica 0 removes the object at `/0/0` while replica 1 writes in it. Then it hears of that, and writes beside
+    /// it, which may sweep the late write. Meanwhile replica 2 creates the object again. Returns whether the late write
+    /// shows there in the end.
+    ///
+    /// With `is_restarted`, replica 0 reloads its state before it writes, and so forgets that it saw the object go.
     fn shows_remains<S: Enrolled<Spec = spec::SweptJson>>(is_restarted: bool) -> bool {
         let meet = |from, to| Step::Meet { from, to };
         let mut steps = vec![

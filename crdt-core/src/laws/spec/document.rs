@@ -32,12 +32,15 @@ macro_rules! of_kind {
     };
 }
 
+/// Computes what a reader should see under one name, from the events in `view`. Concurrent writers may have put several
+/// kinds there, so each kind is evaluated by its own specification.
 fn under<K: Few>(view: &View<'_, NodesOp<K>>, name: &K) -> Shown {
     let removals = view.filter(|event| matches!(event.op, NodesOp::Remove(it) if it == name));
     let edits = view.project(|op| match op {
         NodesOp::At(it, op) if it == name => Some(op),
         _ => None,
     });
+    // The kinds that can be removed keep only the edits that no removal of the name had seen.
     let left = edits.unseen_by(&removals);
     let mut shown = Shown::new();
     show::<Counting>(&mut shown, "Counter", &of_kind!(left, Counter));

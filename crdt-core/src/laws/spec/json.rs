@@ -1,9 +1,13 @@
-//! JSON. An item has the writer and the number of the event that inserted it.
+//! Specifies what a reader of JSON should see. An *event* is one edit, and a *view* the events that a replica knows. An
+//! item is named by the writer and the number of the event that inserted it.
 //!
 //! As for whole lists, this does not cover JSON inside an `OrMap` or a `List`.
 //!
 //! An *effect* is an event with its path resolved to a *place*, as its writer saw the data. *Remains* are the keys or
 //! items of a removed container that the removal had not seen. A later edit nearby may *sweep* them away.
+//!
+//! In `WholeJson`, keys and items belong to the very container in which they were written. So there, a container is
+//! identified by its *maker*, the event that wrote it. Elsewhere the maker is `None`.
 
 use super::Specification;
 use crate::laws::execution::{EventId, Occurrence, View};
@@ -60,6 +64,8 @@ struct Effect<'a> {
 impl<'a> Effect<'a> {
     /// Resolves the path of an event against the effects that it has `seen`, and records what its writer saw at that
     /// place. An index beyond the end of an array stands for a new item, and a scalar ends the path.
+    ///
+    /// `is_whole` is set for `WholeJson`. `sweeps` is `None` if edits never sweep.
     fn of(event: Occurrence<'a, JsonOp>, seen: &[&Self], is_whole: bool, sweeps: Option<Sweeps<'a>>) -> Self {
         let mut place = Vec::new();
         let mut before = Some(ROOT);
@@ -87,6 +93,7 @@ impl<'a> Effect<'a> {
         self.event.saw(&other.event) && remains.iter().filter(holds).any(|remains| sweeps(self.event.id, remains))
     }
 
+    /// Returns false if the event sets the value or the kind of container that its writer saw there already.
     fn is_change(&self) -> bool {
         self.before.map(|(value, _)| value) != self.event.op.write.map(|(_, value)| value)
     }
@@ -134,6 +141,7 @@ fn remains_on_way(way: &Place, seen: &[&Effect<'_>]) -> Vec<Remains> {
 fn writes_at<'e, 'a>(place: &Place, effects: &[&'e Effect<'a>]) -> Vec<&'e Effect<'a>> {
     let is_swept = |write: &Effect<'a>| effects.iter().any(|other| other.has_swept(write));
     let mut writes = effects.iter().copied().filter(|effect| effect.place == *place && effect.is_change()).peekable();
+    // An item's first write is its insertion. Only a removal of the item, or an edit above it, takes that away.
     if let (Some((_, Step::Item(..))), Some(insertion)) = (place.last(), writes.peek()) {
         let mut removals = effects.iter().filter(|effect| effect.place != *place || effect.event.op.write.is_none());
         if removals.any(|removal| removal.replaces(insertion)) || is_swept(insertion) {
@@ -151,7 +159,8 @@ fn value_at(place: &Place, effects: &[&Effect<'_>]) -> Option<Made> {
     ranked.max_by_key(|(stamp, writer, _)| (*stamp, *writer)).map(|(.., value)| value)
 }
 
-/// The keys or items that show in the container at a place.
+/// Returns the keys or items that show in the container at a place, in ascending order. Those that were written into
+/// another kind of container there, or one of another maker, do not show.
 fn steps_below(place: &Place, container: Made, effects: &[&Effect<'_>]) -> Place {
     let step = |effect: &&Effect<'_>| {
         let &[(maker, step)] = effect.place.strip_prefix(&place[..])? else { return None };
@@ -161,7 +170,8 @@ fn steps_below(place: &Place, container: Made, effects: &[&Effect<'_>]) -> Place
     Vec::from_iter(effects.iter().filter_map(step).collect::<BTreeSet<_>>())
 }
 
-/// Computes all values that a replica with this view should show, each under its path of keys and indexes.
+/// Computes all values that a replica with this view should show, each under its path of keys and indexes. See
+/// `Effect::of` for the other arguments.
 fn value<'a>(view: &View<'a, JsonOp>, is_whole: bool, sweeps: Option<Sweeps<'a>>) -> BTreeMap<Vec<u8>, JsonValue> {
     let mut effects = Vec::<Effect<'_>>::new();
     for event in view.iter() {

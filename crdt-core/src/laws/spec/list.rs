@@ -1,4 +1,5 @@
-//! Lists: the items that are left, and what is in them.
+//! Specifies lists: the items that are left, and what is in them. An *event* is one edit, and a *view* the events that
+//! a replica knows.
 
 use super::Specification;
 use crate::laws::execution::{EventId, EventSet, View};
@@ -24,6 +25,8 @@ struct Subjects {
     keepers: EventSet,
 }
 
+/// Works out which item each event is about, and which events keep their item in the list. An event names its item by a
+/// number among those that its writer saw, so the events are resolved in causal order.
 fn subjects<V: Specification>(view: &View<'_, ListOp<V::Op>>) -> Subjects {
     let mut subjects = Subjects { items: BTreeMap::new(), keepers: EventSet::new() };
     for event in view.iter_all() {
@@ -37,6 +40,8 @@ fn subjects<V: Specification>(view: &View<'_, ListOp<V::Op>>) -> Subjects {
 
         let Some(item) = item else { continue };
         subjects.items.insert(event.id, item);
+        // An edit that would leave an item with nothing to keep it there, as by emptying it, must not remove the item.
+        // So it counts like an insertion.
         let keeps = match event.op {
             ListOp::Insert(..) => true,
             ListOp::At(..) => !is_there::<V>(&view.as_left_by(&event), &subjects, item),

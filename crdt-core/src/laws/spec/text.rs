@@ -108,11 +108,20 @@ impl<'a> Tree<'a> {
         std::iter::successors(Some(branch), up).collect()
     }
 
+    /// Adds the letters that an event has typed. `place` goes from 0, the start of the text that its writer saw, to
+    /// 255, its end. The letters either continue the branch of their left neighbour, or begin a new branch.
+    ///
+    /// The choice mirrors that of `types/sequence/place.rs`, which keeps passages whole that are typed concurrently at
+    /// one place.
     fn insert(&mut self, event: Occurrence<'a, TextOp>, place: u8, typed: &str) {
+        // Find the neighbours in the text that the writer saw.
         let seen: Vec<usize> = self.text().into_iter().filter(|at| event.saw(&self.letters[*at].event)).collect();
         let at = position(place, seen.len());
         let before = at.checked_sub(1).map(|at| seen[at]);
         let after = seen.get(at).copied();
+
+        // `after` is *below* `before` if it lies in the branch of that, or in one that hangs on it. It is *inside* if
+        // it does not hang on the end of that branch.
         let branch = |letter: usize| self.letters[letter].branch;
         let is_own = |letter: usize| self.branches[branch(letter)].first.0 == event.writer;
         let below = |before: usize, after: usize| self.way_up(branch(after)).contains(&branch(before));
@@ -122,7 +131,7 @@ impl<'a> Tree<'a> {
         };
         let first = (event.writer, event.id);
 
-        // Whether something to the left of `after` stands after `before`.
+        // Whether a new branch on the left of `after` would stand behind `before`, which may hang there too.
         let fits = |before: usize, after: usize| {
             let way = self.way_up(branch(before));
             let here = way.into_iter().find(|branch| self.branches[*branch].beside == Some(Beside::Left(after)));
@@ -131,10 +140,13 @@ impl<'a> Tree<'a> {
         let beside = match (before, after) {
             (None, None) => None,
             (None, Some(after)) => Some(Beside::Left(after)),
+            // A writer who types on at the end of its own branch continues it.
             (Some(before), after) if is_own(before) && !after.is_some_and(|after| inside(before, after)) => {
                 let branch = branch(before);
                 return self.letters.extend(typed.chars().map(|letter| Letter { letter, event, branch }));
             }
+            // Fugue goes left of `after` if that is below `before`. So does a writer who types backwards, before its
+            // own letter.
             (Some(before), Some(after))
                 if below(before, after) || is_own(after) && !is_own(before) && fits(before, after) =>
             {

@@ -1,4 +1,10 @@
-//! Trees. A node has the number of the event that created it, and an edge that of the event that wrote it.
+//! Specifies trees. An *event* is one edit. A node has the number of the event that created it, and an edge that of the
+//! event that wrote it.
+//!
+//! An *edge* gives a node a parent. The node's *birth* is an edge of rank 0, and each move is an edge of a higher rank.
+//! The greatest edge of a node whose parent exists and that closes no cycle is *in force*. A move that ranks above that
+//! one is *passed over*. A *scene* is the tree that some events give, and a *deed* is what one event did in the scene
+//! that its writer saw.
 
 use super::Specification;
 use crate::laws::execution::{EventId, View};
@@ -78,7 +84,10 @@ impl Scene {
         self.edges.iter().copied().filter(|edge| is_meant(edge) || is_passed_over(edge)).collect()
     }
 
+    /// Works out what the event `id` does in this scene: which node it edits, which edge it writes, and which edges it
+    /// drops. Returns `None` if it does nothing, as it finds no node, would make a cycle, or keeps the parent.
     fn deed<Inner>(&self, op: &TreeOp<Inner>, writer: usize, id: EventId) -> Option<Deed> {
+        // An operation names nodes by number, modulo how many there are.
         let pick = |all: &[EventId], nth: &u8| all.get(usize::from(*nth) % all.len().max(1)).copied();
         Some(match op {
             TreeOp::Create(parent, ..) => {
@@ -98,8 +107,11 @@ impl Scene {
                 if parent == node || self.is_below(parent, node) || before.is_some_and(|edge| edge.parent == parent) {
                     return None;
                 }
+                // A move outranks the edges of its node, and those above its new parent. Its rank is at least 2: the
+                // real tree keeps rank 1 for moves that only make room among siblings.
                 let own = self.edges.iter().copied().filter(|edge| edge.node == node);
                 let rank = own.chain(self.way_up(parent)).fold(1, |rank, edge| edge.rank.max(rank)) + 1;
+                // The birth stays, and so does the edge in force, as a fallback.
                 let dropped = self.dropped(|edge| edge.node == node && edge.rank > 0 && Some(*edge) != before);
                 Deed { edited: None, wrote: Some(Edge { rank, writer, id, node, parent }), dropped }
             }

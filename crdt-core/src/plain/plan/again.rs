@@ -95,6 +95,7 @@ fn wrap_in_path(shape: Option<&Shape>, path: &[Step], data: &Snapshot) -> Option
     let under = |name: Value, data| Snapshot::Map(vec![(name, data)]);
     let list = |data| Snapshot::List(vec![data], Vec::new());
     Some(match step {
+        // A tree is assigned as `{ root: [{ data }] }`, so the node goes under the root.
         Step::Item { .. } if shape?.kind() == Some(Kind::Tree) => {
             under("root".into(), list(under("data".into(), inner)))
         }
@@ -110,7 +111,8 @@ struct Position {
     index: usize,
 }
 
-/// Parses the position in the report of a move: `{ index }` or `{ parent, index }`. Returns `None` if it is malformed.
+/// Parses the position in the report of a move: `{ index }` or `{ parent, index }`. A parent is the id of a node, or
+/// one of the `TOPS`: "root", "bin" or "strays". Returns `None` if the position is malformed.
 fn parse_position(position: &Snapshot) -> Option<Position> {
     let Snapshot::Scalar(Value::Int(index)) = position.get("index")? else { return None };
     let parent = match position.get("parent") {

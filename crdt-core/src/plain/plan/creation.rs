@@ -1,5 +1,7 @@
 //! Tells a stored item from a similar item of a base without ids, by the values that the stored one was created with.
 //!
+//! A *base* is the plain data that a form was filled from. It has no ids of items if it went through JSON.
+//!
 //! The rule: a base is read after its items were created. So it has each value that an item has held since its
 //! creation, and an item with another such value is another item, however much the two resemble each other.
 //!
@@ -23,6 +25,7 @@ use crate::{Dot, DotSet, Kind, Node, Step, Value};
 
 /// Returns the dots of all that is stored in the child of `now` at `step`, including values that are hidden.
 pub(super) fn dots_below(now: View<'_>, step: &Step) -> DotSet {
+    // JSON has a layout of its own, which `container` describes.
     let slot = match (now.container(), step) {
         (Some(object), Step::Key(key)) => Some(Slot::under(object.map, key)),
         (Some(array), Step::Item { id, .. }) => array.list.and_then(|list| list.data_of(*id)).map(Slot::Item),

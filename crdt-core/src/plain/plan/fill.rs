@@ -12,6 +12,9 @@
 //!
 //! This module decides nothing and reports no errors. It *declines* data that rows cannot express, or that is invalid.
 //! The planner then creates the item with a single edit, and goes on with the places in it, where it tries rows again.
+//!
+//! `now` is a view of the stored container, and `next` the data of its new child. The *patch* is the list of planned
+//! edits. A `Tag` names the type of a container, and the *label* before an item names its parent in a tree, or is null.
 
 mod body;
 

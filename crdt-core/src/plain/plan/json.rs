@@ -1,5 +1,8 @@
 //! Plans the values of JSON, whose kind can change with each write.
 //!
+//! To *plan* is to collect the edits that an assignment needs. `base` is the data that the caller started from, and
+//! `next` is the caller's new data. `now` is a view of what is stored at present.
+//!
 //! The rule: an object or an array that stays one is edited in place, as a map or a list is, so concurrent edits in it
 //! survive. Any other value is replaced by one write.
 //!
@@ -66,6 +69,7 @@ impl Planner {
                 Err(OtherType.because(OTHER_TYPE))
             }
             _ => {
+                // If others have edited this value since the base, the save of a form reports that it overwrites them.
                 self.note_loss_by_put(now, &step, base);
                 self.put(now, step, next)
             }
@@ -74,7 +78,7 @@ impl Planner {
 
     /// Replaces the value that `step` leads to with new data.
     fn put(&mut self, now: View<'_>, step: Step, next: &Snapshot) -> Planned {
-        // A key under which nothing is stored can share one edit with its neighbours.
+        // A key under which nothing is stored can be a *row*, which shares one compact edit with its neighbours.
         if let Step::Key(key) = &step
             && self.add_json_key_row(now, key, next)
         {
@@ -82,8 +86,8 @@ impl Planner {
         }
 
         match self.json_value(now, &step, next)? {
-            // Each item of a long array is an insertion, with a timestamp of its own. Its deltas can then be sent and
-            // freed on the way, which halves the peak of memory.
+            // An array of more than `PACKED_MAX` items is created empty. Each item is then an insertion, with a
+            // timestamp of its own. Its deltas can then be sent and freed on the way, which halves the peak of memory.
             Value::List(items) if items.len() > PACKED_MAX => {
                 self.push(now, Op::Put(step.clone(), Value::List(Vec::new())))?;
                 self.path.push(step);

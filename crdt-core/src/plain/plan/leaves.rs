@@ -1,5 +1,8 @@
 //! Plans the *leaves*, which are the types that hold no others: counters, flags, registers, sets and texts.
 //!
+//! To *plan* is to collect the edits that an assignment needs. `base` is the data that the caller started from, and
+//! `next` is the caller's new data. A *save* is an assignment from a form, which was filled from the base.
+//!
 //! The rule: counters, sets and texts get the difference between `base` and `next`, so it combines with the edits that
 //! others have made to `now`, the stored value. Flags and registers are overwritten.
 //!
@@ -73,7 +76,8 @@ impl Planner {
             (Kind::Text, ..) => return Err(BadValue.because("expected a string")),
             #[cfg(feature = "markdown")]
             (Kind::RichText, ..) if now.shape.format.is_some() => return self.plan_markdown(now, base, next),
-            // A page writes its rich texts by itself. The edit only tells it the numbers of the two versions.
+            // The npm package, which sets `knows_absent`, writes its rich texts by itself. The edit only tells it the
+            // numbers by which it knows the two versions.
             (Kind::RichText, ..) if self.knows_absent => {
                 if self.is_save && blends_words(now, base, next) {
                     self.note_loss_by_blend(now, base);
@@ -135,7 +139,9 @@ impl Planner {
         self.push(now, Op::Blocks([base_blocks, next_blocks]))
     }
 
-    /// Replaces the values of an `MvRegister` with several values, which then show as if they were concurrent.
+    /// Replaces the values of an `MvRegister` with several values, which then show as if they were concurrent. That is
+    /// needed to write reported data again. The first write replaces the old values, and the others are added beside
+    /// it.
     fn write_siblings(&mut self, now: View<'_>, siblings: &[Snapshot]) -> Planned {
         for (nth, sibling) in siblings.iter().enumerate() {
             let value = self.checked_value(now, sibling)?;
@@ -167,7 +173,8 @@ impl Planner {
             added.push(self.checked_value(now, new).map_err(|error| error.under(index.into()))?);
         }
 
-        // The elements are added in sorted order, so that equal data gives equal seeds.
+        // The elements are added in sorted order, so that equal data gives equal *seeds*: initial content that appears
+        // once, however many replicas add it.
         let mut added: Vec<_> = added.iter().collect();
         added.order();
         added.dedup();
@@ -215,6 +222,7 @@ pub(super) fn key_weight(step: &Step) -> usize {
     if let Step::Key(Value::Text(key)) = step { key.len() } else { 0 }
 }
 
+/// Returns the data as an integer, which it also is if it is a whole float such as `2.0`.
 pub(super) fn integer_of(data: &Snapshot) -> Option<i128> {
     if let Snapshot::Scalar(value) = data { integer(value) } else { None }
 }

@@ -1,5 +1,9 @@
 //! Plans lists, and the arrays of JSON.
 //!
+//! To *plan* is to collect the edits that an assignment needs. `base` is the data that the caller started from, `next`
+//! is the caller's new data, and `now` is a view of what is stored at present. A *save* is an assignment from a form,
+//! which was filled from the base.
+//!
 //! The rule: an item that the data still has stays the same item, so concurrent edits in it survive. Each item of the
 //! data is matched with an item of the base, its *source*, and each item of the base is looked up in the stored list.
 //! An item of the base that is no source is removed, and an item of the data without a source is inserted. The longest
@@ -86,6 +90,8 @@ impl Planner {
 
         // The caller may leave out an unchanged item. The matching then reads it from the store.
         let read_left_out = |base_index: usize| stored(base_index).map(View::read).unwrap_or_default();
+        // Fields that are stored but missing from the base are unknown to the caller. They survive only if their item
+        // is matched.
         let has_unknown = |base_index: usize| {
             stored(base_index)
                 .is_some_and(|item| has_unknown_fields(&read_all(item), &list.base_items[base_index], &mut Vec::new()))
@@ -122,6 +128,7 @@ impl Planner {
             }
 
             positions.take_out(stored_index);
+            // A serde type may not move an item to another list if that would lose fields which it does not know.
             #[cfg(feature = "serde")]
             self.note_removed_row(now, &item(id), base);
             let is_loss = list.was_moved[base_index] || list.may_guess && self.is_guess(now, id, there, base);

@@ -1,5 +1,8 @@
 //! Records the *losses* of a form's save: the edits since its base that it takes away.
 //!
+//! The *base* is the data that the form was filled from, `next` is the data that it saves, and `now` is a view of what
+//! is stored at present.
+//!
 //! The rule: a save always wins, but never silently. Before the planner overwrites or removes a place, it looks there
 //! for *unseen* data, which is stored and which the base lacks. If there is some, it records a loss, which later
 //! becomes a conflict report.
@@ -77,7 +80,7 @@ impl Planner {
         if self.is_save && (search.in_child(now, step, base) || is_loss_anyway) {
             self.add_loss(ConflictKind::Removed, Some(step), search.dot);
         } else if !search.rich_texts.is_empty() {
-            // Only the page can compare its rich texts, so it decides whether this is a loss.
+            // On a web page, only the JavaScript caller can compare rich texts, so it decides whether this is a loss.
             self.add_loss(ConflictKind::Removed, Some(step), None).rich_texts = search.rich_texts;
         }
     }

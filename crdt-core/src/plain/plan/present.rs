@@ -1,5 +1,8 @@
 //! Finds the items of a base among those that a list has at present.
 //!
+//! A *base* is the plain data that the caller of an assignment started from. A *save* is an assignment from a form,
+//! which was filled from the base.
+//!
 //! A base with ids is looked up by them. A base that went through JSON has none, and others may have edited its items
 //! since. The rule for it: a wrong pair would edit somebody else's item, while a missing pair only causes a report. So
 //! an item is paired only with evidence, and counts as removed otherwise.
@@ -138,6 +141,7 @@ impl LeafOwners {
 fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], base: &[Snapshot]) -> Vec<Option<usize>> {
     let stored = items.iter().map(|(_, item)| item.read()).collect::<Vec<_>>();
     let id_key = now.shape.id_key.as_deref();
+    // The stored list takes the role of the old one, so that each item of the base gets a stored index.
     let matching = Matching::by_content(&stored, base, id_key, &|_| Snapshot::Absent);
     let by_content = matching.sources.clone();
     let by_position = matching.by_position(&|_| true, now.shape.is_json());
@@ -221,7 +225,7 @@ fn add_leaves(shape: &Shape, data: &Snapshot, path: u64, row: usize, leaves: &mu
 }
 
 /// Sums the hashes of a rich text's letters, without line breaks and embeds. The sum is equal for its blocks and for
-/// the digest that a page reads in their place, so the two can be compared.
+/// the digest that a web page reads in their place, so the two can be compared.
 pub(super) fn letter_sum(data: &Snapshot) -> u64 {
     let mut sum = 0_u64;
     let mut add = |more: u64| sum = sum.wrapping_add(more);

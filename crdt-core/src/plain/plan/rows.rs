@@ -10,6 +10,9 @@
 //! ```
 //!
 //! A row that moves to another list or key is refused too, as it would be a new item there, without its unknown fields.
+//!
+//! `base` is the data that the caller's value was read from, `next` is that value as it is saved, and `now` is a view
+//! of what is stored. `print` hashes the content of some data.
 
 use alloc::collections::BTreeSet;
 use alloc::vec;
@@ -137,6 +140,7 @@ pub(super) fn match_rows<'m>(
         |index: usize| !(unmatched_next.is_empty() || all_have_ids && id_of(&base_rows[index], "id").is_some());
 
     // A match by position is trusted only for a row that has no string of its own, as nothing else could identify it.
+    // With the limit 1, `trigrams` looks only at the strings that no other row has.
     let is_guess = |index: usize| !is_kept[index] || !strings.trigrams(&base_rows[index], 1).is_empty();
 
     let is_unclear =

@@ -1,5 +1,9 @@
 //! Plans trees.
 //!
+//! To *plan* is to collect the edits that an assignment needs. `base` is the data that the caller started from, `next`
+//! is the caller's new data, and `now` is a view of what is stored at present. A *save* is an assignment from a form,
+//! which was filled from the base.
+//!
 //! As plain data, a tree is three *outlines*, one for each of its *tops*: `root`, `bin` and `strays` (nodes whose
 //! parent is gone). An outline lists `{ id, depth, data }` for each node, in depth-first order.
 //!
@@ -279,6 +283,7 @@ impl Planner {
         draft: &mut Draft<'_>,
     ) -> Planned {
         let Versions { now, base_nodes, next_ids, was_moved, .. } = *versions;
+        // A new parent has got its id by now, as parents are planned before their children.
         let parent = next_nodes[parent_index].id.unwrap_or(Parent::Strays);
         let children = core::mem::take(&mut next_nodes[parent_index].children);
 

@@ -20,7 +20,7 @@ use crate::data::shape::ANY;
 use crate::data::snapshot::name_of;
 use crate::plain::{Snapshot, View};
 
-/// Reads all that is stored at a place, including the fields that its shape lacks.
+/// Reads all that is stored at a place, including the fields that its shape lacks. Empty fields are left out.
 pub(super) fn read_all(place: View<'_>) -> Snapshot {
     View { shape: &ANY, ..place }.read_fields(false)
 }

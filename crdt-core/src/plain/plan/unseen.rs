@@ -10,7 +10,8 @@
 //! {a}           {a, b (Bob), c (Eve)}                unseen, by no single writer
 //! ```
 //!
-//! A *leaf* is a type that holds no others. A dot names the replica that made a write.
+//! The *base* is the data that the form was filled from. A *leaf* is a type that holds no others. A dot names the
+//! replica that made a write. The *small build* is that for web pages, where JavaScript compares rich texts itself.
 
 use alloc::borrow::Cow;
 use alloc::vec;

@@ -26,8 +26,9 @@ pub(crate) fn root<S: DotStore>(from: &mut Decoder<'_>) -> Option<S> {
     // Write it again with flags, and compare.
     let given = from.between(start, from.position());
     let mut again = Encoder::new(from.table());
-    // Without a bound, structs that came one by one would take the square of their length.
     again.origin = from.origin;
+    // Flags cannot take more room than the given bytes. Without that bound, a short input in which each struct has
+    // other fields would be encoded to the square of its length.
     again.flags_left = given.len();
     write_root(&store, &mut again);
     (again.into_bytes() == given).then_some(store)

@@ -3,6 +3,7 @@
 //!
 //! Entries are encoded as the store that holds them. A delta with at most one takes the short path in
 //! [`single`](super::single), which gives the same bytes. The bytes of an earlier release are read by [`flagged`].
+//! An encoding is *canonical* if it is the one that encoding its value gives.
 
 use alloc::boxed::Box;
 
@@ -71,7 +72,8 @@ fn first_of(own: &DotSet) -> Option<Dot> {
 }
 
 impl<S: DotStore> Entries<S> {
-    /// Writes the entries as a store. A few that lie in a row are put into a temporary one for that.
+    /// Writes the entries as the store that holds them. If they are kept as a plain list, as a few are, it builds a
+    /// temporary store for that.
     pub(crate) fn write(&self, to: &mut Encoder<'_>) {
         if self.write_single(to) {
             return;
@@ -103,6 +105,7 @@ impl<S: DotStore> Entries<S> {
     /// Like [`read_part`](Self::read_part), without trying the short path for one entry. If the bytes are not
     /// canonical, it reads them again in the [`flagged`] encoding.
     fn read_many(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
+        // So few bytes cannot be in the flagged encoding.
         if from.remaining() < flagged::BYTES_MIN {
             return Self::read_canonical(from);
         }

@@ -10,6 +10,10 @@
 //! data   { done: false, name: "gas" }
 //! body   2 · "name" · tag of a text · "gas" · END      2 fields were given, and `done` writes nothing
 //! ```
+//!
+//! A *tag* names the type of the body behind it. A *label* before an item or a node names its parent. As plain data, a
+//! tree is an *outline* of nodes for each of its three *tops*: the root, the bin, and the *strays*, whose parent is
+//! gone.
 
 use alloc::borrow::Cow;
 use alloc::vec;
@@ -41,6 +45,7 @@ pub(super) struct Place<'s> {
 }
 
 impl<'s> Place<'s> {
+    /// Returns the place of a view. `weight` is the number of bytes in the keys that lead to it.
     pub(super) fn of(view: View<'s>, weight: usize) -> Self {
         Self { shape: view.shape, levels: view.levels, weight }
     }
@@ -135,7 +140,8 @@ impl Body<'_> {
         }
     }
 
-    /// Ends a body whose first child would begin at `start`. Returns whether it has one.
+    /// Ends a body whose first child would begin at `start`. Returns whether it has one. It never declines: the
+    /// `Option` only lets the callers return its result.
     fn end(&mut self, start: usize) -> Option<bool> {
         let has_children = self.to.len() > start;
         self.to.end();
@@ -173,6 +179,7 @@ impl Body<'_> {
         }
         let start = self.to.len();
         for (key, data) in data.entries().iter().filter(|(_, data)| !data.is_absent()) {
+            // The planner must know of new data, to refuse a move that would lose fields unknown to a serde type.
             #[cfg(feature = "serde")]
             self.planner.note_added_row(data, None);
             self.entry(map, key, data)?;
