@@ -86,7 +86,8 @@ impl Api {
     }
 }
 
-/// The page runs only its own script, which cannot turn text into markup.
+/// The security headers of every response. The status page runs only its own script, which cannot turn text into
+/// markup.
 const OF_ALL: [(&str, &str); 3] = [
     ("cache-control", "no-store"),
     ("x-content-type-options", "nosniff"),
@@ -98,6 +99,8 @@ const OF_ALL: [(&str, &str); 3] = [
 ];
 
 impl Api {
+    /// Answers one HTTP request. It refuses a browser origin that is not allowed, routes all others, and adds the CORS
+    /// and security headers. `permit` is the connection's place among the relay's limits.
     async fn respond(
         self: &Arc<Self>,
         request: Request<Incoming>,
@@ -117,6 +120,7 @@ impl Api {
             Reply::problem(403, "origin", "pages of this origin may not connect").into_response()
         };
 
+        // A connection that is over a limit gets this one answer, and is then closed.
         if permit.refused.is_some() {
             response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
         }
@@ -125,6 +129,10 @@ impl Api {
         (OF_ALL, response).into_response()
     }
 
+    /// Passes a request to the router, whose handlers find `source` among its extensions.
+    ///
+    /// No route takes `OPTIONS`, so a CORS preflight comes back as a 405 that lists the path's methods. That list
+    /// answers the preflight. Any other 405 becomes a problem reply like all errors.
     async fn route(&self, mut request: Request<Incoming>, source: Source) -> Response {
         if source.settings.config.api.is_none() {
             return routes::no_api().into_response();

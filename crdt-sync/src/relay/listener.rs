@@ -1,4 +1,7 @@
 //! Accepts connections. Each speaks HTTP until it asks for a WebSocket.
+//!
+//! A connection holds a *permit*, its place among the relay's limits on sockets. One that is still silent may be
+//! *evicted* from it.
 
 use std::io;
 use std::net::IpAddr;
@@ -43,6 +46,8 @@ impl Listener {
                 accepted = listener.accept() => accepted,
                 _ = closing.wait_for(|closing| *closing) => break,
             };
+
+            // Reap the tasks of connections that have ended.
             while tasks.try_join_next().is_some() {}
             match accepted {
                 Ok((stream, from)) => {

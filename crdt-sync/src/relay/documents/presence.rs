@@ -9,6 +9,10 @@
 //! - A *snapshot* is the last message of each run, which the relay sends to a newcomer from its table.
 //! - A link *waits for answers* if no complete snapshot can reach a newcomer on it.
 //! - A client that is alone is *paused*: it is told to stop its beats.
+//!
+//! *Presence* is short-lived state that is not stored, such as who is online. The *epoch* rises whenever a link begins
+//! to wait for answers. Each run remembers the epoch of its last message, so a waiting link gets one answer of each
+//! run.
 
 mod runs;
 #[cfg(test)]
@@ -83,6 +87,7 @@ impl Presence {
             return false;
         }
 
+        // Whatever is kept of this message has to expire, so a sweep must be planned.
         self.sweep_at.get_or_insert(now + RETENTION);
         match Note::decode(bytes).filter(|note| note.run.len() <= RUN_BYTES_MAX) {
             Some(note) if self.runs.get(&note.run).is_some_and(|run| run.number >= note.number) => {
@@ -154,6 +159,7 @@ impl Presence {
         if !self.runs.insert(&note.run, run) {
             self.remember_forwarded(self.hashes.hash_one(bytes));
         } else if is_direct && is_repeated && note.is_answer == Some(false) && self.links.len() == 1 {
+            // This is a beat that no other link hears. `heard_alone` may pause the client for it.
             self.lone_beat = Some((from, note.run.clone()));
         }
 
@@ -197,7 +203,8 @@ impl Presence {
         self.links.entry(link).or_default().waits_since = self.epoch;
     }
 
-    /// Lists the links that have begun to wait for answers after an epoch.
+    /// Lists the links that have begun to wait for answers after an epoch. A run whose last message came in the epoch
+    /// `after` still owes them its answer.
     fn waiting_links(&self, after: u64, except: PeerId) -> Vec<PeerId> {
         if after == self.epoch {
             return Vec::new();
@@ -206,7 +213,8 @@ impl Presence {
         waiting.map(|(to, _)| *to).collect()
     }
 
-    /// Sends a link the states of the other links. If one is left out, the link waits for answers.
+    /// Sends a link the states of the other links. If one is left out, the link waits for answers. A state is left out
+    /// if it is stale, or does not fit `SNAPSHOT_BYTES_MAX`.
     fn send_snapshot(&mut self, to: PeerId, now: Steady) {
         let end = self.links.get(&to).and_then(|link| link.end);
         let mut room = SNAPSHOT_BYTES_MAX;

@@ -72,7 +72,8 @@ impl Rooms {
         all.into_iter().filter_map(count).collect()
     }
 
-    /// Returns the room of a document. If there is none, or it is stale, this owns the document and reads its claims.
+    /// Returns the room of a document. If there is none, or it is stale, this relay first takes ownership of the
+    /// document and reads its claims from the store.
     fn room(&self, repository: &Repository, document: ScopeId) -> Result<Arc<Mutex<Room>>, CloseReason> {
         if let Some(room) = lock(&self.rooms).get(&document).filter(|room| !lock(room).is_stale()) {
             return Ok(Arc::clone(room));
@@ -81,6 +82,8 @@ impl Rooms {
         let tenure = repository.own(document).map_err(failed)?;
         let claims = repository.claims(document).map_err(failed)?;
         let new = || Arc::new(Mutex::new(Room { claims, tenure, ..Room::default() }));
+
+        // The store was read without the lock. If another thread has made the room meanwhile, that one is kept.
         let mut rooms = lock(&self.rooms);
         let room = rooms.remove(&document).filter(|room| !lock(room).is_stale()).unwrap_or_else(new);
         rooms.insert(document, Arc::clone(&room));
@@ -88,7 +91,11 @@ impl Rooms {
         Ok(room)
     }
 
-    /// Gives a place to somebody who knows the document by these names. Servers always get one.
+    /// Admits a connection to a document, and returns its place there. `names` are the names by which it knows the
+    /// document, and must match the claimed one.
+    ///
+    /// A document takes at most `places` clients, and readers leave a quarter of those to writers. Servers are not
+    /// counted.
     pub(crate) fn enter<'n>(
         &self,
         repository: &Repository,
@@ -105,7 +112,9 @@ impl Rooms {
         let shared = self.room(repository, document)?;
         let is_stored = pass.by_prefix && repository.has(document).map_err(failed)?;
         let mut room = lock(&shared);
-        // Whoever may choose names could find one with the id of any document. Only its own name tells them apart.
+
+        // A token for a prefix lets its client choose the rest of the name, and so search for one with the id of any
+        // document. Only a document's own name reveals that, so one without a known name is refused.
         if pass.by_prefix && room.claims.name().is_none() && (room.readers + room.writers > 0 || is_stored) {
             warn!(%document, "a prefix does not open a document whose name is unknown: read it once by name as an admin");
             return Err(CloseReason::UNAUTHORIZED);
@@ -191,7 +200,7 @@ impl Rooms {
             let is_used = Arc::strong_count(shared) > 1 || is_open(document);
             let stays = !room.is_stale() && (is_used || is_unsaved && !never_stored.contains(&document));
 
-            // A client marks it when it leaves.
+            // Look at it again next time if it is unsaved or empty. Otherwise a client marks it when it leaves.
             if stays && (is_unsaved || room.readers + room.writers == 0) {
                 self.dirty.mark(document);
             }

@@ -3,6 +3,9 @@
 //! The main fact is an estimate of its memory. To *weigh* the document is to compute that anew, which walks the whole
 //! state on the document's worker. So it is done only after changes, and with pauses. A *sleeping* document has its
 //! data only in the store.
+//!
+//! The document's *charge* is its entry in the relay's memory account. It is *provisional* while it includes upper
+//! bounds for input that was not weighed yet, or for uploads.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -58,9 +61,11 @@ impl Known {
         self.asleep_bytes.unwrap_or(self.bytes) as u64
     }
 
-    /// Returns about when the document last changed, and the bytes that putting it to sleep would free. Returns `None`
-    /// while it sleeps, or is being weighed.
+    /// Returns about when the document last changed, and the bytes that putting it to sleep would free. When memory is
+    /// short, the documents that have been idle longest sleep first. Returns `None` while it sleeps, or is being
+    /// weighed.
     pub(crate) fn idle_since_and_freeable(&self) -> Option<(Instant, u64)> {
+        // A weighing follows each change, so the end of the pause after it stands in for the time of that change.
         let (_, weighed_at) = self.weighed.filter(|_| self.asleep_bytes.is_none())?;
         Some((weighed_at, self.bytes.saturating_sub(2 * ASLEEP_BYTES) as u64))
     }
@@ -81,7 +86,8 @@ impl Statistics {
         self.known.read(|known| *known)
     }
 
-    /// Has a worker weigh the document again, if it has changed. Returns whether the estimate is up to date.
+    /// Has a worker weigh the document again, if it has changed. Returns whether the estimate is up to date. If it is
+    /// not, the relay calls this again later.
     pub(crate) fn refresh(&self, node: &RelayNode) -> bool {
         if node.core.is_asleep() {
             return true;
@@ -112,7 +118,8 @@ impl Statistics {
         !is_provisional && self.known().weighed.is_some_and(|(covered, _)| covered == changes)
     }
 
-    /// Has a worker weigh the document without the usual pause, unless the estimate is up to date.
+    /// Has a worker weigh the document without the usual pause, unless the estimate is up to date. Call this when upper
+    /// bounds in the charge would make input wait or be refused.
     pub(super) async fn weigh_now(&self, node: &RelayNode) {
         let changes = node.core.changes.read(|count| *count);
         if self.is_stale(changes) {
@@ -134,6 +141,8 @@ impl Statistics {
         let log = stats.log_bytes.min(replica.config().limits.log_memory_bytes_max);
         let footprint = Footprint::of(replica.data::<Document>());
         let bytes = EMPTY_BYTES + footprint.allocated + log + stats.parked_bytes;
+
+        // Data that has arrived but is not merged yet is charged apart from the document's own.
         let mut staged = replica.unmerged();
         staged.bytes += replica.unfinished_bytes();
         self.charge.settle(bytes, staged);

@@ -29,10 +29,12 @@ pub(crate) type Saved = Archive<Document>;
 pub(crate) struct Versions {
     pub(crate) settings: Watch<Option<RelayVersions>>,
     pub(super) budget: Budget,
-    /// These are not the workers of documents.
+    /// The threads for requests and automatic saves. They are not the workers of documents.
     pub(crate) threads: Blocking,
-    /// A document that closes holds its place, so it does not wait behind requests.
+    /// The threads for the last save of a document that closes. It still holds its place among the open ones, so it
+    /// must not wait behind requests.
     closing: Blocking,
+    /// The thread that takes erased data out of the store's files.
     scrubbing: Blocking,
 }
 

@@ -167,11 +167,13 @@ impl Webhook {
             return Ok(repository.ask(|backend| wait(|done| backend.delivered(document, body, done)))?);
         }
 
-        // A handler that reads a deleted document may pass on the relay's own 410.
+        // A 410 asks for no more webhooks. But not for a deleted document: a handler that reads it may only be passing
+        // on the relay's own 410.
         if answer.status == StatusCode::GONE && !repository.has_tombstone(document)? {
             error!("the receiver of webhooks has answered 410; it gets no more of them until a reload");
             self.throttle.update(|throttle| throttle.is_stopped = true);
         } else if pause.is_zero() {
+            // Only a first attempt can pause other reports. A failed retry may be the fault of its document.
             self.throttle.update(|throttle| throttle.note_failure(&answer, self.interval));
         }
         Err(Failure(format!("status {}", answer.status), answer.retry_after))
@@ -219,7 +221,9 @@ impl Deliveries {
 
         let retries = self.send_first_attempts(repository, webhook).await?;
         self.recount_at = only_counts.then(|| start + RECOUNT_FACTOR * start.elapsed());
-        // The next first attempts wait for no retry that hangs.
+
+        // Retries get half of the threads and one interval, so that the next first attempts wait for no retry that
+        // hangs.
         let deadline = Instant::now() + webhook.interval;
         for (_, report) in retries {
             while self.posts.len() >= POSTS_MAX / 2 {
@@ -251,7 +255,9 @@ impl Deliveries {
             after = page.get(PAGE - 1).map(|(document, _)| *document);
             for (document, body) in page {
                 seen.insert(document);
-                // By the start of the round: what was delivered since may still be on this page.
+
+                // Skip a report that is paused or under way. The page may still list one that was delivered during this
+                // round, so pauses are compared with the round's start.
                 let (since, pause) = self.pauses.get(&document).copied().unwrap_or((start, Duration::ZERO));
                 if since + pause > start || self.posting.contains(&document) {
                     continue;

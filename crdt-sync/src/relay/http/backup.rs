@@ -47,6 +47,7 @@ impl Api {
             None
         };
 
+        // Count the memory in which the backup compacts small documents.
         let _copies = self.documents.budget.charge_resident(COPY_BYTES);
         let budget = self.documents.budget.clone();
         let write = move |repository: &Repository| {
@@ -114,7 +115,8 @@ fn write_anywhere(config: &RelayConfig, budget: &Budget) -> Result<(BackupFile, 
         return Ok((written, None));
     }
 
-    // Pages that are not full add to the size of the documents.
+    // A file in shared memory counts against the relay's memory. Reserve half as much again as the documents have, as
+    // SQLite's pages are not all full.
     let stored = config.kept().map(|all| all.iter().map(|document| document.bytes + 1_024).sum::<u64>() / 2 * 3);
     let bytes = stored.ok().and_then(|bytes| usize::try_from(bytes).ok());
     let in_memory = bytes.and_then(|bytes| {

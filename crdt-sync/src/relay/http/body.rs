@@ -18,7 +18,10 @@ const WITHIN: Duration = Duration::from_secs(30);
 const COPIES: usize = 4;
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
-/// Reads JSON. It draws on the budget as it arrives, so a sender that stalls holds only what it has sent.
+/// Reads a request's body as JSON text, and returns it with the memory that it has reserved. Fails unless it is
+/// uncompressed JSON, within the size limit, and on time.
+///
+/// The reservation grows as the body arrives, so a sender that stalls holds only what it has sent.
 pub(super) async fn read(call: &Call, caller: &Caller<'_>, body: Body) -> Result<(String, Reservation), Reply> {
     let headers = &call.head.headers;
     let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()?.split(';').next());
@@ -42,7 +45,7 @@ async fn read_text(body: Body, bytes_max: usize, memory: &mut Reservation) -> Re
     let mut pieces = body.into_data_stream();
     while announced <= bytes_max as u64 && bytes.len() <= bytes_max {
         let Some(piece) = pieces.next().await else {
-            // Tools on Windows write one, and RFC 8259 lets a parser ignore it.
+            // The body is complete. Tools on Windows write a byte order mark, which RFC 8259 lets a parser ignore.
             if bytes.starts_with(BYTE_ORDER_MARK) {
                 bytes.drain(..BYTE_ORDER_MARK.len());
             }

@@ -1,4 +1,7 @@
 //! Who sends a request, what they may do, and what they use of their limits.
+//!
+//! A *pass* says what a caller may do in one document. A *share* counts one request against the limits of an address,
+//! an account or a token, until it is dropped. A *permit* is the connection's place among the relay's sockets.
 
 use std::net::IpAddr;
 
@@ -24,11 +27,14 @@ pub(super) struct Caller<'r> {
     address: IpAddr,
     is_local: bool,
     token: Option<&'r str>,
-    /// That of its address or its account, and later that of its token.
+    /// The share of its address, which that of its account replaces once it is known. That of its token may follow.
     shares: Vec<Share>,
 }
 
 impl<'r> Caller<'r> {
+    /// Identifies the sender of a request by its bearer token and its address, which a trusted proxy may have
+    /// forwarded. Fails if the connection or that address is over its limit, or `Authorization` has another scheme. The
+    /// token is not checked yet.
     pub(super) fn new(
         relay: &'r Api,
         settings: &'r Settings,
@@ -96,6 +102,7 @@ impl<'r> Caller<'r> {
         let is_local = self.is_local;
         let verdict = async {
             match name {
+                // An id is a hash of the name. Refuse a name whose id belongs to another configured document.
                 Some(name) if rules.name_of(scope).is_some_and(|listed| listed != name) => {
                     Err(CloseReason::UNAUTHORIZED)
                 }
@@ -117,10 +124,13 @@ impl<'r> Caller<'r> {
         Ok(self.apply_verdict(verdict).await?)
     }
 
-    /// Counts the request like a connection to the document.
+    /// Counts the request against the caller's limits, as if it were a connection to the document. Fails if one is
+    /// exceeded. `is_patch` says that the request may create the document, as a patch or a fork does.
     pub(super) async fn count(&mut self, document: ScopeId, pass: &Pass, is_patch: bool) -> Result<(), Reply> {
         let relay = self.relay;
         let limits = &self.settings.config.limits;
+
+        // A caller who is known counts under its account instead of its address.
         if let Some(account) = relay.clients.account(pass, self.token, self.address) {
             self.shares[0] = relay.clients.share(account, limits)?;
         }
@@ -128,6 +138,8 @@ impl<'r> Caller<'r> {
             self.shares.push(relay.clients.share(relay.clients.token(holder), limits)?);
         }
         self.shares.iter_mut().try_for_each(|share| share.open(document, limits))?;
+
+        // New documents have a rate limit. Where relays share documents, even a read opens a new one, to look for it.
         if (is_patch || relay.shares_documents()) && relay.documents.is_new(document).await {
             self.shares.iter().try_for_each(|share| share.make(limits))?;
         }

@@ -2,6 +2,9 @@
 //!
 //! The voters decide a commit, so its `Idempotency-Key` cannot be in the same write. The key is stored as begun before the
 //! commit, and as done or unused after it. A repetition that finds it begun is refused: it must not commit twice.
+//!
+//! A *commit* is an edit that the document's voters put into one total order. A *session* tracks the edits that the
+//! caller has read and written, and its token goes into the answer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,12 +48,14 @@ impl Write {
     /// Applies `patch` as a commit, which the document's voters put in order. The condition is checked inside the
     /// commit. A repetition of a finished request only gets its answer again.
     pub(super) async fn commit(self, mut session: Session<Document>, level: Level, patch: Patch) -> Outcome {
+        // Requests with the same key take turns.
         let mut _lock = None;
         if let Some(IdempotencyKey { key, .. }) = self.key {
             self.keys.when(|all| all.committing.insert(key).then_some(())).await;
             _lock = Some(KeyLock(Arc::clone(&self.keys), key));
         }
 
+        // Wait until the edits of the caller's session are here, and the consistency level is met.
         self.wait(&mut session, level).await?;
 
         // A key that is known has a finished commit, one in doubt, or another patch.
@@ -61,6 +66,8 @@ impl Write {
             if earlier != new.patch {
                 return Err(if earlier == begun_marker(new) { in_doubt() } else { key_reused() });
             }
+
+            // The token of the answer must cover the earlier commit, so all edits here count as the session's writes.
             core.ask(|replica, _, _| session.inner.note_all_written(replica))?;
             return Ok(Written::replayed(&session.token().await?).reply(Results::default()));
         }
@@ -77,6 +84,7 @@ impl Write {
             Ok(trial.map(|_| (stamp, current.exists())))
         })??;
 
+        // From here on, a repetition finds the key begun, even after a crash.
         self.store_key(&session, begun_marker).await?;
         let is_lone_create = !has_existed && core.read(AnyReplica::votes_alone);
         let within = if is_lone_create { self.within.max(LONE_CREATE_WITHIN) } else { self.within };

@@ -1,4 +1,7 @@
 //! Entity tags, and the conditional requests of RFC 9110.
+//!
+//! A document's tag is a hash of its *live dots*, the ids of the entries that it holds now. The field in which the
+//! library lists the voters is left out of it.
 
 use crdt_core::{Document, DotSet, DotStore as _};
 use hyper::HeaderMap;
@@ -28,8 +31,8 @@ impl Current {
         Self { tag: tag(&state.live(), &dots_of_voters(state)), exists: exists(state) }
     }
 
-    /// Computes the same from the data alone. That does not tell an emptied document from a new one, so the caller says
-    /// whether it `has_existed`.
+    /// Computes the tag and the existence of a document from its data alone, as inside a read or a commit. Data without
+    /// entries does not tell an emptied document from a new one, so the caller says whether it `has_existed`.
     pub(super) fn of_data(data: Option<&Document>, has_existed: bool) -> Self {
         let mut live = DotSet::new();
         let voters = data.map(dots_of_voters).unwrap_or_default();
@@ -43,8 +46,8 @@ impl Current {
         self.exists
     }
 
-    /// Returns true if the document exists in the state `now`, and still has this tag. A caller that has seen no entry
-    /// can so tell an emptied document from a missing one.
+    /// Returns true if the document exists in the state `now`, and still has this tag. A read that has found no entries
+    /// calls this to tell an emptied document from a missing one, which gets a 404.
     pub(super) fn is_emptied(&self, now: &State) -> bool {
         exists(now) && Self::of(now).tag == self.tag
     }
@@ -112,6 +115,8 @@ pub(super) fn failed() -> Reply {
     Reply::problem(412, "precondition_failed", "`If-Match` or `If-None-Match` does not hold; read the document again")
 }
 
+/// Parses all lines of the header `name` into one list of tags. Returns `None` if the request lacks it, and a 400 if it
+/// is malformed.
 fn tags(headers: &HeaderMap, name: &str) -> Result<Option<Vec<String>>, Reply> {
     if !headers.contains_key(name) {
         return Ok(None);

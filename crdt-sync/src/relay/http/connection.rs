@@ -59,6 +59,8 @@ impl Api {
         let (upgrade, mut upgrades) = mpsc::channel(1);
         let idle = self.settings.borrow().config.api.as_ref().map(|api| Duration::from_secs(api.idle_seconds.into()));
         let has_asked = AtomicBool::new(false);
+
+        // `head` counts the memory of each request's line and headers while they arrive.
         let head = &Head::new(self.documents.budget.buffers().empty());
 
         // The first request must come soon. Later ones may wait for `idle`.
@@ -116,7 +118,8 @@ impl Api {
             Pin::new(&mut connection).graceful_shutdown();
         };
 
-        // A client that still sends a refused body would lose the answer if the socket were closed at once.
+        // Drain the socket for a moment, without counting that as a head. A client that still sends a refused body
+        // would lose the answer if the socket were closed at once.
         let mut stream = connection.into_parts().io.into_inner();
         head.has_arrived();
         let linger = async {

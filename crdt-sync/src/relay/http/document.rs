@@ -4,6 +4,9 @@
 //! for its *session* token, which names edits that the caller has seen, and for its consistency *level*. With an
 //! engine, it may also wait for the document's log in NATS ([`LogNeed`]). A write may have an idempotency key, by which
 //! a repetition is recognized and not applied again.
+//!
+//! A guest keeps its document open and awake. The *engine* is a NATS server, through which relays exchange edits.
+//! *Voters* are the servers that answer strong reads, and put *commits* (edits that need one total order) in order.
 
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
@@ -79,6 +82,7 @@ impl Api {
         let admission = &self.documents.admission;
         admission.report_full(id, over.bytes_max);
 
+        // The limit is either the document's share of the relay's memory, or the quota `document_bytes_max`.
         let limit = CloseReason::MEMORY_LIMIT;
         if admission.is_share(over.bytes_max) { Reply::problem(413, limit.why, limit) } else { over.into() }
     }
@@ -117,7 +121,7 @@ impl Api {
                 }
                 Err(refusal) => Err(refusal.into()),
             },
-            // Also one that is damaged, or whose deletion was cut short.
+            // A plain deletion also works on a document that is damaged, or whose deletion was cut short.
             Action::Delete => Ok(self.documents.delete(id, name).await.map(|()| Reply::DONE)?),
             Action::Read { schema } => {
                 let _place = place?;
@@ -126,7 +130,8 @@ impl Api {
                 let budget = self.documents.budget.clone();
                 let work = guest.counted_bytes().saturating_mul(BYTES_PER_READ_BYTE);
                 let bytes = budget.bytes_to_reserve_for_read(guest.memory_bytes(), work)?;
-                // It waits for room now, but takes none before it has its level: that may take a minute.
+
+                // Wait for memory now, but hold none until the level is met, which may take a minute.
                 drop(budget.reserve_capped(bytes).await?);
                 let reserve = move || budget.try_reserve(bytes);
                 in_session(guest, token, move |session| read(session, level, within, schema, reserve).boxed()).await
@@ -144,6 +149,7 @@ impl Api {
                     guest.room_to_grow(0).await?;
                 }
 
+                // Once the patch is applied, its reservation becomes part of the document's counted memory.
                 let memory = guest.charge().growth_within(memory);
                 let write = Write { condition, ..self.prepare_write(id, key, &body, majority, within)? };
                 let work = in_session(guest, token, move |session| {
@@ -175,7 +181,10 @@ impl Api {
         }
     }
 
-    /// Parses a patch, and reserves the memory to apply it. It holds none while it waits, or two could wait for each other.
+    /// Parses a patch, and reserves the memory to apply it.
+    ///
+    /// That amount is known only after parsing. The first result is dropped with its reservation before the wait for
+    /// the full one, or two requests could wait for each other's memory. So the text is parsed twice.
     async fn parse(&self, text: &str) -> Result<(Patch, Reservation), Reply> {
         let budget = &self.documents.budget;
         let parsed = body::parsed_bytes(text);
@@ -193,6 +202,8 @@ impl Api {
     /// document is closed, as an edit may have come in between.
     async fn delete_if(&self, id: ScopeId, name: Option<String>, condition: Condition) -> Outcome {
         let check = move |state: &State| condition.check_write(&Current::of(state));
+
+        // A document that can't have any edits is tested as empty, without opening it.
         if self.shares_documents() || self.documents.open.has(id) || !self.documents.is_new(id).await {
             let check = check.clone();
             in_session(self.enter_document(id, LogNeed::End, LOG_WITHIN).await?, Token::new(id), move |session| {
@@ -209,7 +220,8 @@ impl Api {
         if is_deleted { Ok(Reply::DONE) } else { Err(super::condition::failed()) }
     }
 
-    /// Prepares an edit of a document that the caller has entered. A repetition has the same key and body.
+    /// Collects the parameters of an edit to a document that the caller has entered. `key` is the hashed idempotency
+    /// key, and `body` is hashed with it, to tell a repetition from another request with that key.
     pub(super) fn prepare_write(
         &self,
         id: ScopeId,
@@ -220,7 +232,9 @@ impl Api {
     ) -> Result<Write, Reply> {
         let seconds = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
         let key = key.map(|key| IdempotencyKey { key, patch: hash(body), seconds });
-        // These are of another opening only if the guest's node is closed, and then it takes no edit.
+
+        // The document may have been closed and opened again since it was entered. The keys are then those of the new
+        // opening, which does no harm, as the closed node takes no edit.
         let keys = self.documents.repository.metadata.keys(id).ok_or(NodeError::Closed)?;
         let quota = self.settings.borrow().config.document_bytes_max;
         Ok(Write { quota, key, keys, condition: Condition::default(), majority, within })
@@ -248,7 +262,12 @@ impl Api {
         !self.settings.borrow().config.is_lone()
     }
 
-    /// Enters a document, and waits until it has read the log of the engine, if there is one.
+    /// Opens a document if necessary, and returns a guest of it. With an engine, it also waits up to `within` until the
+    /// document has read its log to the end, so that the request sees the edits made at other relays.
+    ///
+    /// `need` says what will do if that end is out of reach. With `Nothing`, the relay's own store does during an
+    /// outage. With `ReadOnce`, the log must have been read once since the document was opened. With `End`, the request
+    /// fails.
     pub(super) async fn enter_document(
         &self,
         id: ScopeId,
@@ -427,7 +446,10 @@ impl Write {
     }
 }
 
-/// Polls the work on the document's worker. So requests wait for a busy document as frames do, without a thread each.
+/// Runs `work` with a session that continues from `token`, and returns its outcome.
+///
+/// The future is polled on the document's worker. So requests queue for a busy document as the frames of clients do,
+/// without blocking a thread each.
 pub(super) async fn in_session(
     guest: Guest,
     token: Token,

@@ -69,9 +69,11 @@ impl From<EditError> for Refusal {
     }
 }
 
-/// Plans an operation at a path below a place.
+/// Plans `act` at `path` below the place `now`, one step at a time. A refusal names the steps that led to it.
 pub(super) fn plan(planner: &mut Planner, now: View<'_>, path: &[Json], act: Act<'_>) -> Done {
     let [name, rest @ ..] = path else { return plan_at_target(planner, now, act) };
+
+    // In a tree, a step names a node by its id, or the root or the bin.
     if now.kind() == Some(Kind::Tree) {
         return at(name, in_tree(planner, now, parent_of(name)?, rest, act));
     }
@@ -126,10 +128,13 @@ fn below(planner: &mut Planner, now: View<'_>, step: Step, rest: &[Json], act: A
     check_type(now, &step)?;
     let there = now.below(&step);
     let empty = now.empty_below(&step).ok_or(UNFIT)?;
-    // In these, a place without data is like an empty one.
+
+    // In records and in these maps, a child without data counts as an empty one, so an operation can create it.
     let place = there.or(matches!(now.shape.of, Type::Of(Kind::Record | Kind::OrMap | Kind::GMap)).then_some(empty));
     match (rest, act) {
         ([], Act::Test(expected)) => test(place, expected),
+        // JSON can't spell some keys of this value, so a set would lose them. Only one that changes nothing is
+        // accepted.
         ([], Act::Set(value)) if !now.shape.is_json() && there.is_some_and(|it| has_other_keys(&it.read())) => {
             test(there, value)
                 .map_err(|_| conflict("a map has keys that are no strings or integers: set them one by one"))
@@ -174,6 +179,8 @@ fn plan_at_target(planner: &mut Planner, now: View<'_>, act: Act<'_>) -> Done {
         (Kind::BoundedCounter, _) => {
             return Err("a patch holds no rights, so it cannot change a bounded counter".into());
         }
+
+        // An assign saves a form: it writes only the difference between the caller's base and its new value.
         (_, Act::Assign(both)) if !planner.path.is_empty() => {
             let [base, next] = both.map(|json| Snapshot::from_json(json, now.shape));
             return Ok(planner.save(now, &base?, &next?)?);

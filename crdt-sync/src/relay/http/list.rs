@@ -17,6 +17,8 @@ use crate::types::ScopeId;
 const TOO_LONG: &[u8] = &[0xff];
 
 impl Api {
+    /// Answers with one page of the documents whose names begin with `prefix`, and with the cursor of the next page if
+    /// there is one. A cursor holds the id and the name of the last document on its page.
     pub(super) async fn list(&self, caller: &Caller<'_>, mut query: Query) -> Result<Reply, Reply> {
         let prefix = query.text("prefix").unwrap_or_default();
         caller.for_prefix(&prefix).await?;
@@ -31,11 +33,14 @@ impl Api {
                 None => None,
                 Some((Some(name), id)) => Some((name.as_str(), *id)),
                 Some((None, id)) => {
+                    // The name was too long for the cursor, so it is read from the store.
                     stored = repository.claims(*id)?;
                     let name = stored.name().filter(|name| name.starts_with(&prefix));
                     Some((name.ok_or_else(|| Reply::bad("the document at `after` is gone: list from the start"))?, *id))
                 }
             };
+
+            // One more than the limit tells whether a further page follows.
             repository.ask(|backend| backend.list(&prefix, after, limit + 1)).map_err(Reply::from)
         };
 

@@ -1,4 +1,7 @@
 //! A request about one document: authorised, read to its end, and plain data from then on.
+//!
+//! It has to be plain data because it may be forwarded as JSON to the relay that owns the document. A *pass* says what
+//! the caller may do there.
 
 use axum::body::Body;
 use hyper::http::request::Parts;
@@ -24,6 +27,7 @@ pub(super) const NAME_BYTES_MAX: usize = 1_024;
 pub(crate) struct DocumentRequest {
     id: [u8; 16],
     pub(super) name: Option<String>,
+    /// The caller's token names only a prefix, so the caller has chosen the rest of the name.
     pub(super) by_prefix: bool,
     pub(super) session: Option<String>,
     pub(super) level: Option<String>,
@@ -54,13 +58,15 @@ pub(super) enum Action {
 }
 
 impl DocumentRequest {
+    /// Creates a request that waits for no session and no level. `read_waits` adds those.
     pub(super) fn new(id: ScopeId, name: Option<String>, pass: &Pass, action: Action) -> Self {
         let id = id.to_bytes();
         let by_prefix = pass.by_prefix;
         Self { id, name, by_prefix, session: None, level: None, age_ms: None, within_ms: 0, action }
     }
 
-    /// Takes the parameters that say what to wait for.
+    /// Takes the query parameters that say what the request waits for: the edits in a session token, a consistency
+    /// level, a bound on the data's age, and the time limit for all of these.
     pub(super) fn read_waits(&mut self, query: &mut Query) -> Result<(), Reply> {
         self.session = query.text("session");
         self.level = query.text("level");
@@ -78,12 +84,14 @@ pub(super) fn hash(text: &str) -> Hash {
     digest(&SHA256, text.as_bytes()).as_ref().first_chunk().copied().unwrap_or_default()
 }
 
-/// Finds the document, and what the caller may do there. The request is a plain read so far.
+/// Finds the document that a request names, by name or by id, and checks the caller's access to it. Returns a request
+/// with a plain read as its action, for the handler to replace.
 pub(super) async fn admit(
     call: &Call,
     caller: &Caller<'_>,
     query: &mut Query,
 ) -> Result<(DocumentRequest, Pass), Reply> {
+    // A name that is awkward in a path may come as the parameter `name`, with `-` in its place.
     let called = match (call.param("name"), query.text("name")) {
         (called, None) => called.to_owned(),
         ("-", Some(called)) if !called.is_empty() => called,
@@ -141,7 +149,11 @@ pub(super) async fn patch(
     caller.count(request.document(), &pass, true).await?;
 
     let (body, memory) = body::read(call, caller, body).await?;
+
+    // Delay a caller that is over its rate limit.
     caller.afford(body.len()).await;
+
+    // At a level with a quorum, a patch with a `test` must be a commit, even without a condition in the headers.
     let is_strong = document::level(request.level.as_deref(), request.age_ms)?.asks_quorum();
     let is_conditional = !condition.is_empty() || is_strong && patch::has_test(&body);
     let action = Action::Patch { body, key, majority };

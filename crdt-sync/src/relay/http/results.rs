@@ -62,6 +62,8 @@ fn path_of(conflict: &Conflict, root: &Shape) -> Vec<Json> {
     for (nth, step) in conflict.path.iter().enumerate() {
         let is_unknown = matches!(step, Step::Item { id, .. } if id.replica() == Patch::NEW);
         path.push(if is_unknown { Json::Null } else { step.clone().into_value().to_json() });
+
+        // A path that ends at a tree's node means the node itself if that was removed or moved, and else its data.
         let is_in_data = nth + 1 < conflict.path.len() || conflict.kind == ConflictKind::Overruled;
         if is_in_data && shape.and_then(Shape::kind) == Some(Kind::Tree) {
             path.push("data".into());

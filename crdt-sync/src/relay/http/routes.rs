@@ -137,6 +137,7 @@ async fn list(call: Call, query: Query) -> Outcome {
     call.api().list(&call.caller()?, query).await
 }
 
+/// Handles `GET` of a document. Its condition is checked here, against the tag of the reply.
 async fn read(call: Call, query: Query) -> Outcome {
     let mut caller = call.caller()?;
     let request = request::read(&call, &mut caller, query).await?;
@@ -144,12 +145,14 @@ async fn read(call: Call, query: Query) -> Outcome {
     Ok(condition.check_read(call.api().handle_document_request(request).await))
 }
 
+/// Handles `PATCH` of a document. The caller's share of its limits and the body's memory are held until the reply.
 async fn patch(call: Call, query: Query, body: Body) -> Outcome {
     let mut caller = call.caller()?;
     let (request, _memory) = request::patch(&call, &mut caller, query, body).await?;
     Ok(call.api().handle_document_request(request).await)
 }
 
+/// Handles `DELETE` of a document.
 async fn delete(call: Call, query: Query) -> Outcome {
     let caller = call.caller()?;
     let request = request::delete(&call, &caller, query).await?;

@@ -55,7 +55,11 @@ impl Type {
         }
     }
 
-    /// None if a type that cannot be removed lies in a place that can. No replica would decode that.
+    /// Converts this type to the `Shape` by which crdt-core reads and edits data.
+    ///
+    /// `is_removed` says that it lies in a place that can be removed: an item of a list, a tree, or any map but a
+    /// `growMap`. Some types can't be removed, such as a grow-only counter. In such a place they give `None`, as no
+    /// replica would decode that data.
     fn shape(&self, is_removed: bool) -> Option<Shape> {
         use plain::Type::{Json, Of, WholeJson, WholeList, WholeMap};
         let (of, item) = match self {

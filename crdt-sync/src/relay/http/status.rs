@@ -40,10 +40,13 @@ struct Sample {
 }
 
 impl Api {
+    /// Records the status page's history: each second, the number of clients and the delays of the store and of the
+    /// documents' workers. It runs as a task, and rests while no admin is configured who could see it.
     pub(crate) async fn take_samples(self: Arc<Self>) {
         let mut settings = self.settings.clone();
         let worker_lag = Lag::default();
         while settings.wait_for(|now| now.config.api.as_ref().is_some_and(|api| !api.admins.is_empty())).await.is_ok() {
+            // Post an empty job to some random documents. The timer stops when a worker gets to it.
             for node in self.documents.open.sample(ScopeId::from_bytes(random()), PROBES) {
                 let timer = worker_lag.start();
                 node.post(move |_| drop(timer));

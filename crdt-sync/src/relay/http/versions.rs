@@ -2,6 +2,9 @@
 //!
 //! A version is a saved past state of the document. A [`Wish`] says what to do with the versions. To *erase* is to take
 //! deleted data out of them for good, and a *fork* is a new document that adopts the state of one.
+//!
+//! The *engine* is a NATS server whose log carries edits between relays. A *guest* keeps a document open while a
+//! request uses it.
 
 mod json;
 pub(super) mod request;
@@ -49,6 +52,8 @@ impl Api {
         level: Level,
         within: Duration,
     ) -> Outcome {
+        // During an outage of the engine, a request that builds on the present state needs the log to have been read
+        // once.
         let writes = matches!(wish, Wish::Save { .. } | Wish::Erase { .. } | Wish::Restore { .. });
         let need = if writes { LogNeed::ReadOnce } else { LogNeed::Nothing };
         let guest = self.enter_existing(document, &token, need, within).await?;
@@ -129,7 +134,9 @@ impl Api {
     /// that document exists.
     pub(super) async fn adopt(&self, document: ScopeId, state: String) -> Outcome {
         let budget = &self.documents.budget;
-        // However small its entries are, the state was that of a document which a relay could hold.
+
+        // Reserve memory by the encoded size, with a cap: however small its entries are, the state was that of a
+        // document which a relay could hold.
         let most = state.len().saturating_mul(BYTES_PER_STORED_BYTE * TO_COMPARE).min(budget.document_max() * 4);
         let memory = budget.reserve_capped(most.max(state.len().saturating_mul(FORK_COPIES))).await?;
         let decode = move || State::decode_within(&STANDARD.decode(state).ok()?, own_limits()).ok();
@@ -139,6 +146,8 @@ impl Api {
 
         let quota = self.settings.borrow().config.document_bytes_max;
         let guest = self.enter_document(document, LogNeed::End, LOG_WITHIN).await?;
+
+        // Afterwards, the reservation becomes part of the document's counted memory.
         let _growth = guest.charge().growth_within(memory);
         in_session(guest, Token::new(document), move |mut session| {
             let adopt = async move {
@@ -161,6 +170,7 @@ fn versions_as_json(store: &VersionStore, saved: &Saved) -> Vec<Json> {
     json::versions(saved, &store.node.core.read(|replica| json::authors(replica.data::<Document>())))
 }
 
+/// Saves the present state as a version, and answers with the description of the newest version.
 fn save(store: &mut VersionStore, name: Option<&str>) -> Outcome {
     let saved = store.save(&store.durable_state()?, name)?;
     Ok(Reply::ok(&versions_as_json(store, &saved).pop().unwrap_or_default()))
@@ -208,15 +218,24 @@ fn diff(store: &VersionStore, from: u64, to: Option<u64>) -> Outcome {
 fn prepare_restore(store: &mut VersionStore, id: u64) -> Result<State, Reply> {
     let old = view(&store.read()?, id)?;
     let present = store.durable_state()?;
-    // As after a rescue. They may still arrive, and would then be there twice.
+
+    // The document can lack edits of a version, as after a rescue from damage. They may still arrive, and would then be
+    // there twice.
     if !old.seen().is_subset(present.seen()) {
         return Err(Reply::problem(409, "conflict", "the version has edits that the document lacks; fork it instead"));
     }
+
+    // Refuse a restore whose differences would take too much memory.
     check_difference(&old, &present)?;
     store.save(&present, None)?;
     Ok(old)
 }
 
+/// Edits the document so that it shows the state `old` again, apart from the fields in `except`. The answer lists the
+/// paths that were skipped.
+///
+/// `old` is `None` for a repetition of an earlier request, for which `write.run` makes no edit. If it does ask for one,
+/// the idempotency key has expired in between.
 async fn restore(guest: Guest, token: Token, write: Write, old: Option<State>, except: Vec<Vec<String>>) -> Outcome {
     in_session(guest, token, move |session| {
         let restore = async move {
@@ -236,8 +255,9 @@ async fn restore(guest: Guest, token: Token, write: Write, old: Option<State>, e
     .await
 }
 
-/// Edits the document to remove data that it still holds but no longer shows, at and below the path `below`. `kept`
-/// receives the paths where some of that may stay.
+/// Edits the document to remove data that it still holds but no longer shows, at and below the path `below`. An example
+/// is what others wrote into an item while that was being removed. `kept` receives the paths where some hidden data may
+/// stay.
 async fn erase_hidden_data(
     guest: Guest,
     token: Token,
@@ -247,7 +267,7 @@ async fn erase_hidden_data(
 ) -> Outcome {
     in_session(guest, token, move |session| {
         let erase_hidden_data = async move {
-            // Even an empty edit would create it.
+            // Leave a missing document alone, as even an empty edit would create it.
             if !session.node.core.read(|replica| exists(replica.data::<Document>())) {
                 return Ok(Reply::DONE);
             }
@@ -275,8 +295,12 @@ fn lies_in(field: &[String], path: &[Step]) -> bool {
     field.len() <= path.len() && field.iter().zip(path).all(is_same)
 }
 
+/// Erases from the saved versions the data that `state` has deleted, at and below the path `below`. Returns the number
+/// of erased entries. On an error, the caller discards `saved`.
 fn erase(saved: &mut Saved, state: &State, below: &[Json], force: bool) -> Result<u64, Reply> {
     check_weight(state, &DotSet::new())?;
+
+    // Of entries that the document has never held, nobody can tell whether they were deleted. Only `force` erases them.
     let unknown = saved.erase_unknown(state);
     if unknown > 0 && !force {
         return Err(Reply::problem(
@@ -286,6 +310,7 @@ fn erase(saved: &mut Saved, state: &State, below: &[Json], force: bool) -> Resul
         ));
     }
 
+    // A list index in the path matches no item, so it is refused instead of erasing nothing.
     let has_index = Cell::new(false);
     let is_same = |(given, step): (&Json, &Step)| {
         has_index.set(has_index.get() || given.is_number() && matches!(step, Step::Item { .. }));

@@ -157,13 +157,17 @@ impl RelayConfig {
             let mut unread = BTreeMap::new();
             let mut damaged_versions = Vec::new();
             if let Some(folder) = store.folder() {
-                // These first: one that the relay migrates meanwhile is in the store by then.
+                // Earlier releases kept each document in a file of its own. Copy those first: one that the relay
+                // migrates meanwhile is in the store by then.
                 for document in files::list(folder).map_err(at(folder))? {
                     match Moved::of_files(&Files::of(folder, document)) {
                         Ok(copy) => copy.write(&mut backup, document)?,
                         Err(error) => _ = unread.insert(document, error),
                     }
                 }
+
+                // Record the folder's ids, so that a relay that votes alone can go on with these documents after a
+                // restore.
                 backup.set_origins(&all_stores(folder))?;
             }
 
@@ -274,6 +278,11 @@ impl RelayConfig {
         })
     }
 
+    /// Adds the `tombstones` (marks of deletion for good) to the store, and then those `documents` that it lacks, each
+    /// as `read` returns it. Returns the counts of added and skipped ones.
+    ///
+    /// A document that is unreadable, damaged or in use does not stop the others. The last such error is returned at
+    /// the end.
     fn add_documents(
         &self,
         documents: &[ScopeId],

@@ -3,6 +3,8 @@
 //! A file goes to the folder `migrated` only after its copy is durable and was read back. Nobody opens the copy before that, so
 //! a migration that was cut short can be done again. A stub takes the file's place: it makes an earlier release refuse the
 //! document, which it would otherwise start empty.
+//!
+//! The *backend* is the one store for all documents. A document's *claims* are its name and its users' replica ids.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -38,6 +40,7 @@ pub(crate) fn list(folder: &Path) -> io::Result<Vec<ScopeId>> {
 }
 
 impl Files {
+    /// Computes the paths of a document's files in `folder`. They need not exist.
     pub(crate) fn of(folder: &Path, id: ScopeId) -> Self {
         let name = format!("{id}.redb");
         let claims = folder.join(format!("{id}.claims"));
@@ -61,10 +64,14 @@ impl Files {
         Ok(self.read_claims()?.filter(|bytes| crate::relay::storage::claims::Claims::decode(bytes).is_ok()))
     }
 
+    /// Copies the document and its claims from their files into `backend`, verifies the copy, and sets the file aside.
+    /// Fails if the backend already has other content for this document.
     pub(crate) fn migrate(&self, backend: &dyn Backend) -> Result<(), StorageError> {
         // While it is open, no other process changes it.
         let mut old = RedbStorage::open(&self.store)?;
         let content = Content::of(&mut old)?;
+
+        // Carry over whether the file may be an older copy. That decides whether its replica may go on under its id.
         let trust = Trust::of(&content.loaded, content.loaded.meta.as_ref().map(|meta| meta.marker));
         if let Trust::Copied { commits_missing: commits @ 1.. } = trust {
             warn!(document = %self.id, commits, "the store lacks commits that it once had");
@@ -75,6 +82,7 @@ impl Files {
             wait(|done| backend.create(self.id, entries.clone(), trust, WriteMetadata::default(), done))?;
         }
 
+        // Read the copy back and compare it, also if an earlier attempt has made it.
         let locked = wait(|done| backend.lock(self.id, done))?;
         let mut copy = Replay::default();
         let read =
@@ -91,7 +99,8 @@ impl Files {
             remove_if_there(&self.claims)?;
         }
 
-        // Elsewhere, a file that is open can't be replaced.
+        // On Unix, keep the file open and locked until it is replaced. Elsewhere an open file can't be replaced, so
+        // this closes it.
         let _old = cfg!(unix).then_some(old);
         Ok(self.set_aside()?)
     }
@@ -99,7 +108,8 @@ impl Files {
     /// Moves the document's file to the folder `migrated`, and puts the stub in its place. The stub replaces it by a
     /// rename, so the path is never missing, even after a crash.
     fn set_aside(&self) -> io::Result<()> {
-        // The file is an older copy from now on. If it is ever put back, nothing may vouch for it.
+        // The file is an older copy from now on. Remove the memo and the marker, which would vouch for it as the newest
+        // if it is ever put back.
         forget_memo(&self.store);
         remove_if_there(&self.store.with_extension("redb.marker"))?;
         create_folder(&self.store.with_file_name(MIGRATED))?;

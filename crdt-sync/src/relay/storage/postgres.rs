@@ -67,6 +67,8 @@ impl Leased {
         Ok(Self { last: Mutex::new(Attempt::Open(backend)), database })
     }
 
+    /// Returns the backend under the present lease, and begins a new lease if that one was lost. After a failed
+    /// attempt, all callers get its error for `REOPEN_AFTER`, instead of each trying again.
     pub(crate) fn backend(&self) -> Stored<Arc<Postgres>> {
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
         match &*last {
@@ -148,6 +150,7 @@ impl Drop for Tenure {
 }
 
 impl Postgres {
+    /// Connects, begins a lease, and starts its two threads: one flushes the queued changes, and one renews the lease.
     pub(crate) fn open(database: &Arc<Database>) -> Stored<Arc<Self>> {
         let tables = database.tables()?;
         let lease = Arc::new(Lease::begin(Arc::clone(database))?);
@@ -220,20 +223,28 @@ fn locked(outcome: Stored<Outcome>) -> Stored<Option<Locked>> {
     }
 }
 
+/// Runs the thread that renews the lease, until the backend is closed. Each renewal also publishes this relay's
+/// address, and how many more documents it has room for.
+///
+/// If the lease is gone, or could not be renewed for its whole duration, the backend fails, and all its documents have
+/// to be opened again.
 fn keep_lease(queue: &Watch<Queue>, lease: &Lease) {
     let every = RENEW_EVERY_MAX.min(lease.database.lease / 5);
     let mut address = None;
     let mut renewed = Instant::now();
     let mut has_missed = false;
     loop {
-        // Others can't forward to this relay before they have its address.
+        // Renew at once if the address changes, as others can't forward to this relay before they have it.
         let has_moved =
             |offer: &mut database::Offer| (offer.address != address).then(|| address.clone_from(&offer.address));
         lease.database.offer.wait(Some(Instant::now() + every), has_moved);
+
+        // When the backend is closed, forget the other relays, which wakes all who wait for their end.
         let owned = queue.read(|queue| (!queue.is_closed).then_some(queue.owned.len()));
         let Some(owned) = owned else { return lease.others().clear() };
 
-        // A connection that has gone silent must leave time for another one. That one gets the usual time.
+        // A connection may have gone silent, so the first attempt gets only a third of the lease. That leaves time for
+        // a retry, which gets the usual time limit.
         let fault = match lease.renew(owned, (!has_missed).then_some(lease.database.lease / 3)) {
             Ok(None) => {
                 renewed = Instant::now();

@@ -2,6 +2,8 @@
 //!
 //! Opening the writer, locking a document and opening its replica all write. Without room, documents open as copies instead: each
 //! replica takes a temporary id, which is never stored, and its first edit or vote fails. They are closed once there is room again.
+//!
+//! The *writer* is the store's normal, writable backend.
 
 use std::collections::HashMap;
 use std::fs;

@@ -59,6 +59,7 @@ pub(crate) struct Repository {
 }
 
 impl Repository {
+    /// Creates a repository on a data folder, and lists the documents that still have a file of an earlier release.
     pub(crate) fn new(folder: PathBuf, documents_max: usize) -> std::io::Result<Self> {
         let unmigrated = Watch::new(files::list(&folder)?.into_iter().collect());
         Ok(Self { unmigrated, ..Self::from_parts(None, folder, documents_max) })
@@ -85,6 +86,8 @@ impl Repository {
         }
     }
 
+    /// Applies the settings that a reload may change: whether writes queue webhooks, and whether freed pages are
+    /// overwritten, which erasing data from saved versions needs.
     pub(crate) fn apply_config(&self, config: &RelayConfig) {
         self.metadata.follow(config);
         self.overwrites.store(config.versions.is_some(), Ordering::SeqCst);
@@ -98,13 +101,16 @@ impl Repository {
         Some(&self.shared.as_ref()?.database)
     }
 
+    /// Finds the relay that owns a document in the shared database. One without an owner goes to this relay, or to
+    /// another if this one is full. Fails for a data folder.
     pub(crate) fn find(&self, document: ScopeId) -> Result<Owner, StorageError> {
         self.with_path(
             self.shared.as_ref().ok_or(StorageFault::Unsupported)?.backend().and_then(|backend| backend.find(document)),
         )
     }
 
-    /// Keeps other relays from a document. That takes nothing in a data folder.
+    /// Makes this relay the owner of a document in the shared database, and fails if another one is. Returns `None` for
+    /// a data folder, which no other relay uses.
     pub(crate) fn own(&self, document: ScopeId) -> Result<Option<Tenure>, StorageError> {
         self.with_path(self.shared.as_ref().map(|shared| shared.backend()?.own(document)).transpose())
     }
@@ -141,7 +147,9 @@ impl Repository {
         }
 
         let mut backend = self.backend.lock().unwrap_or_else(PoisonError::into_inner);
-        // The last connection would delete the index of the write-ahead log, and readers may find no room for a new one.
+
+        // Close a backend that has failed, but hold a connection meanwhile. Closing the last one would delete the index
+        // of the write-ahead log, and readers may find no room for a new one.
         let _connection = backend.take_if(|backend| backend.has_failed()).map(|failed| {
             let connection = file::connect(&self.path);
             failed.close();
@@ -186,7 +194,8 @@ impl Repository {
         self.shared.is_none() && self.ask(|_| Ok(())).is_ok() && self.fallback.is_disrupted()
     }
 
-    /// Asks the backend. If there is none yet, none is made, and the answer is the default.
+    /// Calls `f` with the backend. If the data folder has no store yet, this returns `T::default()` instead, so that a
+    /// mere question creates no file.
     pub(crate) fn ask<T: Default>(&self, f: impl FnOnce(Arc<dyn Backend>) -> Stored<T>) -> Result<T, StorageError> {
         let is_open = self.backend.lock().unwrap_or_else(PoisonError::into_inner).is_some();
         if is_open || self.shared.is_some() || self.with_path(file::exists(&self.path))? {
@@ -281,10 +290,13 @@ impl Repository {
             return self.write_tombstone(document, due);
         }
 
-        // A new store gets its reserve. If this fails, so does the first attempt below.
+        // Open the backend before taking `deleting`, so that a new store gets its reserve. An error here comes again
+        // below.
         drop(self.backend_to_delete());
         let alone = self.deleting.lock().unwrap_or_else(PoisonError::into_inner);
-        // Free pages and the write-ahead log still have its bytes after the first step.
+
+        // After the tombstone is written, free pages and the write-ahead log still have the document's bytes, until the
+        // file is shrunk.
         let shrunk = room::with_reserve(&self.path, || {
             self.write_tombstone(document, due.clone())?;
             self.with_path(room::shrink(&self.path, Duration::ZERO))
@@ -292,7 +304,8 @@ impl Repository {
         drop(alone);
 
         match shrunk {
-            // Other deletions do not queue behind this wait.
+            // A reader is in the way. Wait for it without the lock, so that other deletions do not queue behind this
+            // one.
             Err(error) if room::is_busy(error.fault()) => self.with_path(room::shrink(&self.path, room::READERS_WAIT)),
             done => done,
         }
@@ -350,7 +363,8 @@ impl Repository {
                 return Ok(None);
             }
 
-            // A marker without its store says that one is missing.
+            // A migration leaves a stub in place of the document's old file. If that is there, the document is lost,
+            // not new.
             let old = Files::of(&self.folder, document).store;
             if file::exists(&old).map_err(|fault| StorageError::from(fault).at(&old))? {
                 let why =
@@ -424,11 +438,14 @@ impl Drop for Promise {
     }
 }
 
-/// Returns true if a batch has more than the metadata about who writes, and so is a reason to store a new document.
+/// Returns true if a batch is a reason to store a new document: it has edits, staged entries, retirements, a vote or an
+/// idempotency key. Metadata about which id writes is none.
 fn is_worth_keeping(batch: &Batch) -> bool {
     let rows = !batch.put.is_empty() || !batch.remove.is_empty() || !batch.log_put.is_empty();
     let dots = !batch.seen.is_empty() || !batch.received.is_empty();
-    // What a voter has promised may be about a document without edits, and so may the key of a commit.
+
+    // The idempotency key of a commit comes in `feed`, and a voter's promise in `slot`. Both may precede the first
+    // edit.
     let rows = rows || !batch.feed.is_empty();
     rows || dots || matches!(batch.stage, Some(Stage::Put(_))) || !batch.retired.is_empty() || batch.slot.is_some()
 }
@@ -448,7 +465,7 @@ impl Store {
     /// such batches, and drops all others.
     fn write(&mut self, mut batches: Vec<Batch>, done: Done<()>) {
         if self.read_only.is_some() {
-            // That adds the keys of commits, which must not count as stored.
+            // This adds new idempotency keys to the batches, so that they are refused, and do not count as stored.
             self.metadata.write(&mut batches, false);
             return done(if batches.iter().any(is_worth_keeping) { Err(read_only::write_refusal()) } else { Ok(()) });
         }

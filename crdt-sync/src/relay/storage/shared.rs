@@ -18,7 +18,8 @@ use crate::relay::config::{RelayConfig, RelayConfigError};
 use crate::types::{StorageError, StorageFault};
 
 impl Repository {
-    /// Connects to the database, or creates the data folder. With a database, it also returns the id under which that votes.
+    /// Opens the repository that `config` names: connects to the database and begins a lease, or creates the data
+    /// folder. With a database, it also returns the replica id under which that store votes on commits.
     pub(crate) fn open(config: &RelayConfig) -> Result<(Arc<Self>, Option<ReplicaId>), RelayConfigError> {
         let Some(database) = database(config)? else {
             let made = crate::stores::permissions::create_folder(&config.data);
@@ -73,7 +74,8 @@ impl Repository {
         self.database().iter().for_each(|database| database.offer.update(|offer| offer.is_full = is_full));
     }
 
-    /// While this is set, other relays get the documents that have no owner.
+    /// Sets whether this relay declines new documents because the others can't reach it. While it does, documents
+    /// without an owner go to other relays.
     pub(crate) fn set_withdrawn(&self, is_withdrawn: bool) {
         self.database().iter().for_each(|database| database.offer.update(|offer| offer.is_withdrawn = is_withdrawn));
     }
@@ -111,7 +113,8 @@ impl Repository {
     }
 }
 
-/// The database of a relay that is about to start.
+/// Validates the table `[postgres]` and returns its database, not yet connected, or `None` if there is no such table.
+/// Fails if the data folder still has documents, as they would open empty.
 fn database(config: &RelayConfig) -> Result<Option<Arc<Database>>, RelayConfigError> {
     let Some(postgres) = &config.postgres else { return Ok(None) };
     if file::path_in(&config.data).exists() || files::list(&config.data).is_ok_and(|old| !old.is_empty()) {

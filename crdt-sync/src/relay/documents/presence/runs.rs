@@ -3,6 +3,9 @@
 //! A *run* is one opening of a client's presence, whose messages have rising numbers. It is *direct* if that client is
 //! the other end of the link. The client repeats its state in periodic *beats*, unless the relay has *paused* it
 //! because it is alone. A run whose link has ended is *departed*: only its number is kept for a while.
+//!
+//! A *farewell* is a message that the relay sends in a run's name, to say that its client has left. Clients that use
+//! only odd numbers leave the even ones free for it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -135,7 +138,9 @@ impl Runs {
             if run.link != Some(link) {
                 return true;
             }
-            // Any other client would use the same number when it returns, and be ignored. It times out instead.
+
+            // Only a client that skips even numbers gets a farewell. Any other would use the farewell's number when it
+            // returns, and be ignored. It times out instead.
             if run.message.take().is_some() && run.is_direct && run.skips_even_numbers {
                 farewells.push(run.farewell(name));
                 run.number = run.number.saturating_add(1);

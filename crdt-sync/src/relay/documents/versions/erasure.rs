@@ -11,7 +11,10 @@ use crate::relay::storage::repository::Repository;
 use crate::types::{NodeError, ScopeId};
 
 impl Documents {
-    /// `erase` changes the versions, and sees the stored state. Then the log goes, and all earlier entries of the document.
+    /// Erases deleted data for good, and returns the count that `erase` reports.
+    ///
+    /// The document is closed, and `erase` edits its saved versions, given the stored state. Then the document is
+    /// rewritten without its log, and the store's files are scrubbed of the replaced bytes.
     pub(crate) async fn erase<E: From<Trouble> + Send + 'static>(
         &self,
         document: ScopeId,
@@ -20,6 +23,9 @@ impl Documents {
         let repository = Arc::clone(&self.repository);
         let closed = || Trouble::Node(NodeError::Closed);
         let rewritten = self.open.while_closed(document, move || rewrite(&repository, document, erase)).await;
+
+        // The errors are, from the outside in: the document could not be held closed, the store has failed, and `erase`
+        // has refused.
         let count = rewritten.ok_or_else(closed)???;
         let repository = Arc::clone(&self.repository);
         let scrubbed = self.versions.scrubbing.run(move || repository.scrub(document)).await;

@@ -3,6 +3,9 @@
 //! All saved versions of a document form one *archive* in the store. Work on it runs on blocking threads, one piece at
 //! a time, after its memory was estimated and reserved. A version is saved automatically when editing pauses, and when
 //! the document closes.
+//!
+//! Memory is reserved in the relay's *account* (`Budget`), in multiples of what it takes to read one version. The
+//! *node* is the document's running replica. A *tenure* proves that this relay owns the document in a shared database.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -168,6 +171,7 @@ impl VersionHistory {
             let loader = Arc::clone(loader);
             tokio::spawn(async move {
                 let save = async {
+                    // A sleeping document has its data only in the store, so it is loaded first.
                     let _awake = loader.wake().await.map_err(Trouble::Node)?.ok_or(Trouble::Busy)?;
                     history.with_store(|store| store.save(&store.durable_state()?, None).map(drop)).await
                 };
@@ -274,7 +278,8 @@ impl VersionStore {
         let upper_bound = stored.saturating_mul(BYTES_PER_STORED_BYTE).saturating_add(state * BYTES_PER_STATE_BYTE);
         let mut bytes = upper_bound.saturating_mul(read_multiple.max(1));
         if bytes > budget.max() / ROUGH_PART {
-            // Versions mostly hold the same kind of data as the document. A save has five copies of both, and a restore eight.
+            // Versions mostly hold the same kind of data as the document, so they grow by the same factor when they are
+            // decoded.
             let encoded = self.node.core.read(|replica| replica.data::<Document>().encode().len());
             let density = (state as f64 / encoded.max(1) as f64).clamp(1.0, BYTES_PER_STORED_BYTE as f64);
             let archive = (stored as f64 * density) as usize;
@@ -282,14 +287,16 @@ impl VersionStore {
                 let work = archive.saturating_mul(ARCHIVE_COPIES);
                 return budget.bytes_to_reserve_for_read(state, work).map_err(|_| Trouble::MemoryLimit);
             }
+
+            // A save holds five copies of the archive and the state, and a restore (`read_multiple` is 6) eight.
             let both = archive.saturating_add(state);
             bytes = both.saturating_mul(BYTES_PER_STATE_BYTE + (2 * read_multiple).div_ceil(3));
         }
         budget.check(state, bytes).map(|()| bytes).map_err(|_| Trouble::MemoryLimit)
     }
 
-    /// Returns a copy of the present state, once that is on disk. After a crash, the dots of a version could otherwise
-    /// come to name other edits.
+    /// Returns a copy of the present state, once that is on disk. A crash could otherwise lose edits that a version
+    /// has, and their ids (dots) could then be given to other edits.
     pub(crate) fn durable_state(&self) -> Result<State, Trouble> {
         let core = &self.node.core;
         let (state, ticket) = core.ask(|replica, _, now| {
@@ -300,7 +307,7 @@ impl VersionStore {
         Ok(state)
     }
 
-    /// Reads the versions, and drops those that are too old.
+    /// Reads the versions from the store. Unnamed ones that are too old are dropped, and the rest is written back.
     pub(crate) fn read(&self) -> Result<Saved, Trouble> {
         let mut saved = load(&*self.repository.backend_of(self.tenure.as_ref())?, self.document)?.unwrap_or_default();
         // Age counts from the next version: the first edit after a long rest must leave a way back.
@@ -384,7 +391,8 @@ impl VersionStore {
         if saved.remove(id) { self.write(&saved).map(|()| true) } else { Ok(false) }
     }
 
-    /// Deletes all versions, also if they are damaged.
+    /// Deletes all versions, also if they are damaged. The state from the opening goes too, or the next save would
+    /// bring it back. Versions that a newer release has written are left alone, and give an error.
     pub(crate) fn delete_all(&mut self) -> Result<(), Trouble> {
         self.at_opening = None;
         match self.read() {

@@ -18,6 +18,8 @@ pub(super) fn authors(document: &Document) -> Authors<Value> {
     Authors::new(document.g_set(AUTHORS).unwrap_or(&GSet::default()))
 }
 
+/// Describes each saved version as JSON: its id, name and time, and the users who have edited since the version before.
+/// `authors` tells which user made which edits.
 pub(super) fn versions(saved: &Saved, authors: &Authors<Value>) -> Vec<Json> {
     let mut all = Vec::new();
     let mut before = &DotSet::new();

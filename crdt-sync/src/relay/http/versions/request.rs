@@ -1,4 +1,7 @@
 //! A request about versions: who may send it, and what it asks for.
+//!
+//! A *version* is a saved past state of a document. A `Wish` is what a request asks to be done with the versions. The
+//! relay that owns the document carries it out.
 
 use axum::body::Body;
 use hyper::Method;
@@ -134,12 +137,18 @@ pub(in crate::relay::http) async fn restore(call: Call, query: Query, body: Body
     .await
 }
 
-/// This makes two requests, as the documents may have different owners.
+/// Creates a new document from a version. The caller must be allowed to read the version, and to write under the new
+/// name.
+///
+/// The two documents may have different owners, so this makes two requests: one encodes the version, and the other has
+/// the new document adopt it.
 pub(in crate::relay::http) async fn fork(call: Call, query: Query, body: Body) -> Outcome {
     let id = version(&call)?;
     let mut name = None;
     let wish = |given: Given<'_>| name_in(given.body).map(|new| name = new).map(|()| Wish::Encode { id });
-    // A caller counts as a connection to one document, so the first one ends here.
+
+    // A caller counts as a connection to one document. So the first caller is dropped here, and a second one is made
+    // for the new document.
     let encode = admit(&call, query, body, READ, wish).await?.request;
     let name = name.ok_or_else(|| Reply::bad("`name` is missing"))?;
     let mut caller = call.caller()?;
@@ -162,6 +171,7 @@ struct Admitted<'r> {
     _memory: Option<Reservation>,
 }
 
+/// Admits a request about versions, and has the document's owner answer it. The arguments are those of `admit`.
 async fn ask(
     call: &Call,
     query: Query,
@@ -173,6 +183,10 @@ async fn ask(
     Ok(call.api().handle_document_request(admitted.request).await)
 }
 
+/// Authorises a request about versions, counts it against the caller's limits, and reads its body.
+///
+/// `rule` picks from the settings who may send it. `wish` parses the query and the body into what is asked for, and any
+/// parameter that it leaves over is an error.
 async fn admit(
     call: &Call,
     mut query: Query,

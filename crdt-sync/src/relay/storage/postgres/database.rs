@@ -89,9 +89,10 @@ impl Database {
         Pool::new(hosts, Arc::clone(&self.tls), schema, size, self.lease.max(ANSWER_WITHIN_MIN))
     }
 
-    /// Connects. It refuses another store than before, whose documents would all look new.
+    /// Connects a pool for reads, and validates the store's format and id. It refuses another store than the one that
+    /// this process found first, as all documents would look new there.
     pub(crate) fn tables(&self) -> Stored<Tables> {
-        // The flushes and the lease have one each.
+        // Two of the allowed connections are left for the writer's thread and the lease.
         let pool = self.pool(self.config.connections_max.saturating_sub(2).max(1));
         match column(&pool.one("select version from crdt_store", Vec::new())?, 0)? {
             VERSION => {}

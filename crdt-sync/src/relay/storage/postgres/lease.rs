@@ -84,6 +84,8 @@ pub(super) struct Lease {
 type Others = BTreeMap<i64, (Member, watch::Sender<()>)>;
 
 impl Lease {
+    /// Inserts a new lease under a random id, notes the database's epoch, and reads the other relays. Earlier leases of
+    /// this process end, which frees their documents.
     pub(super) fn begin(database: Arc<Database>) -> Stored<Self> {
         let mut lease = Self {
             pool: database.pool(1),
@@ -110,7 +112,11 @@ impl Lease {
         ]
     }
 
-    /// Returns why the lease is gone, if it is. An error leaves that open.
+    /// Extends the lease, publishes the room that is left beside `owned` documents, and refreshes the list of other
+    /// relays. `within` replaces the usual time limit.
+    ///
+    /// Returns `None` on success, or the reason why the lease is gone. After an error, it is unknown whether it still
+    /// holds.
     pub(super) fn renew(&self, owned: usize, within: Option<Duration>) -> Stored<Option<&'static str>> {
         let pool = within.map_or_else(|| self.pool.clone(), |within| self.pool.within(within));
         match pool.query(RENEW, self.row(owned))?.first().map(|row| column::<i64>(row, 0)).transpose()? {
@@ -178,7 +184,8 @@ impl Lease {
         Ok(())
     }
 
-    /// The relay with this lease. `None` if the lease has ended, or is that of a command.
+    /// Returns the relay with the lease `id`, and asks the database if it is not known yet. Returns `None` if that
+    /// lease has ended, or has no address, like that of an administrative command.
     pub(super) fn member(&self, id: i64) -> Stored<Option<Member>> {
         if !self.others().contains_key(&id) {
             self.refresh_others(&self.pool)?;

@@ -105,6 +105,8 @@ impl Pool {
     pub(super) fn new(hosts: Hosts, tls: Arc<Tls>, schema: Option<&str>, size: usize, within: Duration) -> Self {
         let pool = managed::Pool::builder(Dialer { hosts: Mutex::new(hosts), tls }).max_size(size).build();
         let path = schema.map(|schema| format!("; set local search_path = \"{schema}\"")).unwrap_or_default();
+
+        // Building fails only if the pool has timeouts of its own, which need a runtime. This one has none.
         Self { sessions: pool.expect("only timeouts need more"), settings: format!("{SETTINGS}{path}").into(), within }
     }
 
@@ -155,7 +157,11 @@ impl Pool {
         }
     }
 
-    /// It takes one round trip, so no lock waits for this relay to read an answer.
+    /// Sends one statement on a pooled connection, and classifies a failure by whether the statement may have taken
+    /// effect.
+    ///
+    /// The settings, the SQL in `guard` and the statement form one transaction in one round trip. So no lock in the
+    /// database waits for this relay to read an answer.
     async fn run(&self, guard: &str, sql: &str, values: &[Value]) -> Result<Vec<Row>, Failure> {
         let late = || format!("no answer within {:?}", self.within);
         let session = timeout(self.within, self.session()).await.unwrap_or_else(|_| Err(late()));
@@ -175,6 +181,7 @@ impl Pool {
             Err(_) => Err(Failure::Late(late())),
         };
 
+        // A connection on which a statement has failed is not used again.
         if rows.is_err() {
             drop(Object::take(session));
         }

@@ -2,6 +2,9 @@
 //!
 //! A report is a row of `crdt_owners`, so it goes with the reporter's lease, and relays of earlier releases pass over it. Its key is
 //! the secret of the unreachable relay, and then that of the reporter. That is too long for the id of a document.
+//!
+//! A relay's *secret* is a random string by which the others know it. Its *lease* is its row in the database, under
+//! which it owns documents.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -42,7 +45,8 @@ impl Postgres {
         self.queue.read(|queue| queue.owned.len())
     }
 
-    /// Stops all writes under this lease, and closes its documents. They are free once the next lease has begun.
+    /// Stops all writes under this lease, and closes its documents. They are free once the next lease has begun. A
+    /// relay does this when the others can't reach it, so that they take its documents over.
     pub(crate) fn give_up_lease(&self) {
         writer::fail(&self.queue, Vec::new(), &io::Error::other("the other relays can't reach this one").into());
     }

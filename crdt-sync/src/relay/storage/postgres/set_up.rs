@@ -65,6 +65,8 @@ impl Database {
         Ok(())
     }
 
+    /// Logs a warning if public or browser-facing roles have rights on the relay's tables, and one if all relays
+    /// together may want more connections than the database allows.
     pub(super) fn warn_of_risks(&self, pool: &Pool) -> Stored<()> {
         if let Some(roles) = column::<Option<String>>(&pool.one(WIDE_GRANTS, Vec::new())?, 0)? {
             warn!(
@@ -75,6 +77,8 @@ impl Database {
 
         let row = pool.one(CONNECTIONS, Vec::new())?;
         let allowed = column::<i64>(&row, 0)?;
+
+        // This relay has no address yet, so the query has not counted it.
         let relays = column::<i64>(&row, 1)? + 1;
         let wanted = relays * self.config.connections_max as i64;
         if wanted > allowed {

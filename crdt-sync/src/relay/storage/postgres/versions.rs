@@ -1,4 +1,8 @@
 //! The saved versions of each document, as bytes. They are written beside the flushes, so no edit waits for them.
+//!
+//! The table `crdt_versions` has the bytes, *sealed* with a checksum. `crdt_versioned` lists the documents that have
+//! versions, so that a lost row shows as damage. Both are created by the first write. Only the relay that owns a
+//! document under its *lease* may write them.
 
 use tokio_postgres::types::Type;
 
@@ -33,7 +37,9 @@ const SIZE: &str = "
     select (select length(bytes) from crdt_versions where document = $1), exists (select from crdt_versioned where document = $1)";
 
 impl Tables {
+    /// Reads the encoded versions of a document. Returns `None` if it has none, and fails if they are lost or damaged.
     pub(crate) fn versions(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
+        // Both tables are missing until a version is saved, and an earlier release made only `crdt_versions`.
         let tables = self.0.one(TABLES, Vec::new())?;
         let sql = match (column(&tables, 0)?, column(&tables, 1)?) {
             (false, false) => return Ok(None),
@@ -45,6 +51,7 @@ impl Tables {
             return if column(&row, 1)? { Err(damaged_versions(document)) } else { Ok(None) };
         };
 
+        // The size was read first, to allow enough time for the bytes.
         let pool = self.0.for_bytes(size.unsigned_abs().into());
         let rows = pool.query("select bytes from crdt_versions where document = $1", vec![id(document)])?;
         let Some(row) = rows.first() else { return Ok(None) };
@@ -54,6 +61,7 @@ impl Tables {
 }
 
 impl Postgres {
+    /// Replaces the versions of a document. Fails with `InUse` unless this relay owns it under a valid lease.
     pub(super) fn write_versions(&self, document: ScopeId, versions: &[u8]) -> Stored<()> {
         if self.has_failed() {
             return Err(StorageFault::Poisoned);
@@ -65,11 +73,13 @@ impl Postgres {
         let values = vec![lease, epoch, id(document), bytes(seal(&document.to_bytes(), versions))];
         let written = self.lease.write(&pool, WRITE, values).map_err(|unwritten| match unwritten {
             Unwritten::Refused(fault) => fault,
+            // The write may have taken effect, so the document has to be read again.
             Unwritten::Settled(fault) => {
                 writer::reopen(&self.queue, [document].into(), &fault);
                 fault
             }
-            // It could take effect even after a later erasure.
+
+            // The write could still take effect, even after a later erasure. Only giving up the lease rules that out.
             Unwritten::InDoubt(fault) => {
                 writer::fail(&self.queue, Vec::new(), &fault);
                 fault

@@ -3,6 +3,9 @@
 //! One thread takes the queued [`Job`]s of all documents, and writes them in one *flush*, a call of the SQL function
 //! `crdt_flush`. A *pin* is a reference that keeps this relay the owner of a document. An [`Alarm`] tells an open
 //! document that it has to be loaded again.
+//!
+//! A relay owns documents under its *lease*, a row in the database that each flush checks. The *epoch* changes when the
+//! database is restarted or restored.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -131,7 +134,8 @@ impl Queue {
         }
     }
 
-    /// The jobs of the next flush, and their bytes. They are none once the queue is closed and empty.
+    /// Takes the jobs of the next flush, up to about `FLUSH_BYTES`, and returns them with their bytes. Returns `None`
+    /// while there is nothing to do, and an empty list once the queue is closed and drained, which ends the thread.
     fn take(&mut self) -> Option<(Vec<Job>, u64)> {
         if !self.is_closed {
             self.sweep();
@@ -153,9 +157,11 @@ impl Queue {
 pub(super) fn run(queue: &Watch<Queue>, lease: &Lease) {
     let pool = lease.database.pool(1);
     let mut pace = Pace::new();
-    // It takes its connection now, while the server has room.
+
+    // Connect now, while the server still takes connections.
     let _ = pool.query("select", Vec::new());
     while let Some((jobs, bytes)) = queue.wait(None, Queue::take).filter(|(jobs, _)| !jobs.is_empty()) {
+        // A flush that opens a document is followed by no pause.
         let opens = jobs.iter().any(|job| matches!(job.change.kind, Kind::Own | Kind::Lock));
         let next = pace.next_flush(jobs.iter().map(|job| job.document), opens);
         apply(&pool.for_bytes(bytes), queue, lease, jobs);
@@ -209,7 +215,8 @@ pub(super) fn reopen(queue: &Watch<Queue>, documents: BTreeSet<ScopeId>, error: 
     alarms.into_iter().for_each(|alarm| alarm(copy(error)));
 }
 
-/// Nothing is tried again, as it may have taken effect. Under the next lease, documents are read anew.
+/// Gives up the lease: closes the queue, fails `jobs` and all waiting ones with `error`, and alarms every open
+/// document. No write is retried, as it may have taken effect. Under the next lease, documents are read anew.
 pub(super) fn fail(queue: &Watch<Queue>, mut jobs: Vec<Job>, error: &StorageFault) {
     error!(%error, "this relay has lost its lease, so all its documents have to be opened again");
     let alarms = queue.update(|queue| {
@@ -222,10 +229,16 @@ pub(super) fn fail(queue: &Watch<Queue>, mut jobs: Vec<Job>, error: &StorageFaul
     jobs.into_iter().for_each(|job| (job.done)(Err(copy(error))));
 }
 
+/// Sends `jobs` in one call of `crdt_flush`, and returns a row for each. Each parameter is an array with one element
+/// for each job, but the last has the entries of all jobs in a row. Those are moved out of the jobs, and sealed with
+/// checksums.
 fn flush(pool: &Pool, lease: &Lease, jobs: &mut [Job]) -> Result<Vec<Row>, Unwritten> {
     fn each<T: ToSql + Send + Sync + 'static>(jobs: &[Job], kind: Type, of: fn(ScopeId, &Change) -> T) -> Value {
         value(Vec::from_iter(jobs.iter().map(|job| of(job.document, &job.change))), kind)
     }
+
+    // A null name tells `crdt_flush` to leave the time of the last change as it is. The name itself is stored only with
+    // claims.
     let name = |_, change: &Change| {
         let claims = change.metadata.claims.as_ref().and_then(|claims| Claims::decode(claims).ok());
         let name = claims.as_ref().and_then(Claims::name).unwrap_or("");
@@ -256,12 +269,17 @@ fn flush(pool: &Pool, lease: &Lease, jobs: &mut [Job]) -> Result<Vec<Row>, Unwri
     lease.write(pool, "select * from crdt_flush($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)", values)
 }
 
+/// Converts a job's row from `crdt_flush` into its outcome, and pins the document if this relay owns it now.
+///
+/// The columns are the owner's lease, whether the change was made, and for a lock the document's range of entries and
+/// its epoch.
 fn outcome(queue: &Watch<Queue>, lease: &Lease, job: &Job, row: &Row) -> Stored<Outcome> {
     let owner = column(row, 0)?;
     if owner != lease.id || job.change.kind == Kind::Disown {
         return Ok(Outcome::Refused { owner });
     }
 
+    // Nobody may keep the pin, so the next sweep has to look at this document.
     let pin = queue.update(|queue| {
         queue.unpinned.insert(job.document);
         Arc::clone(queue.owned.entry(job.document).or_default())
@@ -269,6 +287,7 @@ fn outcome(queue: &Watch<Queue>, lease: &Lease, job: &Job, row: &Row) -> Stored<
     let locked = match column::<Option<Vec<i64>>>(row, 2)?.as_deref() {
         Some(&[first, next, epoch]) => Some(Locked {
             numbers: first.cast_unsigned()..next.cast_unsigned(),
+            // A document that was last opened in another epoch may be an older copy.
             trust: if epoch == lease.epoch { Trust::Newest } else { Trust::COPIED },
             epoch: lease.epoch.cast_unsigned(),
         }),
