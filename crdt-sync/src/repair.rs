@@ -22,6 +22,10 @@
 //! The machine is free of I/O: [`Repairs`] gets messages and a [`View`] of the replica, and answers with
 //! [`RepairAction`]s.
 
+// The side that sends the Hello is the *opener*. The other side *answers*, the opener *replies* with what the other
+// lacks, and *Done* confirms that the reply is stored. A *summary* lists the dots that a side has received. To *commit*
+// here is to merge the result of a repair, and write it to the store.
+
 mod action;
 mod chunks;
 mod context;
@@ -140,21 +144,26 @@ impl<S: Model> Repairs<S> {
         link.first_summary_bytes_max = summary_bytes_max;
     }
 
-    /// Returns the open repair with this peer, if this side has replied in it that it has nothing new.
+    /// Returns the open repair with this peer, if this side has replied in it that it has nothing new. Such a repair
+    /// may end early, by `end_without_done`.
     pub(crate) fn with_empty_reply(&self, peer: PeerId) -> Option<RepairId> {
         self.open.get(&peer).filter(|exchange| exchange.has_empty_reply()).map(|exchange| exchange.id)
     }
 
-    /// Ends a repair [with an empty reply](Self::with_empty_reply) as the peer's Done would.
+    /// Ends a repair with an empty reply as the peer's Done would, which saves a round trip. The peer has nothing to
+    /// store, so there is nothing for it to confirm. Call this only once this side's own commit is durable.
     pub(crate) fn end_without_done(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         let Some(exchange) = self.open.remove(&peer) else { return };
         let step = self.with_context(peer, view, out, |cx| exchange.end_after_reply(cx));
         self.apply_step(peer, exchange, step, view, out);
     }
 
-    /// Makes repairs with this peer compare states instead of using the log, until one succeeds.
+    /// Makes repairs with this peer compare states instead of using the log, until one succeeds. The replica uses this
+    /// to retry with a writer that it has held back for exceeding the quota.
     pub(crate) fn avoid_log(&mut self, peer: PeerId, now: Steady) {
         let link = self.links.get_or_insert_with(peer, || Link::new(now));
+
+        // `Ask` means that any method will do. A more thorough minimum stays as it is.
         if link.min_plan == Plan::Ask {
             link.min_plan = Plan::Sketch;
         }
@@ -171,7 +180,7 @@ impl<S: Model> Repairs<S> {
     }
 
     /// Returns the entries that wait for the end of this repair, if it is open: those that it has buffered, and the
-    /// stage.
+    /// stage. The quota checks a client's upload by them while it arrives.
     #[cfg(feature = "relay")]
     pub(crate) fn arrived(&self, peer: PeerId, repair: RepairId) -> Option<Vec<&S::Delta>> {
         let exchange = self.open.get(&peer).filter(|exchange| exchange.id == repair)?;
@@ -215,8 +224,9 @@ impl<S: Model> Repairs<S> {
         self.links.get_mut(&peer).into_iter().for_each(Link::forget_agreed);
     }
 
-    /// Takes the dots that the peer had received before the open repair. They are noted only where the commit of that
-    /// repair lists more than these as received, namely the edits from here, too.
+    /// Takes the dots that the peer had received before the open repair, by which the merge finds conflicts. They are
+    /// noted only for a reply whose commit also counts the edits from here as received. Otherwise this returns `None`,
+    /// and the commit's own received dots will do.
     pub(crate) fn take_had(&mut self, peer: PeerId) -> Option<DotSet> {
         let (repair, had) = self.links.get_mut(&peer)?.had.take()?;
         self.open.get(&peer).is_some_and(|open| open.id == repair).then_some(had)

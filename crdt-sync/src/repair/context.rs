@@ -1,4 +1,8 @@
 //! The context that is passed to each step of a repair: the peer, the replica's view, and where actions go.
+//!
+//! A *repair* is an anti-entropy session with one peer. Where the *log* still has the records of the edits that the
+//! peer lacks, it pushes those. A *transfer* sends many entries at the receiver's pace, with at most one *window* of
+//! bytes unconfirmed.
 
 use core::time::Duration;
 
@@ -57,7 +61,8 @@ impl<S: Model> Context<'_, '_, S> {
         content.sum == sum && content.digest != theirs && !faulty!(self.view.config, ContentUnread)
     }
 
-    /// Tells the replica that the peer has stored the records of these dots.
+    /// Tells the replica that the peer has stored the records of these dots. It then counts them as acknowledged by
+    /// that peer.
     pub(super) fn report_peer_has(&mut self, received: &DotSet) {
         self.out.push(RepairAction::Has { peer: self.peer, received: received.clone() });
     }

@@ -2,6 +2,9 @@
 //!
 //! A repair that is given up merges nothing. The entries that it has received go to the *stage*, so that the next
 //! repair need not fetch them again.
+//!
+//! An `Exchange` is one repair, and a `Step` is the result of its last input. A running repair holds one of a limited
+//! number of *slots*. Its *tier* is the method by which it has succeeded, or `None` if it has failed.
 
 use super::exchange::{Exchange, Step};
 use super::{RepairAction, Repairs, View};
@@ -33,7 +36,9 @@ impl<S: Model> Repairs<S> {
                     self.with_context(peer, view, out, |cx| cx.link.succeed());
                 }
                 out.push(RepairAction::Ended { peer, tier });
-                // The transfer of a whole state also brings entries that are here.
+
+                // Drop the staged entries that are in the state by now. But not while a transfer waits to be merged:
+                // that of a whole state also brings entries that are here.
                 if !self.is_stage_needed() {
                     self.staged.drop_seen(view.state.seen(), out);
                 }
@@ -68,7 +73,8 @@ impl<S: Model> Repairs<S> {
                             next.bytes_received = bytes_received;
                         }
                     }
-                    // The next one would bring the same part again, without end.
+
+                    // If the part could not be staged, the next repair would bring the same one again, without end.
                     CancelReason::Partial | CancelReason::TooLarge => self.pause_after_too_large(peer, view, out),
                     _ => {}
                 }

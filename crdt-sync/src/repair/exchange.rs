@@ -7,6 +7,15 @@
 //!
 //! This file has the phases and dispatches messages. `outgoing` builds this side's half, and `conclude` acts on the
 //! peer's.
+//!
+//! A *summary* lists the dots (ids of writes) that a side has received. A *plan* is the method by which a half shows
+//! what differs: records from the log, a *sketch* whose *cells* reveal removed entries, the set of live dots, or the
+//! whole state. A *tier* names the method in reports. The *stage* keeps entries that have arrived but are not merged
+//! yet, so that a later repair need not fetch them again.
+//!
+//! Each side remembers the dots that both had after a repair (`agree`), as a *base* that later summaries leave out. A
+//! *retired replica* writes no more, and each side has a table of those. `faulty!` is false outside tests, where it
+//! switches on a deliberate bug.
 
 mod conclude;
 mod outgoing;
@@ -199,7 +208,8 @@ impl<S: Model> Exchange<S> {
 
     /// Answers the first Hello of a peer that differs from this side. If it has diverged, the whole state is sent.
     pub(super) fn answer(&mut self, hello: Hello, comparison: Comparison, cx: &mut Context<'_, '_, S>) -> Step {
-        // The same records always give the same state, so this is somebody's fault.
+        // The same records always give the same state, so this is somebody's fault. A peer that asks for the whole
+        // state has reported that already.
         if comparison == Comparison::Diverged {
             if hello.summary.as_ref().is_none_or(|summary| summary.plan != Plan::Whole) {
                 cx.out.push(RepairAction::Diverged { peer: cx.peer });
@@ -233,7 +243,7 @@ impl<S: Model> Exchange<S> {
         };
 
         let Some(summary) = summary else {
-            // Such a hello can be tiny, and its answer names every writer.
+            // Limit these requests, as a Hello can be tiny, and the answer to it names every writer.
             self.summary_requests += 1;
             if self.summary_requests > SUMMARY_REQUESTS_MAX {
                 return Step::Cancel(CancelReason::Busy);
@@ -251,6 +261,7 @@ impl<S: Model> Exchange<S> {
         };
         cx.report_peer_has(&theirs.received);
 
+        // After a failure on this link, a more thorough method is required here. Otherwise the peer's minimum holds.
         let min_plan = if cx.link.min_plan == Plan::Ask { theirs.plan } else { cx.link.min_plan };
         let base = base_hash.and_then(|hash| cx.link.agreed(hash).map(|dots| (hash, dots.clone())));
         match self.send_half(&theirs, min_plan, base, cx) {
@@ -449,6 +460,7 @@ impl<S: Model> Exchange<S> {
         self.end_after_reply(cx)
     }
 
+    /// Returns whether this side has replied that it has nothing new. The repair may then end without the peer's Done.
     pub(super) fn has_empty_reply(&self) -> bool {
         self.is_reply_empty
     }
@@ -474,7 +486,8 @@ impl<S: Model> Exchange<S> {
         }
     }
 
-    /// Returns whether the repair waits for the peer, and not for the disk here.
+    /// Returns whether the repair waits for the peer, and not for the disk here. Only then can it lose its slot for the
+    /// peer's silence.
     pub(super) fn awaits_peer(&self) -> bool {
         !matches!(self.phase, Phase::Committing { .. })
     }
@@ -489,7 +502,8 @@ impl<S: Model> Exchange<S> {
         &self.snapshot.received
     }
 
-    /// Returns whether this side has sent a Hello to which the peer has said nothing yet.
+    /// Returns whether this side has sent a Hello to which the peer has said nothing yet. If the peer's own Hello
+    /// arrives then, the two have crossed.
     pub(super) fn is_unanswered(&self) -> bool {
         matches!(&self.phase, Phase::Opened { incoming, is_hello_repeated: false, .. } if incoming.theirs.is_none())
     }
@@ -504,7 +518,7 @@ impl<S: Model> Exchange<S> {
         }
     }
 
-    /// Returns the buffered entries, and their size in bytes.
+    /// Returns the buffered entries, and their size in bytes. A repair that is given up leaves them in the stage.
     pub(super) fn into_entries(self, data: DataType<S>) -> (S::Delta, usize) {
         match self.phase {
             Phase::Opened { incoming, .. } | Phase::Answered { incoming, .. } => (incoming.entries, incoming.bytes),

@@ -1,4 +1,7 @@
 //! Computes how much of a repair fits into one frame to the current peer.
+//!
+//! A *summary* and a *finish* are the first and the last message of one side in a repair. Both list sets of dots (ids
+//! of writes) as *runs*, which are ranges of one replica's counters.
 
 use crdt_core::DotSet;
 
@@ -33,6 +36,8 @@ impl<S: Model, C: ?Sized + StateOf<Model = S>> View<'_, S, C> {
         for set in beside.iter().chain([&dots]).filter(|_| !dots.is_empty()) {
             listed = DotSet::new();
             for (replica, first, last) in set.runs().take(LISTED_RUNS_MAX) {
+                // A run takes two varints: the gap since the replica's previous run, and its length. A replica's first
+                // run in a set adds its index, and its first in the message also its id.
                 let before = listed.last(replica);
                 bytes += varint_bytes(first - before) + varint_bytes(last - first);
                 if before == 0 {

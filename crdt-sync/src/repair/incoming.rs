@@ -7,6 +7,11 @@
 //!
 //! A dot that the peer has seen and does not show as live counts as retired. A lost frame would therefore delete data,
 //! so nothing is concluded until the Finish proves that everything has arrived.
+//!
+//! An *entry* is a piece of data under one *dot*, the id of the write that made it. A dot is *live* while its entry is
+//! in the state, and *retired* if it was seen and has none. A *sum* adds up the hashes of dots, so that of a changed
+//! set follows from the change alone. A *sketch* is an endless row of *cells*, in which two sets cancel out but for
+//! their difference. The *stage* holds entries that are not merged yet.
 
 use crdt_core::DotSet;
 
@@ -206,6 +211,8 @@ impl<S: Model> Incoming<S> {
         }
 
         let Some(theirs) = &self.theirs else { return true };
+
+        // The peer's live dots that bring no entry are common ones, and the evidence has to cover them.
         let live_common = theirs.live_count.saturating_sub(finish.entry_count);
         match theirs.plan {
             _ if self.live.is_some() => self.arrived.live >= live_common,
@@ -403,7 +410,8 @@ impl<S: Model> Incoming<S> {
         };
         let fresh = dots.difference(&snapshot.seen);
 
-        // After everything was sent, an entry may come back that has another value there.
+        // The entries must be new here. Only after a whole state may one come back, if the opener has another value
+        // under its dot.
         let is_consistent = dots.is_subset(seen)
             && (whole || fresh == dots)
             && finish.retired.is_subset(&snapshot.seen)
@@ -416,12 +424,14 @@ impl<S: Model> Incoming<S> {
         // The checksum covers the live dots of both snapshots joined, and the dots that both have received.
         let key = view.sketch.key();
         let joined_sum = || snapshot.sum.wrapping_sub(key.sum(&finish.retired)).wrapping_add(key.sum(&fresh));
-        // Only what was live here can be named.
+
+        // The opener can name only dots that were live here.
         let retires_too_many = finish.retired.len() > snapshot.live_count;
         if (retires_too_many || joined_sum().wrapping_add(received_hash) != finish.check) && !skips_checksum(view) {
             return Outcome::Mismatch;
         }
 
+        // Beside the named dots, those are retired that only the opener has seen and that came without an entry.
         let mut retired = seen.difference(&snapshot.seen).difference(&dots);
         retired.union_with(&finish.retired);
         let delta =

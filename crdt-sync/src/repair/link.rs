@@ -1,4 +1,8 @@
 //! The state that repairs keep for one link, from one repair to the next.
+//!
+//! A *repair* is an anti-entropy session with one peer. A large one first sends its entries ahead, in a *transfer* or
+//! in *parts*, into the receiver's *stage*, where they wait to be merged. A running repair holds one of a limited
+//! number of *slots*.
 
 use std::collections::VecDeque;
 
@@ -19,7 +23,7 @@ pub(super) struct Link {
     agreed: VecDeque<(u64, DotSet)>,
     /// The dots that the opener of this repair had received before it merged the answer from here.
     pub(super) had: Option<(RepairId, DotSet)>,
-    /// The least thorough method that the next repair may use. It is raised after a failure.
+    /// The least thorough method that the next repair may use. It is raised after a failure. `Plan::Ask` allows any.
     pub(super) min_plan: Plan,
     /// The salt for the key of sketches. It changes after a checksum was wrong.
     pub(super) salt: u64,
@@ -81,7 +85,8 @@ impl Link {
         }
     }
 
-    /// Resets what failed or partial repairs have left behind, after one has succeeded.
+    /// Resets what failed or partial repairs have left behind, after one has succeeded. The first repair is over then,
+    /// so `saves_trips` ends too.
     pub(super) fn succeed(&mut self) {
         self.min_plan = Plan::Ask;
         self.slots_wasted = 0;

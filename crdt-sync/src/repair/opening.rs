@@ -3,6 +3,9 @@
 //! A Hello has the id of the repair and hashes of the opener's state, so equal replicas need only one answer. Otherwise
 //! the repair needs one of the limited *slots*. There is one repair per peer at a time: if both sides open one at once,
 //! the lower id goes on.
+//!
+//! A *summary* lists the dots that the opener has received, so that the peer can answer with what it lacks. `faulty!`
+//! is false outside tests, where it switches on a deliberate bug.
 
 use super::exchange::{Comparison, Exchange, Step};
 use super::{RepairAction, Repairs, View};
@@ -43,8 +46,9 @@ impl<S: Model> Repairs<S> {
         self.open.insert(peer, exchange);
     }
 
-    /// Returns whether this Hello is to carry a hash of the content, and if so restarts the interval. The hash costs an
-    /// encoding of the whole state, so it is sent rarely.
+    /// Returns whether this Hello is to carry a hash of the content, and if so restarts the interval. The other hashes
+    /// cover only dots, so this one alone reveals different data under the same dots. It costs an encoding of the whole
+    /// state, so it is sent rarely.
     fn take_content_hash_turn(&mut self, view: &View<'_, S>) -> bool {
         let last = *self.content_hash_sent_at.get_or_insert(view.now.steady);
         let due = view.now.steady >= last + view.config.timing.content_hash_every;
@@ -77,7 +81,7 @@ impl<S: Model> Repairs<S> {
         let mut colliding_hash = None;
         if let Some(mut exchange) = self.open.remove(&peer) {
             if exchange.id == repair && !exchange.opened_here {
-                // Our summary was answered with theirs, or the frame came twice.
+                // The peer repeats its Hello with the summary that this side has asked for, or the frame came twice.
                 exchange.heard = view.now.steady;
                 let step = self.with_context(peer, view, out, |cx| exchange.answer_summary(hello, cx));
                 return self.apply_step(peer, exchange, step, view, out);

@@ -3,6 +3,11 @@
 //! One replica may first *ask* with its summary. The other writes the messages that it would answer with on a link. The
 //! reader cannot request more, so a parcel never uses a sketch: it has records from the log, entries with the set of
 //! live dots, or the whole state.
+//!
+//! An *entry* is a piece of data under one *dot*, the id of the write that made it. A dot is *live* while its entry is
+//! in the state, and *retired* if it was seen and has none. A *summary* lists the dots that a replica has received. The
+//! *Finish* is the last message, whose count and *sums* (of hashes of dots) prove the parcel complete. `Plan` names
+//! which of the three forms it has.
 
 use std::sync::Arc;
 
@@ -25,13 +30,15 @@ const REPAIR: RepairId = RepairId(0);
 /// counts alone prove that its parcel is whole.
 const SUMMED_DOTS_MAX: u64 = 1 << 20;
 
-/// Builds the summary with which this replica asks for a parcel. It leaves out the `doubted` dots, so that the answer
-/// brings them again.
+/// Builds the summary with which this replica asks for a parcel. `doubted` are dots of own edits under which the peer
+/// may have other edits. They are left out, so that the answer brings the peer's.
 pub(crate) fn ask<S: Model>(doubted: &DotSet, view: &View<'_, S>) -> Message<S> {
     let mut message = summary(&Snapshot::now(view), Plan::Ask, view);
     if let Message::Summary(summary) = &mut message {
         summary.received.subtract(doubted);
         summary.frontier.subtract(doubted);
+
+        // A reader refuses a summary with more live dots than received ones.
         summary.live_count = summary.live_count.min(summary.received.len());
     }
     message
@@ -55,7 +62,7 @@ impl Asked {
         PeerSnapshot::read(summary, None, &Snapshot::now(view), view).map(Self)
     }
 
-    /// Describes a replica that has nothing.
+    /// Describes a replica that has nothing, to export the whole state without a request.
     pub(crate) fn nothing() -> Self {
         Self(PeerSnapshot {
             plan: Plan::Whole,
@@ -69,7 +76,8 @@ impl Asked {
         })
     }
 
-    /// Describes a replica that has received these dots. All of them may still be live there.
+    /// Describes a replica that has received these dots, to export a parcel without a request. All of them may still be
+    /// live there.
     #[cfg(feature = "drive")]
     pub(crate) fn having(dots: &DotSet) -> Self {
         let plan = if dots.is_empty() { Plan::Whole } else { Plan::Ask };
@@ -241,7 +249,8 @@ impl<S: Model> Reader<S> {
         Ok(())
     }
 
-    /// Verifies the sums of release `b7c24c6`, and puts the present ones in their place.
+    /// Verifies the Finish of a parcel from the earlier release `b7c24c6`, which summed dots in another way. Then it
+    /// puts the present sums in their place, so that `conclude` can treat it like any other.
     fn convert_sums(&mut self, view: &View<'_, S>) -> Result<(), CancelReason> {
         let finish = self.incoming.finish.as_mut().ok_or(CancelReason::Incomplete)?;
         let key = view.sketch.key();

@@ -5,6 +5,9 @@
 //! seen, with a *sketch* of the *common* dots (seen by both) that are live here; the same with the *set* of those dots;
 //! the *whole* state. A sketch is sent in *windows* of cells until the peer can decode it. For text it holds the
 //! *edges* of runs of dots instead of each dot.
+//!
+//! An *entry* is a piece of data under one *dot*, the id of the write that made it. A dot is *live* while its entry is
+//! in the state, and *retired* if it was seen and has none. `Plan::Ask` is no method: as a minimum, it allows any.
 
 use crdt_core::{DotSet, Kind};
 
@@ -95,6 +98,8 @@ pub(super) fn choose<S: Model>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choice 
     {
         return choice(Plan::Log);
     }
+
+    // A peer that has seen nothing needs every entry anyway.
     if *min_plan == Plan::Whole || theirs.seen.is_empty() {
         return choice(Plan::Whole);
     }
@@ -114,6 +119,8 @@ pub(super) fn choose<S: Model>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choice 
         return choice(Plan::Whole);
     }
 
+    // Take a sketch if its first window costs no more than the set, then the set, and the whole state as the last
+    // resort.
     let sketch_bytes = first as u64 * bytes_per_cell;
     let may_sketch = thoroughness(*min_plan) <= thoroughness(Plan::Sketch) && alphabet.is_some();
     if may_sketch && is_mostly_text(common, view) {
@@ -238,6 +245,8 @@ fn estimate_retired<S: Model>(theirs: &PeerSnapshot, unseen_there: &DotSet, view
 /// the peer.
 pub(super) fn later_edges(cell_count: usize, mine: &DotSet, theirs: u64) -> usize {
     let runs = mine.len().abs_diff(theirs).saturating_mul(mine.run_count() as u64) / mine.len().max(theirs).max(1);
+
+    // Each run that differs has two edges.
     window(2 * runs).max(2 * cell_count)
 }
 
@@ -250,6 +259,9 @@ pub(super) fn later_window(cell_count: usize, unseen: (u64, u64), live_common: (
     let (mine, theirs) = live_common;
     let by_mine = (2 * unseen.0 + mine).saturating_sub(theirs);
     let by_theirs = (2 * unseen.1 + theirs).saturating_sub(mine);
+
+    // Each side's unseen edits give an estimate of the differences. Take the lower one, but at least the gap between
+    // the two counts. `window` turns differences into cells.
     let needed = window(by_mine.min(by_theirs).max(mine.abs_diff(theirs)));
     (cell_count + cell_count.div_ceil(4)).max(needed.min(2 * cell_count))
 }

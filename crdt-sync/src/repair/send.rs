@@ -2,6 +2,11 @@
 //!
 //! *Kept* entries are those that the peer has in its stage from an earlier attempt, so they are named and not sent.
 //! *Common* dots are those that both sides have seen.
+//!
+//! An *entry* is a piece of data under one *dot*, the id of the write that made it. A dot is *live* while its entry is
+//! in the state, and *retired* if it was seen and has none. The *Finish* is the last message of a half. A *transfer*
+//! sends many entries ahead into the peer's stage, at the peer's pace. A *sketch* is an endless row of *cells*, from
+//! which the peer finds the dots that are live on one side only. It is sent in *windows*, until the peer can decode it.
 
 use core::fmt;
 use core::ops::Range;
@@ -79,6 +84,7 @@ impl<S: Model> Sender<'_, S> {
             return Err(Stop::Transfer(dots.clone()));
         }
 
+        // On this kind of link, kept entries are named in messages of their own, so the Finish lists none.
         self.kept(&kept, view);
         Ok(DotSet::new())
     }
@@ -90,7 +96,9 @@ impl<S: Model> Sender<'_, S> {
         // The next repair goes on where this one stops only if the peer can list what it got. Its frames may be shorter
         // than those from here, and then its list stops growing.
         let can_resume = view.can_list(dots, &[]) && link.kept.is_none_or(|before| before < kept.len());
-        // A peer with these limits could stage no further part, but it takes as much again in a repair that ends.
+
+        // A peer with the same limits could stage no further part after this one. It does accept more in a repair that
+        // ends, so try to send all the rest.
         let is_last = limits.part_bytes_max.saturating_mul(link.transfers as usize + 1) > limits.staged_bytes_max;
         let bytes_max = if can_resume && !is_last { limits.part_bytes_max } else { limits.repair_bytes_max() };
 
@@ -100,7 +108,10 @@ impl<S: Model> Sender<'_, S> {
         is_all
     }
 
-    /// Sends the entries under these dots. Returns false if they take more than `bytes_max`.
+    /// Queues the entries under these dots in chunks of a frame each, and returns whether that was all of them.
+    ///
+    /// It stops before the chunk that would exceed `bytes_max`. The earlier chunks stay queued, for the caller to send
+    /// as a part or to take back. The first chunk is queued whatever its size, so that a part always makes progress.
     pub(super) fn entries_within(&mut self, dots: &DotSet, bytes_max: usize, view: &View<'_, S>) -> bool {
         let mut chunker = Chunker::new(dots);
         let mut index = 0;
@@ -193,6 +204,7 @@ impl fmt::Debug for Cells {
 
 impl SentSketch {
     /// Captures a sketch of the `common` dots that are live now. `without` is the live dots that are not common.
+    /// `alphabet` encodes dots as the sketch's symbols, and `salt` varies its hash key after a wrong checksum.
     pub(super) fn now<S: Model>(
         common: DotSet,
         alphabet: Alphabet,
@@ -266,7 +278,8 @@ impl SentSketch {
     }
 }
 
-/// Returns the dots that a sketch covers: the live ones, `without` those that the peer has not seen.
+/// Returns the dots that a sketch covers: the live ones, `without` those that the peer has not seen. The first branch
+/// is a deliberate bug that tests can switch on.
 fn sketched_dots<S: Model>(view: &View<'_, S>, without: &DotSet) -> DotSet {
     #[cfg(any(test, feature = "sim"))]
     if view.config.faults.has(crate::types::Fault::SketchOverLive) {
@@ -275,7 +288,8 @@ fn sketched_dots<S: Model>(view: &View<'_, S>, without: &DotSet) -> DotSet {
     view.state.live().difference(without)
 }
 
-/// Returns the first cells of the sketch of the live dots, `without` those that the peer has not seen.
+/// Returns the first cells of the sketch of the live dots, `without` those that the peer has not seen. The first branch
+/// is a deliberate bug that tests can switch on.
 fn first_cells<S: Model>(sketch: &LiveSketch, without: &DotSet, alphabet: &Alphabet, view: &View<'_, S>) -> Vec<Cell> {
     #[cfg(any(test, feature = "sim"))]
     if view.config.faults.has(crate::types::Fault::SketchOverLive) {

@@ -3,6 +3,10 @@
 //! A snapshot has dots and hashes, but no data. *Received* dots are those whose records were applied. *Seen* dots also
 //! include those that are known only because another record retired them. A summary may leave out a *base*, the dots
 //! that both sides had after an earlier repair, and the dots of retired replicas.
+//!
+//! A *dot* is the id of a write, and is *live* while its entry is in the state. A *summary* is the form in which a
+//! snapshot is sent. The *frontier* is the newest received dots: every other received edit is a cause of one of them. A
+//! *retired replica* writes no more, and each side has a table of those.
 
 use std::sync::Arc;
 
@@ -93,6 +97,8 @@ impl Snapshot {
         view: &View<'_, S>,
     ) -> SummaryOf {
         let (received, left_out) = self.listed(base.map(|(_, base)| base), reader_knows_retired, view);
+
+        // Where a writer's dots have no gap, list them from its first one on, which encodes shorter.
         let received = from_the_first(&received, &self.received);
         SummaryOf {
             repair,
@@ -138,7 +144,8 @@ pub(super) struct PeerSnapshot {
 }
 
 impl PeerSnapshot {
-    /// Returns false if the summary leaves out retired replicas by another table than the one here.
+    /// Returns whether this side can restore what a summary leaves out of the retired replicas. That takes the same
+    /// table of them as its sender has.
     pub(super) fn is_readable(summary: &SummaryOf, snapshot: &Snapshot) -> bool {
         summary.left_out.is_none() || summary.retired == snapshot.retired
     }

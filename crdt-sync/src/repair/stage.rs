@@ -1,6 +1,10 @@
 //! The stage: entries of transfers and of interrupted repairs, kept so that they need not travel again.
 //!
 //! They are written to the store, and expire after a while. A later repair names them instead of sending them.
+//!
+//! A *repair* is an anti-entropy session with one peer. A *transfer* sends the entries of a large one ahead. An *entry*
+//! is a piece of data under one *dot*, the id of its write. A delta *retires* a dot if it removes that entry. A *row*
+//! is one encoded part of the stage in the store.
 
 use crdt_core::{Dot, DotSet};
 
@@ -113,7 +117,8 @@ impl<S: Model> Staged<S> {
         view: &View<'_, S>,
         out: &mut Vec<RepairAction<S>>,
     ) -> bool {
-        // Entries that are in the state are staged too, as a whole state that comes in parts needs them again.
+        // Nothing is new, so the next repair gets further only if its summary can name what is staged. Entries that are
+        // in the state count too, as a whole state that comes in parts needs them again.
         if entries.own().is_subset(self.dots()) {
             return view.can_list(self.dots(), &[view.received, view.frontier]);
         }

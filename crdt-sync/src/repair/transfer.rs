@@ -10,6 +10,9 @@
 //! ```
 //! A transfer only fills the stage, and nothing is concluded from it. So the sender needs no snapshot, and edits go on at both
 //! ends. The repair that follows brings what has changed, proves that all is there, and merges it in one step.
+//!
+//! The *stage* holds entries that have arrived but are not merged yet. An *Offer* reports the sender's progress, a
+//! *Pull* confirms one, and *Kept* names staged entries. The *window* is the most bytes that may be unconfirmed.
 
 use std::collections::VecDeque;
 
@@ -51,6 +54,8 @@ impl Upload {
     /// Begins a transfer of the entries under these dots, and sends the first offer.
     pub(super) fn begin<S: Model>(repair: RepairId, dots: DotSet, cx: &mut Context<'_, '_, S>) -> Self {
         let total = dots.len();
+
+        // Bound the memory that the receiver's lists of kept entries can take here.
         let runs_left = dots.run_count().saturating_add(cx.view.config.limits.set_runs_max);
         cx.send(Message::Transfer(repair, TransferMessage::Offer { done: 0, total }));
         Self { dots, kept: DotSet::new(), runs_left, chunker: None, index: 0, offered: VecDeque::new(), done: 0, total }
@@ -76,6 +81,8 @@ impl Upload {
     /// all are confirmed, it cancels the repair as partial, so that the receiver opens the one that merges them.
     fn fill_window<S: Model>(&mut self, repair: RepairId, cx: &mut Context<'_, '_, S>) -> Step {
         let chunker = self.chunker.get_or_insert_with(|| Chunker::new(&self.dots.difference(&self.kept)));
+
+        // The first Pull confirms no portion. Only the entries that the receiver had are done then.
         self.done = self.offered.pop_front().unwrap_or(self.total - chunker.left());
 
         let portion = cx.view.config.limits.window_bytes().div_ceil(PORTIONS).max(1);
@@ -120,6 +127,8 @@ impl Download {
         if cx.link.min_plan != Plan::Whole {
             Sender { peer: cx.peer, repair, out: &mut *cx.out }.kept(cx.staged.dots(), cx.view);
         }
+
+        // Keep the stage until a repair on this link has merged it.
         cx.link.needs_stage = true;
         cx.send(Message::Transfer(repair, TransferMessage::Pull));
         Self { came: Amount::default(), done: 0, total }
@@ -137,7 +146,8 @@ impl Download {
         match message {
             Message::Entries { entries, .. } => {
                 if entries.own().is_subset(cx.view.state.seen()) && entries.own().is_disjoint(seen_in_summary) {
-                    // These entries have arrived by another link meanwhile, and so may all the rest.
+                    // These entries have arrived by another link meanwhile, and so may all the rest. A new repair finds
+                    // out what is still missing.
                     return Step::Restart;
                 }
                 if cx.staged.amount().bytes.saturating_add(bytes)

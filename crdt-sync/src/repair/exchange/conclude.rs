@@ -3,6 +3,11 @@
 //! The *opener* sends the Hello, the other side *answers*, and the opener *replies*. A half either consists of records
 //! from the log, which are applied like any push, or of entries, which are committed in one step. `joined` is always
 //! the dots that both sides will have received after the repair.
+//!
+//! An *entry* is a piece of data under one *dot*, the id of the write that made it. A dot is *live* while its entry is
+//! in the state, and *retired* if it was seen and has none. A *summary* lists the dots that a side has received, and a
+//! *Finish* ends a half with counts and checksums. The *frontier* is the newest received dots. To *commit* is to merge
+//! and store a half, after which the answering side sends *Done*.
 
 use std::sync::Arc;
 
@@ -63,6 +68,8 @@ impl<S: Model> Exchange<S> {
         let joined = received.clone();
         if missing.is_empty() || cx.view.can_push(&missing) && cx.may_push(&missing) {
             let mut finish = self.finish(DotSet::new(), &DotSet::new(), 0, cx);
+
+            // The peer knows only the summary from here, so the Finish lists what was received since.
             finish.since = missing.difference(&self.snapshot.received);
             self.is_reply_empty = missing.is_empty();
             self.push_from_log(missing, finish, cx);
@@ -138,7 +145,8 @@ impl<S: Model> Exchange<S> {
         let tier = tier_of(theirs.plan);
         let (joined, frontier) = theirs.joined_with(received_of(view), view.frontier);
 
-        // Collect the dots that are live there and retired here. Some were seen and retired here only after the Hello.
+        // Collect the dots that are live there and retired here. Some of the peer's entries were seen and retired here
+        // only after the Hello.
         let mut retired = conclusion.only_theirs;
         let seen_since = conclusion.dots.intersection(state.seen());
         let retired_since = seen_since.difference(&state.live_within(&seen_since));
@@ -150,7 +158,8 @@ impl<S: Model> Exchange<S> {
             to_send.extend(state.equivocations(&conclusion.delta));
         }
 
-        // Compute the checksum of the state after the commit. The peer must arrive at the same one.
+        // Compute the checksum of the state after the commit: the sum over the live dots, less those that it retires,
+        // plus the new entries, plus a hash of `joined`. The peer must arrive at the same one.
         let check = view
             .sketch
             .sum()
@@ -218,16 +227,20 @@ impl<S: Model> Exchange<S> {
         let whole = *plan == Plan::Whole;
         let mut joined = theirs.received.clone();
         joined.union_with(&finish.since);
+
+        // Keep what the opener had before it merged the answer. The merge here finds conflicts by that.
         cx.link.had = Some((self.id, joined.clone()));
         joined.union_with(&self.snapshot.received);
 
-        // Edits of the roster leave no entries. The answer belongs to what was told here and to no earlier moment, or its
-        // frontier would leave out what it never heard of.
+        // The checksum also covers the received dots, as some edits leave no entries, such as the retirement of a
+        // replica. So a reply fits only the snapshot that was described here. Its frontier would be wrong for any
+        // other.
         let received_hash = cx.view.sketch.key().set(&joined);
         let conclusion = match incoming.read_reply(&self.snapshot, &seen, received_hash, whole, cx.staged, cx.view) {
             Outcome::Ready(conclusion) => conclusion,
             Outcome::Broken(reason) => return Step::Cancel(reason),
-            // A finish without a frontier belongs to a summary, and has overtaken it.
+            // A reply without a summary always has a frontier. So this Finish belongs to a reply with one, and has
+            // overtaken that summary: wait for it.
             Outcome::Mismatch if frontier.is_empty() => return Step::Continue,
             Outcome::Mismatch => return Step::Diverged,
             Outcome::Wait | Outcome::More { .. } => return Step::Continue,
@@ -241,7 +254,9 @@ impl<S: Model> Exchange<S> {
         self.commit(conclusion.delta, joined.clone(), frontier, joined, check, tier, cx)
     }
 
-    /// Commits a verified reply that came with a summary of its own, as an answer does.
+    /// Commits a verified reply that came with a summary of its own, as an answer does. The opener sends that form if
+    /// its log can't serve the reply, or a Finish can't list all retired dots. It compares no checksum then, so Done
+    /// carries 0.
     fn commit_summarised_reply(
         &mut self,
         theirs: PeerSnapshot,

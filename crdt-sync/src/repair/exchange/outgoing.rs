@@ -3,6 +3,12 @@
 //! A *summary* lists the dots that a side has received. To stay short it may leave out a *base*, the dots that both had
 //! after an earlier repair, which it names by their hash. It may also leave out the dots of retired replicas, if the
 //! reader has the same table of them.
+//!
+//! The *Hello* opens a repair with hashes of the state. If it has no summary and the sides differ, the peer has to ask
+//! for one, which costs a round trip. A *half* is all that one side sends about its data, and a *Finish* ends it.
+//! `Plan` is the method of a half, and `Plan::Ask` leaves that open. A *run* is a range of consecutive dots of one
+//! writer. The *stage* keeps entries that have arrived but are not merged yet, so that a later repair need not fetch
+//! them again.
 
 use crdt_core::DotSet;
 
@@ -37,8 +43,8 @@ impl<S: Model> Exchange<S> {
                 && runs <= limits.set_runs_max
         };
 
-        // A peer with another table of retired writers would have to ask again, so they are left out only for want of
-        // room.
+        // Prefer the summary that lists retired writers. If they are left out, a peer with another table of them has to
+        // ask again.
         let lists_retired = self.summary(Plan::Ask, None, false, cx);
         Some(lists_retired).filter(fits).or_else(|| Some(self.summary(Plan::Ask, None, true, cx)).filter(fits))
     }
@@ -119,6 +125,8 @@ impl<S: Model> Exchange<S> {
         let unseen_there = view.state.live_outside(&theirs.seen);
         let common = self.snapshot.seen.intersection(&theirs.seen);
         let alphabet = Alphabet::of(&common);
+
+        // Records from the log are queued all at once. If they are too many for that, compare states instead.
         let may_push = || cx.may_push(&self.snapshot.received.difference(&theirs.received));
         let min_plan = if matches!(min_plan, Plan::Ask | Plan::Log) && !may_push() { Plan::Sketch } else { min_plan };
         let saves_trips = cx.link.saves_trips;
@@ -146,7 +154,9 @@ impl<S: Model> Exchange<S> {
         }
 
         let entry_dots = if choice.plan == Plan::Whole { view.state.live() } else { unseen_there.clone() };
-        // The opener's peer may expect records. A Finish that overtakes its summary must not pass for the end of them.
+
+        // A peer that has answered from its log takes a Finish without a summary for the end of the opener's records.
+        // If this Finish overtakes its summary, `since` shows that peer that edits are still missing.
         let is_opener = matches!(self.phase, Phase::Opened { .. });
         let since = if is_opener { self.snapshot.received.difference(&theirs.received) } else { DotSet::new() };
         let salt = cx.link.salt;
@@ -178,6 +188,8 @@ impl<S: Model> Exchange<S> {
     }
 
     /// Builds a Finish with the count and the hash of these `entries`, of which the peer has staged those in `kept`.
+    /// `check` is the checksum by which the peer verifies the result. Callers fill in the other sets where they need
+    /// them.
     pub(super) fn finish(&self, kept: DotSet, entries: &DotSet, check: u64, cx: &Context<'_, '_, S>) -> Finish {
         Finish {
             repair: self.id,
@@ -203,7 +215,7 @@ impl<S: Model> Exchange<S> {
     }
 }
 
-/// Whether a summary is small enough to travel with the Hello.
+/// Returns whether a summary is small enough to travel with the Hello.
 fn fits_hello(summary: &SummaryOf) -> bool {
     RUN_BYTES * listed_runs(summary) <= HELLO_SUMMARY_BYTES_MAX
 }
