@@ -194,7 +194,10 @@ impl<S: Model> Replica<S> {
         &self.config
     }
 
-    /// Returns the state, whatever its model is. Panics if the store failed while the replica slept.
+    /// Returns the state, for code that does not know the type of the data.
+    ///
+    /// A relay's replica may *sleep*: it drops its data from memory, and loads it from the store when it is needed.
+    /// This panics if the store has failed in between.
     pub(crate) fn model_state(&self) -> &S::State {
         #[cfg(any(feature = "relay", feature = "sim"))]
         assert!(!self.has_lost_data(), "the store failed while the document slept, so its data can't be read");

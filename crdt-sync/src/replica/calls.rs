@@ -13,6 +13,10 @@
 //! itself. Its [`Aim`] says when it is complete. A call is *woken* when something has arrived for it, and is then
 //! checked at the end of that input. To *reissue* own edits is to give them new dots, because a peer has other edits
 //! under the old ones.
+//!
+//! *Voters* are the servers that form quorums. The *window* limits how many own edits may be unconfirmed, the
+//! *confirmation* asks the voters whether data is committed, and *probes* measure the lag of links. Each has its own
+//! file. `faulty!` is false outside tests, where it switches on a deliberate bug.
 
 mod achieved;
 mod age;
@@ -135,7 +139,7 @@ impl Calls {
     }
 
     /// Resets the measurement of lag for a replica that was just opened. `has_data` says whether its store had edits,
-    /// and had met other replicas.
+    /// and had met other replicas. A replica without such data waits longer before it counts as caught up.
     #[cfg(feature = "drive")]
     pub(super) fn note_opened(&mut self, has_data: bool) {
         self.lag = lag::Lag::new(has_data);
@@ -199,7 +203,8 @@ impl Calls {
         self.woken.extend(waiting.map(|(call, _)| *call));
     }
 
-    /// Makes all calls for acknowledgements ask at once. Call this when the dots of own edits have become final.
+    /// Makes all calls for acknowledgements ask at the next timeout, which is due at once. No peer is asked about own
+    /// edits while they may still be reissued, so call this when their dots have become final.
     pub(super) fn ask_for_acknowledgements(&mut self) {
         for waiting in self.waiting.values_mut().filter(|waiting| matches!(waiting.aim, Aim::Acked { .. })) {
             waiting.again = Some(Steady(0));
@@ -279,8 +284,10 @@ impl Calls {
         call
     }
 
-    /// Registers a new call, and answers it at once if it is refused or already complete.
+    /// Registers a new call, and answers it at once if it is refused or already complete. `need` is the dots that it
+    /// waits for, and `by` its deadline.
     fn call(&mut self, cx: &mut Context<'_>, need: DotSet, aim: Aim, by: Steady, now: Now) -> Call {
+        // If the machine was suspended, forget how fresh the data was, before a read relies on that.
         self.notice_sleep(now);
         let call = self.next_call();
         let refusal = if cx.view.has_failed {
@@ -323,11 +330,14 @@ impl Calls {
 
     /// Answers the woken calls that are complete.
     pub(super) fn resolve_woken(&mut self, cx: &mut Context<'_>, now: Now) {
+        // Edits that have arrived may make the data fresh enough for more reads, which this wakes.
         self.update_ages(cx.view);
         let mut woken = core::mem::take(&mut self.woken);
         woken.order();
         woken.dedup();
         woken.into_iter().for_each(|call| self.try_resolve(cx, call, now));
+
+        // A read that began during the last round of questions to the voters may need a newer round.
         self.ask_for_latecomers(cx, now);
     }
 
@@ -364,6 +374,7 @@ impl Calls {
             return;
         }
 
+        // Ask the voters periodically if that is configured, and expire the questions of peers.
         self.keep_fresh(cx, now);
         self.expire_questions(cx, now);
         let is_due = |waiting: &Waiting| waiting.by <= now.steady || waiting.again.is_some_and(|at| at <= now.steady);

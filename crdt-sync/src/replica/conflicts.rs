@@ -2,6 +2,9 @@
 //!
 //! While two people drag one shape, each frame overrules a write. Its writer replaces it in the next frame, so only the last one
 //! needs a report.
+//!
+//! A *conflict* is a write that a merge has hidden behind a concurrent one, the *winner*. A *report* tells the
+//! application of it.
 
 use core::time::Duration;
 
@@ -75,6 +78,8 @@ impl Conflicts {
         stream.rounds += u32::from(stream.losses.len() < before);
         stream.ends_at = now + if is_live && stream.rounds == 0 { START } else { QUIET };
         let dot = conflict.dot;
+
+        // A conflict that did not come by a push is reported at once, unless its stream has gone on for some rounds.
         let waits = is_live || stream.rounds >= PROMPT_REPORTS;
         let (delayed, report) = if waits { (Some(conflict), None) } else { (None, Some(conflict)) };
         stream.losses.push((dot, delayed));
@@ -97,7 +102,9 @@ impl Conflicts {
                 return true;
             }
             stream.losses.iter_mut().for_each(|(_, held)| ended.extend(held.take()));
-            // With slow frames, the stream goes on after its first report.
+
+            // Keep a stream without a second write a little longer: with slow frames, it goes on after its first
+            // report.
             stream.rounds == 0 && stream.ends_at + QUIET > now
         });
 

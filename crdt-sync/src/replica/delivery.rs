@@ -3,6 +3,9 @@
 //!
 //! A *record* holds consecutive edits of one writer, and names the edits that they were based on (its *causes*). A
 //! *repair* is an anti-entropy session in which two replicas find and exchange what differs.
+//!
+//! A *batch* is one atomic write to the store. A peer is *pushed* a record, or is only told its dots, which *announces*
+//! it. An idle replica at a relay may *sleep*: it drops its data from memory.
 
 mod fetches;
 pub(super) mod gaps;
@@ -105,11 +108,13 @@ impl<S: Model> Outbox<S> {
         self.records.push((record, origin));
     }
 
+    /// Queues dots that peers are told of with the next batch, without their records.
     pub(super) fn announce(&mut self, dots: &DotSet) {
         self.to_announce.union_with(dots);
     }
 
-    /// Returns the records, and all dots.
+    /// Empties the outbox for a batch. Returns the records to push, and all dots to announce, with those of the
+    /// records.
     pub(super) fn take(&mut self) -> (Vec<Outgoing<S>>, DotSet) {
         for (record, _) in &self.records {
             self.to_announce.insert_run(record.own.replica, record.own.first, record.own.last);
@@ -117,6 +122,8 @@ impl<S: Model> Outbox<S> {
         (core::mem::take(&mut self.records), core::mem::take(&mut self.to_announce))
     }
 
+    /// Takes back own edits that are being made again under a fresh id, because a peer has other edits under their
+    /// dots. It drops the queued records that touch `records`, and the announcement of `dots`.
     pub(super) fn withdraw(&mut self, records: &DotSet, dots: &DotSet) {
         self.records.retain(|(record, _)| !record.own.touches(records));
         self.to_announce.subtract(dots);

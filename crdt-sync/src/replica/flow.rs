@@ -3,6 +3,10 @@
 //! A *part* is a field of [`Replica`], such as `rescue` or `calls`, and changes only itself. Each `with_*` method here
 //! lends one part a context with what it may read. The part lists *actions* in that context, such as "send this", which
 //! are then applied in order.
+//!
+//! To *reissue* own edits is to make them again under a fresh id, because a peer has other edits under their dots. The
+//! rescue part does that, for instance after a store was restored from an older copy. The *journal* collects what the
+//! next write to the store will hold.
 
 /// The [`View`] of a replica. Not a method, as a later part is borrowed beside it.
 macro_rules! view {
@@ -121,6 +125,8 @@ impl<S: Model> Replica<S> {
         answer
     }
 
+    /// Carries out the actions of the rescue part: it sends messages, has the replica's metadata stored, and releases
+    /// the acknowledgements and proposals that have waited until the dots of own edits were final.
     fn apply_rescue_actions(&mut self, actions: Vec<rescue::Action<S>>) {
         for action in actions {
             match action {
@@ -148,6 +154,8 @@ impl<S: Model> Replica<S> {
         answer
     }
 
+    /// Carries out the actions of the part that orders commits: it sends messages, answers the application's calls, and
+    /// stores this replica's vote.
     fn apply_order_actions(&mut self, actions: Vec<order::Action<S>>, now: Now) {
         for action in actions {
             match action {
@@ -161,12 +169,16 @@ impl<S: Model> Replica<S> {
                         Outcome::NoMajority { heard, of: self.view().majority(), best: self.achieved(None, now) };
                     self.events.push_back(Event::Answered { call, outcome });
                 }
+
+                // `SaveVote` lets the vote wait for the next write to the store. `WriteVote` starts that write now.
                 order::Action::SaveVote(row) => self.journal.save_vote(Some(row)),
                 order::Action::WriteVote(row) => {
                     self.journal.save_vote(row);
                     self.order.note_written(self.journal.next_ticket());
                     self.commit(now);
                 }
+
+                // Others may rely on the dots of own edits from now on, so those must not be reissued.
                 order::Action::KeepDots => self.with_rescue(Rescue::keep_dots),
             }
         }

@@ -6,6 +6,10 @@
 //!
 //! A *call* is a request that is answered later, by its deadline at the latest. The *frontier* is the set of the newest
 //! received dots: every other received edit is a cause of one of them.
+//!
+//! A *commit* is an edit that the voters put into one order, and may change who votes. Commits are written under the id
+//! `voting.group()`, and `view.slot()` is the number of the last one here. The list of voters is *sealed* while it
+//! changes.
 
 use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
@@ -30,6 +34,7 @@ impl Calls {
     /// the data is committed, it also requests a question to the voters.
     #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn achieved(&self, view: &View<'_>, token: Option<&Token>, now: Now) -> Achieved {
+        // The session guarantees hold if the token's dots are here, and edits are applied in causal order.
         let is_here = |dots: Option<&DotSet>| {
             let inclusion = view.config.mode == Mode::Causal && dots.is_none_or(|dots| dots.is_subset(view.received));
             inclusion || faulty!(view.config, AchievedIsAsked)
@@ -76,6 +81,8 @@ impl Calls {
             }
         }
 
+        // Announcements count as answers if an earlier question has confirmed this frontier, or if the only voter is a
+        // relay's own store.
         if !view.voting.is_quorum(announced) {
             Evidence::None
         } else if view.voting.is_quorum(vouched)
@@ -144,6 +151,7 @@ impl Calls {
             Aim::Fresh { .. } | Aim::PassedOn(_) => Outcome::Busy,
             #[cfg(feature = "drive")]
             Aim::Synced { .. } => Outcome::Busy,
+            // An alarm waits only for its deadline, so this is its success.
             Aim::Time => Outcome::Here(self.achieved(view, None, now)),
             Aim::Read { level, token, heard } => {
                 let mut best = self.achieved(view, token.as_ref(), now);
@@ -157,6 +165,8 @@ impl Calls {
 
                 if !Self::has(view, &waiting.need) {
                     let missing = waiting.need.difference(view.received);
+
+                    // A dot beyond the last one of a retired replica will never come.
                     let ended = |replica, last| view.roster.retired().get(&replica).is_some_and(|end| last > *end);
                     let retired = missing.runs().any(|(replica, _, last)| ended(replica, last));
                     return Outcome::NotYet { missing, retired, best };

@@ -2,6 +2,9 @@
 //!
 //! The replica asks all voters for their newest dots, in a *round*. Once all that a voter has named is here, the data
 //! is no older than the question, compared with that voter. A *bounded* read is one that limits this age.
+//!
+//! *Voters* are the servers that form quorums. A *frontier* is the newest dots of a replica, which stand for all that
+//! it has. The machine *sleeps* when it is suspended.
 
 use core::time::Duration;
 
@@ -82,7 +85,8 @@ impl Calls {
                 Some(Duration::ZERO)
             } else {
                 let covered = self.ages.get(voter).and_then(|age| age.covered).filter(|_| !slept);
-                // A millisecond may have begun before the one reading, and end after the other.
+
+                // Round up: add the clocks' drift, and one millisecond, as both times are whole milliseconds.
                 covered.map(|at| now.steady - at).map(|age| age + age / DRIFT + Duration::from_millis(1))
             };
             (*voter, age)
@@ -102,6 +106,8 @@ impl Calls {
     /// looks the same, and costs one more question.
     pub(crate) fn notice_sleep(&mut self, now: Now) {
         let slept = self.has_slept(now);
+
+        // Track the least lead of the wall clock since the last sleep, so that small gains add up.
         let before = self.wall_ahead.filter(|_| !slept);
         self.wall_ahead = Some(before.map_or(wall_ahead(now), |before| before.min(wall_ahead(now))));
         if slept {
@@ -115,7 +121,8 @@ impl Calls {
         }
     }
 
-    /// Notes which of the voters' edits have arrived, and wakes those who wait for that.
+    /// Advances the age for each voter whose named edits have all arrived. If that makes the data newer compared with
+    /// all voters, it wakes the bounded reads.
     pub(super) fn update_ages(&mut self, view: &View<'_>) {
         let mut moved = false;
         for age in self.ages.values_mut().filter(|age| age.awaited[0].is_some()) {

@@ -1,4 +1,7 @@
 //! Buffers the questions of peers until the dots that they name are on disk here, or their deadline passes.
+//!
+//! A *question* (`Ask`) wants to hear once some edits are on disk here. A *call* is such a wait of this replica's own.
+//! *Voters* are the servers that form quorums.
 
 use core::time::Duration;
 
@@ -26,7 +29,8 @@ impl Calls {
         need.is_subset(here)
     }
 
-    /// Lets a question wait, if there is room.
+    /// Buffers a peer's question until its dots are on disk here, or its deadline passes. A repeated question replaces
+    /// the earlier one. A new one is answered with `Busy` if too many wait, in all or from this link.
     pub(crate) fn keep_question(&mut self, cx: &mut Context<'_>, from: PeerId, ask: Ask, now: Now) {
         let all = &self.asked;
         let of_link = |key: &(PeerId, u64)| key.0 == from;
@@ -47,7 +51,8 @@ impl Calls {
         ready.iter().filter_map(|key| Some((key.0, self.asked.remove(key)?.ask))).collect()
     }
 
-    /// Counts this voter for the edits that it has on disk.
+    /// Adds this replica's own vote to the calls that wait for voters to store edits which are now on disk here, and
+    /// answers those that are complete. A voter sends no question to itself.
     pub(crate) fn acknowledge_here(&mut self, cx: &mut Context<'_>, now: Now) {
         if !cx.view.votes() {
             return;

@@ -10,6 +10,9 @@
 //!
 //! A client without a link to a voter asks its *home* server, which passes the question on. While the voters change,
 //! their list is *sealed*, and questions wait. `faulty!` is false outside tests, where it switches on a deliberate bug.
+//!
+//! A *call* is a read or a wait for acknowledgements, and its `Aim` says when it is complete. A voter's `Age` records
+//! how fresh the data here is, compared with that voter. In a large group, *far* links carry no routine announcements.
 
 use crdt_core::{Dot, DotSet, ReplicaId};
 
@@ -75,12 +78,14 @@ impl Calls {
         };
         self.repeat(cx.view, call, now);
 
-        // Where it names more than is here, it may be what a client made up, and the ids in it those of others.
+        // Do not ask about dots that are not here. A client may have made them up, under the ids of others. The retry
+        // that was just planned looks again.
         if !ask.need.is_subset(cx.view.received) {
             return;
         }
 
-        // A peer may have other edits under dots that can still be issued again, and would say yes.
+        // Do not ask about own edits that may still get new dots. A peer may have other edits under the present ones,
+        // and would say yes.
         if (cx.reissuable)().runs().any(|(id, first, _)| ask.need.last(id) >= first) {
             return;
         }
@@ -99,7 +104,8 @@ impl Calls {
         }
     }
 
-    /// Asks again where a question or its answer may have been lost, or was answered with no; and whoever has come since.
+    /// Repeats a call's question if its retry is due. It goes to new links, to those that have said no, and to those
+    /// that may lose frames and have not said yes. A stream loses nothing, so its answer is still awaited.
     pub(super) fn ask_again(&mut self, cx: &mut Context<'_>, call: Call, now: Now) {
         let Some(waiting) = self.waiting.get_mut(&call) else { return };
         if waiting.again.is_none_or(|again| again > now.steady) {
@@ -109,6 +115,8 @@ impl Calls {
         let is_sure = |link: &PeerId| peers.get(link).is_some_and(|peer| peer.kind == LinkKind::Stream);
         waiting.asked_links.retain(|link, has_confirmed| *has_confirmed || is_sure(link));
         waiting.again = None;
+
+        // A read that limits the data's age needs a new round of questions to all voters.
         if is_bounded(waiting) {
             self.ask_for_ages(cx, now);
             self.repeat(cx.view, call, now);
@@ -129,7 +137,9 @@ impl Calls {
     pub(crate) fn ask_newcomer(&mut self, cx: &mut Context<'_>, link: PeerId, now: Now) {
         #[cfg(feature = "drive")]
         self.lag.note_change();
-        // It may have been asked under an id without a vote, and a home does not say no for itself.
+
+        // A peer introduces itself again when it changes its id, so ask it again unless it has said yes. Its earlier id
+        // may have had no vote, and a home sends no refusal that would cause a retry.
         for waiting in self.waiting.values_mut() {
             waiting.asked_links.retain(|asked, has_confirmed| *has_confirmed || *asked != link);
         }
@@ -137,11 +147,12 @@ impl Calls {
         calls.into_iter().for_each(|call| self.ask_others(cx, call, now));
     }
 
-    /// Makes the waiting calls ask the present voters. An earlier answer still counts if its voter stays: the voter
-    /// gave it during the call, and before the next seal.
+    /// Makes the waiting calls ask again after the voters have changed. An earlier answer still counts if its voter
+    /// stays: the voter gave it during the call, and before the next seal.
     ///
-    /// This replica `counts` for a quorum if it has the `open` slot. What it has said before does not if it
-    /// `is_doubted`.
+    /// `counts` says that this replica now counts towards the quorum of reads. A linearizable read then also waits for
+    /// `open`, the dot of a commit that is not decided here yet. `is_doubted` says that this replica may have lost
+    /// edits which it had acknowledged, so its own vote is dropped.
     pub(crate) fn ask_anew(&mut self, view: &View<'_>, counts: bool, open: Option<Dot>, is_doubted: bool, now: Now) {
         let me = counts.then(|| view.id());
         let doubted = is_doubted.then(|| view.id());
@@ -177,16 +188,21 @@ impl Calls {
         }
     }
 
-    /// Forgets the questions from and to a link that is down. What a voter said last may be lost with it, so that is no
-    /// longer requested; when the voter comes back, it says so again.
+    /// Forgets the questions from and to a link that is down. `replica` is the peer's id, if it had introduced itself.
+    ///
+    /// Edits that unlinked voters have named may be out of reach now, so they are no longer awaited. A voter that comes
+    /// back names them again.
     pub(crate) fn forget_asked(&mut self, view: &View<'_>, peer: PeerId, replica: Option<ReplicaId>) {
         if replica.is_some() {
             let linked: Vec<ReplicaId> = view.linked_replicas().collect();
-            // Those that were heard through a home were not linked, either.
+
+            // This includes the voters that were heard through a home.
             let gone = self.ages.iter_mut().filter(|(voter, _)| !linked.contains(voter));
             gone.for_each(|(_, age)| age.give_up());
         }
         self.stop_passing(peer);
+
+        // Calls that wait for all active replicas are checked again.
         self.wake_active();
         self.asked.retain(|(from, _), _| *from != peer);
         self.waiting.values_mut().for_each(|waiting| _ = waiting.asked_links.remove(&peer));
@@ -215,7 +231,8 @@ impl Calls {
             return false;
         }
 
-        // What a home passes on counts also where it has said no for itself.
+        // A peer's own answer counts once, and only if it was asked. One that a home passes on counts even if that home
+        // has said no for itself.
         if answer.of.is_none() {
             let Some(has_confirmed) = waiting.asked_links.get_mut(&from).filter(|has_confirmed| !**has_confirmed)
             else {
@@ -234,7 +251,8 @@ impl Calls {
                 }
             }
             Aim::Read { heard, .. } => {
-                // Who answers after a majority has, says more than was asked for.
+                // The read waits for the frontiers of the first majority. Later answers would only make it wait for
+                // more.
                 if counts && heard.len() < majority && !heard.contains(&replica) {
                     heard.push(replica);
                     if !first_only || waiting.need.is_empty() {
@@ -266,7 +284,9 @@ impl Calls {
             if let Some(asked) = asked.filter(|_| has_frontier) {
                 age.learn(asked, answer.frontier.clone());
             }
-            // These need not have named the revision that is here.
+
+            // Note what the voter has vouched for, as evidence that data is committed. The excluded questions need not
+            // have named the present list of voters, so their answers prove nothing about it.
             if !matches!(waiting.aim, Aim::Acked { ack: Ack::Peers(_) | Ack::Active, .. } | Aim::PassedOn(_)) {
                 age.vouched = if has_frontier { &answer.frontier } else { &waiting.need }.clone();
             }

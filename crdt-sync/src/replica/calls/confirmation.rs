@@ -2,6 +2,10 @@
 //!
 //! Gossip can't show that data is committed, because it may be about former voters. So a poll that finds only gossip leaves a
 //! request here, and the next input or timeout turns that into a question.
+//!
+//! Data is *committed* once a majority of the voters has it on disk. *Gossip* is what replicas announce without being
+//! asked. The *frontier* is the newest received dots, which stand for all data here. A *call* is a request that is
+//! answered later.
 
 use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
@@ -63,12 +67,13 @@ impl Calls {
             return None;
         }
 
+        // Forget the confirmed dots that have left the frontier.
         self.confirmation.confirmed = self.confirmation.confirmed.intersection(frontier);
         // The rest of a frontier that is too long for one question waits for the next poll.
         let need = frontier.difference(&self.confirmation.confirmed).iter().take(config.limits.ask_dots_max).collect();
         self.confirmation.not_before = now.steady + config.timing.ask_again;
 
-        // The call may end at once.
+        // Note the call's number before it begins, as it may end at once and must be recognised then.
         self.confirmation.asked = Some(self.upcoming());
         Some(self.begin_ack(cx, need, Ack::Majority, now.steady + 8 * config.timing.ask_again, now))
     }

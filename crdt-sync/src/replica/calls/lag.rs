@@ -10,6 +10,9 @@
 //!
 //! A *source* is a link to a replica that stores the data and may write. This replica has *caught up* once a repair (an
 //! anti-entropy session) has succeeded with each source. A *near* link brings all edits; only a large group has others.
+//!
+//! A *call* is a request that is answered later. Each call that waits to be synced starts a new *round*, and needs a
+//! probe of that round on each link. The *roster* lists the known replicas, and those heard of recently are *active*.
 
 use core::time::Duration;
 
@@ -107,7 +110,8 @@ impl Lag {
         self.unsettled = self.unsettled.max(Unsettled::Busy);
     }
 
-    /// Notes that no source is left, and since when. All links stay marked, so that the next one is noticed.
+    /// Notes that no source is left. If one `was_linked` until now, the lag counts from this moment, or in a group from
+    /// the last frame of a server. All links stay marked, so that the next one is noticed.
     fn note_unlinked(&mut self, was_linked: bool, now: Now) {
         self.note_change();
         if was_linked {
@@ -171,7 +175,8 @@ fn is_alone(view: &View<'_>) -> bool {
 }
 
 impl Calls {
-    /// Turns the measurements on, if they are not yet, and marks all links to be checked.
+    /// Turns the measurements on, if they are not yet, and marks all links to be checked. No probe is sent before the
+    /// first call of this.
     pub(crate) fn measure_lag(&mut self) {
         self.lag.links.get_or_insert_default();
         self.lag.note_change();
@@ -215,10 +220,13 @@ impl Calls {
     #[cfg(feature = "foca")]
     pub(crate) fn note_joined(&mut self, view: &View<'_>, member: ReplicaId) {
         let lost = self.lag.lost.iter().map(|(id, ())| *id);
+
+        // Prefer the member itself, if it was lost.
         let replaced = lost.min_by_key(|id| (*id != member, view.roster.heard_at(*id)));
         self.set_lost(view, replaced.unwrap_or(member), false);
     }
 
+    /// Returns whether the store had edits when it was opened, and had met other replicas.
     #[cfg(feature = "foca")]
     pub(crate) fn had_data(&self) -> bool {
         self.lag.had_data
@@ -258,6 +266,7 @@ impl Calls {
         if let Some(lag) = self.lag.links.as_mut().and_then(|links| links.get_mut(&link))
             && !core::mem::replace(&mut lag.is_busy, true)
         {
+            // A link with a probe is on the list already.
             self.lag.busy.extend(lag.probe.is_none().then_some(link));
             self.lag.note_busy_change();
         }

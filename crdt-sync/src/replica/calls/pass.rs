@@ -6,6 +6,9 @@
 //! ```
 //! The answer of each voter goes back as it is. So a page counts votes, and waits for edits, as if it were linked with all
 //! of them. A home needs no voters in its own configuration for this.
+//!
+//! A *page* is a client, such as a browser tab, and its *home* is the server that it syncs through. *Voters* are the
+//! servers that form quorums. The home keeps each forwarded question as a waiting *call* of its own.
 
 use core::time::Duration;
 
@@ -50,8 +53,12 @@ impl Calls {
         far
     }
 
-    /// Puts a peer's question to others. If it comes again, answers may have been lost: then all are asked again.
+    /// Forwards a peer's question to the voters in its `pass_to`, or answers `Busy` if too many calls wait.
+    ///
+    /// A repeated question means that answers may have been lost. It replaces the earlier call, so all voters are asked
+    /// again.
     pub(crate) fn ask_for_peer(&mut self, cx: &mut Context<'_>, from: PeerId, ask: &Ask, now: Now) {
+        // `others` are the calls that are under way for this link, and `same` is the one that this question repeats.
         let others = self.calls_passed_on_for(from);
         let same = others.iter().find(|(_, name)| *name == ask.call);
         same.into_iter().for_each(|(call, _)| self.cancel(*call));

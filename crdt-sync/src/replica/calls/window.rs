@@ -2,6 +2,8 @@
 //!
 //! Most peers announce what they have by themselves. Voters that are reached through a *home* server do not, nor do the
 //! *far* peers of a large group. The replica asks those for acknowledgements.
+//!
+//! A *call* is such a request, which is answered later. *Voters* are the servers that form quorums.
 
 use core::time::Duration;
 
@@ -25,7 +27,8 @@ pub(super) struct Window {
 }
 
 impl Window {
-    /// Takes the answer to a call, and says whether the call was the window's own.
+    /// Returns whether this call is the window's own question. If so, it ends, and each acknowledged dot confirms all
+    /// edits of its writer up to it.
     pub(super) fn take_outcome(&mut self, call: Call, outcome: &Outcome) -> bool {
         let is_own = self.asked.take_if(|asked| *asked == call).is_some();
         if is_own && let Outcome::Acked(receipt) = outcome {
@@ -72,7 +75,7 @@ impl Calls {
             .take(cx.view.config.limits.ask_dots_max)
             .collect();
 
-        // The call may end at once.
+        // Note the call's number before it begins, as it may end at once and must be recognised then.
         self.window.asked = Some(self.upcoming());
         let ack = if voters.is_some() { Ack::Majority } else { Ack::Active };
         Some(self.begin_ack(cx, need, ack, now.steady + ASKED_FOR, now))
@@ -96,7 +99,8 @@ impl Calls {
         let mut each: Vec<u64> = others.map(|(_, known)| known.lacking(&own).len()).collect();
         each.extend(view.votes().then(|| own.difference(view.on_disk).len()));
 
-        // In causal order whoever has an edit has those before it: what so many voters have is what the last of them has.
+        // Sort by how many edits each voter lacks. In causal order, whoever has an edit has those before it. So a
+        // majority has all that its slowest member has.
         each.order();
         each.get(voters.majority() - 1).copied().unwrap_or_else(|| own.len())
     }

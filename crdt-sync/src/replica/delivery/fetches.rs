@@ -1,4 +1,8 @@
 //! Records that have to come from the disk before they can be sent.
+//!
+//! A *record* holds consecutive edits of one writer. A peer needs old ones when it requests missing dots (a
+//! *question*), or in a *repair* (anti-entropy) from the log. The replica does no I/O, so it lists each read as a
+//! *fetch* for its driver.
 
 use std::collections::VecDeque;
 
@@ -11,8 +15,11 @@ use crate::types::{Config, PeerId};
 use crate::wire::Message;
 
 pub(crate) struct Fetches<S: Model> {
+    /// The id of the next fetch.
     next: u64,
+    /// The fetches that the driver has not taken yet.
     asked: VecDeque<Fetch>,
+    /// The purpose of each fetch by its id, until it is answered or no longer needed.
     wanted: Few<u64, Wanted<S>>,
 }
 
@@ -28,9 +35,11 @@ impl<S: Model> Fetches<S> {
         Self { next: 0, asked: VecDeque::new(), wanted: Few::new() }
     }
 
-    /// Asks the driver to read records from the disk, to push them to a peer. The message `then` follows them.
+    /// Asks the driver to read records from the disk, to push them to a peer. A repair passes the message that follows
+    /// them as `then`, and a question passes `None`.
     pub(crate) fn fetch_for(&mut self, config: &Config, peer: PeerId, dots: DotSet, then: Option<Message<S>>) {
-        // Each that waits costs memory: one question per link, which is asked again, and its newest repair.
+        // Each waiting fetch costs memory, so a link gets one of each kind. A second question is dropped, as the peer
+        // will ask again. A new repair replaces the earlier one.
         let is_question = then.is_none();
         let wanted = &mut self.wanted;
         if is_question && wanted.values().any(|wanted| wanted.peer == peer && wanted.then.is_none()) {
@@ -44,6 +53,8 @@ impl<S: Model> Fetches<S> {
         self.wanted.insert(id, Wanted { peer, dots, then });
     }
 
+    /// Returns whether no peer waits for a fetch. Only then may the replica drop its data from memory, as an idle one
+    /// at a relay does. An entry of `asked` that is not wanted any more has nobody waiting for it.
     #[cfg(any(feature = "relay", feature = "sim"))]
     pub(super) fn is_empty(&self) -> bool {
         self.wanted.len() == 0

@@ -3,6 +3,9 @@
 //! Most are on their way along another path. So the replica takes a *look* at intervals, and requests only those that
 //! were already missing at the previous one. A peer *claims* a dot by saying that it has it. After several vain looks,
 //! a repair (anti-entropy) is opened.
+//!
+//! A record is *parked* while it waits for the edits that it was based on. A *call* is a read that waits for edits. A
+//! *near* link brings all new edits, and only a large group also has *far* ones.
 
 use core::time::Duration;
 
@@ -77,12 +80,14 @@ impl Gaps {
         self.due.is_none() && (has_parked || !heard.is_subset(received))
     }
 
+    /// Plans the next look for the time `until`, at which those of `missing` that are still missing are requested. If
+    /// nothing is missing, it stops the timer.
     pub(crate) fn wait_for(&mut self, missing: DotSet, until: Steady) {
         self.due = (!missing.is_empty()).then_some(until);
         self.overdue = missing;
     }
 
-    /// Exempts these dots from being requested at the next look.
+    /// Exempts these dots from being requested at the next look, as they are most likely on their way.
     #[cfg(feature = "drive")]
     pub(crate) fn excuse(&mut self, dots: &DotSet) {
         self.overdue.subtract(dots);
@@ -117,14 +122,15 @@ impl Gaps {
         let holders = in_turn.filter_map(|link| Some((link, view.peers.get(&link)?)));
         let mut unclaimed = holders.clone().fold(wanted.clone(), |left, (_, peer)| left.difference(&peer.acked));
 
-        // Who has what a call waits for may not have said so yet: whoever's turn it is may know.
+        // A call may wait for dots that no peer has claimed yet. They are requested from the first peer in turn, which
+        // may have them all the same.
         let mut needed = needs.intersection(&unclaimed);
         let mut parts = Vec::new();
         for (holder, peer) in holders {
             let mut part = wanted.intersection(&peer.acked);
             part.union_with(&core::mem::take(&mut needed));
             if !peer.acked.is_disjoint(parked) {
-                // Nobody said to have these, but who has what waits for them has them too.
+                // A peer that has a parked record also has its causes, even if nobody has claimed those.
                 part.union_with(&core::mem::take(&mut unclaimed));
             }
             let part = first_runs(&part, view.config.limits.want_runs_max);

@@ -55,7 +55,8 @@ impl<S: Model> Parked<S> {
     }
 }
 
-/// Returns the first cause of a record that was not received yet, or `None` if the record may be applied.
+/// Returns the first cause of a record that was not received yet, or `None` if the record may be applied. In immediate
+/// mode, nothing is waited for.
 pub(crate) fn missing_cause<S: Model>(record: &Record<S>, received: &DotSet, mode: Mode) -> Option<Dot> {
     if mode == Mode::Immediate {
         return None;
@@ -106,7 +107,8 @@ impl<S: Model> Inbox<S> {
         Self { parked: BTreeMap::new(), waiting: BTreeSet::new(), per_writer: Few::new(), bytes: 0 }
     }
 
-    /// Lets a record wait for a dot. False if it was dropped, as too much waits already.
+    /// Parks a record of `len` encoded bytes until the dot `missing` arrives. Returns false if it was dropped instead,
+    /// because the inbox or its writer's share is full. A duplicate changes nothing.
     pub(crate) fn park(&mut self, record: Arc<Record<S>>, len: usize, missing: Dot, limits: &Limits) -> bool {
         let own = record.own;
         if self.parked.contains_key(&own) {
@@ -139,8 +141,8 @@ impl<S: Model> Inbox<S> {
         Some(parked.record)
     }
 
-    /// Takes out the records that waited for one of these dots, which are here now. Those that still lack something
-    /// wait on.
+    /// Wakes the records that waited for one of the `arrived` dots, and takes out those whose causes are all `received`
+    /// now. Each of the others goes on to wait for its next missing cause.
     pub(crate) fn ready(&mut self, arrived: &DotSet, received: &DotSet, mode: Mode) -> Vec<Arc<Record<S>>> {
         let mut woken = Vec::new();
         for (replica, first, last) in arrived.runs() {

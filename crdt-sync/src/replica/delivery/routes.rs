@@ -52,6 +52,8 @@ impl Routes {
         self.routes.get(&writer) != Some(&from)
     }
 
+    /// Makes the link `by` this writer's route. A full table is cleared first, which bounds its memory. The routes are
+    /// then found anew.
     pub(crate) fn set_route(&mut self, writer: ReplicaId, by: PeerId) {
         if self.routes.len() >= ROUTES_MAX && !self.routes.contains_key(&writer) {
             self.routes.clear();

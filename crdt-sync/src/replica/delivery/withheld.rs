@@ -30,7 +30,7 @@ impl Withheld {
         self.waits.values().filter_map(|wait| wait.report_at).min()
     }
 
-    /// Returns the links of the clients that wait for such a dot.
+    /// Returns the links of the clients whose messages were withheld, and that wait for a server to bring a dot.
     pub(crate) fn links(&self) -> Vec<PeerId> {
         self.waits.iter().map(|(link, _)| *link).collect()
     }

@@ -10,6 +10,9 @@
 //!
 //! A reserved dot that a client names and no server has brought is *unvouched*. The *electorate* is the list of voters,
 //! which is stored in the data and changed by commits.
+//!
+//! A *commit* is an edit that the voters put into one order. A *repair* is an anti-entropy session. A message's `kind`
+//! is the number of its frame type, which a refusal names.
 
 use std::sync::Arc;
 
@@ -87,7 +90,7 @@ impl<S: Model> Replica<S> {
             rank => rank == Rank::Reader,
         };
         match message {
-            // Their handlers ask `may_go_by` or `credible`.
+            // The handlers of these check the sender's rank themselves.
             Message::Open(_) | Message::Ask(_) => Some(message),
             // These concern the sender's own link, or are presence.
             Message::Want(_)
@@ -106,9 +109,12 @@ impl<S: Model> Replica<S> {
             #[cfg(feature = "drive")]
             Message::Group(_) => None,
             Message::Have(dots) => Some(Message::Have(self.view().credible(from, &dots).into_owned())),
+            // A client must not make this replica give up its id.
             Message::Refuse(ref refuse) => {
                 (!matches!(refuse.reason, RefuseReason::IdInUse | RefuseReason::RetiredId)).then_some(message)
             }
+
+            // Only servers lend ids, report a quota, and vote on commits.
             Message::Lent { .. }
             | Message::OverQuota(_)
             | Message::Slot(Proposed { .. } | Prepare { .. } | Promise { .. } | Accept { .. } | Accepted { .. }) => {
@@ -116,7 +122,8 @@ impl<S: Model> Replica<S> {
             }
             Message::Heard(heard) => self.view().may_witness(from, heard.replica).then_some(message),
 
-            // A repair with a reader ends before the reader's part.
+            // A reader may open a repair, which ends before the reader would send its own data. An echo of records that
+            // are here is dropped silently, and any attempt to write is refused.
             Message::Hello(_) if is_reader => Some(message),
             Message::Push(records)
                 if is_reader && records.iter().all(|one| one.own.is_within(self.journal.received())) =>
@@ -141,6 +148,7 @@ impl<S: Model> Replica<S> {
             }
             _ if is_reader => None,
 
+            // From here on, the sender is a writer.
             Message::NotInLog(_)
             | Message::Transfer(..)
             | Message::Cells { .. }
@@ -159,11 +167,13 @@ impl<S: Model> Replica<S> {
             Message::Summary(ref summary) => self
                 .admit_in_repair(from, summary.repair, self.view().unvouched(named_in(summary)), now)
                 .then_some(message),
-            // The entries of a cut repair are kept for the next one, which may be with a server.
+            // Entries are validated as they arrive. An interrupted repair keeps them for the next one, which may be
+            // with a server.
             Message::Entries { repair, ref entries, .. } => {
                 self.admit_delta(from, repair, entries, &DotSet::new(), now).then_some(message)
             }
-            // `admit_action` sees what it leads to.
+
+            // `admit_action` validates the merge that this leads to.
             Message::Finish(_) => Some(message),
             Message::Known(rows) => {
                 let rows = rows.iter().filter(|(id, _)| !self.view().is_reserved(*id));
@@ -191,6 +201,7 @@ impl<S: Model> Replica<S> {
         mut records: Vec<Arc<Record<S>>>,
         now: Now,
     ) -> Option<Vec<Arc<Record<S>>>> {
+        // No id is reserved unless servers decide commits.
         if !self.voting.has_order() {
             return Some(records);
         }
@@ -204,7 +215,7 @@ impl<S: Model> Replica<S> {
             }
             match &record.payload {
                 Payload::Edit(delta) => tampers |= self.tampers_with_reserved(delta),
-                // A repair brings its dot without the retirement.
+                // A client must not retire a voter. A later repair brings the record's dot without that effect.
                 Payload::Retire { replica, .. } if self.view().is_reserved(*replica) => return false,
                 Payload::Retire { .. } => {}
             }
@@ -236,7 +247,8 @@ impl<S: Model> Replica<S> {
             return false;
         }
 
-        // One that cannot be decided would keep its place for a minute, here and at the leader.
+        // A proposal whose causes are not all here cannot be decided. It would keep its place for a minute, here and at
+        // the leading voter.
         let is_early = record.own.first > self.journal.received().last(record.own.replica) + 1
             || !record.after.is_subset(self.journal.received());
         let has_too_many = self.order.count_from(from) >= PROPOSALS_OF_WRITER_MAX;
@@ -283,7 +295,8 @@ impl<S: Model> Replica<S> {
         !is_withheld
     }
 
-    /// Opens a repair with each writer whose dots have arrived, and reports those that have waited for long.
+    /// Opens a repair with each writer whose message was withheld, once a server has brought the dot that it named.
+    /// Emits an event for one that has waited for long.
     pub(super) fn retry_withheld(&mut self, now: Now) {
         for peer in self.delivery.withheld.links() {
             if self.delivery.withheld.look(&view!(self), &mut self.events, peer, now) {

@@ -5,6 +5,10 @@
 //! A *home* is a relay through which a client syncs. A relay's store may be the only voter (it votes *alone*), and its
 //! *mandate* says for which scopes. It marks a scope as its own by a *claim* in the data. *Followers* are the clients
 //! that have asked it for the voters.
+//!
+//! *Voters* put *commits* into one order, in numbered *slots*. Commits are written under an id of their own, the
+//! *group*. A *sequencer* is an external system that orders them instead. A replica *seeks* voters from the first call
+//! that needs some.
 
 #[cfg(feature = "relay")]
 use crdt_core::ReplicaId;
@@ -39,8 +43,8 @@ impl<S: Model> Replica<S> {
         self.view().may_have_voters()
     }
 
-    /// Makes this the replica of a relay, which tells its voters. If it has none, its store may vote `alone`. It was restored
-    /// from the `former` stores.
+    /// Makes this the replica of a relay, which tells its clients who votes. If it has no voters, `alone` lets its
+    /// store be the only one. `former` are the ids of the stores from whose backups that store was restored.
     #[cfg(feature = "relay")]
     pub(crate) fn announce_voters(&mut self, alone: Option<Alone>, former: &[ReplicaId], now: Now) {
         self.voting.serve(alone, former);
@@ -49,7 +53,7 @@ impl<S: Model> Replica<S> {
 
     /// Explains why this relay offers no voter although a call needs one: returns the mandate of its store, which does
     /// not cover this scope. Returns `None` if there are voters or a sequencer, none were needed, or the store does not
-    /// vote alone.
+    /// vote alone. The relay warns its operator of that.
     #[cfg(feature = "relay")]
     pub(crate) fn abstention(&self) -> Option<Mandate> {
         let has_none = self.voting.seeks() && self.config.voters.is_none() && !self.voting.is_sequenced();
@@ -101,7 +105,8 @@ impl<S: Model> Replica<S> {
 
     /// Stores a home's announcement of its voters, unless it is invalid.
     pub(super) fn take_voters(&mut self, from: PeerId, announced: Option<Announcement>) {
-        // Nobody gets a vote, or commits under the id of a writer, on the word of a home.
+        // A home is not trusted to give this replica a vote, or to name a group that could be the id of a writer. Such
+        // an announcement counts as one of no voters.
         let fits = |announced: &Announcement| {
             is_group(self.config.scope, announced.group) && !announced.voters.contains(self.identity.id())
         };
@@ -115,6 +120,8 @@ impl<S: Model> Replica<S> {
             return;
         }
 
+        // A relay's store offers itself as the voter, depending on the claim in the data. A client takes what its homes
+        // have told, and changes nothing until one has.
         self.voting.read_claim(self.state.untyped(), &self.config, self.order.claimed_as());
         let view = view!(self);
         let announced = match self.voting.alone() {

@@ -7,6 +7,9 @@
 //! A *call* is a request that is answered later, by its deadline at the latest. To *reissue* edits is to make them
 //! again under a fresh id, because a peer has other edits under their dots. The *frontier* is the set of the newest
 //! received dots: every other received edit is a cause of one of them.
+//!
+//! *Voters* are the servers that form quorums and put *commits* in order. When they change, their list is *sealed*, and
+//! a *handover* collects what they have. `DECIDES` is false in the small build for browsers, which never votes.
 
 use crdt_core::{Dot, DotSet};
 
@@ -42,7 +45,7 @@ impl<S: Model> Replica<S> {
         let lacking = (!need.is_subset(self.journal.received())).then(|| need.clone());
         let call = self.with_calls(|calls, cx| calls.begin_read(cx, need, aim, counts_for_quorum, by, now));
         if let Some(lacking) = lacking.filter(|_| self.calls.is_waiting(call)) {
-            // A gap of which nobody has said anything yet.
+            // No peer may have announced these dots yet, so note them as missing, which gets them requested.
             self.delivery.gaps.hear(&lacking);
             self.notice_gaps(now);
         }
@@ -204,21 +207,26 @@ impl<S: Model> Replica<S> {
             self.with_calls(|calls, cx| calls.ask_for_peer(cx, from, &ask, now));
         }
 
+        // `ask.voters` is a hash of the list of voters, if only a voter may answer. This replica then refuses unless it
+        // has the same list, votes, and can't have forgotten what it has acknowledged.
         let refusal = match ask.voters {
             stamp if self.view().is_for_others(stamp) => Some(Verdict::OtherVoters),
-            // Only the handover asks for a sealed revision.
+            // These two arms concern a replica that is about to get a vote, which only a handover asks. It answers,
+            // unless it would be the only voter with a store that may be an older copy.
             Some(_) if self.order.would_stay_in_doubt(&self.view()) => Some(Verdict::NoVote),
             Some(_) if self.view().is_successor() => None,
             Some(_) if !self.order.knows_edits(&self.view()) || ask.slot && !self.order.knows_order(&self.view()) => {
                 Some(Verdict::NoVote)
             }
-            // Nothing that it has outlasts it.
+
+            // A replica without a disk can't confirm that it has stored anything.
             None if !self.journal.has_disk() && !ask.need.is_empty() => Some(Verdict::NoVote),
             _ => None,
         };
 
         if let Some(verdict) = refusal {
-            // Those to whom it is passed on may say yes. But a voter is asked again only after a no, and its vote may be needed.
+            // A question that was passed on needs no refusal, as the voters may still say yes. But if this replica is a
+            // voter, it must say no: it is asked again only after that, and its vote may be needed.
             if ask.pass_to.is_empty() || verdict == Verdict::NoVote && self.view().votes() {
                 self.send(from, Message::Answer(Answer::bare(ask.call, verdict)));
             }
@@ -226,13 +234,17 @@ impl<S: Model> Replica<S> {
         }
 
         let mut asked = ask.clone();
-        // Nobody can send that yet, so it is no gap.
+
+        // A linearizable read also waits for a commit that is not decided here yet. Nobody can send that one, so it is
+        // added only to this copy, and is not requested below.
         asked.need.extend(self.order.open_slot(&self.view()).filter(|_| ask.slot));
         if Calls::has_on_disk(&self.view(), &asked.need) {
             self.answer_peer(from, &asked, now);
             return Ok(());
         }
 
+        // Request the missing dots, as far as this peer is believed about them. They may also reveal another user of
+        // this replica's id.
         let named = self.view().credible(from, &ask.need);
         self.check_identity(&named, now);
         self.delivery.gaps.hear(&named);
@@ -254,9 +266,12 @@ impl<S: Model> Replica<S> {
         #[cfg(feature = "drive")]
         self.announce_ahead_of(to, asked, now);
         if asked.tell {
-            // What is in the open record is acknowledged to nobody.
+            // Name only closed records. Own edits that are still being gathered were acknowledged to nobody, so no read
+            // needs them.
             self.journal.move_frontier();
             frontier = self.in_few_dots(self.journal.frontier().clone(), now);
+
+            // Where another replica can take this store over, the answer waits for a write that proves it has not.
             self.fence(now);
         }
 
@@ -372,6 +387,8 @@ impl<S: Model> Replica<S> {
         let runs_here = |dots: &DotSet| dots.intersection(self.journal.received()).run_count();
         let runs_max = runs_here(token.reads()).max(runs_here(token.writes()));
         let is_due = runs_max > self.config.limits.token_dots_max && self.journal.may_fold(now);
+
+        // A fold can't shorten fewer than two runs.
         if runs_max < 2 || !is_due && token.encode().len() <= Token::BYTES_MAX {
             return token;
         }
@@ -408,11 +425,14 @@ impl<S: Model> Replica<S> {
         self.view().check_jump(&token.dots()).map_err(|_| TokenError::Corrupt)
     }
 
-    /// Replaces these dots by the one of a fold, if they are many and all of them are here.
+    /// Replaces these dots by the one of a fold, so that they fit a question or an answer. They stay as they are if
+    /// they are few, some are not here, or no fold can be made now.
     pub(crate) fn in_few_dots(&mut self, dots: DotSet, now: Now) -> DotSet {
         let count = dots.run_count();
         let limits = &self.config.limits;
-        // Where many replicas fold at once, their dots are many again: not at once.
+
+        // Folds are rate-limited, as the folds of many replicas are many dots again. Only dots that no message could
+        // hold are folded regardless.
         let may_fold = self.journal.may_fold(now) || count > limits.ask_dots_max;
         if count <= limits.token_dots_max || !may_fold || !dots.is_subset(self.journal.received()) {
             return dots;
