@@ -11,6 +11,10 @@
 //!
 //! A *near* link pushes or announces all edits. A member *counts* if an edit is stable only once that member has it on
 //! disk; the *roster* lists them. A *review* checks all links, and updates the tree and the neighbours.
+//!
+//! An *election* chooses the tree, and has a rising *term*. A *report* goes up the tree with what a subtree has, and
+//! the *result* comes down. A link's *lane* says which edits it carries. While a newcomer is *loading*, its *repairs*
+//! (anti-entropy sessions) run one at a time.
 
 mod aggregate;
 pub(super) mod loading;
@@ -59,7 +63,9 @@ pub(super) struct Group {
     pub(super) patience: Patience,
     /// The last version of the roster that has caused a review.
     roster_version: u64,
+    /// When the next review runs, if one is planned.
     review_due: Option<Steady>,
+    /// The rate limit: each review is followed by a pause that grows with the number of links.
     review_not_before: Steady,
 }
 
@@ -151,7 +157,8 @@ impl Group {
     pub(super) fn note_opened(&mut self, cx: &mut Context<'_>, link: PeerId) {
         if cx.peer(link).and_then(Peer::group_member).is_some() {
             self.links.get_or_insert_with(link, Link::default);
-            // Among many links, this one may never be near.
+            // With few links, all are near, so the peer is told of the members at once. Among many, this link may never
+            // be near, so that waits for a review.
             if self.links.len() <= neighbours::NEIGHBOURS {
                 self.introduce_members(cx, link);
             }
@@ -181,6 +188,8 @@ impl Group {
             Body::Elect(election) if election.term > self.tree.term().saturating_add(TERM_JUMP_MAX) => {}
             Body::Elect(election) => {
                 link.candidacy.hear(election, cx.now);
+
+                // The peer has entered another tree, so its last report is void.
                 self.stability.forget_child(from);
                 self.plan_review(cx.now);
             }

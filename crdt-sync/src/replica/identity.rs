@@ -1,4 +1,9 @@
 //! The identity: under which id this replica writes, which ids it had, and which it lends.
+//!
+//! After a restart of its machine, a store may be an older copy. Its replica then writes under a temporary id, and
+//! takes its *former* one back once peers, its *witnesses*, have confirmed that no edit is missing. A server *lends*
+//! ids to browser tabs. In *lease* mode, edits are sent before they are durable. `faulty!` is false outside tests,
+//! where it switches on a deliberate bug.
 
 mod former;
 mod lend;
@@ -41,6 +46,8 @@ pub(super) struct Identity {
 }
 
 impl Identity {
+    /// Builds the identity from what the store holds. `fresh` is an unused id, for the case that the stored one is not
+    /// safe, and `instance` is the random number of this run.
     pub(super) fn open(loaded: &Loaded, config: &Config, fresh: ReplicaId, instance: u64, now: Now) -> Self {
         let (writer, former) = writer_of(loaded, config, fresh);
         let past = loaded.meta.as_ref().map(|meta| Past::open(meta, &loaded.received, writer.id()));
@@ -57,6 +64,7 @@ impl Identity {
             pool: Vec::new(),
         };
 
+        // An older copy may hold ids as free that have been lent since.
         if is_copied(loaded) || !loaded.is_newest {
             identity.doubt_lent(config);
         }
@@ -133,7 +141,8 @@ impl Identity {
         self.past.switch(before, self.writer.id(), received);
     }
 
-    /// Stops edits, and asks the driver for a fresh id.
+    /// Stops edits, and asks the driver for a fresh id, as somebody else seems to use this one. `dot` is the evidence,
+    /// if there is any. This happens at most once a minute, so that forged dots cannot use up ids without end.
     pub(super) fn give_up(&mut self, events: &mut VecDeque<Event>, dot: Option<Dot>, now: Now) {
         if !self.frozen && now.steady >= self.fresh_id_due {
             self.frozen = true;
@@ -161,12 +170,13 @@ fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Opt
     }
 
     let copied = is_copied(loaded) && !faulty!(config, CopyKeepsId);
-    // More may have been shown than is here, also if it ran in lease mode before.
+    // After a crash in lease mode, peers may have edits that the store lacks. A stored counter beyond the received dots
+    // shows that the last run used that mode.
     let leased = config.durability == Durability::Lease || meta.last > loaded.received.last(meta.replica);
     let unclean = leased && !meta.clean;
     let retired = loaded.retired.iter().any(|(replica, _)| *replica == meta.replica);
 
-    // Somebody else may write under it by now.
+    // A tab has returned its lent id, so somebody else may write under it by now.
     let given_back =
         config.role == Role::Tab && meta.lent.iter().any(|(id, last)| *id == meta.replica && last.is_some());
     if copied || retired || given_back {
@@ -175,15 +185,18 @@ fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Opt
 
     let last = meta.last.max(loaded.received.last(meta.replica));
     let restarted = !loaded.is_newest && !faulty!(config, FormerKept);
-    // One that was made a voter under its present id keeps that, or it would lose its vote. Nobody misses the former one.
+    // A replica that was made a voter under its temporary id keeps that id, or it would lose its vote. It drops the
+    // former one.
     let is_voter = config.voters.as_ref().is_some_and(|voters| voters.contains(meta.replica));
     let mut former = meta.former.clone().filter(|_| !is_voter);
     if !unclean && !restarted {
         return (Writer::resume(meta.replica, last), former);
     }
 
+    // The stored id is not safe. If it was a temporary one itself, the wait for the former id goes on. Otherwise it
+    // becomes the former id, unless edits may have been lost in a crash or this is a tab.
     if let Some(former) = &mut former {
-        // An image remembers meetings from before it was made. They say nothing of what was acknowledged since.
+        // Confirmations in an older copy say nothing of what was acknowledged since, so they are collected anew.
         if restarted {
             former.met.clear();
         }

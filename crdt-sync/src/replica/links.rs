@@ -71,6 +71,7 @@ pub struct Transmit {
 }
 
 impl<S: Model> Links<S> {
+    /// Creates the part without any links. `seed` keys the hash tables of decoded data.
     pub(super) fn new(seed: u64) -> Self {
         Self {
             peers: Few::new(),
@@ -110,7 +111,8 @@ impl<S: Model> Links<S> {
         self.linked
     }
 
-    /// Returns whether there ever was a link other than a hint link.
+    /// Returns whether there ever was a link other than a hint link. Without one and without a disk, no log is kept, as
+    /// nobody could request a record.
     pub(super) fn had_peer(&self) -> bool {
         self.had_peer
     }
@@ -120,7 +122,8 @@ impl<S: Model> Links<S> {
         self.had_home
     }
 
-    /// Returns whether the last link that was repaired at once has ended before any repair succeeded.
+    /// Returns whether the last link that was repaired at once has ended before any repair succeeded. The next link
+    /// then begins with a smaller message.
     pub(super) fn has_lost_first_repair(&self) -> bool {
         self.has_lost_first_repair
     }

@@ -63,7 +63,8 @@ pub(super) struct Excess {
 }
 
 impl Excess {
-    /// Describes an upload that is too large by itself, so that no room in the data would help.
+    /// Describes an upload that is too large by itself, so that no room in the data would help. The writer is then
+    /// retried only once it has news, such as a deletion.
     pub(super) fn of_upload(over: OverQuota) -> Self {
         Self { over, is_early: true, measure: Measure::Encoded, sent: over.bytes, fits_below: 0 }
     }
@@ -151,6 +152,7 @@ impl Quota {
     }
 
     /// Returns the largest encoded size that edits can leave behind: the limit, or the present size if that is larger.
+    /// It bounds the uploads.
     pub(super) fn ceiling<S: Model>(&mut self, state: &S::State) -> u64 {
         self.encoded.ceiling::<S>(state)
     }
@@ -210,6 +212,7 @@ impl Quota {
             self.turn = Some((link, now.steady + TURN_IDLE_MAX));
         }
 
+        // Add the entries to the running sum. Up to the limit, that cheap bound is enough.
         let upload = self.uploads.get_or_insert_with(link, || {
             let earlier = measure_arrived();
             Upload { repair, earlier, own: of_repair, all: earlier }
@@ -220,7 +223,8 @@ impl Quota {
             return Ok(());
         }
 
-        // Frames repeat the containers of their entries, so their sum alone refuses nothing.
+        // Frames repeat the containers of their entries, so the sum may be too high. Before it refuses anything, what
+        // has arrived is measured anew.
         let ceiling = limit.ceiling::<S>(state);
         if upload.all > upload_bytes_max(ceiling) {
             upload.all = measure_arrived() + added;

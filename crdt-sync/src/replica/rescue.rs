@@ -125,6 +125,8 @@ impl<S: Model> Rescue<S> {
                     fresh,
                 );
             }
+
+            // If no stored checkpoint is of use any more, the next batch deletes them.
             rescue.has_new_checkpoints = rescue.checkpoint_firsts(state).is_empty();
         }
         rescue
@@ -146,7 +148,8 @@ impl<S: Model> Rescue<S> {
         &mut self.guard
     }
 
-    /// Returns whether the peer on this link may have other edits under the dots of unconfirmed own ones.
+    /// Returns whether the peer on this link may have other edits under the dots of unconfirmed own ones. It had those
+    /// dots before it was sent them.
     pub(super) fn has_doubts(&self, link: PeerId) -> bool {
         self.watch.has_doubts(link)
     }

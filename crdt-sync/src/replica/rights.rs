@@ -9,7 +9,9 @@
 //! has granted some since then grants only the rest.
 //!
 //! A bounded counter never falls below zero, as each replica spends only its own share, its *rights*. Rights of which a
-//! caller was told are *kept* for it for a moment. An *heir* also owns the rights of the earlier ids of its lineage.
+//! caller was told are *kept* for it for a moment. An *heir* also owns the rights of the earlier ids of its lineage. A
+//! *lineage* is the ids that one store has had, and a *holder* is a replica that has rights. A *retired* replica makes
+//! no more edits, so it grants nothing.
 
 use core::time::Duration;
 use std::cmp::Reverse;
@@ -78,7 +80,7 @@ impl<S: Model> Default for Rights<S> {
 }
 
 impl<S: Model> Rights<S> {
-    /// Returns the state of the counter that this entry locates, if it has any here.
+    /// Returns the callers and kept rights of the counter that this entry locates, if there are any.
     fn find(&mut self, entry: &S::Delta) -> Option<&mut Wanted<S>> {
         self.counters.iter_mut().find(|wanted| wanted.entry.has_first_entry_of(entry))
     }
@@ -250,7 +252,7 @@ impl<S: Model> Rights<S> {
         // Track who grants and who stays silent, as silent replicas are asked last.
         let is_due = wanted.again.is_none_or(|again| again <= now.steady);
         if have_arrived {
-            // So there is a new question, and whoever they came from answers.
+            // Rights have arrived, so the retries start anew. Whoever has granted some is no longer silent.
             wanted.questions = 0;
             wanted.again = None;
             wanted.last = None;
@@ -302,7 +304,8 @@ impl<S: Model> Rights<S> {
         now: Now,
     ) -> Option<Steady> {
         let to = cx.view.id();
-        // Rights that come to a temporary id, or to one that is given up, are lost with it.
+        // After a restart, a replica may write under a temporary id. Rights that come to such an id, or to one that is
+        // being given up, would be lost with it.
         let is_id_permanent = cx.view.identity.former().is_none() && !cx.view.identity.is_frozen();
         let counter = cx.state.rights_counter(&wanted.entry).filter(|_| is_id_permanent)?;
         let mut linked = Few::new();
@@ -345,7 +348,8 @@ impl<S: Model> Rights<S> {
         found.or_else(|| links.get(cx.draw.below(links.len())).copied())
     }
 
-    /// Passes on a question that is meant for another replica.
+    /// Forwards a request that is meant for another replica, by another link than it came `from`. It is dropped after
+    /// too many hops or if that link is full, as its asker retries.
     pub(super) fn forward(&mut self, cx: &mut Context<'_, S>, from: PeerId, ask: AskRights<S>) {
         if ask.hops < HOPS_MAX
             && let Some(link) = Self::link_towards(cx, ask.of, Some(from))
@@ -359,7 +363,8 @@ impl<S: Model> Rights<S> {
     /// can be spared. Returns `None` if the counter is unknown, or this store may be an older copy.
     pub(super) fn grantable(&mut self, view: &View<'_>, state: &S::State, ask: &AskRights<S>, now: Now) -> Option<u64> {
         let counter = state.rights_counter(&ask.entry)?;
-        // Who had more of this replica than it knows of shows that its store is an older one. Others may have spent the rest.
+        // If the asker has received more than this replica knows to have granted, this store is an older copy. Others
+        // may have spent the rest of its rights.
         let on_the_way = counter.granted_by(ask.of, ask.to).checked_sub(ask.granted)?;
         // Subtract the debts of former ids, even if inheriting them failed.
         let available = counter.available(view.id()).min(self.own_rights(view, counter));
@@ -375,11 +380,12 @@ impl<S: Model> Rights<S> {
         }
     }
 
-    /// Returns how many rights nobody here needs more than the one who asks.
+    /// Returns how many of the `available` rights may be granted: those that are not kept for a caller here.
     fn spare_rights(&mut self, view: &View<'_>, ask: &AskRights<S>, available: u64, now: Now) -> u64 {
         let me = view.id();
         let Some(wanted) = self.find(&ask.entry) else { return available };
-        // Of two that wait for each other's rights one gives way, or neither would ever have enough.
+        // If two replicas wait for each other's rights, the one with the lower id gives way, or neither would ever have
+        // enough.
         if !wanted.callers.is_empty() && ask.to < me {
             return 0;
         }

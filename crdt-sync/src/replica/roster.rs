@@ -4,6 +4,10 @@
 //! An edit is *stable* once every member that *counts* has it on disk. A member begins to count after a repair
 //! (anti-entropy) with a replica that does, and becomes *active* once it has all that is stable. After a long silence
 //! it is *dormant*, and counts no more. A *retired* replica makes no more edits, and leaves the roster.
+//!
+//! A new member is *joining*. *Hearsay* is what one peer says of another replica. A *run* is a range of consecutive
+//! dots, and the memory for what members have is limited in runs. A *base* is a set of dots that several members share.
+//! A *group* is a set of servers that pass on who counts. `crdt_small` is the build for web pages.
 
 #[cfg(feature = "drive")]
 mod group;
@@ -210,13 +214,16 @@ impl Roster {
         true
     }
 
-    /// Notes what a member has, as far as there is room; true if that was news.
+    /// Adds dots to what a member is known to have, as far as the limit on runs allows. Returns whether that was news.
     fn learn(&mut self, replica: ReplicaId, has: &DotSet, limits: &Limits) -> bool {
         if has.is_empty() {
             return false;
         }
 
         let runs = has.run_count();
+
+        // `known_runs` is only an upper bound. At the limit it is counted anew, but only after enough additions to pay
+        // for that pass.
         if self.known_runs + runs > limits.roster_runs_max && self.runs_added > limits.roster_runs_max / 16 {
             self.count_runs();
         }
@@ -259,7 +266,8 @@ impl Roster {
         }
     }
 
-    /// Lets one that was dormant count without a repair, as a fault does.
+    /// Makes a dormant member count without a repair. This is a deliberate bug, which tests switch on to check that
+    /// they notice it.
     #[cfg(any(test, feature = "sim"))]
     pub(crate) fn count_at_once(&mut self, replica: ReplicaId) {
         if let Some(member) = self.members.get_mut(&replica).filter(|member| member.standing == Standing::Dormant) {
@@ -278,15 +286,15 @@ impl Roster {
                 member.heard = now;
             }
         } else if !self.retired.contains_key(&replica) && self.heard(replica, has, now, limits) {
-            // Only those that count are told of.
+            // Peers name only members that count there, so this one counts here, too.
             self.caught_up(replica, now);
             self.members.get_mut(&replica).into_iter().for_each(|member| member.is_hearsay = true);
         }
     }
 
-    /// Makes a member count. It has ended a repair with somebody who counts, so it has what everybody had when that
-    /// began. It may lack what became stable in between, so it is active only when [`admit`](Self::admit) finds it
-    /// level.
+    /// Makes a member count. It has completed a repair with a replica that counts, so it has what everybody had when
+    /// that began. It may lack what became stable in between, so it is active only once [`admit`](Self::admit) finds
+    /// that it has that, too.
     pub(crate) fn caught_up(&mut self, replica: ReplicaId, now: Steady) {
         let Some(member) = self.members.get_mut(&replica) else { return };
         #[cfg(feature = "drive")]
@@ -362,6 +370,8 @@ impl Roster {
             return Some(if self.is_late { silent.min(self.next) } else { silent });
         }
         let counted = self.members.values().filter(|member| member.is_counted);
+
+        // A member falls dormant only after more than `after`, hence the extra millisecond.
         let silent = counted.map(|member| member.heard + after + Duration::from_millis(1));
         silent.chain(self.is_late.then_some(self.next)).min()
     }
@@ -413,7 +423,8 @@ impl Roster {
         }
 
         let news = news.into_owned();
-        // A crowded roster is gone through anyway, and `is_due` has to allow for that.
+        // Cache the dots that are still unstable, if there are many writers. Not in a crowded roster: that is gone
+        // through anyway, and without the cache `is_due` allows for the full cost.
         if mine.replica_count() > FEW_WRITERS && !is_crowded {
             unstable.subtract(&news);
             self.unstable = Some(if unstable.is_empty() { DotSet::new() } else { unstable });

@@ -24,11 +24,13 @@ pub(super) struct Aggregate {
 
 impl Aggregate {
     /// Returns whether some member lacks a direct link to another, and so does not hear all acknowledgements by itself.
+    /// In a full mesh, each has one link fewer than there are members.
     pub(super) fn is_sparse(&self) -> bool {
         self.links_min.saturating_add(1) < self.members.len() as u64
     }
 
-    /// Applies an update. Returns whether it has replaced the members or changed `links_min`.
+    /// Applies an update to this copy. Returns whether it has replaced the members or changed `links_min`, which means
+    /// that the shape of the group has changed.
     pub(super) fn apply(&mut self, update: Update) -> bool {
         if !update.members.is_empty() {
             let Update { version, members, links_min, dots } = update;
@@ -57,6 +59,8 @@ impl Aggregate {
         };
 
         let has_news = self.apply(update.clone()) || !update.dots.is_empty();
+
+        // Share the list, so that the next call can compare pointers.
         self.members = members.clone();
         (has_news || is_forced).then_some(update)
     }

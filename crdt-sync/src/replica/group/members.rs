@@ -6,6 +6,9 @@
 //! The roster's *version* grows whenever a member begins or ceases to count, so each link remembers the version that it
 //! was last sent. A member that was silent for long is *dormant*, and does not count. A *near* link pushes or announces
 //! all edits.
+//!
+//! The *roster* lists the other replicas and what they have. The group's spanning *tree* passes the list of its members
+//! to all of them.
 
 use crdt_core::ReplicaId;
 
@@ -26,7 +29,8 @@ pub(crate) struct Introduction {
 impl Group {
     /// Sends each near link the members that have begun to count since it was last sent any.
     pub(super) fn announce_new_members(&mut self, cx: &mut Context<'_>) {
-        // A link that has just come up hears of all members once it is chosen, or is to show something.
+        // A link that was never sent the list is left out. It gets the list when it becomes near, or before a message
+        // shows it what is here.
         let introduced = self.links.iter().filter(|(_, link)| link.members_sent.is_some()).map(|(id, _)| *id);
         let near: Vec<PeerId> = introduced.filter(|link| cx.peer(*link).is_some_and(Peer::is_near)).collect();
         near.into_iter().for_each(|link| self.introduce_members(cx, link));
@@ -49,6 +53,8 @@ impl Group {
             return take_unsent(view, to, &mut link.members_sent);
         }
 
+        // Such a peer is sent only the members that the tree does not list, and later ones. `news_sent` tracks that, so
+        // that `members_sent` still shows that it never got the whole list.
         let is_first = link.news_sent.is_none();
         let mut unsent = take_unsent(view, to, &mut link.news_sent);
         if is_first {
@@ -68,6 +74,8 @@ fn take_unsent(view: &View<'_>, to: PeerId, sent: &mut Option<u64>) -> Introduct
 
     let peer = view.peers.get(&to).and_then(Peer::member);
     let members: Vec<ReplicaId> = view.roster.counted_since(before).filter(|member| Some(*member) != peer).collect();
+
+    // In a first list, nobody is named as returned, as that may have been long ago.
     let returned =
         members.iter().copied().filter(|member| before.is_some() && view.roster.was_dormant(*member)).collect();
     Introduction { members, returned }

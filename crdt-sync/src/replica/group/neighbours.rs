@@ -8,6 +8,9 @@
 //! Links on a ring are *neighbours*, and those that stay near only to connect the group are *bridges*. The *tree* is
 //! the spanning tree of `tree.rs`. Each end sends the other its [`LinkUse`], and the greater need of the two sets the
 //! link's [`Lane`].
+//!
+//! A *released* link still carries the edits of its two ends (*direct*), or in a *bounded* group none at all (*far*). A
+//! *counted* member has caught up, so an edit is stable only once it has it. A *review* is one pass over all links.
 
 use core::time::Duration;
 
@@ -71,6 +74,7 @@ impl Usage {
     /// Adopts how the tree reaches the peer now. A change that may be due to an election under way is delayed, and the
     /// time to check again is returned.
     fn follow(&mut self, reach: Reach, now: Steady) -> Option<Steady> {
+        // The change applies at once if the tree did not reach the peer before, or uses this link now.
         let is_certain = reach == self.reach || self.reach == Reach::Not || reach == Reach::ByThisLink;
         let settles_at = *self.in_doubt_since.get_or_insert(now) + SETTLES_WITHIN;
         if !is_certain && now < settles_at {

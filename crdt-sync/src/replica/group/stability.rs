@@ -6,7 +6,8 @@
 //!
 //! Those peers outside the group are *outsiders*. A group in which not all members are neighbours is *sparse*; only
 //! then do reports have dots, and serve as heartbeats. A member *counts* if stability waits for it. The *roster* holds
-//! what each is known to have. If the tree stalls or loses a link, a new one is elected.
+//! what each is known to have. If the tree stalls or loses a link, a new one is elected. A *near* link pushes or
+//! announces all edits.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -105,6 +106,8 @@ impl Stability {
         self.children.clear();
         self.subtree_members = None;
         self.reported = Aggregate::default();
+
+        // Version 0 marks the result as that of an earlier tree, which is not passed on.
         self.result.version = 0;
         self.parent_heard = now;
         self.report_due = Some(now + GATHER_FOR);
@@ -123,7 +126,8 @@ impl Stability {
         }
     }
 
-    /// Returns whether the timer for a stall has expired in a group that is still sparse.
+    /// Returns whether the timer for a stall has expired in a group that is still sparse. The caller then elects a new
+    /// tree, which may avoid a silent link.
     fn has_stalled(&mut self, cx: &Context<'_>) -> bool {
         if self.stall_due.is_none_or(|due| cx.now < due) {
             return false;
@@ -159,6 +163,8 @@ impl Stability {
         let mut links_min = self.near_count;
         for Child { report, .. } in self.children.values() {
             links_min = links_min.min(report.links_min);
+
+            // `faulty!` is false outside tests, where it switches on a deliberate bug.
             if !faulty!(cx.view.config, SubtreeUnasked) {
                 dots = dots.intersection(&report.dots);
             }
@@ -170,6 +176,7 @@ impl Stability {
     /// Returns the sorted ids of this replica, its outsiders and its children's subtrees. The list is cached until one
     /// of them changes.
     fn subtree_members(&mut self, own_id: ReplicaId) -> Arc<[ReplicaId]> {
+        // The cache is also void if this replica has changed its id.
         let list =
             self.subtree_members.take().filter(|list| list.binary_search(&own_id).is_ok()).unwrap_or_else(|| {
                 let reported = self.children.values().flat_map(|child| child.report.members.iter());
@@ -213,7 +220,8 @@ impl Group {
         self.stability.result.is_sparse()
     }
 
-    /// Plans a report and watches for a stall, if a new batch has become durable since the last call.
+    /// Plans a report and watches for a stall, if more has become durable here since the last call. `ticket` numbers
+    /// the last completed write of the store.
     pub(crate) fn note_durable(&mut self, ticket: Ticket, on_disk: &DotSet, now: Steady) {
         if core::mem::replace(&mut self.stability.durable, ticket) != ticket {
             self.stability.note_progress(now);
@@ -262,7 +270,8 @@ impl Group {
         let stability = &mut self.stability;
         let is_new = !stability.has_child(from);
         if is_new && update.members.is_empty() {
-            // This child was dropped while it did not count, and its list with it.
+            // This child was dropped while it did not count, and its list of members with it. Only a new tree makes it
+            // send that list again.
             self.call_election(cx);
             return self.plan_review(cx.now);
         }
@@ -316,11 +325,12 @@ impl Group {
     /// Sends the result to the children, and plans to hand it to the roster.
     fn publish(&mut self, cx: &mut Context<'_>) {
         let Stability { result, children, share_due, share_not_before, .. } = &mut self.stability;
-        // The members of an earlier tree may be gone.
+        // The result is still that of an earlier tree, whose members may be gone.
         if result.version == 0 {
             return;
         }
         for (link, child) in children.iter_mut() {
+            // In a sparse group, the result also goes out without news, as a heartbeat.
             let update = child.sent.advance_to(result, result.is_sparse());
             cx.actions.extend(update.map(|update| Action::Send(*link, Body::Result(update))));
         }

@@ -5,6 +5,9 @@
 //!
 //! A *near* link pushes or announces all edits. It is a *neighbour* if one end has chosen it on a ring of members, or a
 //! *bridge* if it only keeps the group connected. A *counted* member has caught up, so stability waits for it.
+//!
+//! Along the tree, each replica sends its parent *reports* of the edits that its subtree has (`stability.rs`). A
+//! *review* is one pass over all links.
 
 use core::time::Duration;
 
@@ -77,7 +80,7 @@ impl Group {
         }
 
         let Some(parent) = self.tree.parent else {
-            // Two replicas alone tell each other all there is to know.
+            // Two replicas alone tell each other all there is to know, so the first election needs at least two peers.
             let has_partner = || self.links.iter().any(|(link, _)| cx.counted_member(*link).is_some());
             if !self.tree.exists() && cx.view.linked_replicas().nth(1).is_some() && has_partner() {
                 self.call_election(cx);
@@ -118,7 +121,8 @@ impl Group {
         ready.into_iter().max_by_key(|(election, parent)| (*election, parent.was_neighbour))
     }
 
-    /// Starts an election with the next term, and makes this replica its root.
+    /// Starts an election with the next term, and makes this replica its root. The random number of this run breaks
+    /// ties with other elections of that term.
     pub(super) fn call_election(&mut self, cx: &mut Context<'_>) {
         let term = self.tree.election.term.saturating_add(1);
         self.enter(cx, Election { term, draw: cx.view.identity.instance() }, None);
@@ -130,8 +134,11 @@ impl Group {
         self.stability.start_anew(cx);
     }
 
-    /// Sends the present election to the near links that have not been sent it. The parent hears of it before any
-    /// report.
+    /// Sends the present election to the near links of counted members that have not been sent it, so that it floods
+    /// the group.
+    ///
+    /// Call this after `review_tree`, and before the next report: a parent ignores the reports of a peer that has not
+    /// announced its election.
     pub(super) fn announce_election(&mut self, cx: &mut Context<'_>) {
         let Tree { election, .. } = self.tree;
         for (id, link) in self.links.iter_mut() {

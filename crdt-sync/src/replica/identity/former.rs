@@ -15,6 +15,9 @@
 //!
 //! Two cases remain. The store was put back, and no peer that it meets in time has heard of the lost
 //! edits. Or the image is a copy, and the original goes on where no peer sees both. `rescue/` says what is reported then.
+//!
+//! A *witness* is a peer from before the restart, and is *met* once a repair (anti-entropy) has brought all that it
+//! has. A relay that replaces a lost store is the *heir* of that store's id.
 
 use core::time::Duration;
 use std::collections::VecDeque;
@@ -71,8 +74,11 @@ impl Identity {
         is_new
     }
 
-    /// Returns whether enough peers have confirmed the former id, and the others have answered or have had their time.
-    /// That time begins with the first call that finds enough.
+    /// Returns whether the former id may be taken back. At least one witness must have been met, and for a voter's id
+    /// so many other voters that each majority has one of them.
+    ///
+    /// The remaining witnesses then get a few seconds, from the first call that finds enough, unless this is a relay.
+    /// `has_waited` says that this time is over.
     pub(crate) fn confirm_former(&mut self, config: &Config, roster: &Roster, has_waited: bool, now: Now) -> bool {
         let Some(former) = &self.former else { return false };
         let voters = config.voters.as_ref().filter(|voters| voters.contains(former.replica));
@@ -121,8 +127,9 @@ impl Identity {
         self.back.is_heir = true;
     }
 
-    /// Returns the dots after `seen` that this replica skips, if the former id is inherited. The old store may have
-    /// shown them to a client.
+    /// Advances the counter of an inherited former id far beyond what is `seen` here, and returns the skipped dots. The
+    /// lost store may have used some of them, and sent them to a client. Returns `None` if the id is not inherited, or
+    /// its counters were skipped before.
     #[cfg(feature = "relay")]
     pub(crate) fn skip_inherited(&mut self, seen: &DotSet) -> Option<crate::types::Own> {
         const SKIPPED: u64 = 1 << 16;
@@ -140,8 +147,10 @@ impl Identity {
         self.former.take()
     }
 
-    /// Goes on under a fresh id after the present one was lost.
+    /// Goes on under a fresh id after the present one was lost, and allows edits again. A voter or relay that still
+    /// waits for its former id keeps waiting.
     pub(crate) fn adopt(&mut self, config: &Config, received: &DotSet, fresh: ReplicaId) {
+        // The store may be an older copy, in which ids are free that have been lent since.
         self.doubt_lent(config);
         let stood_as = self.stand_anew(config);
         self.switch_to(received, Writer::new(fresh));

@@ -6,6 +6,9 @@
 //! An id is lent again only after it was given back and every dot made under it has arrived: never on a time-out, as a
 //! late page and its successor would name two edits alike. Only streams carry ids: elsewhere a frame may come twice, the
 //! second time when somebody else has the id.
+//!
+//! A *home* is the server of a page, and a *tab* is the page's replica. `lent` maps an id to `None` while it is *out*,
+//! and to its last counter once it was given back. The *pool* holds unused ids from the driver.
 
 use std::collections::VecDeque;
 
@@ -24,7 +27,9 @@ impl Identity {
         self.pool.truncate(config.limits.lent_ids_max);
     }
 
-    /// Chooses an id for a tab. Returns it with its last counter.
+    /// Lends an id to a tab, and returns it with its last counter. It prefers a returned id whose edits are all
+    /// `on_disk` to one from the pool. Returns `None` if too many are out, or none is left, in which case the driver is
+    /// asked for more.
     pub(crate) fn lend_one(
         &mut self,
         config: &Config,
@@ -33,7 +38,7 @@ impl Identity {
         now: Now,
     ) -> Option<(ReplicaId, u64)> {
         let out = self.lent.values().filter(|last| last.is_none()).count();
-        // One that borrows has a table of what it borrowed.
+        // A tab lends nothing: its `lent` holds the id that it has borrowed.
         if config.role != Role::Replica || out >= config.limits.lent_ids_max {
             return None;
         }
@@ -79,7 +84,8 @@ impl Identity {
         true
     }
 
-    /// Returns whether all that others wrote under a borrowed id before is here: an edit comes after it.
+    /// Returns whether all edits that earlier holders made under a borrowed id are here. New edits must wait for that,
+    /// as they follow those. It is always true for an id that is not borrowed.
     pub(crate) fn has_own_past(&self, config: &Config, received: &DotSet) -> bool {
         let me = self.writer.id();
         let last = self.writer.last();

@@ -3,6 +3,8 @@
 //!
 //! [`Meta`] holds the identity and the roster. It also holds `time_hi`, a bound on all issued timestamps, from which
 //! the clock restarts. So timestamps never go back after a crash.
+//!
+//! In *lease* mode, own edits may be sent before they are durable, once a batch has reserved their counters.
 
 use std::sync::Arc;
 
@@ -80,7 +82,9 @@ impl<S: Model> Journal<S> {
             || !pending.batch.is_empty()
     }
 
-    /// Returns the batch that has to be durable before a message may be sent.
+    /// Returns the batch that has to be durable before a message may be sent, so that a crash loses nothing that a peer
+    /// has heard of. Mostly that is the latest batch, or the next one if changes wait for it. `me` is this replica's
+    /// id.
     pub(crate) fn shown_by(&self, me: ReplicaId, message: &Message<S>) -> Ticket {
         let leased = |record: &Arc<Record<S>>| record.own.replica == me;
         match message {
@@ -88,9 +92,10 @@ impl<S: Model> Journal<S> {
             Message::Push(records) if self.durability == Durability::Lease && records.iter().all(leased) => {
                 self.disk.lease.ticket
             }
-            // It shows no dot, and a slow disk is no sign of death.
+            // Gossip names no dot, and a slow disk must not make this replica look dead.
             Message::Gossip(_) => self.disk.durable,
-            // That something is on disk was seen before it was said.
+            // An answer that names no dots, or is forwarded for another replica, was checked against the disk already.
+            // It waits only for a batch that was demanded.
             Message::Answer(answer) if answer.frontier.is_empty() || answer.of.is_some() => {
                 self.disk.durable.max(self.disk.demanded)
             }
@@ -104,7 +109,9 @@ impl<S: Model> Journal<S> {
         self.pending.meta = true;
     }
 
-    /// Makes the next batch store the identity and the roster, and lets no edit leave before it is durable.
+    /// Makes the next batch store the identity and the roster, and lets no edit leave before it is durable, not even in
+    /// lease mode. This is for the moment when the first own edits are sent: the store must no longer take them for
+    /// unsent after a crash.
     pub(crate) fn save_meta_first(&mut self) {
         self.pending.meta = true;
         self.disk.is_awaited = true;
@@ -120,7 +127,8 @@ impl<S: Model> Journal<S> {
         self.disk.demanded > self.disk.last
     }
 
-    /// Stores whether the replica was closed.
+    /// Makes the next batch store whether the replica was closed cleanly. In lease mode, the next run keeps the id only
+    /// if it was.
     pub(crate) fn save_clean(&mut self, is_clean: bool) {
         self.disk.clean = is_clean;
         self.pending.meta = true;
@@ -179,7 +187,8 @@ impl<S: Model> Journal<S> {
     pub(crate) fn prepare_meta(&mut self, now: Now) -> bool {
         let issued = self.clock.last();
         if issued > Timestamp::new(self.disk.time_hi, 0) {
-            // The next opening starts at this bound. If each added to a lead, replicas would push each other's clocks ahead.
+            // The next run starts its clock at this bound. The margin is added to the wall clock, and not to a clock
+            // that is ahead already, or replicas would push each other's clocks ever further ahead.
             self.disk.time_hi = (issued.ms() + 1).max(now.wall.0.saturating_add(TIME_AHEAD_MS));
             self.pending.meta = true;
         }
@@ -189,7 +198,8 @@ impl<S: Model> Journal<S> {
         self.pending.meta && self.has_disk()
     }
 
-    /// Lowers the bound on timestamps to those that were issued, unless the wall clock has passed it. The next timestamp raises it again.
+    /// Lowers the stored bound to the last issued timestamp, so that the next run does not start with its clock ahead.
+    /// There is no need if the wall clock has passed the bound. The next timestamp raises it again.
     pub(crate) fn release_timestamps(&mut self, now: Now) {
         let issued = self.clock.last();
         let bound = issued.ms() + u64::from(issued.counter() > 0);

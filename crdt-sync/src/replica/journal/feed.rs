@@ -28,8 +28,9 @@ impl<S: Model> Journal<S> {
         self.write_feed(|feed, rows| feed.acknowledge(cursor, rows)).ok_or(FeedError::Off)?
     }
 
-    /// Returns whether the feed wants the changes of this merge. If they are too large for it, the feed notes a gap
-    /// instead: each change copies its keys, so a small delta from a peer could cost gigabytes.
+    /// Returns whether the feed wants the changes of merging `delta`, which adds, removes or replaces the entries in
+    /// `moves`. If they are too large for it, the feed notes a gap instead: each change copies its keys, so a small
+    /// delta from a peer could cost gigabytes.
     pub(crate) fn offer_to_feed(
         &mut self,
         config: &Config,
@@ -46,6 +47,8 @@ impl<S: Model> Journal<S> {
             delta.restrict(&dots).weigh().0.saturating_add(state.restrict(&dots).weigh().0) <= bytes_max
         };
         if !fits {
+            // The gap invalidates all earlier cursors. The random number of this run and the state make it differ from
+            // other gaps.
             let salt = instance ^ state.dots_digest();
             self.write_feed(|feed, rows| feed.skip(salt, rows));
         }

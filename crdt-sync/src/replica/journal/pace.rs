@@ -1,6 +1,9 @@
 //! When a replica stores and acknowledges edits.
 //!
 //! A batch costs more than a record, here and at each peer that hears of it. So records that arrive close together share one.
+//!
+//! A *batch* is one atomic write to the store. The *open record* gathers the latest own edits until it is closed and
+//! sent. A *leaf* is a client whose only link leads to its server.
 
 use core::time::Duration;
 

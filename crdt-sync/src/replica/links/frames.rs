@@ -1,4 +1,7 @@
 //! Reads the frames of a link, and counts the bad ones.
+//!
+//! A long message travels in several frames, its *parts*. A *postmark* on a frame names the run of the replica that
+//! made its edits. Each end of a link first sends its *introduction*.
 
 use crdt_core::DotSet;
 
@@ -19,8 +22,8 @@ impl<S: Model> Links<S> {
         self.peers.get_mut(&link).ok_or(FrameError::Closed)?.pieces.join(piece, &config.limits)
     }
 
-    /// Decodes a frame, and counts it in the statistics. Returns `None` if it completes no message, as with a part of a
-    /// long one.
+    /// Decodes a frame, and counts it in the statistics. Returns `None` if it completes no message: it is a part of a
+    /// long one, or of an unknown kind that may be skipped.
     pub(crate) fn read(
         &mut self,
         data: DataType<S>,

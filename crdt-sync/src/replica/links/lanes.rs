@@ -29,7 +29,8 @@ impl<S: Model> Links<S> {
     pub(crate) fn set_lane(&mut self, link: PeerId, lane: Lane) {
         self.change(link, |peer| {
             peer.lane = lane;
-            // Only near links hear a Graft, so the others would keep sparing writers that have lost their route.
+            // A request to resume pushing a writer (`Graft`) goes only to near links. So a link that is not near would
+            // go on leaving out a writer that no other link brings any more.
             peer.spared.clear();
         });
         self.list_near();
@@ -42,7 +43,8 @@ impl<S: Model> Links<S> {
         self.has_direct = self.peers.values().any(|peer| peer.lane == Lane::Direct);
     }
 
-    /// Takes the dots that wait to be announced on one link, before they are due.
+    /// Takes the dots that wait to be announced on one link, before they are due. That lets an announcement go ahead of
+    /// the answer to a question.
     pub(crate) fn take_announcement(&mut self, link: PeerId) -> DotSet {
         self.change(link, |peer| core::mem::take(&mut peer.announce))
     }

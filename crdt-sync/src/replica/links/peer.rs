@@ -3,6 +3,9 @@
 //! A *repair* is an anti-entropy session in which two replicas find and exchange what differs. A *hint link* leads to a
 //! shared message system: it has many senders, and no repair runs on it. A *home* is a server through which a client
 //! syncs and reaches the voters.
+//!
+//! Servers may form a *group*, in which not every link carries all edits. Each end first sends its *introduction*
+//! (`Open`), with its id and its features.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -261,7 +264,8 @@ impl Peer {
         self.kind == LinkKind::Stream && self.is_repaired && !self.has_failed_repair && !self.behind
     }
 
-    /// Returns whether the peer has promised to open the first repair, and no repair has ended yet.
+    /// Returns whether the peer has promised to open the first repair, and no repair has ended yet. This side then
+    /// opens none, so that the work is not done twice.
     pub(crate) fn owes_first_repair(&self) -> bool {
         let has_promised = self.open.as_ref().is_some_and(|open| open.features & Open::REPAIRS_FIRST != 0);
         has_promised && !self.is_repaired && !self.has_failed_repair

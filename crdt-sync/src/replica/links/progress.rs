@@ -4,7 +4,8 @@
 //! replica is known to have. It may consist of a *base* that many rows share, and a *rest*. A *leaf* is a client whose
 //! only link leads to its home server.
 //!
-//! A *retired* replica will make no more edits.
+//! A *retired* replica will make no more edits. The changes to the table of these replicas are numbered, so that a peer
+//! is sent only those that it lacks. A *tab* is a replica in a browser, whose copy does not count for stability.
 
 use std::collections::VecDeque;
 
@@ -49,7 +50,8 @@ impl<S: Model> Links<S> {
         self.peers.values_mut().for_each(|peer| peer.behind = true);
     }
 
-    /// Sets whether the records of these writers are pushed to a peer, as it has asked.
+    /// Sets whether the records of these writers are pushed to a peer, as it has asked. It declines those that another
+    /// link brings sooner. Beyond `ROUTES_MAX` declined writers, further ones are pushed all the same.
     pub(crate) fn set_pushed(&mut self, to: PeerId, writers: &[ReplicaId], pushed: bool) {
         let Some(peer) = self.peers.get_mut(&to) else { return };
         for writer in writers {
@@ -145,17 +147,18 @@ impl<S: Model> Links<S> {
         self.change(link, |peer| peer.retirements_heard = Some(digest));
     }
 
-    /// Returns the change of the table of retirements after which the peer has to be told the rows. They count as told.
+    /// Returns the number of the change after which the peer lacks the table of retired replicas, and marks the later
+    /// changes as sent. Returns `None` if the peer's table has the same hash, or the link's rate limit is reached.
     pub(crate) fn take_unsent_retirements(&mut self, link: PeerId, roster: &Roster, now: Now) -> Option<u64> {
         let peer = self.peers.get_mut(&link)?;
         let heard = peer.retirements_heard;
-        // At the end of the next repair it is looked again.
+        // What the rate limit holds back is tried again at the end of the next repair.
         if heard == Some(roster.retired_digest().1) || !peer.tables.admits(now.steady) {
             return None;
         }
-        // What was told may have been lost on its way, where a link loses frames and a summary shows that they differ.
+        // On a link that loses frames, earlier rows may not have arrived if the peer's hash differs.
         let told = if peer.kind == LinkKind::Stream || heard.is_none() { peer.retirements_sent } else { 0 };
-        // Its table may be what this one was once.
+        // The peer's hash may be one that this table had earlier. It then lacks only the changes since.
         let knows = if told == roster.newest_change() { None } else { heard };
         peer.retirements_sent = roster.newest_change();
         Some(knows.and_then(|hash| roster.change_with(hash)).unwrap_or(0).max(told))

@@ -1,7 +1,11 @@
 //! Messages wait here until all that they may show is durable. There is no other way to a peer.
 //!
 //! A message is *held* until its batch, the store's atomic write, is durable. Then it is *ready*, and is encoded when
-//! the driver polls. The *introduction* (`Open`) is the first message of a link.
+//! the driver polls. The *introduction* (`Open`) is the first message of a link. A *ticket* is the sequence number of a
+//! batch.
+//!
+//! A *repair* is an anti-entropy session. A *near* link pushes or announces all edits; only a large group of servers
+//! has others.
 
 use std::collections::VecDeque;
 
@@ -47,7 +51,8 @@ impl<S: Model> Links<S> {
         let ticket =
             if faulty!(config, ShownBeforeDurable) { journal.durable_ticket() } else { journal.shown_by(me, &message) };
         let Some(peer) = self.peers.get_mut(&to) else { return };
-        // The answer to a probe must not overtake the announcement that was made for it.
+        // On a link that is not near, an answer may follow an announcement that was made for it, and must not overtake
+        // that.
         #[cfg(feature = "drive")]
         let ticket = match &message {
             Message::Answer(_) if !peer.is_near() && peer.held_bytes > 0 => ticket.max(journal.last_ticket()),
@@ -85,7 +90,8 @@ impl<S: Model> Links<S> {
         self.held.push_back(Held { ticket, peer: to, len, message });
     }
 
-    /// Lets out what has waited for this batch.
+    /// Makes the held messages ready whose batch is durable with this ticket. A link that was closed ends once its last
+    /// held message is out.
     pub(crate) fn release(&mut self, events: &mut VecDeque<Event>, ticket: Ticket) {
         for held in core::mem::take(&mut self.held) {
             if held.ticket > ticket {
@@ -181,6 +187,7 @@ impl<S: Model> Links<S> {
             return;
         };
 
+        // An early release would take a frame of a newer version for a damaged one.
         if link.takes_for_damage(&frame) {
             return self.ask_for_update(events, peer);
         }
@@ -199,7 +206,8 @@ impl<S: Model> Links<S> {
         crate::wire::frame::pieces::cut(&frame, limits, |frame| self.pieces.insert(0, Transmit { peer, frame }));
     }
 
-    /// Ends a link in place of a frame that its peer can't read. To leave the entries out would say that they were removed.
+    /// Ends a link in place of a frame that its peer is too old to read, and tells the peer to update. Sending the
+    /// frame without the new entries would say that they were removed.
     fn ask_for_update(&mut self, events: &mut VecDeque<Event>, peer: PeerId) {
         // Later frames may build on the ids and bytes of that one.
         self.ready.retain(|(to, _)| *to != peer);
@@ -215,6 +223,8 @@ impl<S: Model> Links<S> {
 /// Estimates the encoded length of a message without encoding it, for the limits on held bytes.
 fn len_of<S: Model>(message: &Message<S>, log: &Log<S>) -> usize {
     match message {
+        // The numbers are rough sizes in bytes: of a record that is not logged, an entry, a cell of a sketch, and any
+        // other message.
         Message::Push(records) => records.iter().map(|record| log.len_of(record.own).max(32)).sum(),
         Message::Entries { entries, .. } => 64 * entries.entry_count(),
         Message::Cells { cells, .. } => 13 * cells.len(),

@@ -17,8 +17,9 @@ impl<S: Model> Links<S> {
         }
     }
 
-    /// Closes a link that is down, and leaves its removal until the replica wakes. Its user's place in the document is
-    /// free at once. Returns whether the link was known.
+    /// Closes a link that is down, and leaves its removal until the replica wakes. The link's claims on replica ids
+    /// (`owners`) are dropped now, which frees its user's place in the document at once. Returns whether the link was
+    /// known.
     pub(crate) fn abandon(&mut self, link: PeerId) -> bool {
         self.change(link, |peer| {
             peer.closed = true;

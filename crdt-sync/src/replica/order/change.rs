@@ -2,6 +2,11 @@
 //!
 //! The replica that proposed the seal starts the handover at once. Every old voter starts its own a little later. So a
 //! change ends even if its proposer is gone, and nothing about it has to be stored beside the commits.
+//!
+//! A change begins with a commit, the *seal*, after which the old voters acknowledge nothing. In the *handover*, a
+//! replica asks the old and the new voters for their newest dots, and waits until it has those edits. A second commit
+//! then activates the new voters, or keeps the old ones if time has run out. A store is *in doubt* while it may be an
+//! older copy.
 
 use crdt_core::{DotSet, ReplicaId};
 
@@ -126,13 +131,16 @@ impl<S: Model> Order<S> {
         }
     }
 
-    /// Returns the question of the handover and the links to put it on, if it is due.
+    /// Returns the handover's question for the newest dots, with the links to the old and new voters that have not
+    /// answered yet. Returns `None` unless it is due, and plans its repetition.
     pub(crate) fn take_question(
         &mut self,
         view: &View<'_>,
         sealed: &Electorate,
         now: Now,
     ) -> Option<(Ask, Vec<PeerId>)> {
+        // This replica answers for itself if it is a voter that has forgotten nothing, or a new voter. It has its own
+        // edits already, so that answer names no dots.
         let counts = (self.knows_edits(view) || view.is_successor()) && !self.would_stay_in_doubt(view);
         let attempt = self.change.attempt.as_mut().filter(|attempt| attempt.asks_at <= now.steady)?;
         attempt.asks_at = now.steady + view.config.timing.ask_again;

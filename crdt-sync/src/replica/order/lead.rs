@@ -1,4 +1,8 @@
 //! This replica as the leader: it collects promises, and offers one record after the other.
+//!
+//! This is the proposer of Paxos. A *slot* is a position in the order of commits, and the *open* one is the first
+//! undecided. A *campaign* is one attempt to lead, under one ballot; `seat` holds it, and this replica's own vote. A
+//! record is *overdue* if this voter has accepted it long ago, and has heard of no decision.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -54,21 +58,25 @@ impl<S: Model> Order<S> {
         self.overdue.is_some_and(|(_, at)| at <= now.steady)
     }
 
-    /// Starts an attempt to lead where there is a reason. Returns whether a record may be offered now.
+    /// Starts a campaign if this voter has something to get decided: a proposal, an overdue record, or its own vote
+    /// that is in doubt after a restore. Returns whether a campaign is under way, so that a record may be offered now.
     pub(crate) fn campaign(&mut self, cx: &mut Context<'_, S>, now: Now) -> bool {
         let here = cx.view.here();
+
+        // Start the timer after which a record that was accepted for the open slot is overdue.
         if self.seat.vote.open(here.at).is_none() {
             self.overdue = None;
         } else if self.overdue.is_none_or(|(at, _)| at != here.at) {
-            // Others that have accepted it get impatient at other times.
+            // The wait is random, so that the voters that have accepted it do not all campaign at once.
             let wait = cx.draw.between(2 * cx.view.config.timing.ask_again, 4 * cx.view.config.timing.ask_again);
             self.overdue = Some((here.at, now.steady + wait));
         }
 
-        // The voter that is ahead may fall silent before it sends the record, and its link may stay up for long. Each majority
-        // has a voter that has accepted the record, and that one has it chosen once more.
+        // If another voter has the decision already, its record is awaited, but only until the slot is overdue: that
+        // voter may fall silent while its link stays up. Each majority has a voter that has accepted the record, and
+        // that one has it chosen once more.
         let awaits_record = || Self::is_behind(cx.view) && !self.is_overdue(now);
-        // What nobody was offered can still be taken back.
+        // Without a majority nothing is offered, so that the proposals can still be taken back.
         if !self.has_to_lead(cx.view, now) || awaits_record() || !self.reaches_majority(cx.view) {
             return false;
         }
@@ -86,7 +94,8 @@ impl<S: Model> Order<S> {
         true
     }
 
-    /// Offers the next record.
+    /// Offers a record for the open slot, once a majority has promised: one that may have been chosen already, or else
+    /// the next proposal in turn. This voter accepts it itself, and asks the others to.
     pub(crate) fn offer_next(&mut self, cx: &mut Context<'_, S>, now: Now) {
         let waiting = self.next_in_turn(cx.view, now);
         let is_ready = |record: &Arc<Record<S>>| missing_cause(record, cx.view.received, Mode::Causal).is_none();
@@ -122,7 +131,9 @@ impl<S: Model> Order<S> {
         view.partners(|_, peer| view.is_voter(peer) && peer.is(by)).first().copied()
     }
 
-    /// Puts what there is to ask to each voter that was not asked yet, and after a while to all again.
+    /// Sends each voter the request of the campaign that it has not answered: for its promise, or to accept the offered
+    /// record. Requests are repeated with a doubling wait, and after `TRIES_MAX` repetitions the campaign is given up
+    /// for a while.
     pub(crate) fn ask_voters(&mut self, cx: &mut Context<'_, S>, now: Now) {
         if !self.seat.is_campaigning() {
             self.again = None;
@@ -134,7 +145,7 @@ impl<S: Model> Order<S> {
             self.asked.clear();
             self.tries += 1;
             if self.tries > TRIES_MAX {
-                // What it was to finish may be something that nobody can take in any more.
+                // The record to be finished may have causes that nobody has any more.
                 self.seat.give_up();
                 self.rest(cx, now);
                 return;
@@ -144,7 +155,7 @@ impl<S: Model> Order<S> {
         let here = cx.view.here();
         let others = here.voters().iter().filter(|voter| **voter != here.me);
         let is_open = others.into_iter().any(|voter| self.seat.question(*voter, &here).is_some());
-        // Who leads and has nothing to ask does not go through all links with each input.
+        // A leader with nothing to ask saves the pass over all links.
         let links = if is_open { cx.view.voter_links() } else { Vec::new() };
         for link in links {
             let voter = cx.view.peers.get(&link).and_then(Peer::member);
@@ -156,6 +167,7 @@ impl<S: Model> Order<S> {
             }
         }
 
+        // The timer also runs if there is work but nothing could be offered, so that such a campaign ends, too.
         let is_stuck = !self.seat.has_offered(&cx.view.here()) && self.has_to_lead(cx.view, now);
         if !is_open && !is_stuck {
             self.again = None;

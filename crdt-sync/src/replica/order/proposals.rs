@@ -8,6 +8,9 @@
 //! ```
 //! To propose a record again does no harm: a slot has one record, whoever offers it. So a commit whose time is over is
 //! proposed on until its slot is decided, and whoever made it can still find out what became of it.
+//!
+//! A *call* names a request of the application, which is answered by an event at the latest at its deadline `by`. The
+//! *fate* of a proposal is what became of it. It is *passed* if another record has won its slot.
 
 mod fate;
 mod held;
@@ -208,7 +211,9 @@ impl<S: Model> Order<S> {
         Ok(call)
     }
 
-    /// Makes `call` wait for an earlier commit. Returns false if it is answered already.
+    /// Makes `call` wait for the outcome of the earlier proposal `commit`, whose first call ended undecided. Returns
+    /// false if `call` is answered at once, as the fate is known or the proposal is forgotten. Otherwise the proposal
+    /// is retried now.
     pub(crate) fn wait_again(
         &mut self,
         cx: &mut Context<'_, S>,
@@ -228,6 +233,7 @@ impl<S: Model> Order<S> {
             return false;
         };
 
+        // Only one call waits for a proposal, so an earlier one ends.
         if let Origin::Here { waiting: Some(before), .. } = proposal.origin {
             cx.actions.push(Action::Answer(before, Outcome::Undecided));
         }
@@ -238,7 +244,8 @@ impl<S: Model> Order<S> {
         true
     }
 
-    /// Lets a peer's proposal wait, if there is room.
+    /// Queues a peer's proposal for at most `within_ms`, or answers `Busy` if too many wait. `call` is the peer's
+    /// number for it, and `hops` counts the replicas that have passed it on. A repetition only renews the deadline.
     pub(crate) fn keep_proposal(
         &mut self,
         cx: &mut Context<'_, S>,

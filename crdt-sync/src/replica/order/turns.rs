@@ -2,6 +2,9 @@
 //!
 //! A caller makes its record after it has seen the last one. So the caller next to the leader always comes first, and the
 //! others would starve. The leader therefore takes who was passed first, and waits a moment for that one.
+//!
+//! A *slot* is a position in the order of commits. A caller is *passed* if another record wins the slot that it has
+//! proposed for.
 
 use core::time::Duration;
 
@@ -54,14 +57,18 @@ struct Passed {
 }
 
 impl Turns {
-    /// Notes that a caller has lost one slot, and another one is open. If its record came in time, the caller is still
-    /// awaited, however long the decision took. Returns false if this loss was known.
+    /// Notes that a caller has lost the slot `lost` with a record that arrived at `came`, and sets how long the leader
+    /// waits for its next record, for the slot `open`. Returns false if this loss was known.
     pub(super) fn pass(&mut self, caller: u32, lost: u64, came: Steady, open: u64, now: Steady) -> bool {
         let mut one = self.take(caller).unwrap_or(Passed { caller, since: lost, ..Passed::default() });
         let is_new = one.lost < lost;
         if is_new {
             one.lost = lost;
             one.times = one.times.saturating_add(1);
+
+            // The wait is brief at first, and long after repeated losses. A caller whose record came within its last
+            // wait gets the long one again, however long the decision took. One that was late gets it only now and
+            // then.
             match one.times.checked_sub(PASSED_MAX) {
                 None => one.awaited_until = self.brief.end_in(open, now + BRIEF),
                 Some(more) if more.is_multiple_of(LATE_EVERY) || came < one.awaited_until => {

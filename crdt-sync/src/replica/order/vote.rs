@@ -1,4 +1,8 @@
 //! This replica as a voter: what it has promised and accepted, and whether it may have forgotten some of that.
+//!
+//! This is the acceptor of Paxos. A *slot* is a position in the order of commits, and an *offer* is a leader's request
+//! to accept a record for one. A vote is *doubted* while its store may be an older copy, and accepts nothing until it
+//! has been recovered from other voters.
 
 use std::sync::Arc;
 
@@ -34,8 +38,9 @@ impl<S: Model> Order<S> {
         }
     }
 
-    /// Says whether this store may be an older copy, so that its vote may be one, too. Also where there are no voters yet: it
-    /// may become one.
+    /// Sets whether the vote is doubted, and stores a change. Clearing it also clears the doubt that was to return with
+    /// the next voters (`is_doubted_next`). This applies where there are no voters yet, too, as this replica may become
+    /// one.
     pub(crate) fn doubt_vote(&mut self, cx: &mut Context<'_, S>, is_doubted: bool) {
         let vote = &mut self.seat.vote;
         if vote.is_doubted == is_doubted && (is_doubted || !vote.is_doubted_next) {
@@ -120,8 +125,11 @@ impl<S: Model> Order<S> {
         cx.actions.push(Action::Send(from, Message::Slot(answer)));
     }
 
-    /// Handles a voter's offer of a record for a slot. It waits here until its causes have arrived: whoever has
-    /// accepted a record can hand on everything that it takes to have it.
+    /// Handles a leader's offer of a record for a slot: accepts or rejects it, and replies. A new acceptance is stored
+    /// before the reply leaves.
+    ///
+    /// If the record's causes are missing, the offer with the highest ballot waits for them. So a voter that has
+    /// accepted a record can also hand on all that it depends on.
     pub(crate) fn take_offer(&mut self, cx: &mut Context<'_, S>, from: PeerId, ballot: Ballot, record: Arc<Record<S>>) {
         let at = record.own.first - 1;
         let slot = cx.view.slot();

@@ -159,8 +159,8 @@ impl Gauge {
         bytes
     }
 
-    /// Returns the size, exact enough to compare it with `mark`. The state is measured only if a large error could put
-    /// the estimate on the wrong side of it.
+    /// Returns the size, exact enough to compare it with `mark`. The state is measured only if there is no estimate
+    /// yet, or if a large error or unmeasured removals could put the estimate on the wrong side of `mark`.
     pub(super) fn read<S: Model>(&mut self, state: &S::State, mark: u64) -> u64 {
         let is_unsure = |bytes: u64| {
             self.error > bytes / ERROR_PART && self.error >= bytes.abs_diff(mark) || self.has_shrunk && bytes > mark

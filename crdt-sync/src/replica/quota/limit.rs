@@ -97,12 +97,14 @@ impl Limit {
         };
         let is_within_spare = bytes - bytes_max <= spare;
 
-        // Accepted data may have come to exceed the limit a little, and must fit again after its store was lost.
+        // Accepted data may have come to exceed the limit on memory a little, and must fit again after its store was
+        // lost. So nearly empty data may grow into the spare room.
         if measure != Measure::Encoded && is_within_spare && before <= spare {
             return Ok(());
         }
 
-        // Whoever deletes a refused entry may leave a tombstone, which replaces nothing here.
+        // Tombstones pass if they fit the spare room, or replace entries of about their size. The spare room is needed
+        // because deleting a refused entry may leave a tombstone that replaces nothing here.
         let size_when_full = *self.full_at.get_or_insert(before);
         let is_spared = is_within_spare || bytes <= size_when_full + SPARE_BYTES_ABOVE;
         if (is_spared || growth.is_exchange(&moves)) && adds_only_tombstones::<S>(delta, &moves) {
@@ -111,7 +113,8 @@ impl Limit {
         Err(Excess { over: OverQuota { bytes, bytes_max }, is_early: false, measure, sent: growth.added, fits_below })
     }
 
-    /// Returns whether the data would stay below half the limit with this edit, and with `more` bytes besides.
+    /// Returns whether the data would stay below half the limit with this edit, and with `more` bytes besides. Such an
+    /// edit can be merged later without another check.
     pub(super) fn has_ample_room<S: Model>(&mut self, state: &S::State, delta: &S::Delta, more: u64) -> bool {
         let Some(bytes_max) = self.bytes_max() else { return true };
         let mark = (bytes_max / AMPLE_PART).saturating_sub(more + self.gauge.measure.of_entries::<S>(delta));

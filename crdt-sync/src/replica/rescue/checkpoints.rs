@@ -55,6 +55,8 @@ impl<S: Model> Checkpoints<S> {
         for checkpoint in self.all.iter().rev().filter(|one| one.dots(state).is_some()).take(COUNT_MAX) {
             let first = checkpoint.first();
             let totals = checkpoint.totals().encode();
+
+            // The newest checkpoint is stored whatever its size.
             if !rows.is_empty() {
                 let Some(left) = room.checked_sub(totals.len()) else { break };
                 room = left;

@@ -98,12 +98,14 @@ impl<S: Model> Rescue<S> {
     pub(crate) fn guard_edits(&mut self, cx: &mut Context<'_, S>, unsent: Vec<Unsent<S>>, is_shared: bool) {
         self.unshown.is_on = true;
         self.guard = Guard { is_on: true, is_shared, kept_id: Some(cx.view.id()), ..Guard::default() };
-        // Nobody knows the id of a replica without a store before its first link.
+        // A replica without a store has a new id, which nobody can have used before its first link. So it needs no
+        // checkpoint yet.
         if !cx.view.has_disk() {
             return;
         }
 
-        // A move rewrites all edits of a later id, so that id must be a new one.
+        // A move also rewrites the edits of later ids. So the stored edits may move only if the present id has no edits
+        // yet, or the last of them were made under it. Otherwise they are only watched.
         let may_move = cx.view.identity.writer().last() == 0
             || unsent.last().is_some_and(|last| last.first.replica() == cx.view.id());
         let mut checkpoints = Checkpoints::none();

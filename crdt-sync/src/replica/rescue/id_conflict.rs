@@ -14,7 +14,10 @@
 //! Without any of that the message goes on, and [`Event::Contested`](crate::Event::Contested) hands the edits to the application.
 //!
 //! An edit is *unshown* while no other replica has been sent it. An *opening* or *run* is one lifetime of a replica on
-//! its store, and a *checkpoint* marks its first unshown edit. Two different edits under one dot are a *clash*.
+//! its store, and a *checkpoint* marks its first unshown edit. Two different edits under one dot are a *clash*. A
+//! *peek* asks for a peer's entries without merging them, and its result is a `Sight`. The *guard* is on if the driver
+//! keeps the state in its own form, as a browser tab does, and reports when edits leave by other ways. To *move* edits
+//! is to issue them again.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -75,6 +78,8 @@ pub(crate) enum Finding {
 }
 
 impl<S: Model> Rescue<S> {
+    /// Returns whether incoming data has to be checked for a clash: a checkpoint still allows own edits to be reissued,
+    /// and the id has not been given up. Tests can switch the check off as a deliberate bug.
     pub(crate) fn checks_id_conflicts(&self, view: &View<'_>) -> bool {
         matches!(self.reissue, Reissue::Possible(..))
             && !view.identity.is_frozen()
@@ -138,10 +143,13 @@ impl<S: Model> Rescue<S> {
             Sight::Differs(dot) => Some(dot),
             // A tab of an earlier release may have sent them and left no mark. To move them would bring back what was deleted since.
             Sight::Empty(_) if self.guard.is_shared() && self.suspicion.other_run.is_none() => None,
-            // Nothing is left there that could count twice.
+            // The peer has no entry left under these dots, so a move could make nothing count twice.
             Sight::Empty(first) => {
                 Some(first).filter(|first| is_vouched(*first) || self.guard.has_kept(first.replica()))
             }
+
+            // The peer has entries only where there are none here. That counts only if no copy of a store could have
+            // sent them.
             Sight::Unlike(first) => Some(first).filter(|first| is_vouched(*first) && !view.has_disk()),
             Sight::Unclear => None,
         };
@@ -180,6 +188,8 @@ impl<S: Model> Rescue<S> {
         let is_of_id = |dot: &Dot| dot.replica() == id;
         let suspicion = &mut self.suspicion;
         suspicion.made_elsewhere = made.chain(suspicion.made_elsewhere).filter(is_of_id).min();
+
+        // More dots than were made here, or any of those signs, show that another run has used the id.
         if named.counter() > reissuable.last(id) || lost_of(id).next().is_some() || suspicion.made_elsewhere.is_some() {
             suspicion.other_run = suspicion.other_run.filter(is_of_id).max(Some(named));
         }

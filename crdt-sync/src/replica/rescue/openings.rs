@@ -15,6 +15,10 @@
 //!
 //! A store without rows, such as that of a page, cannot keep openings. Its replica holds them in memory until it is closed.
 //! It takes only those that their own writers have named, and none that others pass on.
+//!
+//! An *opening* is one run of a replica on its store. A *postmark* names the opening that made a frame's edits, with
+//! their last counter. *Hearsay* is an opening that somebody other than its writer has named. A *repair* is an
+//! anti-entropy session, and a *parcel* holds its data as one byte string.
 
 use crdt_core::{Dot, DotSet, ReplicaId};
 
@@ -124,7 +128,8 @@ impl Openings {
         let mut openings = Self { own, heard, is_unsaved: false, saves, passed_on: now };
         let ids: Vec<_> = ids.collect();
 
-        // A copy that takes a fresh id has the edits of its original, and may be the only one that has them.
+        // A copy that takes a fresh id may be the only one that has the last edits of its original. So it remembers
+        // their opening as that of another replica.
         if let Some(stored_id) =
             meta.map(|meta| meta.replica).filter(|stored_id| ids.last().is_some_and(|(id, _)| id != stored_id))
             && let Some(maker) = openings.maker_of(stored_id, received.last(stored_id))
@@ -219,7 +224,9 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// Says which opening has made the own dots up to `last`. A replica without a store can't be put back, and has no postmark.
+    /// Returns the postmark for the own dots up to `last`, which names the opening that has made that dot. Returns
+    /// `None` without own edits, and for a tab or a replica without stored rows, which keeps no openings to compare it
+    /// with.
     pub(crate) fn postmark(&self, view: &View<'_>, last: u64) -> Option<Opening> {
         let replica = view.id();
         let last = last.min(view.identity.writer().last());
@@ -278,7 +285,8 @@ impl<S: Model> Rescue<S> {
 
 /// Telling the writer.
 impl<S: Model> Rescue<S> {
-    /// Returns the openings that may be told, newest first.
+    /// Returns the remembered openings of other replicas, newest first, each cut down to its edits that are here. Those
+    /// without any are left out.
     fn openings_to_send(&self, view: &View<'_>) -> impl Iterator<Item = Opening> {
         self.openings
             .heard
@@ -345,7 +353,8 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// Returns at most `count` consecutive items from a random position on, wrapping around at the end.
+    /// Returns at most `count` consecutive items from a random position on, wrapping around at the end. Over many
+    /// rounds, each item gets its turn.
     fn random_window<T: Copy>(cx: &mut Context<'_, S>, all: &[T], count: usize) -> Vec<T> {
         let start = if all.len() > count { cx.draw.below(all.len()) } else { 0 };
         (start..start + count.min(all.len())).map(|at| all[at % all.len()]).collect()

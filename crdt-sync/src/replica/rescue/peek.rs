@@ -23,11 +23,13 @@ pub(super) struct Peek {
     repair: RepairId,
     /// The first dot in question.
     first: Dot,
+    /// The edits in question can still move. Otherwise a clash can only be reported.
     may_move: bool,
     /// What the peer has received, once it has said so.
     received: Option<DotSet>,
     /// The dots in question that have an entry there, and later ones with a running total, which may include the edits.
     live: DotSet,
+    /// The smallest dot in question under which the peer has another entry.
     differs: Option<Dot>,
 }
 
@@ -101,7 +103,7 @@ impl<S: Model> Rescue<S> {
 
         let theirs = peek.received.filter(|_| is_complete).unwrap_or_default();
 
-        // These edits have left already, so a difference can only be reported.
+        // These edits have left already, so a difference can only be reported to the application, which the watch does.
         if !peek.may_move {
             // After a sync, both have the same entries under the same dots.
             let only_here = cx.state.live_within(&theirs).difference(&peek.live).iter().find(is_asked);

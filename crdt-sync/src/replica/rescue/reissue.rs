@@ -7,6 +7,9 @@
 //!
 //! A *checkpoint* marks where *unshown* edits begin, which no other replica has been sent. Reissuing them is a *move*.
 //! An *opening* or *run* is one lifetime of a replica on its store.
+//!
+//! A *clash* is two different edits under one dot. `faulty!` is false outside tests, where it switches on a deliberate
+//! bug.
 
 use crdt_core::{Dot, DotRun, DotSet, ReplicaId};
 

@@ -9,6 +9,11 @@
 //! A later peer may have got the dots from the first one, so its summary proves nothing. The replica asks each peer for the
 //! record of the first dot since the opening instead. If that differs from its own, it gives up its id. Both logs must still
 //! hold the record. `openings.rs` does without logs.
+//!
+//! An *opening* is one run of a replica on its store. A *repair* is an anti-entropy session. A dot whose record is
+//! requested for comparison is a *probe*. Each link has some *tries*: after that many failed repairs, it is sent
+//! unshown edits all the same. A *checkpoint* allows unshown edits to move to a fresh id, until `keep_dots` gives it
+//! up.
 
 use std::sync::Arc;
 
@@ -93,7 +98,8 @@ impl<S: Model> Rescue<S> {
         is_in(&record.after) || removed.is_some_and(is_in)
     }
 
-    /// Decides whether a record of own edits that was just closed counts as unshown.
+    /// Decides whether a record of own edits that was just closed counts as unshown: it does if there is no open link,
+    /// or earlier edits are unshown. Otherwise it is about to be sent, and all edits keep their dots.
     pub(crate) fn note_unshown(&mut self, cx: &mut Context<'_, S>, own: Own) {
         // A record names the edits that it was made on. So it waits with them, also if they have another id.
         let waits = !self.first_unshown(cx.view).is_empty() || !cx.view.peers.values().any(Peer::is_open);
@@ -108,6 +114,8 @@ impl<S: Model> Rescue<S> {
         } else {
             self.keep_dots(cx)
         }
+
+        // The store has to know where the unshown edits begin.
         if (own.first..=own.last).contains(&self.unshown.firsts.last(own.replica)) {
             cx.actions.push(Action::SaveMeta);
         }
@@ -158,7 +166,8 @@ impl<S: Model> Rescue<S> {
         Some(core::mem::take(&mut self.links.get_mut(&to)?.held_back).difference(&peer.acked).difference(&peer.sent))
     }
 
-    /// Reports the unshown edits whose dots somebody else has as contested. Call this before any of its data is merged.
+    /// Reports as contested the unshown edits whose dots are among `theirs`, the dots of somebody else. The event has a
+    /// copy of their entries, so call this before any of that replica's data is merged.
     pub(crate) fn check_unshown(&mut self, cx: &mut Context<'_, S>, theirs: &DotSet) {
         if faulty!(cx.view.config, UnshownUnchecked) {
             return;
@@ -180,6 +189,8 @@ impl<S: Model> Rescue<S> {
                 self.unshown.probes.extend(Dot::new(id, theirs.min(mine)));
             }
 
+            // The edits of this id count as shown from now on, while those of other ids stay unshown. Later edits of
+            // this id are unshown again, unless the other replica has their dots, too.
             let others = self.unshown.firsts.difference(&[first].into_iter().collect());
             self.show(cx);
             self.unshown.firsts = others;
@@ -187,9 +198,11 @@ impl<S: Model> Rescue<S> {
         }
     }
 
-    /// Looks at a step of a repair before it is carried out.
+    /// Updates the unshown edits for an action of a repair, before that is carried out.
     pub(crate) fn follow_repair(&mut self, cx: &mut Context<'_, S>, action: &RepairAction<S>) {
         match action {
+            // The peer says what it has. The first time on a link, that is checked for a clash, and its records of the
+            // probes are requested.
             RepairAction::Has { peer: from, received } => {
                 let (Some(peer), Some(link)) = (cx.view.peers.get(from), self.links.get_mut(from)) else { return };
                 let is_first = core::mem::take(&mut link.tries_left) > 0;
@@ -210,6 +223,8 @@ impl<S: Model> Rescue<S> {
                     cx.actions.push(Action::Send(*from, Message::Want(probes)));
                 }
             }
+
+            // A failed repair uses up a try. After the last one, proposed commits stop waiting for this peer, too.
             RepairAction::Ended { peer, tier: None } => {
                 if let (Some(peer), Some(link)) = (cx.view.peers.get(peer), self.links.get_mut(peer)) {
                     link.tries_left = link.tries_left.saturating_sub(1);
@@ -218,6 +233,8 @@ impl<S: Model> Rescue<S> {
                     }
                 }
             }
+
+            // Data leaves, or a repair has succeeded, so the peer may have the own edits now.
             RepairAction::Send(_, Message::Entries { .. } | Message::Finish(_))
             | RepairAction::PushFromLog { .. }
             | RepairAction::Ended { .. } => {

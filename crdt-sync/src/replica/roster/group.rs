@@ -3,6 +3,8 @@
 //! A member *counts* if an edit is stable only once that member has it. A *joiner* counts, but is not active yet, as it
 //! may lack what was stable before. A *dormant* member was silent for long. A *base* is a set of dots that several
 //! members share in memory.
+//!
+//! The *roster* lists the other replicas, and what each is known to have.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -14,7 +16,8 @@ use super::{Roster, Standing};
 use crate::types::Steady;
 
 impl Roster {
-    /// Returns a number that grows whenever a member begins or ceases to count.
+    /// Returns a number that grows whenever a member begins or ceases to count. A group compares it to find which
+    /// members a link has not been told of.
     pub(crate) fn version(&self) -> u64 {
         self.version
     }
@@ -60,8 +63,9 @@ impl Roster {
         self.members.get(&replica).is_some_and(|member| member.was_dormant)
     }
 
-    /// Returns whether a member has begun to count since the last call, while there may be joiners. The roster then has
-    /// to be stored.
+    /// Returns whether a member has begun to count since the last call, and may still be a joiner. The roster then has
+    /// to be stored, so that stability waits for it after a restart. One that has become active was stored for that
+    /// already.
     pub(crate) fn take_has_new_members(&mut self) -> bool {
         core::mem::take(&mut self.has_new_members) && self.has_joiners
     }
@@ -109,8 +113,9 @@ impl Roster {
         self.count_runs();
     }
 
-    /// Returns whether some counting member has none of the unstable dots of `mine`, so that nothing can become stable.
-    /// In a large group nearly each is such a one, so this shortcut ends at once. It is taken only in such a group.
+    /// Returns whether some counting member has none of the unstable dots among `mine`, the dots on disk here, so that
+    /// nothing can become stable. In a large group that is true of nearly every member, so this shortcut ends at once.
+    /// Outside such a group it is not taken, and returns false.
     pub(super) fn is_held_back(&self, mine: &DotSet) -> bool {
         if !self.is_shared {
             return false;

@@ -1,6 +1,10 @@
 //! Determines the *fate* of a proposal, and reports it. It is *chosen* if it wins its slot in the order of commits,
 //! *passed* if another record does, *dropped* if its time ends before any voter has it, and *forgotten* if nobody
 //! remembers who won.
+//!
+//! A proposal is *out* if a voter may have accepted it, so that it cannot be taken back. A caller that was passed gets
+//! a place in the *turns*, so that it does not starve. `faulty!` is false outside tests, where it switches on a
+//! deliberate bug.
 
 use crdt_core::Dot;
 
@@ -54,7 +58,9 @@ impl<S: Model> Order<S> {
         }
     }
 
-    /// Handles a peer's word on what became of a proposal.
+    /// Handles the answer of a peer that was asked to get the proposal with the number `call` decided. If the peer was
+    /// busy or has dropped it, the proposal rests and is retried. Any other fate is noted, and is believed once the
+    /// slot has arrived here.
     pub(crate) fn take_fate(&mut self, view: &View<'_>, from: PeerId, call: u64, fate: Fate, now: Now) {
         self.proposals.unanswered.remove(&from);
         let voters = view.voter_links();
@@ -65,10 +71,12 @@ impl<S: Model> Order<S> {
 
         match fate {
             Fate::Busy => proposal.rests_until = now.steady + PATIENCE,
+            // This voter has taken the proposal over meanwhile.
             Fate::Dropped if proposal.is_own_affair => {}
-            // It took all the time that there was.
+            // The peer has used up the time that it was given.
             Fate::Dropped => proposal.rests_until = proposal.by.min(now.steady + LATER),
             known => {
+                // Another voter may still remember, so `Forgotten` counts only once all linked voters have said it.
                 if known == Fate::Forgotten {
                     proposal.forgotten_by.push(from);
                 }
@@ -90,7 +98,8 @@ impl<S: Model> Order<S> {
         Some(call)
     }
 
-    /// Returns the fate of a proposal whose slot is decided, if that is known here.
+    /// Returns the fate of a proposal whose slot is decided, by comparing its hash with that of the winning record. If
+    /// neither the cache nor the log has that record, only a peer's word can tell.
     fn fate_of(&self, view: &View<'_>, log: &Log<S>, proposal: &Proposal<S>) -> Option<Fate> {
         let own = proposal.record.own;
         let logged = || Dot::new(own.replica, own.first).and_then(|first| log.hash_of(first));
@@ -110,7 +119,7 @@ impl<S: Model> Order<S> {
         }
     }
 
-    /// Answers whoever waits for a slot that is decided, or for longer than it wanted to.
+    /// Ends the proposals whose fate is known or whose deadline has passed, and answers those who wait for them.
     pub(crate) fn settle(&mut self, cx: &mut Context<'_, S>, now: Now) {
         for mut proposal in core::mem::take(&mut self.proposals.waiting) {
             let is_decided = proposal.is_decided(cx.view);
@@ -123,10 +132,12 @@ impl<S: Model> Order<S> {
             let can_be_dropped = !is_decided && !proposal.may_be_out();
             match (&mut proposal.origin, fate) {
                 (_, Some(fate)) => self.conclude(cx, &proposal, fate, now),
-                // Who asks may ask others.
+                // The slot is decided, but the winner is unknown here. The peer may ask others.
                 (Origin::Peer(..), None) if is_decided => self.conclude(cx, &proposal, Fate::Forgotten, now),
+                // It may still win, so it is forgotten without an answer.
                 (Origin::Peer(..), None) if is_over && !can_be_dropped => {}
                 (_, None) if is_over && can_be_dropped => self.conclude(cx, &proposal, Fate::Dropped, now),
+                // An own one that may still win is kept and retried, so that the caller can learn its fate later.
                 (Origin::Here { waiting, .. }, None) if is_over => {
                     if let Some(call) = waiting.take() {
                         cx.actions.push(Action::Answer(call, Outcome::Undecided));
@@ -139,6 +150,7 @@ impl<S: Model> Order<S> {
             }
         }
 
+        // Bound the number of own proposals that nobody waits for.
         let is_kept = |one: &Proposal<S>| matches!(one.origin, Origin::Here { waiting: None, .. });
         let kept = self.proposals.waiting.iter().filter(|one| is_kept(one)).count();
         if kept > KEPT_MAX
@@ -148,7 +160,8 @@ impl<S: Model> Order<S> {
         }
     }
 
-    /// Reports the fate of a proposal to its caller or peer, or keeps it for a later `follow`. Updates the turns.
+    /// Reports the fate of a proposal to its caller or peer. If nobody waits, the fate is kept for a later
+    /// `Replica::follow`. A caller that was passed gets a place in the turns, and any other loses its place.
     pub(super) fn conclude(&mut self, cx: &mut Context<'_, S>, proposal: &Proposal<S>, fate: Fate, now: Now) {
         match fate {
             _ if !DECIDES => {}

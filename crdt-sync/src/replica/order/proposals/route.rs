@@ -3,6 +3,10 @@
 //! A proposal is a record for one *slot* in the order of commits. Commits are written under a shared id, the *group*. A
 //! new group may have to begin with a commit that names its voters. `hops` counts the replicas that have passed a
 //! proposal on.
+//!
+//! A caller is *passed* if another record wins its slot. It then gets a place in a *line*, and the leader waits a
+//! moment for its next record. A proposal is *out* if a voter may have accepted it, so that it cannot be taken back.
+//! `DECIDES` is false in builds that never vote.
 
 use std::sync::Arc;
 
@@ -66,7 +70,8 @@ impl<S: Model> Order<S> {
         self.proposals.waiting.iter_mut().filter(same).for_each(|proposal| proposal.is_out = true);
     }
 
-    /// Asks others to see to what is not put to the voters here.
+    /// Forwards the waiting proposals that this replica does not offer to the voters itself, and asks for the fate of
+    /// those whose slot is decided. If the leader stays silent, a voter takes the proposal over.
     pub(crate) fn pass_on(&mut self, cx: &mut Context<'_, S>, now: Now) {
         if self.proposals.waiting.is_empty() || cx.view.voting.is_sequenced() {
             return;
@@ -91,7 +96,8 @@ impl<S: Model> Order<S> {
                 && (proposal.last_told.is_some() || silent.is_some())
                 && self.reaches_majority(cx.view)
             {
-                // The one that leads is silent. If it leads again later, it gets its time again.
+                // The leader is silent, so this voter offers the proposal itself. If that one leads again later, it
+                // gets its full time again.
                 if let Some(link) = silent {
                     self.proposals.unanswered.remove(&link);
                 }
@@ -105,12 +111,12 @@ impl<S: Model> Order<S> {
             let is_sure = cx.view.peers.get(&to).is_some_and(|peer| peer.kind == LinkKind::Stream);
             let given = proposal.told.get(&to).copied();
             if given.is_some_and(|until| now.steady < until) && is_sure {
-                // It has heard, and answers when its time is over.
+                // A stream has delivered the earlier request, and the peer answers by its deadline.
                 continue;
             }
 
             let left = (proposal.by - now.steady).min(WITHIN_MAX);
-            // So that the answer comes in time.
+            // The peer gets a little less than the time left, so that its answer comes in time.
             let within_ms = u32::try_from((left * 7 / 8).as_millis()).unwrap_or(u32::MAX);
             let call = proposal.number;
             let hops = proposal.hops;
@@ -118,7 +124,7 @@ impl<S: Model> Order<S> {
             self.keep_causes_of(cx, &value);
 
             let proposal = &mut self.proposals.waiting[at];
-            // Who says nothing about it may have put it to the voters.
+            // A peer that has missed its deadline without an answer may have offered the record to the voters.
             proposal.is_out |= given.is_some_and(|until| until <= now.steady);
 
             // A datagram may arrive once more after its answer, so no answer takes it back.
@@ -140,12 +146,12 @@ impl<S: Model> Order<S> {
             Origin::Here { .. } => None,
         };
 
-        // Only its maker asks about a proposal of an earlier group, and only a home that knows of such groups.
+        // A proposal for an earlier group is not forwarded. Only its maker asks what became of it.
         if from.is_some() && proposal.record.own.replica != view.voting.group() {
             return None;
         }
 
-        // Voters that do not decide would pass it round in a circle.
+        // Voters that cannot vote at present would otherwise pass it round in a circle.
         if (!DECIDES || view.lacks_a_slot()) && proposal.hops >= HOPS_MAX {
             return None;
         }
@@ -158,6 +164,8 @@ impl<S: Model> Order<S> {
         if links.is_empty() && proposal.hops < HOPS_MAX {
             links = view.partners(|_, peer| peer.takes_part() && peer.member().is_some() && peer.rank == Rank::Server);
         }
+
+        // Without configured voters, only servers that have announced some can take a proposal.
         if view.voting.seeks() {
             links.retain(|link| view.voting.answer_of(*link).is_some_and(Option::is_some));
         }
@@ -175,7 +183,8 @@ impl<S: Model> Order<S> {
         next.or(links.first()).copied()
     }
 
-    /// Gives a caller that was passed a place in the line, here and at the leader.
+    /// Gives the caller of a passed proposal a place in the line here. If the leader has never seen the proposal, it is
+    /// sent there without any time, so that the caller gets a place there, too.
     pub(super) fn line_up(&mut self, cx: &mut Context<'_, S>, proposal: &Proposal<S>, now: Now) {
         let Record { own, after, .. } = &*proposal.record;
         if own.replica != cx.view.voting.group() {
