@@ -187,7 +187,7 @@ impl<S: Model> Links<S> {
             return;
         };
 
-        // An early release would take a frame of a newer version for a damaged one.
+        // A peer with an early version of this library would take a frame of a newer one for a damaged frame.
         if link.takes_for_damage(&frame) {
             return self.ask_for_update(events, peer);
         }

@@ -98,8 +98,8 @@ impl<S: Model> Rescue<S> {
         is_in(&record.after) || removed.is_some_and(is_in)
     }
 
-    /// Decides whether a record of own edits that was just closed counts as unshown: it does if there is no open link,
-    /// or earlier edits are unshown. Otherwise it is about to be sent, and all edits keep their dots.
+    /// Decides whether a record of own edits that was just closed counts as unshown. It can if there is no open link,
+    /// or earlier edits are unshown. If it does not, peers may get it, so all edits keep their dots.
     pub(crate) fn note_unshown(&mut self, cx: &mut Context<'_, S>, own: Own) {
         // A record names the edits that it was made on. So it waits with them, also if they have another id.
         let waits = !self.first_unshown(cx.view).is_empty() || !cx.view.peers.values().any(Peer::is_open);

@@ -134,7 +134,7 @@ impl<S: Model> Order<S> {
                 (_, Some(fate)) => self.conclude(cx, &proposal, fate, now),
                 // The slot is decided, but the winner is unknown here. The peer may ask others.
                 (Origin::Peer(..), None) if is_decided => self.conclude(cx, &proposal, Fate::Forgotten, now),
-                // It may still win, so it is forgotten without an answer.
+                // It may still win, so no fate is certain. It is removed without an answer.
                 (Origin::Peer(..), None) if is_over && !can_be_dropped => {}
                 (_, None) if is_over && can_be_dropped => self.conclude(cx, &proposal, Fate::Dropped, now),
                 // An own one that may still win is kept and retried, so that the caller can learn its fate later.
