@@ -137,7 +137,8 @@ impl ConflictWatch {
         // uncovers the next root: an inner item that was removed before it.
         let mut restored = None::<Causal<S>>;
         let mut next_root = self.root_of(state, &entries);
-        for removal in self.removals.queue.iter().rev().filter(|removal| removal.has_several) {
+        let mut older = self.removals.queue.iter().rev().filter(|removal| removal.has_several);
+        while let Some(removal) = older.next() {
             let Some(root) = &next_root else { break };
             let Some(removed) = self.decode_if_relevant::<S>(removal, &root.path) else { continue };
 
@@ -149,13 +150,11 @@ impl ConflictWatch {
             if found.is_empty() {
                 continue;
             }
-            // The edit has this item already.
-            if found.is_subset(&context.seen) {
-                break;
-            }
 
+            // The edit may have this item already, and still lack an inner one. Copying the state to look for that is
+            // costly, so it takes an older removal inside this root.
             add_part(&mut context, &removed.held, &found);
-            if !root.has_inner_items {
+            if !root.has_inner_items || !older.clone().any(|it| self.has_entries_below::<S>(it, &root.path)) {
                 break;
             }
 
@@ -165,6 +164,14 @@ impl ConflictWatch {
             next_root = self.root_of(restored, &entries).filter(|inner| inner != root);
         }
         StoredEdit::encode(&entries, &context)
+    }
+
+    /// Returns whether a removal has taken entries at or below a path.
+    fn has_entries_below<S: DotStore>(&self, removal: &Removal, path: &[Step]) -> bool {
+        let Some(removed) = self.decode_if_relevant::<S>(removal, path) else { return false };
+        let mut has_entries = false;
+        Located::each(&removed.held, &removed.seen, &self.shape, &mut |at| has_entries |= at.path.starts_with(path));
+        has_entries
     }
 
     /// Finds the outermost item that `state` hides around the entries of a stored edit. Returns `None` if all items

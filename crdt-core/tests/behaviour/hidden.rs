@@ -159,3 +159,50 @@ fn a_lost_value_that_an_undo_has_copied_gets_no_report_of_its_own() {
     assert_eq!(reopened.recall(&ann.state, &[told[0].edit.clone()]), told);
     assert_eq!(reopened.look(&ann.state), []);
 }
+
+/// Bob removes a card, then its column, and then its board. The watch has each removal either in the report of Ann's edit
+/// or among those that it remembers, depending on what arrived together.
+#[test]
+fn an_edit_comes_back_with_all_items_around_it_however_their_removals_arrive() {
+    type Boards = WholeMap<String, WholeMap<String, WholeMap<String, Text>>>;
+    let new_watch = || ConflictWatch::new(<Boards as crdt_core::DotStore>::plain_shape());
+
+    let mut start = Replica::<Boards>::new(1);
+    let _ = start.edit(|boards| {
+        let mut board = boards.insert("home");
+        board.insert("later").insert("june").push("Travel");
+        let mut column = board.insert("week");
+        column.insert("monday").push("Call");
+        column.insert("friday").push("Pay");
+    });
+    let mut ann = start.fork(2);
+    let mut bob = start.fork(3);
+    let edit = ann.edit(|boards| boards.at("home").unwrap().at("week").unwrap().at("monday").unwrap().push(" Bob"));
+    let removals = [
+        bob.edit(|boards| _ = boards.at("home").unwrap().at("week").unwrap().remove("monday")),
+        bob.edit(|boards| _ = boards.at("home").unwrap().remove("week")),
+        bob.edit(|boards| _ = boards.remove("home")),
+    ];
+
+    // Bit `n` of `joins` says that delta `n` is merged together with the next one.
+    for (edit_index, joins) in (0..=removals.len()).flat_map(|index| (0..8).map(move |joins| (index, joins))) {
+        let mut deltas = removals.to_vec();
+        deltas.insert(edit_index, edit.clone());
+
+        let mut here = start.fork(4);
+        let mut watch = new_watch();
+        let mut told = Vec::new();
+        let mut joined = crdt_core::Delta::default();
+        for (index, delta) in deltas.into_iter().enumerate() {
+            joined.merge(delta);
+            if joins & (1 << index) == 0 {
+                told.extend(watch.merge(&mut here.state, &std::mem::take(&mut joined)));
+            }
+        }
+
+        let stored = [watch.complete(&here.state, &told[0].edit)];
+        let recalled = new_watch().recall(&here.state, &stored);
+        let _ = here.edit(|boards| recalled[0].write_again(boards, Timestamp::default()).unwrap());
+        assert_eq!(plain::read(&*here.state), plain::read(&*ann.state), "edit at {edit_index}, joins {joins:03b}");
+    }
+}
