@@ -440,3 +440,29 @@ fn exact_print(data: &Snapshot) -> u64 {
         _ => 0,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the old index of each new item, in a list that is no tuple.
+    fn matched<T: Copy + Into<Value>>(before: &[T], after: &[T]) -> Vec<Option<usize>> {
+        let snapshots = |items: &[T]| items.iter().map(|item| Snapshot::Scalar((*item).into())).collect::<Vec<_>>();
+        let before = snapshots(before);
+        let after = snapshots(after);
+        Matching::by_content(&before, &after, None, &|_| Snapshot::Absent).by_position(&|_| false, false)
+    }
+
+    #[test]
+    fn two_numbers_that_swap_are_edited_in_place_but_three_have_moved() {
+        assert_eq!(matched(&[1, 2], &[2, 1]), [Some(0), Some(1)]);
+        assert_eq!(matched(&[1, 2, 3], &[3, 2, 1]), [Some(2), Some(1), Some(0)]);
+    }
+
+    /// Two writes in place cost as much as one removal and one insertion.
+    #[test]
+    fn at_equal_cost_numbers_are_edited_in_place_and_strings_keep_their_identity() {
+        assert_eq!(matched(&[1, 2], &[2, 3]), [Some(0), Some(1)]);
+        assert_eq!(matched(&["a", "b"], &["b", "c"]), [Some(1), None]);
+    }
+}
