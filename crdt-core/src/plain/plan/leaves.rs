@@ -66,6 +66,7 @@ impl Planner {
             }
             (Kind::GSet | Kind::OrSet | Kind::RwSet, ..) => return self.plan_set(now, kind, base, next),
             (Kind::Text, Snapshot::Scalar(Value::Text(base_text)), Snapshot::Scalar(Value::Text(next))) => {
+                // A text always reads as a string, also where nothing is stored.
                 let Snapshot::Scalar(Value::Text(text)) = now.read() else { return Ok(()) };
                 let merge = merged(base_text, &text, next);
                 if self.is_save && merge.is_blend {

@@ -284,6 +284,7 @@ impl Planner {
     ) -> Planned {
         let Versions { now, base_nodes, next_ids, was_moved, .. } = *versions;
         // A new parent has got its id by now, as parents are planned before their children.
+        // A new node has got its id as a child of an earlier one, so the fallback only spares a panic.
         let parent = next_nodes[parent_index].id.unwrap_or(Parent::Strays);
         let children = core::mem::take(&mut next_nodes[parent_index].children);
 

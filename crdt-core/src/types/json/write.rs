@@ -282,7 +282,7 @@ impl<'c, 'e> Cursor<'c, 'e> {
     /// value.
     ///
     /// The old content goes before that write, as the new one may take the same keys. The old writes of the register go
-    /// after it.
+    /// after it, as in a plain register: an empty one would be pruned, only to be built again.
     fn replace(&mut self, write: &mut dyn FnMut(&mut Self)) {
         let slot = slot_at(self.edit.view(), &self.route);
         let mut old_content = Vec::new();
