@@ -125,7 +125,9 @@ impl<S: DotStore> Merged<'_, S> {
             return local_remover;
         }
 
-        // A single writer's delta would have retired the entries at the place, had the writer seen them.
+        // Check that the sender removed the entry without seeing what is at the place. A single writer's delta, which
+        // has no `seen`, would have retired those entries too, had the writer seen them. Any other sender must have
+        // seen neither them nor the local removal, which it could otherwise just be passing on.
         let sender_missed_place = (self.sender.seen.as_ref())
             .is_none_or(|seen| seen.is_disjoint(at_place) && local_remover.is_none_or(|dot| !seen.contains(dot)));
         let has_lost = sender_missed_place && at_place.is_disjoint(self.fresh) && self.sender.retired.contains(removed);
@@ -160,12 +162,15 @@ impl ConflictWatch {
         // Examine the local removals that the sender had not seen, the newest first.
         let mut emptied = DotSet::new();
         for removal in removals.queue.iter_mut().rev() {
+            // A single writer's delta does not say what it has seen. Only the entries that it retires again show that
+            // it has missed a removal.
             if retired_twice.is_empty() && is_single_writer {
                 break;
             }
             let Some(remover) = removal.remover.filter(|dot| is_single_writer || sender.has_missed(*dot)) else {
                 continue;
             };
+            // Take the removed entries that the sender knew, and whose removal can still turn out to have lost.
             let dots = removal.unsettled.intersection(sender.seen.as_ref().unwrap_or(&retired_twice));
             if dots.is_empty() {
                 continue;

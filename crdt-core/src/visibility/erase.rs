@@ -99,6 +99,7 @@ impl<S: DotStore> HiddenEntries<S> {
         } else if at.fit.is_other_type {
             self.of_other_types.insert_dots(at.dots);
         } else if hidden == Some(Hidden::InPart) {
+            // It is a packed array with replaced numbers, and `rewritten` is that array without them.
             note_unerased(field_len);
             self.packed_arrays.push((at.dots, rewritten));
         } else if hidden.is_some() {

@@ -144,6 +144,7 @@ impl<S: DotStore> Edit<'_, S> {
         let held = self.held();
         let live = held.live.to_dot_set();
         let field = MigratedField::of(sample, &ANY).ok_or(EditError::NoSuchNode)?;
+        // Tells whether a writer is a result of the same migration, and still has a live entry.
         let is_live_result = |writer: ReplicaId| {
             writer.to_bytes()[..MIGRATION_PREFIX_BYTES] == field.result.to_bytes()[..MIGRATION_PREFIX_BYTES]
                 && live.last(writer) > 0

@@ -13,6 +13,9 @@
 //!
 //! A *mark* or *style* formats a range of a rich text. A *seed* is the initial content of a document. A *shape* is a
 //! schema at run time. An entry is *superseded* if only a value of its own writer hides it.
+//!
+//! `part_of` copies some entries into a state of their own. `reveal` edits such a copy until its entries show, so that
+//! they can be read, and lists those that another of them keeps hidden.
 
 use alloc::vec::Vec;
 
@@ -92,6 +95,7 @@ impl ConflictWatch {
         Located::each(source, dots, &self.shape, &mut |at| {
             let Verdict { visibility, rewritten } = at.ask_for_report(&state.held.store, detail);
             let dot = at.dots.first();
+            // The `covers` of a mark are the marks that show in place of it, or of a part of it.
             let is_rival = |cover: &Dot| cover.replica() != dot.replica() && is_concurrent(dot, *cover);
             let winner = visibility.winner.or_else(|| visibility.covers.iter().find(is_rival));
 
@@ -110,6 +114,7 @@ impl ConflictWatch {
                 // The store has rewritten the entry into the one that would bring its root back.
                 root: Located::<S>::new(at.dots, rewritten, &self.shape).path,
                 origin: visibility.origin,
+                // Only a move or a style has `values`.
                 solo: visibility.values.map(|_| dot),
                 winner,
                 is_superseded: visibility.hidden == Some(Hidden::Overruled)
@@ -212,7 +217,8 @@ impl ConflictWatch {
         let mut path = first.path[..runs.iter().map(shared_steps).min()?].to_vec();
         path.pop_if(|step| matches!(step, Step::Element(_)));
 
-        // Only for a move or a style does the answer have `values`.
+        // Only for a move or a style does the answer have `values`: what it says, and what holds instead. Otherwise its
+        // `blockers` are the entries that show instead.
         let at = Located::<S>::new(first.dots, first_entry(&state.held, first.dots), &self.shape);
         let visibility = at.ask_for_report(&state.held.store, Detail::All).visibility;
         let kind = match (visibility.hidden, &visibility.values) {

@@ -121,13 +121,14 @@ pub(super) fn track_between(before: &str, mut after: &str, dot: Dot) -> String {
     let mut id = String::new();
     loop {
         let digit = |track: &str| u64::from_str_radix(track.get(id.len()..id.len() + DIGIT)?, 16).ok();
-        let ends = (digit(before), digit(after));
-        let (low, high) = (ends.0.unwrap_or(0), ends.1.unwrap_or(1 << 32));
+        // The next digit of each neighbour. One that has none left does not limit the choice on its side.
+        let neighbour_digits = (digit(before), digit(after));
+        let (low, high) = (neighbour_digits.0.unwrap_or(0), neighbour_digits.1.unwrap_or(1 << 32));
         let half = (high - low) / 2;
         if half > 0 {
             // With a neighbour on one side only, stay near it, so that many more tracks can be added at that end before
             // ids grow.
-            let free = match ends {
+            let free = match neighbour_digits {
                 (Some(_), None) => low + half.min(STEP),
                 (None, Some(_)) => high - half.min(STEP),
                 _ => low + half,

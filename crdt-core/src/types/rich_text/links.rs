@@ -60,22 +60,25 @@ pub(super) fn tokens(blocks: &[Block]) -> Vec<Token<'_>> {
 /// afterwards.
 pub(super) fn linked(old: &[Token<'_>], new: &[Token<'_>]) -> Links {
     let [before, after] = [old, new].map(|tokens| String::from_iter(tokens.iter().map(|token| token.character)));
+    // Each splice has its start and two lengths. Their field `len` counts characters, and so tokens.
     let splices = splices_between(&before, &after).into_iter().map(|it| (it.at.len, it.removed.len, it.inserted.len));
     let mut pairs = Vec::new();
     let mut links = vec![None; new.len()];
-    let mut was = 0;
-    let mut is = 0;
+    let mut old_index = 0;
+    let mut new_index = 0;
 
-    // Pair the unchanged tokens before each splice. `at` is a position in the new text, and a last, empty splice takes
-    // the rest.
-    for (at, removed, inserted) in splices.chain([(new.len(), 0, 0)]) {
-        pairs.extend((was..).zip(is..at).map(<[usize; 2]>::from));
-        was = was + (at - is) + removed;
-        is = at + inserted;
+    // Pair the unchanged tokens before each splice. `splice_start` is a position in the new text, and a last, empty
+    // splice takes the rest.
+    for (splice_start, removed, inserted) in splices.chain([(new.len(), 0, 0)]) {
+        pairs.extend((old_index..).zip(new_index..splice_start).map(<[usize; 2]>::from));
+        old_index = old_index + (splice_start - new_index) + removed;
+        new_index = splice_start + inserted;
     }
 
     keep_blocks_whole([old, new], &mut pairs);
-    pairs.into_iter().for_each(|[was, is]| links[is] = old[was].may_become(new[is]).then_some(was));
+    pairs.into_iter().for_each(|[old_index, new_index]| {
+        links[new_index] = old[old_index].may_become(new[new_index]).then_some(old_index)
+    });
     links
 }
 
@@ -115,6 +118,8 @@ pub(super) fn block_attributes(
     present: &Links,
     kept: &Links,
 ) -> BTreeMap<usize, Attrs> {
+    // `was` and `gone` are indexes into `base`, `is` into `now`, and `at` into `next`. A step of a path is `[type, how
+    // the block enters it]`.
     let starts = |tokens: &[Token<'_>]| Vec::from_iter((0..tokens.len()).filter(|at| tokens[*at].character == '\n'));
     let stored = |was: usize| present[was].map_or(base[was].attrs, |is| now[is].attrs);
 
@@ -150,6 +155,8 @@ pub(super) fn block_attributes(
             }
             above = outer.iter().map(|[name, _]| [*name, "more"]).collect();
         } else if olds.peek().is_none_or(|below| outer_of(*below).first() != above.first()) {
+            // A new block stays outside the outer wrappers, as the next block of the base is not in them, or no block
+            // follows.
             outer.clear();
         }
 

@@ -2,7 +2,9 @@
 //!
 //! A *style* is a mark or an attribute: a value under a key. Where several have the same key, the greatest wins. A null
 //! value can win too, and then nothing shows, which is how a mark is removed. A *stroke* is a range of characters on
-//! which one mark wins. The methods here work on a `Window`, which has the styles of one range of a text.
+//! which one mark wins. The methods here work on a `Window`, which has the styles of one range of a text. Its `marks`
+//! are sorted so that the greatest of a key comes last. A `\n` starts a block and has no marks, so `trimmed` cuts those
+//! off the ends of a range.
 
 use core::ops::Range;
 
@@ -52,6 +54,7 @@ pub(super) fn winning_attributes(mut styles: Vec<&Style>) -> Fields {
     styles.order();
     let winners: Vec<_> =
         styles.chunk_by(|one, other| one.key == other.key).map(|rivals| rivals[rivals.len() - 1]).collect();
+    // The parts of a long value have keys of their own, but share the `name` of their attribute.
     let shown = winners.chunk_by(|one, other| one.name() == other.name()).map(|all| (all[0].key.clone(), joined(all)));
     let shown = shown.filter(|(_, value)| *value != Value::Null);
     Fields::ascending(shown.collect()).expect("styles go by key")
@@ -161,6 +164,7 @@ impl<'a> Window<'a> {
             let next = stroke_from(&below, &self.marks[index].held.style.key, range.start);
             stays[index] |= next.is_some_and(|(hidden, _)| hidden.start < range.end);
         }
+        // `loose` has the attributes whose character is gone.
         let marks = self.marks.iter().zip(stays).filter(|(_, stays)| !stays).map(|(mark, _)| mark.held);
         marks.chain(self.loose.iter().copied().filter(|held| !waits(held))).map(|held| held.dot).collect()
     }
@@ -184,16 +188,17 @@ impl<'a> Window<'a> {
     /// Converts the window to what a reader sees of it: its text, its marks, and the attributes of its blocks and
     /// embeds. `text` is the text of the whole flow.
     pub(super) fn into_passage(self, text: &Text) -> Passage<'a> {
-        let at = |behind: usize| winning_attributes(self.shown_at(behind));
+        // Attributes are found by the position `behind` their character, which is an embed or the `\n` before a block.
+        let attributes_for = |behind: usize| winning_attributes(self.shown_at(behind));
         let starts = core::iter::once(self.blocks.start).chain(self.breaks.iter().map(|at| at + 1));
-        let blocks: Vec<_> = starts.map(|start| (start, at(start))).collect();
+        let blocks: Vec<_> = starts.map(|start| (start, attributes_for(start))).collect();
 
         // The attributes are sorted by position, and one embed may have several, so each position is visited once.
         let mut embeds = Vec::new();
         let mut visited_end = self.range.start;
         for &(behind, _) in &self.attributes {
             if visited_end < behind && behind <= self.range.end && text.slice(behind - 1..behind).starts_with(EMBED) {
-                let fields = at(behind);
+                let fields = attributes_for(behind);
                 if !fields.is_empty() {
                     embeds.push((behind - 1, fields));
                 }

@@ -110,7 +110,8 @@ impl Table {
             let (Some(Value::List(span)), Some(_)) = (attributes.get(SPAN), self.spans[first]) else { continue };
             let [Value::Text(last_row), Value::Text(last_column)] = span.as_slice() else { continue };
 
-            // The last row or column may have been removed. The span then ends at the one before it.
+            // Count the rows (axis 0) and columns (axis 1) of the span. Its last row or column may have been removed,
+            // and the span then ends at the one before that.
             let count = |axis: usize, from: usize, last| {
                 self.tracks[axis][from..].partition_point(|track| track <= last).max(1)
             };
@@ -119,6 +120,7 @@ impl Table {
             let Some(left) = steps_left.checked_sub(down * across) else { continue };
             steps_left = left;
 
+            // The indexes in `spans` of all cells of the rectangle but the first.
             let covered = (1..down * across).map(|nth| first + nth / across * width + nth % across);
             if !covered.clone().any(|cell| is_taken[cell]) {
                 covered.for_each(|cell| (is_taken[cell], self.spans[cell]) = (true, None));
@@ -246,6 +248,8 @@ impl Edit<'_, RichText> {
             .tracks(across)
             .iter()
             .for_each(|track| self.flow(track_id(&table.id, across, track)).set_attribute(HERE, true));
+        // The parts of a flow's id are `[table, row, column]`. Tracks are ordered by their ids, so this selects the
+        // flows of the removed tracks and of their cells.
         let inner = self
             .remove_flows(&table.id, &|id| (first.as_str()..=last.as_str()).contains(&id.parts()[axis as usize + 1]));
         self.remove_tables(inner);

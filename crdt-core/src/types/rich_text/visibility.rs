@@ -91,6 +91,8 @@ impl Flow {
     /// names may cover. An undo passes the text that it may bring back, where a mark that shows nowhere now would show
     /// again.
     pub(super) fn lacks_marked(&self, other: &Self, shape: Shape, names: &[Name]) -> bool {
+        // Find the range of the mark in `other`. `names` has its first character, its last one, and for a bounded mark
+        // the one before which it stops.
         let start = other.text.resolve(&Anchor::before(&names[0]));
         let end = match shape {
             Shape::Fixed => other.text.resolve(&Anchor::behind(&names[1])),
@@ -200,7 +202,8 @@ impl RichText {
             _ if !self.has_row_and_column(flow) => Vec::new(),
             _ if style.shape == Shape::Flow => flow.own_styles(),
             Some((behind, _)) => window.attributes_at(*behind).collect(),
-            // A mark that makes a difference somewhere can only have lost in part.
+            // `unseen` lists the styles that could go without a change for any reader. A mark that is not among those
+            // can only have lost in part.
             _ if !window.unseen(&|_| false).contains(&dot) => {
                 return flow.judge_parts(&window, style, names, visibility);
             }
@@ -232,6 +235,8 @@ impl RichText {
             Some(_) => Hidden::Overruled,
             None => Hidden::Removed,
         });
+        // If the character at `origin` has not arrived yet, the style only looks hidden. `values` has what the style
+        // says, and what shows instead.
         visibility.origin = names.first().map(Name::id);
         visibility.values = Some([&style.value, shown].map(|value| Fields::of(&[(&style.key, value)])));
 

@@ -105,6 +105,7 @@ impl<'a> Window<'a> {
     fn place(&mut self, flow: &Flow, held: &'a Held) {
         let order = flow.order();
         let shape = held.style.shape;
+        // Only the attributes of the first block and of the whole flow name no character.
         let Some((first, last)) = held.first().zip(held.last()) else {
             return self.attributes.extend((shape == Shape::FirstBlock).then_some((0, held)));
         };
@@ -115,6 +116,7 @@ impl<'a> Window<'a> {
             at + usize::from(order.point_at(at) == Some(place))
         };
         let (start, mut end) = (order.index_of(first), behind(last));
+        // An attribute of a block or an embed names one character, and is loose if that is gone.
         if shape == Shape::Element {
             return if start < end { self.attributes.push((end, held)) } else { self.loose.push(held) };
         }
@@ -126,6 +128,7 @@ impl<'a> Window<'a> {
             // Its ends are reversed, which no writer does. It covers nothing.
             end = 0;
         } else if shape != Shape::Fixed {
+            // Expand the mark up to its third place, `next`, or to the end of its block, whichever comes first.
             let block_end = self.end_of_block(end);
             let next = held.places[2].map_or(usize::MAX, |next| order.index_of(next));
             if ends_inside {

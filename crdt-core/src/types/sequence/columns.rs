@@ -50,7 +50,8 @@ impl<'s> Listed<'s> {
         let mut slots = Vec::with_capacity(order.len());
         let mut numbers = alloc::vec![0; order.slots()];
 
-        // Mark each branch that has a live element, and all above it. The mark 1 is replaced by the number below.
+        // Mark each branch that has a live element, and all above it: `order.hook` returns the parent's slot and the
+        // hook. The mark 1 is replaced by the number below.
         let mut spans = sequence.all_owned();
         for span in &spans {
             let mut slot = span.branch;
@@ -152,11 +153,11 @@ pub(super) fn write_hook(hook: &Hook, to: &mut Encoder<'_>) {
 
 /// Reads what [`write_hook`] wrote. Fails if the index or the rank is out of range.
 pub(super) fn read_hook(from: &mut Decoder<'_>) -> Result<Hook, DecodeError> {
-    let head = from.varint()?;
-    let index = u32::try_from(head >> 2).ok().filter(|index| *index < u32::MAX);
+    let index_and_flags = from.varint()?;
+    let index = u32::try_from(index_and_flags >> 2).ok().filter(|index| *index < u32::MAX);
     let index = index.ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?;
     let mut rank = 0;
-    if head & 1 == 1 {
+    if index_and_flags & 1 == 1 {
         let steps = from.zigzag()?;
         let fraction = if steps & 1 == 1 { (from.varint()? << 24).reverse_bits() as i64 } else { 0 };
         let whole = (steps >> 1).checked_mul(STEP).and_then(|whole| whole.checked_add(fraction));
@@ -164,7 +165,7 @@ pub(super) fn read_hook(from: &mut Decoder<'_>) -> Result<Hook, DecodeError> {
     }
 
     // A right hook that spells out the rank 0 stands for restored text.
-    let side = match head & 3 {
+    let side = match index_and_flags & 3 {
         3 if rank == 0 => Side::Same,
         2 | 3 => Side::Right,
         _ => Side::Left,
@@ -200,11 +201,11 @@ fn read_heads(replicas: &[ReplicaId], from: &mut Decoder<'_>) -> Result<Vec<Dot>
 
     let mut heads = Vec::with_capacity(count);
     for _ in 0..count {
-        let head = from.varint()?;
-        if head & 1 == 0 {
-            counter = counter.saturating_add(head >> 1);
+        let step = from.varint()?;
+        if step & 1 == 0 {
+            counter = counter.saturating_add(step >> 1);
         } else {
-            replica = replica.saturating_add(head >> 1);
+            replica = replica.saturating_add(step >> 1);
             counter = from.varint()?;
         }
         let writer = usize::try_from(replica).ok().and_then(|at| replicas.get(at));
@@ -220,6 +221,7 @@ fn read_heads(replicas: &[ReplicaId], from: &mut Decoder<'_>) -> Result<Vec<Dot>
 /// `elements` sums the elements of all sequences so far. The content of each takes at least one later byte, so a short
 /// input cannot claim many of them.
 fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result<Sequence, DecodeError> {
+    // Branches are numbered from 1, so `rows[number - 1]` has the number of a branch's parent, and its hook.
     let mut rows = Vec::with_capacity(heads.len());
     let mut spans = Vec::with_capacity(heads.len());
     for (number, head) in (1..).zip(heads) {
@@ -229,15 +231,17 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
         let hook = read_hook(from)?;
         rows.push((above, hook));
 
-        // The numbers of restored text must also fit the branch of its original. The root has no text.
-        let (shift, original) = match (hook.side, above) {
+        // Text that an undo has restored (`Side::Same`) stands at the places of its original, from `hook.index` on in
+        // the branch above. So its indexes and dots must fit that branch too, which cannot be the root.
+        let (shift, original_counter) = match (hook.side, above) {
             (Side::Same, 0) => return Err(from.error(DecodeErrorKind::NotCanonical)),
             (Side::Same, _) => (u64::from(hook.index), heads[above - 1].counter()),
             _ => (0, 0),
         };
         // No run may end beyond the last index, or need a dot beyond the last counter.
-        let end_max =
-            (u64::from(u32::MAX) - shift).min((COUNTER_MAX + 1).saturating_sub(head.counter().max(original + shift)));
+        let end_max = (u64::from(u32::MAX) - shift)
+            .min((COUNTER_MAX + 1).saturating_sub(head.counter().max(original_counter + shift)));
+        // An even `size` is the length of one run from index 0, and an odd one a count of runs.
         let size = from.varint()?;
         let mut end = 0u64;
         for _ in 0..if size & 1 == 0 { 1 } else { size >> 1 } {
@@ -287,12 +291,14 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }
 
-            let known = order.len();
+            let branches_before = order.len();
             let branch = Branch::new(order.branch(slot), rows[next - 1].1, heads[next - 1]);
             slot = order.child(slot, &branch);
-            if order.len() == known {
+            // If no branch was added, the bytes list this one twice.
+            if order.len() == branches_before {
                 return Err(from.error(DecodeErrorKind::KeyTwice));
             }
+            // Restored text counts at the depth of its original.
             if branch.place(0).0.depth() > DEPTH_MAX {
                 return Err(from.error(DecodeErrorKind::TooDeep));
             }

@@ -25,9 +25,11 @@ impl Sequence {
         let before = elements.checked_sub(1).and_then(|index| self.point_at(index));
         let after = self.point_at(elements).unwrap_or(BEHIND_ALL);
         let mut hook = Hook { index: after.index, side: Side::Left, rank: STEP };
+        // A hook fits if a branch there would stand behind the previous element.
         let fits =
             |hook: &Hook| before.is_none_or(|before| order.compare_new(after.branch, hook, head, before).is_gt());
-        // The previous element may itself hang there at a raised rank. Then go behind its branch.
+        // The previous element may lie in or below a `child` of the next element's branch that has a raised rank
+        // itself. Then go behind that child.
         if let Some(child) = before.and_then(|before| order.towards(after.branch, before.branch))
             && !fits(&hook)
         {
@@ -36,6 +38,7 @@ impl Sequence {
             hook.rank = order.hook(child).1.rank.checked_add(if is_own { 0 } else { STEP })?;
         }
 
+        // A reserved rank belongs to the writer of a passage that grows there; see `reserved.rs`.
         let is_free = order.depth(after.branch) < 2 * DEEP && !hook.is_reserved() && fits(&hook);
         is_free.then(|| Branch::new(order.branch(after.branch), hook, head))
     }

@@ -216,17 +216,18 @@ impl Order {
         let slot_of = |step: &Branch| {
             let landmarks = self.landmarks.as_ref()?;
             let Landmark { ours, slot, .. } = &landmarks.all[landmarks.position(step)?];
-            // The slot may have been freed since.
+            // The landmark is valid only while the slot has the same branch. It may have been freed or used again.
             self.branch(*slot)?.is(ours).then_some(*slot)
         };
         branch.way_up().filter(|step| step.depth().is_multiple_of(LANDMARKS_APART)).find_map(slot_of).unwrap_or(ROOT)
     }
 
-    /// Records that the caller's branch `theirs` lies in `slot`. It records the copy in that slot too, as names that
-    /// are read from this sequence have that one.
+    /// Records that the caller's branch `theirs` lies in `slot`. Landmarks are found by the address of a branch, and
+    /// the slot may hold an equal copy at another address. Callers get that copy when they read an element from this
+    /// sequence, and may look it up later. So each of the two copies gets a landmark, with itself as the key `theirs`.
     fn note_landmark(&mut self, theirs: &Branch, slot: u32) {
-        // A landmark keeps the caller's branches in memory, so their number has a limit. Above it, the cache is
-        // emptied.
+        // A landmark keeps the caller's branches in memory, so the cache is emptied above a limit. One path takes two
+        // landmarks for each `LANDMARKS_APART` branches, and the limit is twice that.
         if self.landmarks.as_ref().is_some_and(|it| it.all.len() > 4 * self.len() / LANDMARKS_APART as usize) {
             self.landmarks = None;
         }

@@ -78,7 +78,8 @@ impl Sequence {
         }
 
         let after = rope.after(gap).map(|(_, span)| span.first());
-        // Whoever clears a line and types it anew, again and again, does not need longer names each time.
+        // Whoever clears a line and types it anew, again and again, should not get longer names each time. So if all
+        // elements are removed, and the first remembered one lies deep, start again at the root.
         let cleared = after.filter(|after| self.len().len == 0 && order.depth(after.branch) >= NESTED / 2);
         let middle = Middle::of(elements, len, self.len().len);
         let mut place = cleared
@@ -189,6 +190,7 @@ pub(super) fn place_between(
         return plain;
     }
 
+    // The `edge` is the neighbour at which the writer extends its own passage. Without one, a new passage begins.
     let Some(edge) = edge_to_grow(order, before, after, head, depth >= CROWDED) else {
         return if depth < DEEP {
             plain
@@ -199,7 +201,8 @@ pub(super) fn place_between(
 
     let fits = |place: &Place| is_between(order, place, head, before, after);
     let Point { branch, index } = edge.element;
-    // A reserved rank takes four more bytes. It is of little use in the middle of a branch.
+    // A reserved rank takes four more bytes, and is of little use in the middle of a branch. So keep Fugue's place if
+    // it hangs on the neighbour's branch, and the neighbour is not the first element of that.
     let is_plain_enough = plain.0 == branch && index > 0 && depth < VERY_DEEP;
     if is_plain_enough {
         return plain;
@@ -258,6 +261,7 @@ fn topmost(order: &Order, before: Point, after: Point) -> Point {
     let mut branch = after.branch;
     while branch != before.branch {
         let (above, hook) = order.hook(branch);
+        // `END` names no element. In the branch of `before`, only an element behind `before` is between the neighbours.
         if hook.side == Side::Right && hook.index != END && (above != before.branch || hook.index > before.index) {
             found = Point { branch: above, index: hook.index };
         }

@@ -18,7 +18,8 @@ impl Name {
         if branch.is_restored() {
             let (original, index) = branch.place(*index);
             let place = Self { branch: original.clone(), index }.renamed(renaming);
-            // A restored run is cut where the branch of its original is.
+            // Find the element's index in its new branch. That branch begins no earlier than the old one, than the new
+            // branch of the original, or than the counter 1 of the new id.
             let index = self.index.min(place.index).min(u32::try_from(id.counter() - 1).unwrap_or(u32::MAX));
             let hook = Hook { index: place.index - index, ..*branch.hook() };
             let head = Dot::known(id.replica(), id.counter() - u64::from(index));
@@ -30,7 +31,8 @@ impl Name {
             return Self { branch: rehung(branch, head, renaming), index: *index };
         }
 
-        // The edits went on in an older branch. That part becomes a branch of its own, where its first element stood.
+        // The edits went on in a branch from before the checkpoint. That part becomes a branch of its own, and hangs
+        // where its first element stood: at the index `cut`, whose dot now has the counter 1.
         let cut = index - (id.counter() - 1) as u32;
         let hook = Hook { index: cut, side: Side::Left, rank: 0 };
         Self { branch: Branch::new(Some(branch), hook, Dot::known(id.replica(), 1)), index: index - cut }

@@ -69,32 +69,39 @@ impl Edge {
         // fit into the gap between their ranks.
         let mut step = STEP;
         if let Some(limit) = self.limit_at(order, above, hook) {
-            let own = order.known(self.element.branch).head();
+            let element_head = order.known(self.element.branch).head();
             let limit = order.known(limit);
             // Halving would use up a bit for each letter. Who has typed towards a limit for long will likely go on as
             // long. Another writer's counters tell nothing, so 3 stands in, which takes a quarter of the gap.
-            let is_own = own.replica() == limit.head().replica();
-            let so_far = if is_own { own.counter().abs_diff(limit.head().counter()) } else { 3 };
+            let is_own = element_head.replica() == limit.head().replica();
+            let dots_from_limit = if is_own { element_head.counter().abs_diff(limit.head().counter()) } else { 3 };
 
-            // The last two came at the same pace as this one. That tells more than the middle does, wherever they are.
-            let is_between_last_two =
-                branches == 1 && is_own && own.replica() == head.replica() && own.counter() + so_far == head.counter();
+            // The writer keeps inserting between its last two elements if the counters of the limit, the element and
+            // the new branch are evenly spaced. That predicts the next insert better than `middle` does.
+            let is_between_last_two = branches == 1
+                && is_own
+                && element_head.replica() == head.replica()
+                && element_head.counter() + dots_from_limit == head.counter();
             if let Some(middle) = middle.filter(|_| !is_between_last_two && limit.hook().is_reserved())
                 && let Some(rank) = middle.rank([hook.rank, limit.hook().rank], branches)
             {
                 return Some((above, Hook { rank, ..*hook }));
             }
 
-            let parts = if branches > 1 { u64::from(branches) + 1 } else { (so_far + 1).clamp(2, PARTS_MAX) };
+            // Several branches share the gap evenly. A single one takes a smaller part the longer the writer has typed
+            // towards the limit.
+            let parts = if branches > 1 { u64::from(branches) + 1 } else { (dots_from_limit + 1).clamp(2, PARTS_MAX) };
             let gap = hook.rank.abs_diff(limit.hook().rank);
             let room = Some(gap / parts).filter(|room| *room >= STEP_MIN)?;
             // A power of two takes few bytes.
             step = step.min(1 << room.ilog2());
             if is_between_last_two && limit.hook().is_reserved() {
+                // Go close to the limit, which leaves most of the gap for the next insert.
                 step = (gap - margin(gap, hook.rank | limit.hook().rank)) as i64;
             }
         }
 
+        // On the left, the other new branches have to fit between this one and the element.
         let steps = if self.side == Side::Left { -i64::from(branches) } else { 1 };
         Some((above, Hook { rank: hook.rank + steps * step, ..*hook })).filter(|(_, hook)| hook.is_reserved())
     }

@@ -3,7 +3,8 @@
 //! A *span* is a run of neighbouring elements with consecutive numbers in one *branch*, which is a run by one writer. A
 //! span of removed elements is a *grave*: a tombstone that has no text and is kept only for a while. Spans lie in
 //! *leaves*, and leaves in *blocks*. A *gap* is a position between two elements. Indexes and lengths count only the
-//! elements that a reader sees.
+//! elements that a reader sees. An `Extent` is a length both in elements (`len`) and in UTF-16 units (`utf16`), and
+//! `sums` has the extent before each block.
 //!
 //! Two caches make edits near the last one cheap: the `Finger` for searches by name, and `Recent` for those by index.
 //!
@@ -360,7 +361,8 @@ impl Rope {
         }
 
         recent.tail = None;
-        // It points one span earlier: the change may join the two, and then only the earlier one still starts where it did.
+        // `recent` moves to the span before the gap's own. The change may join the two, and then only the earlier one
+        // still starts where it did.
         let spans = &leaves[gap.leaf].spans;
         let to = gap.span.saturating_sub(1);
         while recent.span > to {
@@ -485,7 +487,8 @@ impl Rope {
         leaf.join(at);
         self.finger.set(Gap { span: at, ..gap });
 
-        // Remembers the end of this insert for the next keystroke.
+        // Remember the end of this insert for the next keystroke. Nobody types on in text that an undo has restored,
+        // for which `restored` is not `ROOT`.
         let elements = self.recent.before_leaf + before + len.len;
         self.recent.tail = (is_last && span.restored == ROOT).then_some(Tail {
             span: at,

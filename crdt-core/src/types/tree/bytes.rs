@@ -81,11 +81,11 @@ impl<M: Removable> Forest<M> {
     /// Reads one tree without its data. Fails if it is empty, or if its nodes or their edges do not ascend.
     ///
     /// Each node has to be *settled* once it has all its entries, which records whether it exists. A node with data is
-    /// passed to `is_full` instead, and the caller settles it after reading that data.
+    /// passed to `note_has_data` instead, and the caller settles it after reading that data.
     fn read_nodes(
         reading: &mut Reading,
         from: &mut Decoder<'_>,
-        is_full: &mut dyn FnMut(u32),
+        note_has_data: &mut dyn FnMut(u32),
     ) -> Result<Self, DecodeError> {
         let mut tree = Self::with_seed(from.seed());
         let nodes = from.count(2)?;
@@ -102,6 +102,7 @@ impl<M: Removable> Forest<M> {
             let id = reading.dot(reading.id_before, from)?;
             let head = from.varint()?;
             // `head` has the number of edges, and in its lowest bit whether there is data. A node needs one of the two.
+            // Ids must ascend, but only within one tree, so the first is not compared.
             if head == 0 || reading.id_before.replace(id) >= Some(id) && nth > 0 {
                 return Err(from.error(DecodeErrorKind::NotCanonical));
             }
@@ -112,11 +113,12 @@ impl<M: Removable> Forest<M> {
             for _ in 0..head >> 1 {
                 let (dot, edge) = reading.edge(id, from)?;
                 let edge = tree.add_edge(node, dot, edge);
+                // Each edge must be greater than the one before, by its `weight`: rank, origin and dot.
                 if weight.replace(tree.graph.weight(edge)) >= weight {
                     return Err(from.error(DecodeErrorKind::NotCanonical));
                 }
             }
-            if head & 1 == 1 { is_full(node) } else { tree.settle(node) }
+            if head & 1 == 1 { note_has_data(node) } else { tree.settle(node) }
         }
         Ok(tree)
     }

@@ -154,6 +154,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
     /// parent already, and so does not count, and else 0.
     pub(super) fn check_place(&self, parent: Parent, at: usize, leaving: usize) -> Result<(), EditError> {
         match parent {
+            // Strays are the nodes without a usable parent. No edge can name that group.
             Parent::Strays => return Err(EditError::NoSuchNode),
             Parent::Node(parent) => _ = self.find(parent)?,
             Parent::Root | Parent::Bin => {}
@@ -201,7 +202,8 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         let room = (0..31).find_map(|bit| Some((around(bit), self.position(parent, around(bit), DIGITS_MAX / 4)?)));
         let ((crowded, stem), tree) = room.zip(self.view()).ok_or(EditError::Exhausted)?;
 
-        // Each child gets an extension of that position. It keeps its rank, so that any concurrent move of it wins.
+        // Each child in the range gets that position, `stem`, with one more digit. Its move has the rank of its edge in
+        // force, or `RANK_OF_SHIFT` in place of a birth's, so that any concurrent move of it wins.
         let rank = |node| tree.edge_of(node).map_or(0, |edge| edge.rank).max(RANK_OF_SHIFT);
         let children = crowded.filter_map(|index| tree.child_slot(parent, index));
         for (nth, (node, rank)) in
@@ -250,6 +252,8 @@ impl<M: Removable> Forest<M> {
         }
         for node in shape.unswept.iter() {
             for edge in graph.edges_of(*node).rev().take_while(|edge| Some(*edge) != shape.edge_of(*node)) {
+                // Births stay. The writer must have seen the parent of a move, as one that has not arrived only looks
+                // removed.
                 if let Edge { parent: Parent::Node(parent), rank: 1.., .. } = graph.edge(edge) {
                     remains.push((*parent, graph.dot(edge).into()));
                 }

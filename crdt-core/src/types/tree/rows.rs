@@ -24,6 +24,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         self.check_place(parent, index, 0)?;
         let Some(fill) = self.reserve_for(rows, times) else { return Ok(None) };
         let node = fill.dots.first();
+        // The position is made for the writer's next free dot, which has to be the first dot of the rows.
         let position = self.position(parent, index..index, DIGITS_MAX).filter(|position| position.origin() == node);
         let Some(position) = position else { return Ok(None) };
 
@@ -62,6 +63,7 @@ impl<M: Removable> Forest<M> {
 
         while row.has_more() {
             let id = row.next_dot();
+            // Read the label of the node, which a given birth overrides.
             let birth = match (row.element()?, given.take()) {
                 (_, Some(birth)) => birth,
                 (Value::Null, _) => self.birth_behind(last_birth?, id),

@@ -6,6 +6,9 @@
 //! Each wrapper in a path says `how` the block enters it: `new` always opens one, `first` joins an open one of its
 //! type, and `more` continues it. An *embed* is an image, a table or another object within a line, and its *label* is
 //! the text that stands for it. `weight` estimates the bytes of repeated paths and marks, to limit them.
+//!
+//! The code uses TipTap's names of types and marks, and `names.get` translates one to that of the editor. Each of the
+//! `MARKS` is `[name, HTML tag, Markdown sign]`.
 
 use alloc::format;
 use alloc::string::String;
@@ -252,6 +255,7 @@ impl Reader<'_> {
     /// as JSON, line breaks, paragraphs, and marks. Any other HTML stays as text.
     fn html(&mut self, tag: &str) {
         let name = tag.trim_matches(['<', '>', '/', ' ']);
+        // `EMBED_TAG` has the text before and behind the JSON in the opening tag.
         let json = tag.strip_prefix(EMBED_TAG[0]).and_then(|rest| rest.strip_suffix(EMBED_TAG[1]));
         match json.and_then(|json| Value::from_json(&json.parse().ok()?).ok()) {
             Some(Value::Record(embed)) => {
@@ -293,8 +297,8 @@ impl Reader<'_> {
     /// Turns the list item that has just begun into a task, when the parser reports its check box.
     fn task(&mut self, is_done: bool) {
         if let Some(item) = self.state.wrappers.last_mut() {
-            // An editor with a type for tasks needs `checked` only if it is true. Where all items have one type, the
-            // attribute tells tasks from others, so it is always stored.
+            // An editor with a type for tasks needs `checked` only if it is true. In the others, `taskItem` translates
+            // to an ordinary list item. Only the attribute tells a task from that, so it is always stored.
             let is_stored = is_done || self.names.get("taskItem") != "taskItem";
             item.name = "taskItem";
             item.attribute = is_stored.then(|| ("checked", is_done.into()));
@@ -310,7 +314,8 @@ impl Reader<'_> {
         let state = &mut self.state;
         let mut path = Vec::from_iter(state.wrappers.iter().map(|wrapper| [self.names.get(wrapper.name), wrapper.how]));
 
-        // The parser tells only at an item that its list is one of tasks.
+        // The parser tells only at an item that its list is one of tasks. So correct the type of that list, which is
+        // the step before the item in the path.
         for level in (1..path.len()).filter(|level| state.wrappers[*level].name == "taskItem") {
             path[level - 1][0] = self.names.get("taskList");
         }

@@ -87,7 +87,7 @@ impl Leaf {
     /// Takes spans off the front of `rest`, which must not be empty, and returns them as a leaf without text. That is a
     /// large leaf if the first span is long enough, and else an ordinary one with a quarter left free for edits.
     pub(super) fn take_from(rest: &mut &mut [Span]) -> Self {
-        // The end of the run goes into an ordinary leaf, as somebody may type there.
+        // A large leaf must leave enough of the span for an ordinary leaf behind it, as somebody may type at its end.
         let is_long = rest[0].shown() >= LARGE + LOADED_MAX;
         #[cfg(test)]
         let is_long = is_long && crate::short_paths::ShortPath::LargeLeaf.is_open();
@@ -166,28 +166,29 @@ impl Leaf {
         let at = if self.spans.len() > SPANS_MAX {
             self.spans.len() / 2
         } else {
+            // Find the span that has the middle element, and cut it behind that element.
             let half = self.len.len / 2;
-            let mut before = 0;
+            let mut shown_so_far = 0;
             let reaches = |span: &Span| {
-                before += span.shown();
-                before >= half
+                shown_so_far += span.shown();
+                shown_so_far >= half
             };
             let at = self.spans.iter().position(reaches).unwrap_or(0);
             let span = self.spans[at];
-            let first = span.len - (before - half) as u32;
-            if first < span.len {
-                self.spans[at] = span.take(first);
-                self.spans.insert(at + 1, span.skip(first));
+            let kept_len = span.len - (shown_so_far - half) as u32;
+            if kept_len < span.len {
+                self.spans[at] = span.take(kept_len);
+                self.spans.insert(at + 1, span.skip(kept_len));
             }
             at + 1
         };
 
-        let stays = self.spans[..at].iter().map(Span::shown).sum();
-        let byte = self.byte_at(stays);
+        let elements_kept = self.spans[..at].iter().map(Span::shown).sum();
+        let byte = self.byte_at(elements_kept);
         let text = Letters::Own(self.text.to_mut().split_off(byte));
         let spans = self.spans.split_off(at);
         let all = self.len;
-        self.len = extent(stays, &self.text);
+        self.len = extent(elements_kept, &self.text);
         self.has_break = has_break(&self.text);
         Self { spans, has_break: has_break(&text), text, len: all - self.len }
     }
