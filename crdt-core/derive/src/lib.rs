@@ -48,6 +48,7 @@ fn expand(input: &DeriveInput) -> Result<TokenStream> {
         )
     })?;
 
+    // `@store` selects the internal rule of `fields!` that implements a struct which is declared already.
     let library = library(input)?;
     let name = &input.ident;
     Ok(quote!(#library::fields!(@store #name, #unknown, #(#known),*);))
@@ -60,6 +61,7 @@ fn stored_name(field: &syn::Field, ident: &Ident) -> Result<Option<LitStr>> {
     let mut is_set = false;
     for attribute in field.attrs.iter().filter(|attribute| attribute.path().is_ident("crdt")) {
         attribute.parse_nested_meta(|setting| {
+            // A field takes one setting at most, so a second one falls through to the error.
             let is_first = !std::mem::replace(&mut is_set, true);
             name = match setting.path.get_ident() {
                 Some(key) if is_first && key == "rename" => Some(setting.value()?.parse()?),

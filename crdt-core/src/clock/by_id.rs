@@ -150,6 +150,8 @@ impl<R> ById<R> {
         if last <= SCANNED_ROWS_MAX {
             self.index = None;
         }
+        // The table holds positions. Drop that of the removed row, and point the entry of the last row to the position
+        // that it is about to take.
         if let Some(Index { table, key }) = self.index.as_deref_mut() {
             if let Ok(entry) = table.find_entry(hash(id, *key), |other| *other as usize == at) {
                 entry.remove();

@@ -101,7 +101,7 @@ impl Encoder<'_> {
 
     /// Writes the dots of some stores as segments of up to `run_max` dots, and marks the last segment of each store.
     fn segments(&mut self, stores: impl Iterator<Item: IntoIterator<Item = Dot>>, run_max: usize) {
-        let mut column = None;
+        let mut previous_end = None;
         for dots in stores {
             let mut dots = dots.into_iter().peekable();
             while let Some(first) = dots.next() {
@@ -113,9 +113,9 @@ impl Encoder<'_> {
                     end = next;
                     len += 1;
                 }
-                let last = if dots.peek().is_none() { LAST } else { 0 };
-                self.segment(column, first, (len - 1) as u8 | last);
-                column = Some(Origin { replica: end.replica(), last: end.counter() });
+                let last_flag = if dots.peek().is_none() { LAST } else { 0 };
+                self.segment(previous_end, first, (len - 1) as u8 | last_flag);
+                previous_end = Some(Origin { replica: end.replica(), last: end.counter() });
             }
         }
     }
@@ -321,7 +321,8 @@ impl Decoder<'_> {
         }
 
         let mut stores = Vec::new();
-        // Without an id there is no dot.
+        // `column` is the dot from which the next gap counts. There is no origin if the table of replica ids is empty,
+        // and then no dot can be valid.
         let mut column = self.origin.ok_or_else(|| self.error(DecodeErrorKind::UnknownId))?;
         for _ in 0..count {
             let mut dots = R::default();
@@ -333,8 +334,8 @@ impl Decoder<'_> {
                     return Err(self.error(DecodeErrorKind::NotCanonical));
                 }
 
-                // After an escape, an even varint has the rest of a long gap. An odd one names a replica, and the
-                // counter follows in full.
+                // After an escape, an even varint has the rest of a long gap. An odd one has the index of a replica,
+                // and is followed by the first counter minus 1.
                 let mut gap = u64::from(byte >> 4 & 0x07);
                 let first = if gap < ESCAPE {
                     self.counter(column.last + 1, gap)?

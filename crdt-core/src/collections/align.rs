@@ -76,17 +76,18 @@ pub(crate) fn align(old: &[Token], new: &[Token]) -> Vec<(usize, usize)> {
     let mut anchors: Vec<_> = new.iter().map(only).collect();
     anchors.push(Some(old.len()));
 
-    // Each stretch between two anchors is searched apart, in as many bounded searches as it takes.
+    // Each stretch between two anchors is searched apart, in as many bounded searches as it takes. `x` and `y` are how
+    // far `old` and `new` are done, and the next anchor lies at `old_anchor` and `new_anchor`.
     let (mut x, mut y) = (0, 0);
-    for (is, holds) in rising(&anchors).into_iter().enumerate() {
-        let Some(was) = anchors[is].filter(|_| holds) else { continue };
-        while x < was && y < is {
-            let (right, down) = search(&old[x..was], &new[y..is], &mut pairs);
-            x += right;
-            y += down;
+    for (new_anchor, keeps_order) in rising(&anchors).into_iter().enumerate() {
+        let Some(old_anchor) = anchors[new_anchor].filter(|_| keeps_order) else { continue };
+        while x < old_anchor && y < new_anchor {
+            let (old_done, new_done) = search(&old[x..old_anchor], &new[y..new_anchor], &mut pairs);
+            x += old_done;
+            y += new_done;
         }
-        x = was;
-        y = is;
+        x = old_anchor;
+        y = new_anchor;
     }
     pairs
 }
@@ -110,6 +111,7 @@ fn search(old: &[Token], new: &[Token], pairs: &mut Vec<(usize, usize)>) -> (usi
         let equal = old.iter().skip(x).zip(new.iter().skip(y)).take_while(|(one, other)| one.0 == other.0).count();
         End { x: x + equal, y: y + equal, equal, previous }
     };
+    // A way that has run past the end of a side is invalid, and must never count as the best.
     let progress = |end: &End| if end.x <= old.len() && end.y <= new.len() { end.x + end.y } else { 0 };
     let mut ends = Vec::from([slide(0, 0, 0)]);
     let mut best = 0;
@@ -121,6 +123,8 @@ fn search(old: &[Token], new: &[Token], pairs: &mut Vec<(usize, usize)>) -> (usi
         // Each new way extends one of the previous row, which begins at `row`, by an insertion or a removal.
         let row = ends.len() - differences;
         for removed in 0..=differences {
+            // Two ways lead here: one with as many removals by an insertion, and one with a removal less by a removal.
+            // Take the one that gets further in `old`. The first and the last way of a row have no choice.
             let inserts = removed == 0 || removed < differences && ends[row + removed - 1].x < ends[row + removed].x;
             let previous = row + removed - usize::from(!inserts);
             let end =

@@ -185,6 +185,7 @@ impl<T> Ordered<T> {
     /// the item in it. The numbers of the items must ascend strictly.
     #[inline(never)]
     fn search_number(&self, number: u64, number_of: impl Fn(&T) -> u64) -> Result<At, At> {
+        // Take the last chunk that begins at or before the number, or else the first chunk.
         let begins_later = |chunk: &Chunk<T>| chunk.first().is_some_and(|first| number_of(first) > number);
         let chunk = match self.before() {
             before if !before.is_empty() && begins_later(&self.last) => {
@@ -198,7 +199,8 @@ impl<T> Ordered<T> {
             return Err(At { chunk, item: 0 });
         };
 
-        // Numbers ascend by one at least, so the item lies here or before.
+        // `steps` is the index that the item would have if no number in the chunk were missing. So it lies there or
+        // before.
         let guess = steps.min(items.len() as u64 - 1) as usize;
         if number_of(&items[guess]) == number {
             return Ok(At { chunk, item: guess });

@@ -141,7 +141,8 @@ impl Runs {
         mine.first = mine.first.min(run.first);
         mine.last = mine.last.max(run.last);
         let first = mine.first;
-        // It may reach those that follow, and swallows them.
+        // The grown run may now touch the runs behind it, and absorbs them one by one. A removal may move runs to
+        // another chunk of the list, so the grown one is looked up again after each.
         loop {
             let at = self.position(first);
             let next = self.0.next(at);
@@ -249,16 +250,17 @@ impl Runs {
         let mut at = At::default();
         for run in self.iter() {
             at = other.position_from(at, run.first);
-            // Where what is left of the run begins; nothing is left past the last counter of all.
-            let mut first = Some(run.first);
+            // `remainder` is the first counter of the run that no run of `other` has passed yet. It is `None` once they
+            // have passed its end.
+            let mut remainder = Some(run.first);
             for theirs in other.0.iter_from(at).take_while(|theirs| theirs.first <= run.last) {
-                let Some(from) = first else { break };
+                let Some(from) = remainder else { break };
                 if from < theirs.first {
                     rest.0.push(Run { first: from, last: theirs.first - 1 });
                 }
-                first = theirs.last.checked_add(1).filter(|next| *next <= run.last);
+                remainder = theirs.last.checked_add(1).filter(|next| *next <= run.last);
             }
-            if let Some(first) = first {
+            if let Some(first) = remainder {
                 rest.0.push(Run { first, last: run.last });
             }
         }

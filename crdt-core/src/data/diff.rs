@@ -56,18 +56,20 @@ pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> Merged {
     }
     changes.order_by_key(|(start, end, nth, _)| (*start, *end, *nth));
 
-    // Two insertions are rivals if they replace the same text, or if both sides have made the same one.
+    // Two insertions are rivals if they replace the same text, or if both sides have made the same one. A merge that
+    // keeps each insertion would show both. Here, a change that both have made is then applied only once.
     let insertions = changes.iter().filter(|(.., text)| !text.is_empty());
-    let has_rivals = insertions
-        .clone()
-        .zip(insertions.skip(1))
-        .any(|((start, end, _, text), (next, .., other))| next < end || (next == start && other == text));
+    let has_rivals =
+        insertions.clone().zip(insertions.skip(1)).any(|((start, end, _, text), (next_start, .., next_text))| {
+            next_start < end || (next_start == start && next_text == text)
+        });
     changes.dedup_by_key(|(start, end, _, text)| (*start, *end, *text));
 
     // Apply the changes. `done` is how far the base was copied or replaced.
     let mut merged = String::new();
     let mut done = 0;
     let mut last_side = None;
+    // Two sides that fill an empty text write at the same place, which counts as an overlap.
     let mut has_overlap = base.is_empty();
     // The bytes of the merged text between a change of one side and the next change of the other.
     let mut gaps = Vec::new();
@@ -83,7 +85,8 @@ pub(crate) fn merged(base: &str, theirs: &str, mine: &str) -> Merged {
     }
     merged.push_str(&base[done..]);
 
-    // Two changes lie in one word if no word ends between them.
+    // Two changes lie in one word if no word ends between them. A result that equals `mine` is no blend, as that side
+    // has typed all of it.
     let shares_word = gaps.into_iter().any(|mut gap| !gap.any(|at| is_word_edge(&merged, at)));
     let differs_from_mine = merged != mine;
     Merged {

@@ -72,6 +72,7 @@ pub(crate) fn is_grapheme_edge(text: &str, at: usize) -> bool {
     // A joiner or a virama among the marks before links the next character, as in emoji and Indic conjuncts.
     let is_linked = !next.is_ascii()
         && earlier.clone().take_while(|mark| joins_previous(*mark)).any(|mark| is_in(JOINS_NEXT, mark));
+    // A prefixed sign, or the start of a Hangul syllable, holds on to whatever follows it.
     let is_prefixed = is_in(JOINS_NEXT, last) && !joins_previous(last);
 
     // A flag is two regional indicators, so an odd number of them before leaves one open.

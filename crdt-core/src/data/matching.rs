@@ -71,14 +71,15 @@ impl<'a> Matching<'a> {
             return matching;
         }
 
-        // The caller has said which items are unchanged.
+        // The caller may pass `Same(was)` in place of an item, to say that it is that old item, unchanged.
         for (is, item) in after.iter().enumerate() {
             if let Snapshot::Same(was) = item {
                 matching.pair(*was, is);
             }
         }
 
-        // An item with the id that the schema names is the item with the same id, or none.
+        // `id_key` is the field that identifies items in the schema. An item that has it is paired by that or not at
+        // all, so all such items count as done, and no later pass guesses about them.
         if let Some(key) = id_key {
             let ids = matching.unpaired_tokens(&|item| id_of(item, key).map(print));
             matching.pair_equal(&ids);
@@ -192,7 +193,8 @@ impl<'a> Matching<'a> {
         let [old, new] = unpaired(self);
         align(&old, &new).into_iter().for_each(|(was, is)| self.pair(was, is));
 
-        // The rest has moved. Each takes the first equal old item that is still free.
+        // The rest has moved. Each takes the first equal old item that is still free. Those are taken in order, so a
+        // binary search finds it.
         let [old, new] = unpaired(self);
         let old = Index::new(old);
         for (hash, is) in new {
@@ -210,7 +212,8 @@ impl<'a> Matching<'a> {
         // List the unpaired items that have parts. Only their indexes matter, so all get the hash 0.
         let [gone, come] = self.unpaired_tokens(&|item| has_parts(item).then_some(0));
 
-        // One item that differs at its index will be paired by position. That spares reading all that were left out.
+        // If just one item differs, and has kept its index, `by_position` will pair it. Returning early then spares
+        // reading all the old items that the caller has left out.
         let is_one_edit = gone.len() == 1 && gone == come && self.before.len() == self.after.len();
         if gone.is_empty()
             || come.is_empty()
@@ -227,7 +230,8 @@ impl<'a> Matching<'a> {
         }
         let owners = Index::new(owners);
 
-        // Count the votes. One number alone is too weak for an item that has strings, none of which matches.
+        // Count the votes. Each is a token `(was, weight)`, so that an index groups them by old item. One number alone,
+        // which weighs 1, is too weak for an item that has strings, none of which matches.
         let mut candidates = Vec::new();
         for (_, is) in come {
             let mut leaves = Vec::new();
@@ -236,9 +240,9 @@ impl<'a> Matching<'a> {
             let vote_for_only_owner = |(leaf, _): &Token| {
                 if let [(_, was)] = owners.get(*leaf) { Some((*was as u64, votes_of(*leaf))) } else { None }
             };
-            for for_one_item in Index::new(leaves.iter().filter_map(vote_for_only_owner).collect()).groups() {
-                let votes = for_one_item.iter().map(|(_, count)| count).sum();
-                let was = for_one_item[0].0 as usize;
+            for votes_for_one in Index::new(leaves.iter().filter_map(vote_for_only_owner).collect()).groups() {
+                let votes = votes_for_one.iter().map(|(_, weight)| weight).sum();
+                let was = votes_for_one[0].0 as usize;
                 candidates.extend((votes > 1 || !has_strings).then_some(Candidate { votes, was, is }));
             }
         }
@@ -262,6 +266,8 @@ impl<'a> Matching<'a> {
         let mut sources = self.sources.clone();
         sources.push(Some(self.before.len()));
 
+        // `rising` marks the longest series of pairs that keep their order. `start` has the old and the new index
+        // behind the previous one of them.
         let mut gaps = Vec::new();
         let mut start = [0, 0];
         for (is, stays) in rising(&sources).into_iter().enumerate() {
@@ -286,6 +292,7 @@ impl<'a> Matching<'a> {
         let all_displaced = |test: &dyn Fn(&Snapshot) -> bool| {
             displaced.iter().all(|at| test(&self.before[*at]) && test(&self.after[*at]))
         };
+        // An edit in place keeps the length, and needs the data of each displaced item, which a `Same` lacks.
         if self.before.len() != len
             || self.has_ids
             || displaced.is_empty()

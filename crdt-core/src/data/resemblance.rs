@@ -40,28 +40,30 @@ pub(crate) fn resembling(
         owners.extend(strings.trigrams(&before[*was], 1).into_iter().map(|trigram| (trigram, *was)));
     }
     let owners = Index::new(owners);
-    let mut sizes = alloc::vec![0; before.len()];
+    let mut old_counts = alloc::vec![0; before.len()];
     let rare = owners.groups().filter(|group| group.len() <= OWNERS_MAX);
-    rare.through(|group| group).for_each(|(_, was)| sizes[*was] += 1);
+    rare.through(|group| group).for_each(|(_, was)| old_counts[*was] += 1);
 
     let mut pairs = Vec::new();
     let mut ranks = Vec::new();
     for is in come {
         // Each rare trigram of the new item is a vote for the old items that have it.
-        let mut size = 0;
+        let mut new_count = 0;
         let mut votes = Vec::new();
         for group in strings.trigrams(&after[*is], 0).into_iter().map(|trigram| owners.get(trigram)) {
             if group.len() <= OWNERS_MAX {
-                size += 1;
+                new_count += 1;
                 votes.extend(group.iter().map(|(_, was)| (*was as u64, 0)));
             }
         }
 
-        // An index sorts ascending, so the inverted score puts the best first. An unchanged index breaks a tie.
+        // Group the votes by old item, which gives one for each shared trigram.
         for shared in Index::new(votes).groups() {
             let was = shared[0].0 as usize;
-            if 2 * shared.len() > size.min(sizes[was]) {
-                let similarity = ((shared.len() as u64) << 32) / (size + sizes[was]) as u64;
+            if 2 * shared.len() > new_count.min(old_counts[was]) {
+                // The similarity is the shared part of both counts, in fixed point. An `Index` sorts ascending, so the
+                // inverted score puts the best first. An item that has kept its position wins a tie.
+                let similarity = ((shared.len() as u64) << 32) / (new_count + old_counts[was]) as u64;
                 ranks.push((!(2 * similarity + u64::from(was == *is)), pairs.len()));
                 pairs.push((was, *is));
             }

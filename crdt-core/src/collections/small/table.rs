@@ -57,6 +57,7 @@ impl Buckets {
     fn position(&self, half: u32, is_it: &dyn Fn(&Found) -> bool) -> Option<usize> {
         let mut at = half as usize;
         loop {
+            // The length is a power of two, so the mask wraps around the end. `get` fails only without any bucket.
             at &= self.all.len().wrapping_sub(1);
             let bucket = self.all.get(at)?;
             if bucket.slot == EMPTY.slot {
