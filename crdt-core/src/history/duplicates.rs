@@ -24,14 +24,16 @@ pub(super) struct Duplicate {
 /// Entries of the history's `own` writer ids are skipped. A later undo may remove one of them, and must not remove the
 /// equal ones with it.
 pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[ReplicaId]) -> Vec<Duplicate> {
-    // Reduce each entry to what all copies of it have in common. Without a key, no entry at its place can share a copy.
+    // The query `Identity` strips from an entry what differs between its copies, and returns a key that those share. It
+    // returns none if entries at that place never share a copy. The rest of the run lies at the same place, so it is
+    // skipped too.
     let empty = S::with_seed(0);
     let mut candidates = Vec::new();
     for dots in runs_among(held, dots).into_iter().filter(|dots| !own.contains(&dots.first().replica())) {
         for dot in dots.iter() {
             let mut entry = first_entry(held, dot.into());
             let Some(key) = Identity { dot, key: None }.ask(&mut entry, None, Some(&held.store)).key else { break };
-            // An entry names its own path, so an empty store can tell it.
+            // `observe` fills in the path. An entry names its own path, so an empty store can tell it.
             let mut path = Path::new();
             empty.observe(&entry, &mut path);
             candidates.push(Candidate { key, path, dot, entry });

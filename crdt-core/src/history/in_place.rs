@@ -45,7 +45,8 @@ impl History<Document> {
         let seed = held.live.seed();
         self.adopt_seed(seed);
 
-        // The old entry differs from the new one only in its write.
+        // The old entry differs from the new one only in its write. So `removed` gets a copy of the new entry under the
+        // old dot, and then the value from before is swapped into that copy.
         copy_entry(held, new, &mut self.written, new);
         copy_entry(held, new, &mut self.removed, old);
         self.removed.swap_write(old, old, overwrite.before.clone(), swap);
@@ -54,8 +55,8 @@ impl History<Document> {
         record.added.insert(new);
         record.written.insert(new);
         record.removed.insert(old);
-        // Note what the overwrite has left in the register. An undo brings the old write back only if that is
-        // unchanged.
+        // The query `Context` reads what the overwrite has left in the register, and `guard` notes it. An undo brings
+        // the old write back only if that is unchanged.
         let mut entry = held.entry(new).expect("the new write is live");
         record.guard(old.into(), Context::default().ask(&mut entry, Some(&held.store), None));
         // The entries are in the history's stores already, so the recording has none.

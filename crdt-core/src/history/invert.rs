@@ -56,8 +56,9 @@ impl<S: DotStore> Recorder<'_, S> {
         earlier: &Copies,
         copies: &mut Copies,
     ) {
-        // Replicas that run a migration apart may each write a result, of which all but one are then removed. The
-        // entries of a removed result stay away, as the remaining one has the same data.
+        // Replicas that run a migration apart may each write a result, under a writer id of its own, and all but one
+        // are then removed. Such a removal takes a known dot, the remover. The entries of a removed result stay away,
+        // as the remaining one has the same data.
         let mut outdated = DotSet::new();
         for (writer, _) in record.removed.rows() {
             let last = self.last_seen(writer);
@@ -68,14 +69,16 @@ impl<S: DotStore> Recorder<'_, S> {
 
         // Nothing comes back into an item that was removed since.
         for Nesting { dots, items_left } in &record.nestings {
-            // The history has forgotten the entries that a step wrote and removed again.
+            // Any remembered entry of the run tells how many items are around it now. There may be none, as the history
+            // forgets the entries that a step wrote and removed again.
             let remembered = runs_among(removed, &set_of(*dots)).pop();
             if remembered.is_some_and(|run| self.context(first_entry(removed, run)).items_there < *items_left) {
                 outdated.insert_dots(*dots);
             }
         }
 
-        // Nothing comes back to a place that others have changed since.
+        // Nothing comes back to a place that others have changed since. `followed` replaces each dot by the copy that
+        // this history has written of it, so that its own undos do not pass for such changes.
         let added = copies.followed(&earlier.followed(&record.added));
         let writes = self.trace_writes(record, written, &added);
         for guard in &record.guards {
@@ -112,9 +115,10 @@ impl<S: DotStore> Recorder<'_, S> {
             return true;
         }
 
-        // In a restored item, a replica that has seen only the removal may yet sweep away what others wrote beside the
-        // edit's write. The place would then have no value at all. So the old one comes back, as long as what replaced
-        // it is still there.
+        // In an item that was removed and brought back (`now.is_restored`), a replica that has seen only the removal
+        // may yet sweep away what others wrote beside the edit's write. The place would then have no value at all. So
+        // the old value comes back, as long as what replaced it is still there: the rivals that the edit left are live,
+        // or one that is gone has a copy, and the JSON containers around them are the same.
         let has_replacement = |rivals: &DotSet| {
             left.difference(gone).is_subset(rivals)
                 && (left.is_disjoint(gone) || !rivals.is_disjoint(restored))
@@ -130,6 +134,8 @@ impl<S: DotStore> Recorder<'_, S> {
     /// the dots `to_remove`. A move is no value: without it, an item still has a place.
     fn lacks_value(&self, dots: DotRun, removed: &Indexed<S>, to_remove: &DotSet) -> bool {
         let entry = first_entry(removed, dots);
+        // `kinds_of` lists the stores on the entry's path. If the innermost one is a list or a tree, the entry places
+        // an item, and is no data in it.
         let mut kinds = Vec::new();
         S::kinds_of(&entry, &mut kinds);
         let is_move = matches!(kinds.pop(), Some(Kind::List | Kind::Tree));
@@ -159,6 +165,8 @@ impl<S: DotStore> Recorder<'_, S> {
         let mut to_remove = added.clone();
         if !gone.is_empty() {
             // Search by the entries as they were written, as the history holds none under the dots of its copies.
+            // `missing` are the written dots that are not live themselves. Those of rows need their entries built
+            // first.
             let missing = record.written.difference(&added.difference(&gone));
             let in_rows = record.build_rows(&missing, held.live.seed());
             for written in [&in_rows, written] {
@@ -177,13 +185,15 @@ impl<S: DotStore> Recorder<'_, S> {
         let mut staying = DotSet::new();
         let mut to_retire = DotSet::new();
         for dots in runs_among(whole(self.root), added) {
+            // Ask the store what goes with these dots: the `dependents`, which are all entries of a whole item that
+            // they keep there, and their later `copies`. `staying` are the dots that edits of others rest on.
             let removal = Removal::of(dots).ask(&mut first_entry(whole(self.root), dots), self.store(), None);
             // Spare what this undo has just put back. It was hidden there before a restore brought the item back.
             to_retire.union_with(&removal.dependents.difference(self.added()));
             with_copies.union_with(&removal.copies.difference(self.added()));
             staying.union_with(&removal.staying);
 
-            // A redo need not bring back a write in an item that is gone.
+            // A redo need not bring back a write in an item that is gone, so that is removed without a record.
             if removal.is_hidden {
                 self.retire_hidden(dots);
             }
@@ -228,7 +238,9 @@ impl<S: DotStore> Recorder<'_, S> {
             let next = self.next_dot(dots.len()).ok_or(EditError::Exhausted)?;
 
             if undo_method::<S>(&entry) == UndoMethod::ByAmount {
-                // Add the amount to this writer's running total, and replace the old total.
+                // A `PnCounter` has one running total for each writer, and the history holds the amount that undoes an
+                // edit. The query `Total` turns the entry into this writer's total with that amount added, and names
+                // the old totals to remove.
                 let replaced = Total { next, replaced: None }
                     .ask(&mut entry, self.store(), None)
                     .replaced
@@ -243,7 +255,8 @@ impl<S: DotStore> Recorder<'_, S> {
                 let query = Restore { dots, next, since, stamp: self.stamp, earlier: None, label: None };
                 let asked = query.ask(&mut entry, self.store(), Some(&removed.store));
 
-                // Several dots of one character come back as one, or they would double with each concurrent undo.
+                // `earlier` is a copy of the same character that this undo has written already. Several dots of one
+                // character share it, or they would double with each concurrent undo.
                 if let Some(copy) = asked.earlier {
                     copies.note(first.into(), copy);
                     done += 1;

@@ -32,8 +32,9 @@ pub(super) fn copies_of<S: DotStore>(
     let Equals { dots: equals, answer } = find_equals(held, Some(&written.store), dots, entry);
     let mut kinds = Vec::new();
     S::kinds_of(entry, &mut kinds);
-    // The innermost store decides. It lists `rivals`, the live dots at the place, only if it cannot name the copies. A
-    // *label* is what an undo writes before the copy of an amount, to say which increment that stands for.
+    // The innermost store, which is the last of `kinds`, decides. It lists `rivals`, the live dots at the place, only
+    // if it cannot name the copies. A *label* is what an undo writes before the copy of an amount, to say which
+    // increment that stands for.
     let copies_max = match kinds.pop() {
         // A labelled amount names its original. Without labels, each increment has at most one copy.
         Some(Kind::Counter) if answer.rivals.is_none() => return answer.labelled,
@@ -44,7 +45,8 @@ pub(super) fn copies_of<S: DotStore>(
         // All other entries have a name or a time, so an equal one is a copy.
         _ => return equals,
     };
-    // Keep the entries of the writers who have brought back an item on the path.
+    // Keep the entries of the writers who have brought back an item on the path. `restorers` has the dots with which
+    // they did, and `last` is 0 for a writer without any.
     equals.difference(known).iter().filter(|dot| answer.restorers.last(dot.replica()) > 0).take(copies_max).collect()
 }
 

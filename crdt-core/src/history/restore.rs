@@ -158,8 +158,8 @@ impl Comparison<'_> {
             return;
         }
 
-        // If the same item is gone on both sides, the entry matters only if it keeps a plain item around that one in
-        // its list.
+        // Equal `rewritten` entries mean that the same item is gone on both sides. The entry then matters only if it
+        // keeps a plain item in its list, further out on its path (`keeps_item`).
         if is_gone_here && is_gone_there && here.rewritten == there.rewritten && !here.visibility.keeps_item {
             return;
         }
@@ -173,7 +173,8 @@ impl Comparison<'_> {
         }
 
         // Leave a place alone that reads the same. The place is that of the outermost hidden thing around the entry, if
-        // there is one. The existence and the position of an item belong to its list.
+        // there is one. The existence and the position of an item belong to its list, so the item's own step is cut
+        // from the path.
         let outermost = if there.visibility.hidden.is_some() { there.rewritten } else { here.rewritten };
         let outermost = Located::<S>::new(at.dots, outermost, self.shape);
         let place_len = outermost.path.len() - usize::from(matches!(outermost.kind, Kind::List | Kind::Tree));
@@ -182,7 +183,8 @@ impl Comparison<'_> {
         }
 
         // Data that the shape does not show comes and goes only with an item that it shows. So it stays if both sides
-        // have the place around it. `steps` is the length at which its path leaves the shape.
+        // have the place around it, as they do if `changed` lists that place. `steps` is the length at which its path
+        // leaves the shape.
         if let Some(steps) = at.fit.leaves_at {
             let do_both_show_its_items =
                 here.visibility.hidden.is_none() && there.visibility.hidden.is_none() && !there.visibility.lacks_item;
@@ -269,8 +271,8 @@ impl<S: DotStore> Edit<'_, S> {
     /// value to a new deadline this way. If several replicas do so concurrently, each increment, character and item
     /// still counts once. On an error, the edit is refused.
     pub(crate) fn put_value_back(&mut self, removed: &Indexed<S>) {
-        // Only entries that are undone by dot can be copied here. A faulty peer can hide a running total among the
-        // unknown fields of a struct.
+        // Only entries that are undone by dot can be copied here, as the cursor reaches just a part of the state. A
+        // value should have no others, but a faulty peer can hide a running total among the unknown fields of a struct.
         let mut runs = runs_among(removed, &removed.live.to_dot_set());
         runs.retain(|dots| undo_method::<S>(&first_entry(removed, *dots)) == UndoMethod::ByDot);
 
