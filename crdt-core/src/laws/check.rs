@@ -143,6 +143,7 @@ fn history_of<Op: Operation>(seed: u64, steps: usize) -> History<Op> {
     if seed % 3 != 2 {
         return History::arbitrary(g);
     }
+    // `widely` makes all draws within it choose among that many values. `seed / 3` numbers the wide histories.
     super::op::widely(WIDE_BOUNDS[(seed / 3 % 4) as usize], || {
         let mut history = History::arbitrary(g);
         while seed / 3 % 17 == 6 && history.steps.len() < (4 * steps).min(steps + LONGER_MAX) {

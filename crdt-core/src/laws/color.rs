@@ -152,8 +152,8 @@ impl<S: DotStore> Audit<S> {
     }
 
     /// Lists the steps that can happen next, each with the index of its replica. A replica may run a blue operation at
-    /// any time, a red one only if it knows all red edits, and a broken one never. It may hear of an edit once it knows
-    /// all that this had known.
+    /// any time, a red one only if it knows all red edits, and a broken one never. Delivery is causal: it may hear of
+    /// an edit once it knows all edits that the writer of that one knew.
     fn steps(&self, world: &World<S>, colors: &[Found]) -> Vec<(usize, Step)> {
         let mut steps = Vec::new();
         for (at, replica) in world.replicas.iter().enumerate() {

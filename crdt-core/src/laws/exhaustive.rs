@@ -94,13 +94,13 @@ impl Met {
     /// triple that this state forms with those on the trail, unless they were checked already.
     fn arrive(&mut self, at: usize, point: &mut Point) -> Result<(), Broken> {
         let (newest, state) = self.number(&point.world.replicas[at].state)?;
-        for (older, other) in &point.trail {
-            if self.pairs.insert([newest, *older]) {
-                check_pair(&state, other)?;
+        for (second, second_state) in &point.trail {
+            if self.pairs.insert([newest, *second]) {
+                check_pair(&state, second_state)?;
             }
-            for (third, last) in &point.trail {
-                if self.triples.len() < TRIPLES_MAX && self.triples.insert([newest, *older, *third]) {
-                    check_triple(&state, other, last)?;
+            for (third, third_state) in &point.trail {
+                if self.triples.len() < TRIPLES_MAX && self.triples.insert([newest, *second, *third]) {
+                    check_triple(&state, second_state, third_state)?;
                 }
             }
         }
@@ -132,7 +132,7 @@ pub fn explore<T: Subject>(replicas: usize, depth: usize) -> Result<Covered, Bro
 fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize) -> Result<Covered, Broken> {
     assert!((1..=REPLICAS_MAX).contains(&replicas), "one to four replicas, not {replicas}");
     assert!(depth <= EVENTS_PER_REPLICA as usize, "at most sixteen steps, not {depth}");
-    let mut known = HashSet::new();
+    let mut visited = HashSet::new();
     let mut met = Met::new();
     let mut first = Point { world: World::new(bottom, replicas), edits: Vec::new(), trail: Vec::new() };
     met.arrive(0, &mut first)?;
@@ -144,7 +144,7 @@ fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize
         // first.
         let mut follow = |mut after: Point, at: usize| -> Result<(), Broken> {
             met.arrive(at, &mut after)?;
-            if known.insert(name(&after.world, &after.edits)) && step < depth {
+            if visited.insert(name(&after.world, &after.edits)) && step < depth {
                 next.push(after);
             }
             Ok(())
@@ -182,7 +182,8 @@ fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize
     }
 
     Ok(Covered {
-        configurations: known.len() + 1,
+        // The empty world is a configuration too.
+        configurations: visited.len() + 1,
         states: met.count,
         pairs: met.pairs.len(),
         triples: met.triples.len(),
@@ -194,12 +195,12 @@ fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize
 fn name(world: &World, edits: &[u8]) -> Vec<u64> {
     // Event numbers depend on the order of steps. So each event gets a bit instead, by its writer and its position
     // among the edits of that writer.
-    let mut places = [0u32; REPLICAS_MAX];
+    let mut edit_counts = [0u32; REPLICAS_MAX];
     let mut bits = Vec::new();
     for event in 0..world.execution.len() {
         let writer = world.execution.event(event).writer;
-        bits.push(EVENTS_PER_REPLICA * writer as u32 + places[writer]);
-        places[writer] += 1;
+        bits.push(EVENTS_PER_REPLICA * writer as u32 + edit_counts[writer]);
+        edit_counts[writer] += 1;
     }
 
     let mask = |events: &EventSet| events.iter().fold(0u64, |mask, event| mask | 1 << bits[event]);

@@ -124,7 +124,8 @@ impl World {
             }
             Step::Resend { to } => {
                 let to = replica(to);
-                // Deliver the oldest missing delta, and prefer one that fills a gap.
+                // Deliver the oldest missing delta. Prefer one that fills a gap, as it is a cause of an event that the
+                // replica knows. The causes of an event are those that were `visible` to it.
                 let known = &self.replicas[to].known;
                 let missing = || self.sent.iter().copied().filter(|&event| !known.contains(event));
                 let is_cause =
@@ -153,6 +154,8 @@ impl World {
                 let known = known.clone();
                 self.merge_state(to, &state, &known)
             }
+            // In a repair, `from` computes a delta from the dots that `to` has seen. For a difference, it also knows
+            // which of them are live there.
             Step::Repair { from, to } => {
                 let (from, to) = (replica(from), replica(to));
                 let delta = self.replicas[from].state.since(&self.replicas[to].state);
@@ -407,7 +410,8 @@ impl World {
             }
         }
 
-        // These checks are slow, so only two states get them.
+        // `check_parts` has the slow laws of one state, such as that it is the join of its smallest deltas. So only two
+        // states get it.
         for state in pool.iter().rev().take(2) {
             state.check_parts()?;
         }

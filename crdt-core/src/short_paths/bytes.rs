@@ -26,6 +26,7 @@ fn assert_alike<S: DotStore>(delta: &Delta<S>, seed: u64) {
         delta.write_to(&mut to);
         (to.into_bytes(), delta.encode())
     };
+    // `part` is the delta as a connection sends it, with a shared table of ids. `whole` is its encoding by itself.
     let (part, whole) = write();
     assert_eq!((part.clone(), whole.clone()), ShortPath::Write.without(write), "seed {seed}");
 
@@ -39,7 +40,7 @@ fn assert_alike<S: DotStore>(delta: &Delta<S>, seed: u64) {
     for at in 0..part.len() {
         let with = |new: &[u8]| [&part[..at], new, &part[at + 1..]].concat();
         let byte = part[at];
-        // The last is a longer spelling of the same number.
+        // The last replacement turns a varint that ends with this byte into a longer spelling of the same number.
         let changed =
             [&[][..], &[0], &[byte ^ 1], &[byte ^ 2], &[byte.wrapping_add(1)], &[byte, 0], &[byte | 0x80, 0]].map(with);
         for bytes in changed.iter().map(Vec::as_slice).chain([&part[..at]]) {

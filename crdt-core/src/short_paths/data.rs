@@ -86,6 +86,7 @@ impl Schema {
             Self::Leaf(Type::Of(Kind::LwwMap)) => map(old, chance, &|_, chance| scalar(chance)),
             Self::Leaf(Type::Of(Kind::Text)) => text(old, chance),
             Self::Leaf(Type::Of(Kind::RichText)) => {
+                // A rich text is a list of blocks. This one has a single block, whose content is a single run of text.
                 let first =
                     |list: Option<&Value>| if let Some(Value::List(all)) = list { all.first().cloned() } else { None };
                 let run = first(field(first(old).as_ref(), "content"));
@@ -148,6 +149,8 @@ fn list(old: Option<&Value>, chance: &mut Chance, item: Make<'_>) -> Value {
 fn map(old: Option<&Value>, chance: &mut Chance, item: Make<'_>) -> Value {
     let changed = NAMES[chance.below(NAMES.len())];
     record(NAMES.into_iter().filter_map(|name| {
+        // An old map keeps all keys but `changed`. That one is there afterwards in 3 of 4 draws, and each key of a new
+        // map in 2 of 4.
         let value = match field(old, name) {
             kept if old.is_some() && name != changed => kept.cloned(),
             kept => (chance.below(4) > usize::from(old.is_none())).then(|| item(kept, chance)),
@@ -166,6 +169,7 @@ fn nodes(item: &Schema, old: Option<&Value>, chance: &mut Chance) -> Value {
         let depth = depth_of(old).filter(|_| chance.below(4) > 0).unwrap_or_else(|| chance.below(3) as i128);
         node(depth, item.data(field(old, "data"), chance))
     });
+    // Starting at -1 limits the first node to the depth 0.
     let (Value::List(rows), mut depth) = (rows, -1) else { unreachable!() };
     let fitted = rows.iter().map(|row| {
         depth = depth_of(Some(row)).unwrap().min(depth + 1);

@@ -62,6 +62,7 @@ where
     /// Runs `f` as one edit, and returns all that can be observed of it. Asserts that merging its delta into a copy of
     /// the earlier state gives the same bytes.
     fn edit(&mut self, shape: &Shape, f: &dyn Fn(&mut History<S>, &mut S::Cursor<'_>)) -> Edited<S> {
+        // Ask for a full report, as a merge gives it: each changed place, sorted by path.
         let reporting = Some(Reporting { outline: Outline::Nothing, is_in_order: false, has_paths: false });
         let options = EditOptions { reporting, has_entries: true, has_removed: false, unchecked_max: usize::MAX };
         let mut twin = self.state.clone();
@@ -115,18 +116,19 @@ where
     });
 
     for time in 0..40 {
-        let own = chance.below(writers);
+        let actor = chance.below(writers);
         let other = chance.below(writers);
         let theirs = people[other].state.to_delta();
         let data = people[other].data.clone();
-        let person = &mut people[own];
+        let person = &mut people[actor];
         match chance.below(10) {
+            // After a merge, the person's next assignment is a small change of what the other one assigned last.
             0 | 1 => {
                 person.state.merge(theirs);
                 person.data = data;
             }
-            2 if own < undoers => edits.push(person.edit(&shape, &|history, root| _ = history.undo(root).keep())),
-            3 if own < undoers => edits.push(person.edit(&shape, &|history, root| _ = history.redo(root).keep())),
+            2 if actor < undoers => edits.push(person.edit(&shape, &|history, root| _ = history.undo(root).keep())),
+            3 if actor < undoers => edits.push(person.edit(&shape, &|history, root| _ = history.redo(root).keep())),
             kind => {
                 let data = schema.data(person.data.as_ref(), chance);
                 edits.push(person.edit(&shape, &|history, root| {
@@ -189,6 +191,7 @@ fn registers(seed: u64) -> Schema {
     let point = Schema::Struct(Vec::from([("a", lww), ("b", mv)]));
     let chance = &mut Chance::new(!seed);
     let around = |item, _| Schema::Around(CONTAINERS[chance.below(CONTAINERS.len())], Box::new(item));
+    // One seed in six gets a map or JSON. Four get the point within one container, and one within two.
     let field = match seed % 6 {
         0 => Schema::Leaf([Type::Of(Kind::LwwMap), Type::Json, Type::WholeJson][seed as usize / 6 % 3]),
         kind => (0..kind.div_ceil(4)).fold(point.clone(), around),

@@ -194,6 +194,7 @@ mod swept {
                 _ => replicas[0].0 = Causal::decode(&replicas[0].0.encode()).unwrap(),
             }
         }
+        // A state reads as a list of one value, which maps each way that shows to what is there.
         replicas[0].0.read().0[0].contains_key(&[0, 0, 0][..])
     }
 

@@ -40,7 +40,8 @@ fn under<K: Few>(view: &View<'_, NodesOp<K>>, name: &K) -> Shown {
         NodesOp::At(it, op) if it == name => Some(op),
         _ => None,
     });
-    // The kinds that can be removed keep only the edits that no removal of the name had seen.
+    // The kinds that can be removed keep only the edits that no removal of the name had seen. `show` leaves out a kind
+    // whose value is empty.
     let left = edits.unseen_by(&removals);
     let mut shown = Shown::new();
     show::<Counting>(&mut shown, "Counter", &of_kind!(left, Counter));
@@ -50,6 +51,7 @@ fn under<K: Few>(view: &View<'_, NodesOp<K>>, name: &K) -> Shown {
     show::<LastWriter<u8>>(&mut shown, "LwwRegister", &of_kind!(left, Stamped));
     show::<StampedMap<u8, u8>>(&mut shown, "LwwMap", &of_kind!(left, StampedMap));
 
+    // Only the count of each letter is specified here, and not their order.
     let letters = text::letters(&of_kind!(left, Text));
     if !letters.is_empty() {
         shown.insert("Text", format!("{letters:?}"));

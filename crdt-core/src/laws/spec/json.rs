@@ -119,10 +119,12 @@ fn remains_on_way(way: &Place, seen: &[&Effect<'_>]) -> Vec<Remains> {
     let mut remains = Vec::new();
     for len in 0..=way.len() {
         let object = way[..len].to_vec();
+        // The root is always an object, and has no write of its own.
         if len > 0 && !matches!(value_at(&object, seen), Some((JsonValue::Object, _))) {
             continue;
         }
         for effect in seen.iter().filter(|effect| effect.place.starts_with(&object)) {
+            // The path of the effect, cut one step below the object, is the place of a key in it.
             let Some(key @ [.., (_, Step::Key(_))]) = effect.place.get(..=len) else { continue };
             let key = key.to_vec();
             let found = kind_below(effect, &key).map(|kind| (key, kind));
@@ -184,6 +186,7 @@ fn value<'a>(view: &View<'a, JsonOp>, is_whole: bool, sweeps: Option<Sweeps<'a>>
     let mut shown = BTreeMap::new();
     let mut open = Vec::from([(Vec::new(), Vec::new())]);
     while let Some((way, place)) = open.pop() {
+        // Only the root shows without a write. Below it, a key is named by itself, and an item by its index.
         let value = value_at(&place, &effects).unwrap_or(ROOT);
         for (nth, step) in (0..).zip(steps_below(&place, value, &effects)) {
             let nth = if let (_, Step::Key(key)) = step { key } else { nth };

@@ -41,7 +41,7 @@ fn subjects<V: Specification>(view: &View<'_, ListOp<V::Op>>) -> Subjects {
         let Some(item) = item else { continue };
         subjects.items.insert(event.id, item);
         // An edit that would leave an item with nothing to keep it there, as by emptying it, must not remove the item.
-        // So it counts like an insertion.
+        // So it counts like an insertion. `as_left_by` is the view of its writer right after the edit.
         let keeps = match event.op {
             ListOp::Insert(..) => true,
             ListOp::At(..) => !is_there::<V>(&view.as_left_by(&event), &subjects, item),

@@ -120,8 +120,9 @@ impl<'a> Tree<'a> {
         let before = at.checked_sub(1).map(|at| seen[at]);
         let after = seen.get(at).copied();
 
-        // `after` is *below* `before` if it lies in the branch of that, or in one that hangs on it. It is *inside* if
-        // it does not hang on the end of that branch.
+        // `after` is *below* `before` if it lies in the branch of `before`, or in one that hangs on that at any depth.
+        // It is also *inside* unless it hangs on the `End` of that branch. A letter is the writer's *own* if the writer
+        // began its branch.
         let branch = |letter: usize| self.letters[letter].branch;
         let is_own = |letter: usize| self.branches[branch(letter)].first.0 == event.writer;
         let below = |before: usize, after: usize| self.way_up(branch(after)).contains(&branch(before));
@@ -152,6 +153,8 @@ impl<'a> Tree<'a> {
             {
                 Some(Beside::Left(after))
             }
+            // Deep in the tree, the owner of a branch continues it after a correction. Text that others type behind it
+            // hangs on its end, so that it follows the correction.
             (Some(before), _) if self.way_up(branch(before)).len() >= END_DEPTH => Some(Beside::End(branch(before))),
             (Some(before), _) => Some(Beside::Right(before)),
         };
