@@ -59,6 +59,7 @@ pub(super) fn restore_marker(migration: Migration, live: Option<ReplicaId>, sour
 pub(super) fn edits_resting_on<S: DotStore>(state: &Causal<S>, dots: &DotSet, filter: BondFilter<'_, S>) -> DotSet {
     let mut found = DotSet::new();
     Located::each(&state.held, &dots.difference(&Migration::dots_among(dots)), &ANY, &mut |mut at| {
+        // Ask the store on which writers the entry rests, and with which bond on each.
         let Basis(basis) = Basis::default().ask(&mut at.entry, Some(&state.held.store), None);
         if basis.iter().any(|(writer, bond)| filter(&at, *writer, *bond)) {
             found.insert_dots(at.dots);
@@ -128,8 +129,9 @@ impl Leftovers {
             gone.push(tag(result));
         }
 
-        // The copies of a restore go with the result that they were restored over. If there was none, they give way
-        // to any result. A settled marker causes no second sweep, so that a user can bring the copies back.
+        // The copies of a restore go with the result that they were restored over. If there was none, they give way to
+        // any result. A settled marker causes no second sweep, so that a user can bring the copies back. The loop
+        // appends sources to `gone`, and only its first `results_gone` tags are those of removed results.
         let results_gone = gone.len();
         for marker in migration.writers(Part::Restore, seen) {
             let restored_over = payload_of(marker) >> LIVE_TAG_SHIFT;
@@ -149,12 +151,16 @@ impl Leftovers {
         if !gone.is_empty() {
             let candidates = state.live_within(&seen.difference(skipped));
             leftovers.dots = edits_resting_on(state, &candidates, &|at, writer, bond| {
+                // The entry must rest on a result or draft of this migration that nobody works with. It predates the
+                // removal if it is among the `earlier` dots, and the removal of that result is not.
                 let is_unused = Migration::of_writer(writer).is_some_and(|(owner, _)| owner == migration)
                     && !in_use.contains(&tag(writer));
                 let predates_removal =
                     earlier.contains(at.dots.last()) && Migration::is_result(writer) && !is_removed(writer, earlier);
 
-                // Neither a part of an item nor a copy from before the removal was brought back on purpose.
+                // Neither a part of an item nor a copy from before the removal was brought back on purpose, so these go
+                // with any removed result. Other copies go only with one in `swept_whole`. An entry that only refers to
+                // an item keeps nothing in view, and stays.
                 let to_sweep = if bond == Bond::KeepsPart || predates_removal { &gone } else { &swept_whole };
                 is_unused && bond != Bond::Refers && to_sweep.contains(&tag(writer))
             });

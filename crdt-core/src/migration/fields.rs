@@ -36,6 +36,8 @@ pub(super) fn field_of<S: DotStore>(entry: &S::Entry) -> Field {
     let mut path = Path::new();
     let mut kinds = Vec::new();
     let mut key = Vec::new();
+
+    // An entry names its own path, so an empty store can fill that in. `kinds` gets the kind of each store on the path.
     S::default().observe(entry, &mut path);
     S::kinds_of(entry, &mut kinds);
     // Keep one step for each of the structs that the entry lies in, from the root down to the first other store.
@@ -49,6 +51,7 @@ pub(super) fn field_of<S: DotStore>(entry: &S::Entry) -> Field {
         }
     }
 
+    // The field's own kind is that of the first store below the structs.
     key.extend(kinds.get(path.len()).map(|kind| *kind as u8));
     Field { key: xxh3_64(&key), path }
 }
@@ -134,6 +137,7 @@ pub(super) fn old_dots<S: DotStore>(
         let Field { key, path } = field_of::<S>(&entry);
         let is_library_field =
             matches!(path.first(), Some(Step::Field(name)) if LIBRARY_FIELDS.contains(&name.as_str()));
+        // `leaves_at` tells where the path of an entry departs from a shape, in a name or a type.
         let fits = |shape| Located::<S>::new(run, entry, shape).fit.leaves_at.is_none();
         if !is_library_field && shape.map_or(!new_fields.contains(&key), fits) {
             old.insert_dots(run);

@@ -449,28 +449,31 @@ impl Migrator {
         let all_live = state.live();
         let old_dots_outside =
             |dots: &DotSet| old_dots(state, &all_live.difference(dots), self.migration, self.old.as_ref());
-        let mut live = DotSet::new();
-        let mut seen = DotSet::new();
+        let mut insertions = DotSet::new();
+        let mut all_missed = DotSet::new();
 
-        // Edits may be hidden in a replaced result of an earlier migration. This one has seen their dots, but not their
-        // data. An empty result is no winner, so the state's dots stand in for its history.
+        // An earlier migration may have filled the old fields, and users' edits may be hidden in a replaced result of
+        // it. The winner has seen their dots, but could not read their data, so it has missed them. An empty result is
+        // no winner, so the state's dots stand in for its history.
         let history = winner.map_or(&state.seen, |winner| &winner.history.seen);
         if history.rows().any(|(writer, _)| Migration::is_result(writer) && is_removed(writer, history)) {
-            live = hidden_in_removed_results(state, &old_dots_outside(&results.dismissed), history);
+            insertions = hidden_in_removed_results(state, &old_dots_outside(&results.dismissed), history);
         }
 
-        // Compare the winner with the present data. Only the entries that it has not seen need a look at their fields.
+        // Compare the winner with the present data. The entries that were live in its history are known to lie in old
+        // fields, so only those that it has not seen need a look at their fields.
         if let Some(Candidate { handled, .. }) = winner {
             let mut present = Summary { seen: state.seen.clone(), live: all_live.intersection(&handled.live) };
             present.live.union_with(&old_dots_outside(&handled.seen));
-            live.union_with(&results.missed_insertions(handled, &present));
-            seen = results.missed_removals(handled, &present);
+            insertions.union_with(&results.missed_insertions(handled, &present));
+            all_missed = results.missed_removals(handled, &present);
         }
 
+        all_missed.union_with(&insertions);
+
         // A dismissal has to name a result, so a placeholder stands in if there is no winner.
-        seen.union_with(&live);
         let result = winner.map_or(self.migration.id(Part::Result, 0), |winner| winner.writer);
-        (!seen.is_empty()).then_some(MissedDots { result, edits: Summary { seen, live } })
+        (!all_missed.is_empty()).then_some(MissedDots { result, edits: Summary { seen: all_missed, live: insertions } })
     }
 
     /// Finds the leftovers that this replica may remove. It ignores the entries of `skipped`. `losers` are the results
@@ -515,7 +518,8 @@ impl Migrator {
             return false;
         }
 
-        // The record may be from a schema with other old fields, whose entries must not pass for removed.
+        // The winner's record may be from a schema with other old fields. So each entry that it lists and that is still
+        // live counts as present, wherever it lies, or it would pass for removed.
         let mut present = self.present_history(state);
         let has_empty_field = fields_of(&state.held, &present.live).len() < count_fields(shape);
         present.live.union_with(&state.live_within(&history.live));
@@ -525,7 +529,8 @@ impl Migrator {
         // An old field may have been erased or cleared because it was migrated. Then the result has the only copy.
         let may_be_erased = has_empty_field && removed > added;
 
-        // After the prompt renewals, it takes 2, 4, 8 and so on missed edits.
+        // After the prompt renewals, it takes 2, 4, 8 and so on missed edits. And this replica must have all old edits
+        // that the winner has seen (`covers`), or its new result would lose some of them.
         let doublings = Record::count_states(self.migration, &state.seen).saturating_sub(PROMPT_RENEWALS).min(63);
         !may_be_erased && results.covers(&present, history) && (added + removed) >> doublings > 0
     }
@@ -536,6 +541,7 @@ impl Migrator {
         let mut live = results.live();
         match &self.role {
             Role::Reader(at_server) => {
+                // `last` is a writer's highest counter in a set of dots, so it is 0 for a result that the server lacks.
                 let has_shared = live.iter().any(|writer| at_server.last(*writer) > 0);
                 live.retain(|writer| has_shared && at_server.last(*writer) == 0);
                 live

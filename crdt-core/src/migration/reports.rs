@@ -105,8 +105,9 @@ impl Migration {
         let rival_dots = rivals.seen.clone();
         before.merge(rivals);
 
-        // Find the edits in the removed result, and those of them that no other conflict reports. Data in a whole item
-        // is hidden with it, and has a conflict of its own.
+        // Find the edits in the removed result, and those of them that no other conflict reports: the edits that keep
+        // an item in view, those that insert or move one, and those outside any item, such as typed text. The rest is
+        // data in a whole item, which is hidden with it, and has a conflict of its own.
         let mut to_restore = edits_resting_on(&before, &live, &|_, writer, _| writer == result);
         let displaced = edits_resting_on(&before, &to_restore, &|at, _, bond| {
             bond != Bond::Refers || matches!(at.kind, Kind::List | Kind::Tree) || !is_in_item(at)
@@ -123,6 +124,8 @@ impl Migration {
                 None => before.live_within(&result_dots) != result_dots,
             };
             if has_deletions || !within(&displaced).is_empty() {
+                // The conflict's edit swaps the other results in this field for copies of what the user saw.
+                // `whole_field` gives no conflict if the field is known to look the same either way.
                 let to_remove = in_field(&state.held, &rival_dots, key);
                 let remover = remover_of(result, &state.seen);
                 let edit = encode_replacement(&before.held, [&within(&to_restore), &to_remove], sample, remover);
@@ -139,6 +142,7 @@ fn fields_to_report<S: DotStore>(state: &Causal<S>, results: &DotSet, watch: &Co
     for run in runs_among(&state.held, results) {
         let at = Located::<S>::new(run, first_entry(&state.held, run), &watch.shape);
         let field = field_of::<S>(&at.entry);
+        // `leaves_at` is `None` if the whole path of the entry lies within the shape.
         let is_watched = watch.has_all_fields || at.fit.leaves_at.is_none();
         if is_watched && !fields.iter().any(|known| known.field.key == field.key) {
             let mut first_dot = DotSet::new();

@@ -81,15 +81,16 @@ impl Results {
             }
         }
 
-        let recorders = migration.writers(Part::Record, seen);
+        // Each record and each dismissal has a writer id of its own, which tells the two apart.
+        let record_writers = migration.writers(Part::Record, seen);
         let has_rivals = writers.len() > 1;
         let candidate = |writer| {
             // A result has several records if replicas have computed the same content from different histories.
             let mut history = Summary::default();
             let mut time_ms = None;
             let mut handled = Summary::default();
-            for (recorder, record) in records.iter().filter(|(_, record)| record.result == writer) {
-                let is_dismissal = !recorders.contains(recorder);
+            for (record_writer, record) in records.iter().filter(|(_, record)| record.result == writer) {
+                let is_dismissal = !record_writers.contains(record_writer);
                 if is_dismissal {
                     join(&mut handled, &record.history);
                 } else {
@@ -100,6 +101,8 @@ impl Results {
             let has_dismissal = !handled.seen.is_empty();
             join(&mut handled, &history);
 
+            // `last` is a writer's highest counter in a set of dots, or 0 if it has none there. A result without a
+            // record is taken to have seen the present data, and so the most edits.
             let is_recorded = time_ms.is_some();
             let mut result = Candidate {
                 writer,
@@ -110,7 +113,11 @@ impl Results {
                 has_dismissal,
                 user_edits: 0,
                 time_ms: time_ms.unwrap_or(0),
-                edits_seen: recorders.iter().filter_map(|it| Record::edits_seen(*it, writer)).max().unwrap_or(u64::MAX),
+                edits_seen: record_writers
+                    .iter()
+                    .filter_map(|it| Record::edits_seen(*it, writer))
+                    .max()
+                    .unwrap_or(u64::MAX),
             };
 
             if has_rivals && result.is_live {
@@ -205,9 +212,10 @@ impl Results {
 
     /// Returns the dots that are live in the history `one`, and that `other` has removed.
     pub(super) fn missed_removals(&self, one: &Summary, other: &Summary) -> DotSet {
-        // An earlier migration may have filled the old fields. If another of its results has replaced the one that was
-        // there, no user has removed anything. What users wrote into the removed result outlives it, and is no
-        // replacement.
+        // An earlier migration may have filled the old fields. If `other` has another live result of that migration in
+        // place of a removed one, no user has removed anything, so the dots of the removed one do not count. Equal
+        // answers of `of_writer` mean the same migration and the same role in it. Users' edits that outlive the removed
+        // result are no such replacement.
         let mut replaced = DotSet::new();
         for (removed, _) in self.removed.rows() {
             if other.live.rows().any(|(writer, _)| Migration::of_writer(writer) == Migration::of_writer(removed)) {
