@@ -94,7 +94,8 @@ impl Snapshot {
                         || if let Value::Text(name) = key { from.under(&Value::Int(name.parse().ok()?)) } else { None };
                     from.under(key).or_else(as_number)
                 };
-                // A container that is only a default must not look as if somebody had removed it.
+                // A container that is only a default must not look as if somebody had removed it. A default scalar
+                // stays in the base, so that data which still has it writes nothing.
                 entries.retain(|(key, data)| stored(key).is_some() || matches!(data, Self::Scalar(_)));
                 for (key, data) in entries {
                     let Some(other) = stored(key) else { continue };

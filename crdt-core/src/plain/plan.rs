@@ -207,6 +207,7 @@ impl Planner {
         if self.is_unchanged(base, next) {
             return Ok(());
         }
+        // The containers around this place, and those that its own type takes, must stay within what decoders accept.
         if now.levels + now.shape.levels() > DEPTH_MAX {
             return Err(TooDeep.because("nested too deep"));
         }
@@ -235,7 +236,7 @@ impl Planner {
         }
 
         // An empty item reads as null where its type is not known, and so does an empty register. Data that hands this
-        // null back asks for no change.
+        // null back asks for no change. A child that is JSON counts as empty if the base has no keys in it.
         let is_empty = |child: View<'_>| {
             matches!(child.stored, Stored::Empty) || child.shape.is_json() && base.entries().is_empty()
         };
@@ -335,6 +336,7 @@ impl Planner {
             return Ok(());
         }
 
+        // A new key of a serde type may hold data that was removed elsewhere. Note it, so that such a move is detected.
         #[cfg(feature = "serde")]
         if base.is_none() {
             self.note_added_row(next, None);
@@ -352,7 +354,8 @@ impl Planner {
         }
 
         match (base, there) {
-            // The values of an `LwwMap` have no parts: each is replaced by one write.
+            // The values of an `LwwMap` have no parts: each is replaced by one write. `spelled` converts the data to
+            // the form in which the map's Rust type stores it, so that `12` is no change of `12.0`.
             _ if now.kind() == Some(Kind::LwwMap) => {
                 if there.is_some_and(|there| there.read() == *now.shape.values.spelled(next)) {
                     return Ok(());

@@ -97,12 +97,14 @@ impl<'a> View<'a> {
         let other = Survey::of_other(Kind::OrMap);
         let is_whole = Shown::is_whole(Some(map));
         if shape.of == Type::WholeJson {
+            // `WholeJson` keeps all its data under the marker key, so any further key is of another type.
             return Survey { other: (map.len() > usize::from(is_whole)).then_some(Kind::OrMap), fits: is_whole };
         }
 
         let mut all = if is_whole { other } else { Survey::default() };
         for (key, node) in map.samples(samples) {
             let is_tagged = Shown::guess(Slot::Key(map, key)).is_some();
+            // `as_whole` is `Some` for the list in which a whole map keeps a value. Only a whole map expects that.
             all = all.or(match (shape.of, node.as_whole()) {
                 _ if !shape.shows_key(key) || *key == shown::marker() => other,
                 (Type::Json, _) if !shown::could_be_json(node, 1) => other,
@@ -110,7 +112,8 @@ impl<'a> View<'a> {
                 (Type::Json, _) => Survey { other: None, fits: is_tagged || node.kind() == Kind::LwwRegister },
                 (Type::WholeMap, Some(_)) => self.survey(&Step::Key(key.clone()), fewer(samples)),
                 (Type::WholeMap, None) | (_, Some(_)) => other,
-                // The scalars beside it belong to the JSON, too.
+                // A tag shows that this map is JSON, where the shape expects an ordinary map. Samples that seemed to
+                // fit, such as registers, are scalars of that JSON, so they are discarded.
                 _ if is_tagged => return other,
                 _ => self.survey_node(shape.item(), node, fewer(samples)),
             });

@@ -68,6 +68,7 @@ impl<'a> Creation<'a> {
         while Dot::new(id.replica(), gapless_end + 1).is_some_and(|next| dots.contains(next)) {
             gapless_end += 1;
         }
+        // The item is unedited if the gapless dots are all that it has.
         let is_unedited = !dots.is_empty() && gapless_end == id.counter() + dots.len();
 
         // If the item is an object or an array of JSON, the creator has written that too, so the id stands for its dot.
@@ -109,6 +110,7 @@ impl<'a> Creation<'a> {
             _ if matches!(there.kind(), Some(Kind::Record | Kind::OrMap)) => {
                 // An object of JSON has a dot of its own.
                 self.base_end += u64::from(json_dot.is_some_and(|dot| dot.replica() == self.id.replica()));
+                // In JSON, each key has a register, whose winning write gives the dot of the value there.
                 for (name, base) in base.entries() {
                     let register = there.container().and_then(|object| Slot::under(object.map, name).register());
                     if let Some(inner) = there.step(name).and_then(|step| there.below(&step)) {
@@ -136,7 +138,8 @@ impl<'a> Creation<'a> {
         // A changed value took one dot, and a text one for each letter.
         self.base_end += match (there.kind(), base) {
             (Some(Kind::Text), Snapshot::Scalar(Value::Text(base))) => {
-                // Others may have typed some letters of the base.
+                // If the text has letters of other replicas, some letters of the base may be theirs too. Then only
+                // those count that it still has of the creator.
                 (base.chars().count() as u64).min(if by_creator < dots.len() { by_creator } else { u64::MAX })
             }
             _ => 1,

@@ -65,6 +65,7 @@ impl Planner {
             (Some(_), Some(array)) => self.overwrite(now, step, array, next),
             // Somebody has removed or replaced the container that the caller has edited. That wins, and is reported.
             (Some(_), None) if keeps_kind => self.push(now, Op::Dropped(step, next.to_value())),
+            // A new container must not mix with the data that an earlier schema has stored under the same key.
             (Some(kind), None) if now.container().is_some_and(|around| around.has_other_type(&step, kind)) => {
                 Err(OtherType.because(OTHER_TYPE))
             }

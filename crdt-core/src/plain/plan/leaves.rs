@@ -41,6 +41,7 @@ impl Planner {
         };
         let empty = crate::RichText::default();
         let text = if let Stored::Leaf(crate::Node::RichText(text)) = now.stored { text } else { &empty };
+        // Editors name their types of blocks and marks differently. The stored text tells which names to use.
         let [base, next] = text.parsed([base, next])?;
         let shape = Shape { format: None, ..now.shape.clone() };
         self.plan_leaf(View { shape: &shape, ..now }, Kind::RichText, &base.into(), &next.into())
@@ -68,6 +69,8 @@ impl Planner {
             (Kind::Text, Snapshot::Scalar(Value::Text(base_text)), Snapshot::Scalar(Value::Text(next))) => {
                 // A text always reads as a string, also where nothing is stored.
                 let Snapshot::Scalar(Value::Text(text)) = now.read() else { return Ok(()) };
+                // Merge the caller's changes with those that the stored text has had since the base, and edit it into
+                // that.
                 let merge = merged(base_text, &text, next);
                 if self.is_save && merge.is_blend {
                     self.note_loss_by_blend(now, base);
@@ -129,7 +132,8 @@ impl Planner {
             return Err(TooLarge.because("the rich text is too large to be read as blocks"));
         }
 
-        // Data may leave out what is empty, or be a string. So only the parsed blocks tell whether it is a change.
+        // Data may leave out what is empty, or be a string. So only the parsed blocks tell whether it is a change. The
+        // base was read from a store, so its parser is more lenient than that of the caller's data.
         let base_blocks = Parser::STORED.blocks(&base.to_value())?;
         let next_blocks = Parser::default().blocks(&next.to_value())?;
         if base_blocks == next_blocks || stored == plain_blocks(&next_blocks).into() {
@@ -208,6 +212,7 @@ impl Planner {
 /// Validates the depth and the size of a key or a value that lies in `levels` containers, below keys that take
 /// `keys_weight` bytes.
 pub(super) fn check_size(levels: usize, keys_weight: usize, value: &Value) -> Planned {
+    // `weigh` estimates the encoded bytes, given how deep the value may nest. The store that holds it takes one level.
     match value.weigh(DEPTH_MAX.saturating_sub(levels + 1)) {
         Some(weight) if weight + keys_weight <= VALUE_BYTES_MAX => Ok(()),
         // Weighing fails for depth or for size. A second try without a limit of depth tells which it was.

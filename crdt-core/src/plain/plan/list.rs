@@ -144,6 +144,8 @@ impl Planner {
         let took_siblings = self.takes_siblings;
         let mut base_members = None;
 
+        // `rising` marks the longest subsequence of sources that ascends. `positions` tracks the index that each
+        // insertion or move has after the edits before it.
         for (index, keeps_order) in rising(sources).into_iter().enumerate() {
             let next = &list.next_items[index];
             let in_item = |error: PlainError| error.under(index.into());
@@ -165,7 +167,8 @@ impl Planner {
                 continue;
             };
 
-            // A guess matters only if the save changes or moves the item.
+            // A guess matters only if the save changes or moves the item. Only then is `is_guess` asked whether the
+            // stored item may be somebody else's.
             let (id, there) = list.stored_items[stored_index];
             let is_changed = list.may_guess && base != next;
             let is_guess = (is_changed || list.may_guess && !keeps_order) && self.is_guess(now, id, there, base);
@@ -179,15 +182,17 @@ impl Planner {
                 self.push(now, Op::Move(id, Parent::Root, positions.put_next()))?;
             }
 
-            // Among equal neighbours, a moved item may be matched as an edit of another one. If it has a register with
-            // concurrent values, those must then be accepted there.
+            // Among equal neighbours, a moved item may be matched as an edit of another one. It shows by data that
+            // equals another item of the base. If that has a register with several concurrent values, which an
+            // assignment otherwise refuses, `takes_siblings` lets them be written into this item.
             self.takes_siblings |= !now.shape.is_json()
                 && base != next
                 && base_members.get_or_insert_with(|| Members::new(list.base_items)).has(next);
             let planned = self.plan_child(now, item(id), Some(there), base, next);
             self.takes_siblings = took_siblings;
 
-            // This comes after the losses within the item, so that writing all again in order adds nothing twice.
+            // The loss of the whole item comes after the losses within it. A caller who writes all reported losses
+            // again, in order, then adds nothing twice.
             if is_guess && is_changed {
                 self.add_loss(ConflictKind::Overruled, Some(&item(id)), None);
             }

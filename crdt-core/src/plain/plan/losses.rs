@@ -176,6 +176,8 @@ impl Planner {
         self.plan_child(now, step.clone(), Some(there), &there.read(), next)?;
         self.is_save = is_save;
 
+        // `next` takes the place of the base here, so the search finds the stored data that the caller does not keep.
+        // It cannot compare the rich texts of a web page, so any of those counts as lost.
         let has_written = is_save && self.count_edits() > edits_before;
         if has_written && (search.in_child(now, &step, next) || !search.rich_texts.is_empty()) {
             self.add_loss(ConflictKind::Overruled, Some(&step), search.dot);
@@ -198,7 +200,9 @@ impl Planner {
         !base.is_absent()
     }
 
-    /// Starts a search for unseen data at the current path. Only a save needs that path, so others skip the copy.
+    /// Starts a search for unseen data at the current path. Its methods `in_child` and `in_leaf` return true if they
+    /// find some, and leave a dot of its writer in `dot` if there is just one writer. Only a save needs the path, so
+    /// other assignments skip the copy.
     fn search(&self) -> Search {
         let path = if self.is_save { self.path.clone() } else { Path::new() };
         Search::new(path)
@@ -209,6 +213,7 @@ impl Planner {
 /// text `now`. Both changes would show then, as "PlanBudget" does for "Plan" and "Budget".
 pub(super) fn blends_words(now: View<'_>, base: &Snapshot, next: &Snapshot) -> bool {
     let Stored::Leaf(Node::RichText(text)) = now.stored else { return false };
+    // A text that is too large to be read as blocks counts as having no blend.
     let Some(stored) = text.bounded_value().map(Snapshot::from) else { return false };
     let [base, theirs, mine] = [base, &stored, next].map(|blocks| {
         let mut text = String::new();

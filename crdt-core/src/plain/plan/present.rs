@@ -51,6 +51,7 @@ pub(super) fn displaced(stored_indexes: &[Option<usize>]) -> Vec<bool> {
     let mut last_found = None;
     for (base_index, stored_index) in stored_indexes.iter().enumerate() {
         is_moved[base_index] = stored_index.is_some() && !is_moved[base_index];
+        // Detect a swap: the previous item of the base that is still there now stands right behind this one.
         if let Some(stored_index) = stored_index
             && let Some(previous) = last_found.replace(base_index)
             && stored_indexes[previous] == Some(stored_index + 1)
@@ -83,6 +84,8 @@ impl Planner {
             return false;
         }
 
+        // The pair is a guess if their strings and numbers differ, or if the stored item has other data that the base
+        // lacks.
         leaves(now, base, 0) != leaves(now, &stored, 0) || self.has_unseen(now, &step, base)
     }
 }
@@ -125,6 +128,7 @@ impl LeafOwners {
     fn votes(&self, base_leaves: &[Token], stored_index: usize) -> Votes {
         let mut votes = Votes { kept: 0, lost: 0 };
         for (leaf, _) in base_leaves {
+            // The owners of a leaf are sorted, so the first equals the last only if all are the same item.
             let is_in_one_item = |owners: &Index| owners.get(*leaf).first() == owners.get(*leaf).last();
             if self.stored.get(*leaf).binary_search(&(*leaf, stored_index)).is_err() {
                 votes.lost += votes_of(*leaf);
@@ -166,7 +170,8 @@ fn recognise(now: View<'_>, items: &[(Dot, View<'_>)], base: &[Snapshot]) -> Vec
         let creation = Creation::new(now, id, row, &base[base_index]);
 
         // More than one vote takes a string or two numbers. An item that has neither lost nor gained a leaf needs no
-        // votes. One that was never edited cannot have lost a leaf.
+        // votes. One that was never edited cannot have lost a leaf. And however alike it is, a stored item that was
+        // created with another value than the base has is another item: it `contradicts_base`.
         let is_alike = match lost {
             0 => kept > 1 || base_leaves.len() == leaves(now, &stored[stored_index], stored_index).len(),
             _ => kept > 1 && kept >= lost && !creation.is_unedited,

@@ -133,14 +133,16 @@ pub(super) fn match_rows<'m>(
         !is_kept[index] && twins.any(|twin| has_unknown(twin) || has_unknown(index))
     };
 
-    // An unmatched row of the data may be an edit of this one, unless fields named `id` tell them apart.
+    // An unmatched row of the data may be an edit of the base's row at `index`, unless fields named `id` tell them
+    // apart. Without unmatched rows in the data, no string is looked up, so none is indexed.
     let strings = Strings::new(if unmatched_next.is_empty() { &[] } else { base_rows });
     let all_have_ids = unmatched_next.iter().all(|index| id_of(&next_rows[*index], "id").is_some());
     let may_be_rewritten =
         |index: usize| !(unmatched_next.is_empty() || all_have_ids && id_of(&base_rows[index], "id").is_some());
 
-    // A match by position is trusted only for a row that has no string of its own, as nothing else could identify it.
-    // With the limit 1, `trigrams` looks only at the strings that no other row has.
+    // A row that found no partner may have been rewritten beyond recognition, so its removal is a guess. A match by
+    // position is trusted only for a row that has no string of its own, as nothing else could identify it. With the
+    // limit 1, `trigrams` looks only at the strings that no other row has.
     let is_guess = |index: usize| !is_kept[index] || !strings.trigrams(&base_rows[index], 1).is_empty();
 
     let is_unclear =

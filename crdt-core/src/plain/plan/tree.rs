@@ -124,6 +124,7 @@ fn placed(error: PlainError, top: usize, row: usize) -> PlainError {
 fn moved_since(tree: &DocumentTree, base: &[OutlineNode<'_>]) -> Vec<bool> {
     let mut was_moved = vec![false; base.len()];
     for OutlineNode { id: base_parent, children, .. } in base {
+        // Compare the order of the children that still have this parent. `displaced` marks those that are out of order.
         let index = |id: Dot| tree.position(id).filter(|_| tree.parent(id) == *base_parent);
         let stored_indexes: Vec<_> = children.iter().map(|child| base[*child].node_id().and_then(index)).collect();
         for (child, is_displaced) in children.iter().zip(displaced(&stored_indexes)) {
@@ -283,8 +284,8 @@ impl Planner {
         draft: &mut Draft<'_>,
     ) -> Planned {
         let Versions { now, base_nodes, next_ids, was_moved, .. } = *versions;
-        // A new parent has got its id by now, as parents are planned before their children.
-        // A new node has got its id as a child of an earlier one, so the fallback only spares a panic.
+        // A new parent has got its id by now, as parents are planned before their children. So the fallback only spares
+        // a panic.
         let parent = next_nodes[parent_index].id.unwrap_or(Parent::Strays);
         let children = core::mem::take(&mut next_nodes[parent_index].children);
 
@@ -309,8 +310,8 @@ impl Planner {
                 // Somebody has removed the node, and it stays removed.
                 (Some(base), None) => self.plan_removed_child(now, item(id), base, data.unwrap_or(base)),
 
-                // The node is new. If its parent is gone, it goes to the end of the root. It may be created as a
-                // stray, so that a restored version reads as it did.
+                // The node is new. If its parent is gone, it goes to the end of the root. Each top accepts it, even the
+                // strays, so that a restored version reads as it did. `parse_outlines` puts the tops first.
                 (None, None) => {
                     let (parent, index) = if accepts_moves || parent_index < TOPS.len() {
                         (parent, positions.put_next())
@@ -327,7 +328,8 @@ impl Planner {
                 (_, Some(there)) => {
                     let needs_move = !keeps_order[nth] || versions.loses_parent(id);
                     if needs_move && accepts_moves && !draft.is_within(parent, id) {
-                        // A move into a removed node is reported with that node.
+                        // This overwrites somebody else's move, which is a loss. If that move led into a node that the
+                        // plan removes, the loss of that node reports it.
                         if versions.source(child).is_some_and(|index| was_moved[index]) && !versions.loses_parent(id) {
                             self.add_loss(ConflictKind::Moved, Some(&item(id)), None);
                         }
@@ -343,6 +345,8 @@ impl Planner {
                     match (base, data) {
                         (_, None) => Ok(()),
                         (Some(base), Some(data)) => self.plan_child(now, item(id), Some(there), base, data),
+                        // The base lacks the node, so nothing tells what the caller has changed. All its data is
+                        // replaced.
                         (None, Some(data)) => self.overwrite(now, item(id), there, data),
                     }
                 }

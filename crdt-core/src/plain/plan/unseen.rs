@@ -70,6 +70,7 @@ impl Search {
         let Some(there) = now.below(step).or_else(empty) else { return false };
 
         self.path.push(step.clone());
+        // In JSON, a change between object, array and scalar makes the whole value unseen.
         let has_other_kind = now.shape.is_json() && container_kind(base) != there.kind();
         let is_found = has_other_kind || self.in_place(there, base);
         self.path.pop();
@@ -80,7 +81,9 @@ impl Search {
             (Step::Key(key), None) if is_found => {
                 let winner = now.container().and_then(|object| Slot::under(object.map, key).register()?.winner());
                 let name = Snapshot::from(key);
-                self.note_writer(winner.map(|(dot, _)| dot).or_else(|| sole_writer(now, &|key| *key == name)));
+                self.note_writer(
+                    winner.map(|(dot, _)| dot).or_else(|| sole_writer(now, &|stored_key| *stored_key == name)),
+                );
             }
             (_, kind) if has_other_kind || is_found && kind.is_none() => self.note_writers(&dots_below(now, step)),
             _ => {}
@@ -139,7 +142,8 @@ impl Search {
     pub(super) fn in_leaf(&mut self, there: View<'_>, base: &Snapshot) -> bool {
         let Some(kind) = there.kind() else { return there.read() != *there.shape.values.spelled(base) };
 
-        // The small build cannot read blocks, so it leaves the answer to the page. It can still name the writer.
+        // The small build cannot read blocks, so it leaves the answer to the page. It can still name the writer, if the
+        // sums of the hashes of their letters show that the texts differ.
         if cfg!(crdt_small) && kind == Kind::RichText {
             let number = if let Snapshot::Foreign(number, _) = base { Some(*number) } else { None };
             self.rich_texts.push((self.path.clone(), number));
@@ -212,15 +216,23 @@ fn sole_typist(leaf: View<'_>, base: &str, text: &str) -> Option<Dot> {
     let Stored::Leaf(Node::Text(stored)) = leaf.stored else { return None };
     let splices = splices_between(base, text);
 
-    // The runs of dots and the splices both ascend, so one pass finds the runs that overlap an insertion.
+    // `origins` yields the dots under which the letters were typed, as runs in the order of the text. The splices
+    // ascend too, so one pass finds the runs that overlap an insertion. All positions count letters of `text`: `at` is
+    // the text before a splice, so its insertion covers `at.len..at.len + inserted.len`.
     let mut next_splice = 0;
-    let mut offset = 0;
+    let mut letters_passed = 0;
     let inserted_runs = stored.origins().filter(|run| {
-        while splices.get(next_splice).is_some_and(|it| it.inserted.len == 0 || it.at.len + it.inserted.len <= offset) {
+        // Skip the splices that insert nothing, or whose insertion ends before this run begins.
+        while splices
+            .get(next_splice)
+            .is_some_and(|it| it.inserted.len == 0 || it.at.len + it.inserted.len <= letters_passed)
+        {
             next_splice += 1;
         }
-        offset += run.len() as usize;
-        splices.get(next_splice).is_some_and(|splice| splice.at.len < offset)
+
+        // The next insertion overlaps this run if it begins before the run ends.
+        letters_passed += run.len() as usize;
+        splices.get(next_splice).is_some_and(|splice| splice.at.len < letters_passed)
     });
     last_if_of_one_replica(&inserted_runs.map(|run| run.last()).collect::<Vec<_>>())
 }

@@ -101,6 +101,8 @@ impl Body<'_> {
         let start = self.to.len();
         self.to.value(key);
 
+        // A value of a whole map is stored as an item. One of an `LwwMap` has no place of its own, so the limits and
+        // the value type of the map apply to it.
         let place = map.inside(map.shape.item(), if let Value::Text(key) = key { key.len() } else { 0 });
         match map.shape.of {
             Type::WholeMap => self.item(place, data),
@@ -135,6 +137,7 @@ impl Body<'_> {
             Kind::OrMap | Kind::GMap | Kind::LwwMap => self.entries(place, data),
             Kind::List => self.items(place, items_of(data).ok()?),
             Kind::Tree => self.nodes(place, data),
+            // If the values have a Rust type, the data is first converted to its form, such as `12.0` for `12`.
             _ if place.shape.values.is_any() => self.leaf(kind, place, data),
             _ => self.leaf(kind, place, &place.shape.values.spelled_in(kind, data)),
         }
