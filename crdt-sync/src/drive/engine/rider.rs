@@ -45,8 +45,8 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Charges the pieces of incomplete notes to the memory account. A refusal has the account make room, so it retries
-    /// after a few pauses before it returns the reason.
+    /// Charges the pieces of incomplete notes to the memory account. If the account refuses, it also asks others to
+    /// free memory. So this retries after a few pauses before it returns the reason.
     async fn charge_pieces(&mut self) -> Result<(), &'static str> {
         let mut pauses = ROOM_PAUSES.into_iter();
         while let Err(reason) = self.memory.resize(self.ledger.pieces.bytes()) {
@@ -165,6 +165,9 @@ impl Rider {
             let wake = if is_at_end { repair_at.min(heard + ANSWER_WITHIN) } else { heard + ANSWER_WITHIN };
             if let Ok(page) = tokio::time::timeout_at(wake.into(), pages.next()).await {
                 let page = page.ok_or_else(|| EngineError::new("the engine has stopped sending the log"))??;
+
+                // Until the log is known to be the same, the first message must have the cursor's number and hash. That
+                // message was applied before, so skip it. An empty page before the end of the log proves nothing.
                 let messages = match page.messages.split_first() {
                     _ if is_same_log => &page.messages,
                     Some(((at, first), rest)) if (*at, xxh3_64(first)) == (number, hash) => rest,
@@ -217,6 +220,8 @@ impl Rider {
     fn save(&self, Progress { ledger, saved, saved_at, .. }: &mut Progress) {
         let place = (ledger.cursor.number, ledger.cursor.hash);
         let is_due = *saved != place && saved_at.elapsed() >= self.ride.cursor_every;
+
+        // The ledger is settled if the node has applied all that the log has brought or named so far.
         if is_due && ledger.is_settled() && self.config.durability != Durability::Memory {
             ledger.cursor.save(&self.hint.core.driver());
             *saved = place;

@@ -51,6 +51,8 @@ impl Backoff {
     /// The wait has jitter, so that peers that lost one server at once do not come back at once.
     pub(crate) fn ended(&mut self, ended: &io::Result<()>) -> Duration {
         let refusal = ended.as_ref().err().and_then(io::Error::get_ref).and_then(|error| error.downcast_ref());
+
+        // The jitter is between 0 and 0.5.
         let jitter = f64::from(u16::from_le_bytes(random())) / f64::from(u16::MAX) / 2.0;
         let longest = match refusal {
             Some(Refusal::NotLetIn) if self.is_renewing => {
@@ -60,6 +62,7 @@ impl Backoff {
             Some(Refusal::Incompatible | Refusal::NotLetIn | Refusal::Deleted) => {
                 return INCOMPATIBLE.mul_f64(1.0 + jitter);
             }
+            // One end has sent too many bad frames.
             Some(Refusal::Struck) => {
                 self.next = self.next.max(STRUCK);
                 STRUCK_LONGEST
@@ -74,9 +77,9 @@ impl Backoff {
             }
         };
 
-        let whole = self.next.min(longest);
-        self.next = (whole * 2).min(longest);
-        whole.mul_f64(0.5 + jitter)
+        let wait = self.next.min(longest);
+        self.next = (wait * 2).min(longest);
+        wait.mul_f64(0.5 + jitter)
     }
 }
 

@@ -107,8 +107,8 @@ fn run(core: &Driver, stream: &TcpStream, stopped: &AtomicBool) -> io::Result<()
     stream.set_nodelay(true)?;
     stream.set_write_timeout(Some(WRITE_WITHIN))?;
     let Some((peer, link)) = core.link_up(|_, _, _| ()) else { return Ok(()) };
-    // Nothing is sent on this channel. Dropping `reading` tells the writer that the reader has ended.
-    let (reading, read) = mpsc::channel::<()>();
+    // Nothing is sent on this channel. Dropping `reader_alive` tells the writer that the reader has ended.
+    let (reader_alive, reader_ended) = mpsc::channel::<()>();
     thread::scope(|scope| {
         let link = &link;
         scope.spawn(move || {
@@ -116,12 +116,14 @@ fn run(core: &Driver, stream: &TcpStream, stopped: &AtomicBool) -> io::Result<()
                 if write_frame(stream, &frame).is_err() {
                     break;
                 }
+
+                // This reports to the replica that fewer bytes wait on the link.
                 core.sent(peer);
             }
             if link.refusal().is_some_and(Refusal::is_told) && stream.shutdown(Shutdown::Write).is_ok() {
-                // After a refusal, keep reading for a moment. A peer whose writes fail may never read why it was
-                // refused.
-                let _ = read.recv_timeout(FAREWELL_WITHIN);
+                // The peer was sent a refusal. Keep the socket open for a moment, as a peer whose writes fail may never
+                // read why it was refused.
+                let _ = reader_ended.recv_timeout(FAREWELL_WITHIN);
             }
             // The reader below is woken by this.
             let _ = stream.shutdown(Shutdown::Both);
@@ -131,7 +133,7 @@ fn run(core: &Driver, stream: &TcpStream, stopped: &AtomicBool) -> io::Result<()
             // The replica counts the frames that it refuses, and closes the link when there are too many.
             let _ = core.receive(peer, frame);
         });
-        drop(reading);
+        drop(reader_alive);
         core.link_down(peer);
         Refusal::ended(link.refusal(), ended)
     })
@@ -144,17 +146,18 @@ fn write_frame(mut stream: &TcpStream, frame: &[u8]) -> io::Result<()> {
 /// Reads frames, each behind a head with its length, and passes them to `take`, until the stream fails or `stopped` is
 /// set. The first frame must come within `GREETING_WITHIN`. It pauses while the node's disk is far behind.
 fn read_frames(stream: &TcpStream, core: &Driver, stopped: &AtomicBool, mut take: impl FnMut(&[u8])) -> io::Result<()> {
-    let mut greeting = Some(std::time::Instant::now() + GREETING_WITHIN);
+    let mut first_frame_by = Some(std::time::Instant::now() + GREETING_WITHIN);
     // A short wait at a time, so that the service can be stopped.
     stream.set_read_timeout(Some(LOOK_EVERY.max(Duration::from_millis(50))))?;
     let mut frame = Vec::new();
     loop {
         core.disk.wait_room(core.limits.held_bytes_max);
         let mut head = [0; HEAD_BYTES];
-        fill(stream, &mut head, stopped, greeting)?;
+        fill(stream, &mut head, stopped, first_frame_by)?;
 
-        // Validate the length before a byte of the frame is buffered. For a bad one, pass on an empty frame, which the
-        // replica refuses as damaged.
+        // `place` is the range of the frame, counted from the start of its head. It is `None` for a bad length, which
+        // is thus found before the frame is buffered. Then pass on an empty frame, which the replica refuses as
+        // damaged.
         let Some(place) = place(head, core.limits.frame_bytes_max) else {
             take(&[]);
             return Err(io::ErrorKind::InvalidData.into());
@@ -163,8 +166,8 @@ fn read_frames(stream: &TcpStream, core: &Driver, stopped: &AtomicBool, mut take
         frame.clear();
         frame.extend(head);
         frame.resize(place.end, 0);
-        fill(stream, &mut frame[HEAD_BYTES..], stopped, greeting)?;
-        greeting = None;
+        fill(stream, &mut frame[HEAD_BYTES..], stopped, first_frame_by)?;
+        first_frame_by = None;
         take(&frame[place]);
     }
 }

@@ -86,8 +86,8 @@ impl AnyHint {
         Self::open_by(core, frame_bytes_max, |replica, link, now| replica.peer_up(link, LinkKind::Hint, now))
     }
 
-    /// Opens a link with frames of at most `frame_bytes_max`, which `up` reports to the replica. Fails if the node has
-    /// ended or has too many links.
+    /// Opens a link with frames of at most `frame_bytes_max`. The callback `up` tells the replica of the new link.
+    /// Fails if the node has ended or has too many links.
     pub(crate) fn open_by(
         core: &Arc<Shared>,
         frame_bytes_max: usize,

@@ -134,7 +134,8 @@ impl Swim {
             params.iter_mut().for_each(|params| params.frequency = paced(params.frequency));
         }
 
-        // Former members have no links. The table of members dials them.
+        // foca would announce this node to members that are down, but those have no link to send on. The table of
+        // members dials them instead.
         config.periodic_announce_to_down_members = None;
         config.max_packet_size = NonZeroUsize::new(BYTES_MAX).unwrap_or(NonZeroUsize::MIN);
         Self {
@@ -240,9 +241,11 @@ impl Swim {
     pub(super) fn timeout(&mut self, now: Steady) {
         while let Some(first) = self.timers.first_entry().filter(|first| first.key().0 <= now) {
             let ((due, _), timer) = first.remove_entry();
-            let late = now - due > self.config.probe_rtt;
-            let alone = self.foca.num_members() > 1 && now - self.heard > 2 * self.config.probe_period;
-            self.adjust_strain(late || alone);
+            let is_late = now - due > self.config.probe_rtt;
+
+            // `num_members` counts only the others. The silence of a single one does not show which of the two is slow.
+            let are_all_silent = self.foca.num_members() > 1 && now - self.heard > 2 * self.config.probe_period;
+            self.adjust_strain(is_late || are_all_silent);
             // foca returns an error if a late clock has cut a probe short. That needs no handling.
             let _ = self.foca.handle_timer(timer, &mut self.outcome);
             self.drain(now);

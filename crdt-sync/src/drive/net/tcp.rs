@@ -332,9 +332,12 @@ pub(crate) async fn run<T: Throttle>(
             // tokio would otherwise make this task yield after a fixed number of operations.
             next = unconstrained(incoming.next()).await;
 
-            // By now the worker is mostly done, and need not wake this task.
+            // Wait until the node has handled the frame. By now the worker is mostly done, and need not wake this task.
+            // The result counts all new records of this link so far, and the next frame pays for the increase.
             (records_charged, records_received) =
                 (records_received, unconstrained(taken).await.unwrap_or(records_received));
+
+            // Pause while too many bytes wait for the disk.
             core.disk.room(core.limits.held_bytes_max).await;
         }
         Ok(())
@@ -343,6 +346,8 @@ pub(crate) async fn run<T: Throttle>(
     // Flush only when the queue is empty, so that frames share a write.
     let write = async {
         while let Some(frame) = link.next().await {
+            // The replica tracks how many bytes wait on each link, and `sent` updates that. A few bytes may count as no
+            // backlog, and their write then needs no report.
             let was_backlog = core.backlog(frame.len() + link.bytes()) > 0;
             timeout(WRITE_WITHIN, outgoing.feed(frame)).await??;
             if was_backlog {
@@ -364,8 +369,9 @@ pub(crate) async fn run<T: Throttle>(
 
     let refusal = link.refusal();
     if refusal.is_some_and(Refusal::is_told) {
-        // A peer that finds the socket closed under what it writes may not have read why, or may never: some systems
-        // drop what a reset connection had still to be read. Not knowing, it would come again at once.
+        // The peer was sent a refusal. Keep reading for a moment: closing the socket while the peer writes resets the
+        // connection, and some systems then drop what the peer has not read yet. A peer that misses the refusal would
+        // reconnect at once.
         let _ = timeout(FAREWELL_WITHIN, async { while let Some(Ok(_)) = incoming.next().await {} }).await;
     }
     Refusal::ended(refusal, ended)

@@ -90,7 +90,8 @@ fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> Service {
 
 /// Accepts a handshake, or refuses it with an HTTP error. The library for WebSockets would only close the socket.
 ///
-/// The library refuses bytes behind the request, so none are lost with the socket that it returns.
+/// The WebSocket that the library returns is dropped, and the caller makes a new one on the stream. That loses no
+/// buffered bytes, as the library refuses a request that is followed by any.
 async fn answer_handshake(stream: &mut TcpStream) -> io::Result<()> {
     let Some(error) = accept_hdr_async(&mut *stream, echo_protocol).await.err() else { return Ok(()) };
 
@@ -103,6 +104,7 @@ async fn answer_handshake(stream: &mut TcpStream) -> io::Result<()> {
 
 /// Returns the HTTP status that RFC 6455 asks for when a handshake is refused with this error.
 pub(crate) fn status_of_invalid_handshake(error: &Error) -> StatusCode {
+    // The library also gives this error if the header names another version than 13.
     let has_other_version = matches!(error, Error::Protocol(ProtocolError::MissingSecWebSocketVersionHeader));
     if has_other_version { StatusCode::UPGRADE_REQUIRED } else { StatusCode::BAD_REQUEST }
 }
@@ -208,6 +210,8 @@ impl Greeting for Client {
 /// show in the node's health.
 pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>) -> Service {
     let address = route.address().unwrap_or_default();
+
+    // While this guard lives, the node expects a link to a home.
     let home = greeting.is_to_home().then(|| core.expect_home());
     let link = async move {
         let _home = home;
@@ -247,8 +251,9 @@ pub(crate) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>)
 
 /// Runs a link that this node has opened, with the settings of its greeting, until it ends.
 async fn run_dialled(core: &Arc<Driver>, link: Link, greeting: &dyn Greeting) -> io::Result<()> {
-    // Periodic repairs may pause on a channel to a home server. Between relays, a link says nothing of who else can be
-    // reached there.
+    // Periodic repairs may pause only on a channel to a home. The link is then silent, and the pings of the shared
+    // socket notice if it dies. Between relays they go on: there, a link says nothing of who else can be reached
+    // through it.
     let may_rest = greeting.is_to_home() && greeting.channel().is_some();
     let options = LinkOptions { is_to_home: greeting.is_to_home(), may_rest, on_link: greeting.link_callback() };
     run_link(core, link, options).await

@@ -57,7 +57,8 @@ impl Address {
         }
 
         let mut hosts = each_host(&lists, &shared)?;
-        // libpq, too, ignores it for TCP.
+        // `requirepeer` checks which user runs the server behind a Unix socket, and this client can't do that. For TCP
+        // the option is ignored, as in libpq.
         if checks_peer && hosts.iter().any(|host| !matches!(host.get_hosts(), [Host::Tcp(_)])) {
             return Err(unsupported("requirepeer", "protect the socket by the rights of its folder"));
         }
@@ -81,38 +82,38 @@ impl Address {
     }
 }
 
-/// Makes one configuration for each host of the lists in `whole`, with the `shared` settings. Fails if the lists differ
-/// in length.
-fn each_host(whole: &Config, shared: &Config) -> Result<Vec<Config>, String> {
-    let hosts = whole.get_hosts();
-    let addresses = whole.get_hostaddrs();
-    let ports = whole.get_ports();
+/// Makes one configuration for each host in `host_lists`, with the `shared` settings. Fails if the lists `host`,
+/// `hostaddr` and `port` differ in length. A list may be left out, and a single port holds for all hosts.
+fn each_host(host_lists: &Config, shared: &Config) -> Result<Vec<Config>, String> {
+    let hosts = host_lists.get_hosts();
+    let addresses = host_lists.get_hostaddrs();
+    let ports = host_lists.get_ports();
     let count = hosts.len().max(addresses.len());
     let fits = |length: usize| length == 0 || length == count;
     if count == 0 || !fits(hosts.len()) || !fits(addresses.len()) || !(fits(ports.len()) || ports.len() == 1) {
         return Err("the address needs a host, and its lists `host`, `hostaddr` and `port` must be equally long".into());
     }
 
-    let one = |at: usize| {
+    let config_of_host = |index: usize| {
         let mut config = shared.clone();
-        match hosts.get(at) {
+        match hosts.get(index) {
             Some(Host::Tcp(name)) => config.host(name),
             #[cfg(unix)]
             Some(Host::Unix(path)) if !addresses.is_empty() => config.host_path(path),
             // As in libpq, a Unix socket needs no TLS.
             #[cfg(unix)]
             Some(Host::Unix(path)) => config.host_path(path).ssl_mode(SslMode::Disable),
-            None => config.host(addresses[at].to_string()),
+            None => config.host(addresses[index].to_string()),
         };
 
-        if let Some(address) = addresses.get(at) {
+        if let Some(address) = addresses.get(index) {
             config.hostaddr(*address);
         }
 
-        config.port(*ports.get(at).or(ports.first()).unwrap_or(&5432));
+        config.port(*ports.get(index).or(ports.first()).unwrap_or(&5432));
         config
     };
-    Ok((0..count).map(one).collect())
+    Ok((0..count).map(config_of_host).collect())
 }
 
 /// Rewrites an option of libpq as `key='value'` for `tokio-postgres`. One that changes nothing here gives no text. One

@@ -29,7 +29,9 @@ pub(super) async fn connect<T: MakeTlsConnect<Socket> + Clone>(
         Err(error) => error,
     };
 
-    // A wrong password, or a connection that ends after the handshake, is no reason to give up encryption.
+    // TLS may be the cause if the error is not the server's and so has no code, as when the handshake fails, or if the
+    // server's rules reject this kind of connection. A wrong password, or a connection that ends after the handshake,
+    // is no reason to give up encryption.
     let may_be_tls =
         error.code().map_or(!error.is_closed(), |code| *code == SqlState::INVALID_AUTHORIZATION_SPECIFICATION);
     let why = explain(&error);

@@ -47,8 +47,8 @@ impl Hosts {
     /// Tries `open` on each host in turn, and returns the first session, or else the errors of all. It begins with the
     /// host that worked last.
     ///
-    /// A frozen host accepts the socket, and the library's timeout ends there. So with several hosts, this limits the
-    /// time of the whole handshake.
+    /// The library's timeout covers only the opening of the socket, and a frozen host still accepts that. So with
+    /// several hosts, this limits the time of the whole handshake.
     pub(crate) async fn connect<F>(&mut self, open: impl Fn(Config) -> F) -> Result<Session, String>
     where
         F: Future<Output = Result<Session, String>>,
@@ -111,7 +111,8 @@ impl Session {
     ) -> Result<Vec<Row>, Error> {
         let client = &self.client;
         let begin = format!("{BEGIN}; {settings}");
-        // Each is sent when it is first polled. After an error, the `commit` rolls back.
+        // `join!` polls the three in order, and each is sent when it is first polled, without waiting for an answer.
+        // After an error, the `commit` rolls back.
         let (begun, rows, committed) =
             tokio::join!(client.batch_execute(&begin), client.query_typed(sql, values), client.batch_execute("commit"));
         begun.and(rows).and_then(|rows| committed.map(|()| rows))

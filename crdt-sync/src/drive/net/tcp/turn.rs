@@ -26,8 +26,8 @@ pub(super) struct Turn {
 }
 
 impl Turn {
-    /// Starts the first turn of a link. `shares_workers` says that its node runs on threads that it shares with other
-    /// nodes. Those queue the frames themselves, so such a link takes short turns of a fixed length.
+    /// Starts the first turn of a link. `shares_workers` says that its node runs on worker threads that it shares with
+    /// other nodes. The frames then queue at those workers, so the link takes short turns of a fixed length.
     pub(super) fn new(shares_workers: bool) -> Self {
         let (length_min, length_max) =
             if shares_workers { (SHARED_LENGTH, SHARED_LENGTH) } else { (Duration::ZERO, LENGTH_MAX) };
@@ -37,6 +37,9 @@ impl Turn {
     /// Counts the time of a frame, and lets other tasks run if the turn is over.
     pub(super) async fn end_frame(&mut self, began: Instant) {
         let took = began.elapsed();
+
+        // `before` is the busy time of all links up to here, this frame included. What is added during the yield is
+        // that of other links.
         let before = LINKS_BUSY_MICROS.fetch_add(took.as_micros() as u64, Relaxed) + took.as_micros() as u64;
         self.left = self.left.saturating_sub(took);
         if self.left.is_zero() {

@@ -30,17 +30,17 @@ impl Lengths {
             }
 
             // A header may arrive in parts, so collect its bytes until it parses.
-            let known = self.header_len;
-            let more = bytes.len().min(HEADER_BYTES_MAX - self.header_len);
-            self.header[known..known + more].copy_from_slice(&bytes[..more]);
-            let mut cursor = Cursor::new(&self.header[..known + more]);
+            let collected = self.header_len;
+            let added = bytes.len().min(HEADER_BYTES_MAX - self.header_len);
+            self.header[collected..collected + added].copy_from_slice(&bytes[..added]);
+            let mut cursor = Cursor::new(&self.header[..collected + added]);
             match FrameHeader::parse(&mut cursor) {
                 Ok(Some((header, length))) => {
-                    bytes = &bytes[cursor.position() as usize - known..];
+                    bytes = &bytes[cursor.position() as usize - collected..];
                     self.announce(&header, length);
                 }
-                Ok(None) => (self.header_len, bytes) = (known + more, &bytes[more..]),
-                // The socket's own parser ends it.
+                Ok(None) => (self.header_len, bytes) = (collected + added, &bytes[added..]),
+                // The header is invalid, so the socket's own parser will end the connection. Skip all further bytes.
                 Err(_) => self.payload_left = u64::MAX,
             }
         }

@@ -107,11 +107,14 @@ impl Mux {
                 read = mux.read(&mut incoming) => read,
                 end = write => Ok(end),
             };
-            let why = ended.as_ref().err().map(|rule| CloseFrame { code: CloseCode::Protocol, reason: (*rule).into() });
+
+            // An `Err` is a rule of the protocol that the other end has broken. The close frame names it.
+            let close_frame =
+                ended.as_ref().err().map(|rule| CloseFrame { code: CloseCode::Protocol, reason: (*rule).into() });
             mux.lock().finish(&ended.unwrap_or_else(failed));
 
             let close = async {
-                let _ = outgoing.send(Message::Close(why)).await;
+                let _ = outgoing.send(Message::Close(close_frame)).await;
                 while let Some(Ok(_)) = incoming.next().await {}
             };
             let _ = timeout(FAREWELL_WITHIN, close).await;
@@ -128,7 +131,8 @@ impl Mux {
         let mut watchdog = Watchdog::default();
         loop {
             self.until(&self.reader, Switch::may_read).await;
-            // A server pings underneath, which browsers answer even for pages that do not run.
+            // Only a client needs a timeout here. A server's socket sends WebSocket pings by itself, which browsers
+            // answer even for pages that do not run.
             let next =
                 if is_server { Ok(incoming.next().await) } else { timeout(watchdog.patience(), incoming.next()).await };
             if next.is_ok() {
@@ -142,6 +146,8 @@ impl Mux {
                 Ok(Some(Ok(Message::Close(None))) | None) => return Ok(failed("the shared socket was closed")),
                 Ok(Some(Ok(_))) => {}
                 Ok(Some(Err(error))) => return Ok(failed(error)),
+                // The client's timeout has passed. The watchdog pings sooner if a channel has sent something since the
+                // last packet came.
                 Err(_) => match watchdog.timed_out(self.update(|switch| switch.has_sent)) {
                     Step::Wait => {}
                     Step::Ping => self.update(|switch| switch.ping(0)),

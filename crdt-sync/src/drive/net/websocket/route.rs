@@ -62,6 +62,8 @@ impl Route {
             _ => return Err(form()),
         };
 
+        // Refuse a login (`user@`). The parser gives no port both if there is none and if it is invalid, so the second
+        // arm checks that nothing follows the host.
         match url.authority().filter(|it| !it.host().is_empty() && !it.as_str().contains('@')) {
             Some(authority) if authority.port().is_some() => Ok(authority.to_string()),
             Some(authority) if authority.as_str() == authority.host() => Ok(format!("{authority}:{usual_port}")),

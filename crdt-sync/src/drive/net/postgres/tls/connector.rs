@@ -24,7 +24,8 @@ impl Tls {
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider));
         let builder = builder.with_protocol_versions(&versions).map_err(invalid)?;
         let builder = match (self.authority.as_deref(), self.mode) {
-            // Anybody can get some certificate from a public authority, so the name always counts, by the rules of the web.
+            // The system's authorities are trusted. Anybody can get some certificate from those, so the host's name is
+            // checked even with `verify-ca`, by the rules of the web.
             (Some("system"), _) | (None, Mode::VerifyCa | Mode::VerifyFull) => {
                 builder.with_root_certificates(trust::system_roots()?)
             }
@@ -55,14 +56,14 @@ fn read(file: &str) -> io::Result<Vec<u8>> {
     std::fs::read(file).map_err(|error| invalid(format!("{file}: {error}")))
 }
 
-/// Loads the client's certificate chain and private key from the files `chain` and `key`. It compares the key with the
-/// certificate itself, as rustls would refuse one of version 1 for that.
+/// Loads the client's certificate chain and private key from the files `chain` and `key`. It checks here that the key
+/// belongs to the certificate, because rustls's own check refuses certificates of version 1.
 fn identity(chain: &str, key: &str, provider: &CryptoProvider) -> io::Result<SingleCertAndKey> {
     let chain = trust::certificates(&read(chain)?)?;
     let key = provider.key_provider.load_private_key(trust::private_key(&read(key)?)?).map_err(invalid)?;
-    let certified =
+    let certified_key =
         Certificate::parse(&chain[0]).map_err(|_| invalid("`sslcert` is no X.509 certificate"))?.key_element;
-    if key.public_key().is_some_and(|public| *public != *certified) {
+    if key.public_key().is_some_and(|public| *public != *certified_key) {
         return Err(invalid("`sslkey` is not the key of `sslcert`"));
     }
     Ok(CertifiedKey::new(chain, key).into())

@@ -41,13 +41,13 @@ impl Verifier {
         now: UnixTime,
     ) -> Result<(), CertificateError> {
         let mut current = server;
-        let known = self.algorithms.all;
-        for below in 0..=INTERMEDIATES_MAX {
+        let algorithms = self.algorithms.all;
+        for intermediates_below in 0..=INTERMEDIATES_MAX {
             check_usable(current, now)?;
             // This code can't enforce name constraints, so a root that has some does not count.
             let is_root = |root: &TrustAnchor<'_>| {
                 root.name_constraints.is_none()
-                    && current.is_signed_by(&root.subject, &root.subject_public_key_info, known)
+                    && current.is_signed_by(&root.subject, &root.subject_public_key_info, algorithms)
             };
             if roots.roots.iter().any(is_root) {
                 return Ok(());
@@ -56,8 +56,8 @@ impl Verifier {
             let is_issuer = |issuer: &&Certificate<'_>| {
                 issuer.is_authority
                     && !issuer.is_not_for_signing
-                    && issuer.path_length_max.is_none_or(|max| below <= max)
-                    && current.is_signed_by(&issuer.subject, &issuer.key, known)
+                    && issuer.path_length_max.is_none_or(|max| intermediates_below <= max)
+                    && current.is_signed_by(&issuer.subject, &issuer.key, algorithms)
             };
             current = chain.iter().find(is_issuer).ok_or(CertificateError::UnknownIssuer)?;
         }
@@ -85,8 +85,8 @@ fn check_usable(certificate: &Certificate<'_>, now: UnixTime) -> Result<(), Cert
 /// `is_constrained` says that an authority may have name constraints. webpki applies those neither to the common name,
 /// nor to an IP address that is listed as a DNS name. So neither counts then.
 fn check_name(server: &Certificate<'_>, host: &ServerName<'_>, is_constrained: bool) -> Result<(), CertificateError> {
-    let text = host.to_str();
-    let address = text.parse().ok().map(|address: IpAddr| match address {
+    let host_text = host.to_str();
+    let address = host_text.parse().ok().map(|address: IpAddr| match address {
         IpAddr::V4(address) => address.octets().to_vec(),
         IpAddr::V6(address) => address.octets().to_vec(),
     });
@@ -97,9 +97,11 @@ fn check_name(server: &Certificate<'_>, host: &ServerName<'_>, is_constrained: b
     let matches = |name: &String| match name.strip_prefix("*.") {
         Some(domain) => {
             address.is_none()
-                && text.split_once('.').is_some_and(|(_, of)| of.trim_end_matches('.').eq_ignore_ascii_case(domain))
+                && host_text
+                    .split_once('.')
+                    .is_some_and(|(_, host_domain)| host_domain.trim_end_matches('.').eq_ignore_ascii_case(domain))
         }
-        None => name.eq_ignore_ascii_case(text.trim_end_matches('.')),
+        None => name.eq_ignore_ascii_case(host_text.trim_end_matches('.')),
     };
 
     if names.iter().any(matches) || address.as_ref().is_some_and(|address| server.ip_addresses.contains(address)) {

@@ -127,6 +127,8 @@ impl Group {
         let since = u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(u64::MAX / 2);
         let now = core.now().steady;
         let mut table = Table::new(&membership, since, random(), now);
+
+        // Tell the table of the links that are open already, and whether the store had edits when it was opened.
         core.ends().into_iter().for_each(|(link, replica)| table.handle(Input::Opened(link, replica), now));
         if core.read(|replica| replica.had_data()) {
             table.handle(Input::HasData, now);
@@ -214,6 +216,8 @@ impl Group {
     fn notify_replica(&self, event: MemberEvent) {
         let has_members = self.published.read(|published| !published.members.is_empty());
         self.core.with_replica(|replica, _| {
+            // The replica counts the lost members, which have stopped answering without a farewell. If those are the
+            // majority, it reports that it is behind. A member that has left does not count.
             match event {
                 MemberEvent::Joined(member) => replica.note_joined(member.replica),
                 MemberEvent::Left(member) => replica.set_lost(member.replica, false),
@@ -232,7 +236,8 @@ impl Group {
         for other in self.core.read(|replica| replica.replicas(now)) {
             let is_member = members.iter().any(|member| member.replica == other.id);
             if !is_member && !other.is_linked && other.silent_for > after {
-                // It is refused for a voter. After any other refusal, the next round tries again.
+                // A voter can't be retired. After any other refusal, the next round tries again. The flag matters only
+                // for edits that run a closure of the application.
                 let _ = self.core.edit(&Cell::new(false), |replica, now| replica.retire(other.id, now));
             }
         }

@@ -184,6 +184,7 @@ impl Table {
             Input::Closed(link) => self.links.remove(link),
             _ if self.leaves_at.is_some() => {}
             Input::Resolved(index, mut addresses) => {
+                // Keep one more than the limit, as this node's own address may be among them.
                 addresses.truncate(self.members_max.saturating_add(1));
                 self.seeds[index] = Some(addresses);
             }
@@ -216,12 +217,13 @@ impl Table {
 
         let is_routed = link.addr == Some(addr) && self.routes.get(&addr).is_some_and(|(route, _)| *route == from);
 
-        // A link that is the route to its sender already needs this only when a pass over all members is due anyway.
+        // Take the address from the gossip, and bring the pass over all members forward. Skip that if this link is the
+        // route to that address already and no pass is due, so that ordinary gossip causes no pass.
         if !link.was_dialled && (!is_routed || self.next_look <= now) {
             self.next_look = now;
             link.addr = Some(addr);
             let replica = link.replica;
-            // Both ends have dialled. The link of the lower address stays.
+            // If both ends have dialled, the link that the lower address has dialled stays. Here that is the peer's.
             if addr < self.me {
                 self.close(|other| other.was_dialled && other.addr == Some(addr) && other.replica == replica);
             }
@@ -230,6 +232,8 @@ impl Table {
 
     /// Does all that follows from the inputs and the time. Returns when to call it again, or `None` once the node has left.
     pub(super) fn review(&mut self, now: Steady) -> Option<Steady> {
+        // A node that leaves only sends its farewell, and waits until the others have closed their links or the time is
+        // over.
         if let Some(at) = self.leaves_at {
             self.routes = self.links.routes();
             self.send_gossip();
@@ -331,13 +335,16 @@ impl Table {
         entry.status = status;
         let replica = entry.replica.take();
         self.actions.extend(replica.map(|replica| Action::Report(event(Member { address, replica }))));
-        // The replica may have come back at another address.
+        // Close the links to this address, and those of this replica that have no address yet. A link to another
+        // address stays, as the replica may have come back there.
         self.close(|link| link.addr.map_or(replica.is_some() && link.replica == replica, |addr| addr == address));
     }
 
-    /// Closes the links on which no gossip has come for long. The link of a seed that only listens is checked by the
-    /// replica instead. A member with a dead link stays up, as others answer for it. But each member is probed directly
-    /// in its turn, so a working link is never silent for long.
+    /// Closes the links on which no gossip has come for long. A seed that only listens never gossips, so the replica is
+    /// asked to check that link instead.
+    ///
+    /// SWIM does not notice a dead link, as other members answer for its peer. But it probes each member directly in
+    /// its turn, so a working link is never silent for long.
     fn close_silent(&mut self, now: Steady) {
         // In a large group, a member's turn comes rarely. So wait for at least four rounds over all members.
         let turns = u32::try_from(4 * self.up().len()).unwrap_or(u32::MAX);
@@ -372,6 +379,8 @@ impl Table {
         let seeds = BTreeSet::from_iter(self.seeds.iter().flatten().flatten().copied().filter(|addr| *addr != self.me));
         let is_lost = |entry: &&mut Entry| matches!(entry.status, Status::Lost(_));
         let mut lost = Vec::from_iter(self.entries.values_mut().filter(is_lost));
+
+        // This sorts by the time of the loss, so the most recently lost members are kept.
         lost.sort_unstable_by_key(|entry| entry.status);
         lost.into_iter().rev().skip(self.members_max).for_each(|entry| entry.status = Status::Unknown);
         self.entries.retain(|addr, entry| entry.status != Status::Unknown || entry.is_dialling || seeds.contains(addr));

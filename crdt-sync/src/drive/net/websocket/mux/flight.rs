@@ -78,7 +78,8 @@ impl Flight {
         if took > self.round_trip + DELAY_MAX {
             self.limit = self.limit.saturating_sub(ping.bytes / 2);
         } else if 2 * self.bytes >= self.limit {
-            // Far from the bound, it grows fourfold in a round trip.
+            // While the added delay is far below `DELAY_MAX`, the limit grows fourfold in a round trip. Nearer to it,
+            // the limit doubles.
             self.limit += ping.bytes * if took <= self.round_trip + DELAY_MAX / 4 { 3 } else { 1 };
         }
 
@@ -95,9 +96,14 @@ impl Flight {
     /// the bytes that the line carries in a round trip and [`MEASURED_DELAY`], capped in case the line only looked
     /// fast.
     fn measured_limit(&self, bytes: usize, took: Duration) -> usize {
-        let bytes_within = |time: Duration, bytes_took: Duration| {
-            (bytes as u128 * time.as_micros() / bytes_took.as_micros().max(1)).min(MEASURED_LIMIT_MAX as u128) as usize
+        // This gives the bytes that the line carries in `time`, if `bytes` take `transfer_time`.
+        let bytes_within = |time: Duration, transfer_time: Duration| {
+            (bytes as u128 * time.as_micros() / transfer_time.as_micros().max(1)).min(MEASURED_LIMIT_MAX as u128)
+                as usize
         };
+
+        // The transfer took what the answer needed beyond a plain round trip. The cap assumes the slowest line that is
+        // possible, on which the transfer took all of `took`.
         bytes_within(self.round_trip + MEASURED_DELAY, took - self.round_trip)
             .min(bytes_within(MISTAKEN_DELAY_MAX, took))
     }

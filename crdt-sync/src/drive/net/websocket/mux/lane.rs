@@ -89,6 +89,8 @@ impl Lane {
 
         if let Err(reason) = self.memory.resize(self.memory.bytes() + bytes.len() + PIECE_COST) {
             let why = CloseFrame { code: CloseCode::Again, reason: reason.into() };
+
+            // Drop the unread pieces. Only what the reader has taken out still counts.
             self.inbox = VecDeque::new();
             self.memory.shrink_to(self.taken);
             self.finish(End::Closed(why.clone()));

@@ -78,7 +78,7 @@ impl Packet {
         let (&[kind, channel @ ..], body) = bytes.split_first_chunk::<5>()?;
         let channel = u32::from_le_bytes(channel);
         let text = |bytes, most| str::from_utf8(bytes).ok().filter(|text| text.len() <= most).map(str::to_owned);
-        // A copy, or a short piece that waits would keep the socket's whole buffer.
+        // Copy the body. As a slice, even a short piece would keep the socket's whole buffer alive while it waits.
         let piece = |piece| Self::Piece(piece, Bytes::copy_from_slice(body));
         let packet = match (kind, channel) {
             (OPEN, 1..) => {

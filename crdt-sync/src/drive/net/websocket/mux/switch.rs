@@ -115,6 +115,7 @@ impl Switch {
                 self.lanes.insert(channel, Lane::new(self.buffers.empty()));
                 self.unaccepted.push_back((channel, label));
             }
+            // A client never stops reading, so a server that pings without reading the pongs would fill its memory.
             Packet::Ping if self.control.len() > CLIENT_BACKLOG_MAX => return Err("pongs are not read"),
             Packet::Ping => self.control.push(Packet::Pong.encode(0)),
             Packet::Pong => self.flight.pong(Instant::now()).ok_or("a pong answers no ping")?,
