@@ -89,6 +89,7 @@ pub(crate) fn run_edit<S: DotStore, M: Holds<S>>(
 
     match edited {
         Ok(delta) => Ok(Some(M::from_delta(delta))),
+        // Either `keep` has rolled the edit back and saved its delta, or `f` has failed and there is no delta.
         Err(Abort(None)) => Ok(rolled_back.map(M::from_delta)),
         Err(Abort(Some(error))) => Err(error),
     }

@@ -134,18 +134,18 @@ impl Turn {
     async fn wait(&self, by: Steady) -> Result<bool, NodeError> {
         loop {
             let now = self.core.now().steady;
-            let Some((other, lapses)) = self.core.turns.read(|turns| turns.before(self.place, now)) else {
+            let Some((ahead, lapses)) = self.core.turns.read(|turns| turns.before(self.place, now)) else {
                 return Ok(true);
             };
             if by <= now {
                 return Ok(false);
             }
 
-            let is_gone = |turns: &mut Turns| (!turns.waiting.contains_key(&other)).then_some(());
-            let time = self.core.alarm(by.min(lapses))?;
+            let is_gone = |turns: &mut Turns| (!turns.waiting.contains_key(&ahead)).then_some(());
+            let alarm = self.core.alarm(by.min(lapses))?;
             poll_fn(|context| match self.core.turns.poll(context, is_gone) {
                 Poll::Ready(()) => Poll::Ready(Ok(())),
-                Poll::Pending => time.poll(context, Option::take).map(|outcome| match outcome {
+                Poll::Pending => alarm.poll(context, Option::take).map(|outcome| match outcome {
                     Outcome::Closed => Err(self.core.end()),
                     _ => Ok(()),
                 }),
@@ -349,11 +349,13 @@ impl Shared {
         let by = self.now().steady + within;
         Later::new(async move {
             let followed = core.ask(|replica, calls, now| {
+                // This starts a new call that waits for the decision on the earlier one.
                 let call = replica.follow(commit, by, now);
                 calls.expect(call)
             });
             match followed.map_err(CommitError::Node)?.outcome().await {
                 Outcome::Committed(_) => core.wait_commit_durable().await.map(|()| true).map_err(CommitError::Node),
+                // `Passed` means that another commit came first.
                 Outcome::Passed | Outcome::NoMajority { .. } | Outcome::OverQuota(_) => Ok(false),
                 Outcome::Closed => Err(CommitError::Node(core.end())),
                 _ => Err(CommitError::Unknown { call: commit }),
@@ -413,6 +415,8 @@ pub(super) async fn commit_seeing<S: Data, R: Send, E: Send>(
     drafted: &mut (dyn FnMut(&AnyReplica) + Send),
 ) -> Result<(R, Option<Own>), CommitError<E>> {
     let mut closure = Closure::<S, _, _> { f, answer: None, data: PhantomData };
+
+    // `decide` knows only whether the last run has succeeded. Its value or its error is in `closure.answer`.
     match (core.decide(by, rank, &mut closure, drafted).await, closure.answer) {
         (Ok(own), Some(Ok(value))) => Ok((value, own)),
         (Err(error), Some(Err(refusal))) => Err(error.with(|| refusal)),
@@ -462,6 +466,7 @@ async fn decide(
 ) -> Result<Option<Own>, CommitError<()>> {
     let turn = Turn::take(core, by, rank);
     if !turn.wait(by).await.map_err(CommitError::Node)? {
+        // The time ran out behind other commits of this node. If no majority is in reach, report that as the cause.
         return Err(if core.reaches_majority() {
             CommitError::Contended { times: 0 }
         } else {
@@ -515,7 +520,8 @@ async fn decide(
             Outcome::Passed => {
                 times += 1;
                 is_up_to_date = false;
-                // A proposal can't be sent before the disk has its causes. Until then it could only lose, without getting a turn.
+                // The next proposal depends on the present state, and can't be sent before that is on disk. If it were
+                // made earlier, it could lose again without having been sent.
                 core.wait_durable().await.map_err(CommitError::Node)?;
             }
             Outcome::NoMajority { .. } => return Err(CommitError::NoMajority),
@@ -548,6 +554,7 @@ async fn catch_up(core: &Shared, by: Steady) -> Result<(), CommitError<()>> {
         Outcome::Here(_) => Ok(()),
         Outcome::Busy => Err(CommitError::Busy),
         Outcome::Closed => Err(CommitError::Node(core.end())),
+        // The node can't serve such a read at all, as when it has turned out to have no voters.
         _ if core.read(|replica| replica.check_level(&Level::linearizable()).is_err()) => {
             Err(CommitError::Node(NodeError::Refused(EditError::NoOrder)))
         }

@@ -259,7 +259,7 @@ impl<F> Place<F> {
     }
 
     /// Reads the holder from the local state, and returns it with the time of that read. The time is taken under the
-    /// node's lock: that may take long to come, and others renew meanwhile.
+    /// node's lock: the wait for that lock may be long, and the holder may renew meanwhile.
     fn look<S: Data>(&self, core: &Shared) -> Result<(Option<Holder>, Steady), LeaseError>
     where
         F: for<'a, 'c> Fn(&'a mut S::Cursor<'c>) -> RedCursor<'a, Leases>,
@@ -291,6 +291,8 @@ where
 {
     let key = u64::from_le_bytes(random());
     loop {
+        // Read the count of changes before the look, so that the wait below misses no change. `silent` is the present
+        // holder, if there is one. The claim is reached only once that holder has been silent for long enough.
         let changes = core.changes.read(|count| *count);
         let (silent, now) = place.look::<S>(core)?;
         if let Some(holder) = &silent {
@@ -306,7 +308,8 @@ where
             }
         }
 
-        // The claim holds only if nobody has taken or renewed the lease since the look above.
+        // The claim holds only if nobody has taken or renewed the lease since the look above. `asked` is the time of
+        // its last run, from which the term counts.
         let mut asked = Moment::now();
         let replica = core.read(AnyReplica::id);
         let claim = |cursor: &mut S::Cursor<'_>| {
@@ -320,7 +323,8 @@ where
             Ok(())
         };
 
-        // The fence is the commit's last counter, on top of the commits of earlier groups of voters.
+        // The fence is the commit's position among all commits. Each group of voters has counters of its own, so the
+        // fence is the commit's last counter plus `before`, the count of all earlier groups.
         let mut before = 0;
         let mut drafted = |replica: &AnyReplica| before = replica.dots_of_earlier_groups();
         match commit_seeing::<S, _, _>(core, by, Rank::Usual, claim, &mut drafted).await {
@@ -387,6 +391,9 @@ where
     fn renew_until_over(&self) {
         let mut pause = self.third();
         let is_over = |term: &mut Term| (!term.is_on(Moment::now())).then_some(());
+
+        // The wait gives `None` if the pause has passed while the lease is still held. The renewed term counts from
+        // `asked`, the last run of the commit's closure, which is before any other node can see the renewal.
         while self.term.wait(Some(Instant::now() + pause), is_over).is_none() {
             let mut asked = Moment::now();
             let renewed = self.commit(self.third(), |holder, leases| {

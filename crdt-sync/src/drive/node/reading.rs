@@ -343,6 +343,8 @@ impl Shared {
     ) -> Option<Achieved> {
         let (achieved, is_due) = self.read(|replica| {
             let newest = replica.newest_if_durable()?;
+
+            // Leave errors to the slow path, and also a fenced voter, which may need a write to its store first.
             if self.was_closed() || replica.check_level(level).is_err() || replica.is_fenced() {
                 return None;
             }
@@ -362,7 +364,8 @@ impl Shared {
             Some((achieved, replica.is_confirmation_due(now)))
         })?;
 
-        // The read has made a question to the voters due. Only an input sets the driver's timer, so make an empty one.
+        // To keep the age of the data known, `achieved` may have scheduled a question to the voters. Only an input to
+        // the replica sets the driver's timer for that, so make an empty one.
         if is_due {
             self.with_replica(|_, _| ());
         }
@@ -421,6 +424,7 @@ impl<'s> Reader<'s> {
         if self.level.is_linearizable() && core.read(is_sequenced) {
             match core.follow_sequencer(self.by).await.map_err(ReadError::Node)? {
                 Outcome::Here(_) => {
+                    // This drops `linearizable` from the level, and without voters also its quorum.
                     self.rest = self.level.beside_order(core.read(|replica| replica.config().voters.is_some()))
                 }
                 missed => self.missed = Some(missed),
@@ -478,6 +482,9 @@ impl<'s> Reader<'s> {
     ) -> Result<Look, LevelError> {
         replica.check_level(&self.level)?;
         let token = self.session.as_ref().map(|session| session.seen());
+
+        // The read is linearizable once a majority was heard, or once the sequencer has answered and has left no quorum
+        // in `rest`.
         let linearizable = self.level.is_linearizable() && (!self.heard.is_empty() || !self.rest.asks_quorum());
         let mut achieved = Achieved { quorum: self.heard.clone(), linearizable, ..replica.achieved(token, now) };
 
@@ -489,6 +496,7 @@ impl<'s> Reader<'s> {
             achieved.age = None;
         }
 
+        // `before_reading` leaves out `committed` and `stable`, which are confirmed below.
         let is_met = achieved.meets(&self.level.before_reading());
 
         // The level may have been met after the wait gave up. Then the read succeeds after all.

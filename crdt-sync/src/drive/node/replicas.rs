@@ -93,6 +93,7 @@ impl Shared {
 
     /// Retires another replica in an edit, and returns its ticket. It refuses this node's own id.
     fn retire(&self, other: ReplicaId) -> Result<Ticket, NodeError> {
+        // The flag matters only for edits that run a closure of the application.
         self.edit(&Cell::new(false), |replica, now| {
             if other == replica.id() { Err(EditError::InUse) } else { replica.retire(other, now) }
         })

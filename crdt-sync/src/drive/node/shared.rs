@@ -73,8 +73,8 @@ impl Shared {
         self.with_replica(|replica, _| replica.watch_conflicts(Some(shape)))
     }
 
-    /// Tells a migrator the time. If all linked servers let this replica only read, it also tells it which edits those
-    /// have.
+    /// Tells a migrator the time. If this replica may only read at all linked servers, the migrator also learns which
+    /// edits those servers have, so that its own result gives way to theirs.
     pub(super) fn configure_migrator(&self, migrator: Migrator) -> Migrator {
         let migrator = migrator.at(self.now().wall.0);
         match self.read(AnyReplica::readable) {
@@ -86,6 +86,7 @@ impl Shared {
     /// Merges the whole state that a migration has filled. Returns whether it was new.
     pub(super) fn merge_migration(&self, filled: ErasedDelta) -> bool {
         self.with_replica(|replica, now| {
+            // The state is new if it writes or removes any edit that this replica has not received.
             let is_new = [filled.own(), filled.retired()].iter().any(|dots| !dots.is_subset(replica.received()));
 
             // The empty sets say that the state depends on no other edits.

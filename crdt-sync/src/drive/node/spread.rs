@@ -33,13 +33,16 @@ impl Shared {
         // Recent edits may still be waiting to be grouped with later ones. Flush them, so that they can be sent.
         core.urge();
         Later::new(async move {
-            let time = core.alarm(by);
+            let alarm = core.alarm(by);
             poll_fn(|context| {
                 // Register the waker before the check, so that no confirmation is missed.
                 let _ = core.confirmations.poll(context, |_| None::<()>);
-                match &time {
+
+                // `holders` counts the peers that have the edits on disk. The alarm fires at the deadline, and can't be
+                // set if the node has stopped.
+                match &alarm {
                     _ if core.read(|replica| replica.holders(&dots)) >= peers => Poll::Ready(true),
-                    Ok(time) => time.poll(context, Option::take).map(|_| false),
+                    Ok(alarm) => alarm.poll(context, Option::take).map(|_| false),
                     Err(_) => Poll::Ready(false),
                 }
             })

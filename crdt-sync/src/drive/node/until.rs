@@ -71,17 +71,18 @@ pub(super) async fn wait_until<R>(
     by: Steady,
     mut f: impl FnMut() -> Result<Option<R>, NodeError>,
 ) -> Result<Option<R>, ReadError<()>> {
-    let time = core.alarm(by).map_err(ReadError::Node)?;
+    let alarm = core.alarm(by).map_err(ReadError::Node)?;
     loop {
         // Read the count first, so that a change during `f` causes another round.
-        let seen = changes.read(|count| *count);
+        let count_before = changes.read(|count| *count);
         if let Some(found) = f().map_err(ReadError::Node)? {
             return Ok(Some(found));
         }
 
-        let ended = poll_fn(|context| match time.poll(context, Option::take) {
+        // This gives `None` after a change, and otherwise the outcome of the alarm, which fires at the deadline.
+        let ended = poll_fn(|context| match alarm.poll(context, Option::take) {
             Poll::Ready(ended) => Poll::Ready(Some(ended)),
-            Poll::Pending => changes.poll(context, |count| (*count != seen).then_some(None)),
+            Poll::Pending => changes.poll(context, |count| (*count != count_before).then_some(None)),
         });
         match ended.await {
             None => {}

@@ -123,9 +123,10 @@ impl<'a, S: Data> Governed<'a, S> {
             return Err(ReadError::CutOff);
         }
         loop {
-            let asking = 1 + levels[1..].iter().filter(|level| asks_others(level)).count();
+            // This level gets one share of the time, and so does each later one that asks other replicas.
+            let shares = 1 + levels[1..].iter().filter(|level| asks_others(level)).count();
             let is_in_vain = branch == CutOff::Answer && asks_others(&levels[0]);
-            let share = if is_in_vain { Duration::ZERO } else { time.left() / asking as u32 };
+            let share = if is_in_vain { Duration::ZERO } else { time.left() / shares as u32 };
             match read::<S, _>(&node.core, levels[0], share, Some(inner), &mut f).await {
                 Err(missed) if levels.len() > 1 && !matches!(missed, ReadError::Node(_)) => levels = &levels[1..],
                 last => return last,

@@ -115,7 +115,8 @@ impl Policy {
     /// Validates the policy for a node. The node must be able to serve each level and the writes. Each level must
     /// include the floor and be weaker than those before it, and the other settings must fit together.
     pub(super) fn check(&self, core: &Driver) -> Result<(), Flaw> {
-        // Express what the writes and the rule for a lost majority need of the node as a level.
+        // Find a level that needs the same of the node as the writes do. A rule for a lost majority needs voters or a
+        // sequencer, as a linearizable read does.
         let required = match self.write {
             Write::Acked(Ack::Majority | Ack::All) => Level::quorum(),
             Write::Commit => Level::linearizable(),
@@ -124,11 +125,13 @@ impl Policy {
         };
 
         if !core.read(|replica| replica.config().voters.is_some()) && required.needs_voters() {
-            // Without voters it would take itself for cut off, and never ask. A closed node fails each call anyway.
+            // Ask the node's servers for their voters now. A node that knows none takes itself for cut off, so its
+            // calls would never get far enough to ask. The error is ignored, as a closed node fails each call anyway.
             let _ = core.ask(|replica, _, now| replica.seek_voters(now));
         }
 
-        // Each alone: a sequencer answers linearizable reads where there is no quorum.
+        // Check each level by itself, and not their combination: a node with only a sequencer serves linearizable
+        // reads, but no quorum reads.
         let mut all = self.levels.iter().chain([&required]);
         core.read(|replica| all.try_for_each(|level| replica.check_level(level))).map_err(Flaw::Level)?;
         for (at, level) in self.levels.iter().enumerate() {

@@ -50,6 +50,9 @@ impl Rules {
             if !pattern.is_valid() {
                 return Err(refuse(at, Flaw::Name));
             }
+
+            // For each operation of the pattern, find the first rule that matches such a call. If even the last of
+            // those comes before this rule, this one never applies.
             let deciding =
                 pattern.operations().filter_map(|one| self.first(&pattern.data, one, pattern.user.as_deref()));
             if let Some(other) = deciding.max().filter(|last| *last < at) {

@@ -130,6 +130,8 @@ impl Postgres {
                 None => self.hosts.connect(&self.open).await?,
             };
             let rows = session.query("", sql, values).await.map_err(|error| explain(&error))?;
+
+            // A statement may succeed although the server has stopped waiting for its standby. That counts as an error.
             session.check_replicated().map(|()| (rows, session))
         };
 
@@ -142,7 +144,7 @@ impl Postgres {
             Err(_) => format!("no answer within {within:?}"),
         };
 
-        // To drop it would wait for the lookup of a name that hangs.
+        // Dropping the runtime would block for as long as a lookup of a host name hangs.
         runtime.shutdown_background();
         Err(SequencerError::Unavailable(why))
     }

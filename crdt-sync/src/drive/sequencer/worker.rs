@@ -99,6 +99,8 @@ impl Worker {
         let mut must_read = true;
         loop {
             let outcome = self.work(must_read);
+
+            // `pause` is still `PAUSE_MIN` at the first of a series of errors, so only that one is logged.
             #[cfg(feature = "tracing")]
             if let (Err(error), PAUSE_MIN) = (&outcome, pause) {
                 tracing::warn!(scope = %self.scope, %error, "commits wait");
@@ -108,12 +110,15 @@ impl Worker {
             }
 
             if outcome.is_ok() {
+                // Sleep until a proposal waits, or a reader has asked for the head and has no answer yet. If neither
+                // happens in time, the next round reads the log.
                 let is_wanted = |wishes: &mut Wishes| (wishes.append || wishes.asked > wishes.answered).then_some(());
                 pause = PAUSE_MIN;
                 must_read = self.core.wishes.wait(Some(Instant::now() + READ_EVERY), is_wanted).is_none();
             } else {
                 thread::sleep(pause);
-                // A read settles an append whose answer was lost. And while reads fail, no commit is sent and becomes unknown.
+                // Read first after an error. That settles an append whose answer was lost. And while reads fail, no
+                // further commit is sent, whose outcome would be unknown, too.
                 pause = PAUSE_MAX.min(2 * pause);
                 must_read = true;
             }
@@ -131,7 +136,9 @@ impl Worker {
             self.catch_up()?;
         }
 
-        // A slot that came by a repair does not say whose proposal has won it, but its entry does.
+        // A commit that came by a repair does not say whose proposal it was, but its entry in the log does. So read the
+        // entry of each such slot that a proposal of this replica still waits for. `first` is the slot's first dot. If
+        // the entry was trimmed, nobody can say who won, and the proposal is given up.
         while let Some(first) = self.core.read(AnyReplica::unsettled) {
             self.read_again(first)?;
             self.with_replica(|replica, now| replica.give_up_slot(first, now))?;
@@ -146,6 +153,8 @@ impl Worker {
     /// Applies all entries up to the present head, and reports that head to the readers that wait. Fails if the log is
     /// behind this replica, or if its entries bring no progress and a peer has to supply the rest.
     fn catch_up(&mut self) -> Result<(), SequencerError> {
+        // Take the number of the latest question first, as the head answers only those that came before the read.
+        // `here` is the last commit that this replica has, and `head` the last one in the log.
         let asked = self.core.wishes.read(|wishes| wishes.asked);
         let mut here = self.core.read(AnyReplica::head);
         // The first page is small, so that a slow line makes progress even if full pages take too long.
@@ -191,11 +200,12 @@ impl Worker {
                 (replica.pack_causes(&entry.record, &self.newest_past, now), replica.shown_with())
             })?;
             entry.causes = causes?;
-            // After a crash, this node would use the dots of edits again that were not on its disk.
+            // Wait until the packed edits are on this node's disk. If a crash lost them here after the log has them,
+            // the node would use their dots again for other edits.
             Later::new(self.core.reach(ticket)).wait().map_err(SequencerError::unavailable)?;
         }
 
-        // The proposal may have been given up meanwhile.
+        // Tell the replica that the proposal leaves now. It returns false if it has given the proposal up meanwhile.
         if !self.with_replica(|replica, now| replica.let_out(&entry.record, now))? {
             return Ok(());
         }

@@ -99,6 +99,8 @@ impl Room {
         }
 
         self.due = self.repeat_at;
+
+        // News ends a relay's pause, and so goes to all links.
         if has_news {
             self.paused = None;
         }
@@ -127,7 +129,8 @@ impl Room {
     pub(super) fn hear(&mut self, bytes: &[u8], now: Steady) -> bool {
         let Some(note) = Note::decode(bytes) else { return false };
         if note.run == self.run {
-            // A relay has reported that this run has left, or ends the pause.
+            // Only a relay uses even numbers. It has reported that this run has left, or it ends a pause. Either way,
+            // this run has to speak up again.
             if note.number.is_multiple_of(2) {
                 self.announce(now);
             }
@@ -138,6 +141,7 @@ impl Room {
         match known {
             Some(known) if known.number >= note.number => return false,
             None if self.others.len() >= OTHERS_MAX => return false,
+            // This is a newcomer. Answer it soon, and end any pause, as somebody listens now.
             None => (self.due, self.paused) = (self.due.min(now + PAUSE), None),
             Some(_) => {}
         }
