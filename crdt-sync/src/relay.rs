@@ -297,21 +297,23 @@ impl Relay {
         loop {
             tick.tick().await;
             let RelayConfig {
-                document_idle_seconds: idle, documents_memory_bytes: bytes_max, document_bytes_max, ..
+                document_idle_seconds: idle, documents_memory_bytes: memory_max, document_bytes_max, ..
             } = self.settings.borrow().config;
 
-            // A reload may have changed the quota, or the memory that one document may take.
-            let share = self.documents.budget.document_max() as u64;
-            if quota.replace((document_bytes_max, share)) != quota {
-                self.documents.open.set_quota(document_bytes_max, share).await;
+            // A reload may have changed the quota, or the memory that one document may take. `replace` returns the
+            // previous pair, so the open documents are told only of a change.
+            let document_memory_max = self.documents.budget.document_max() as u64;
+            if quota.replace((document_bytes_max, document_memory_max)) != quota {
+                self.documents.open.set_quota(document_bytes_max, document_memory_max).await;
             }
 
             // With a database, other relays take the new documents while this one stays above its memory.
-            let bytes = self.documents.open.close_idle(Duration::from_secs(idle), bytes_max).await;
-            gauge!("crdt_relay_documents_memory_bytes").set(bytes as f64);
-            self.documents.repository.set_full(bytes > bytes_max);
+            let memory_used = self.documents.open.close_idle(Duration::from_secs(idle), memory_max).await;
+            gauge!("crdt_relay_documents_memory_bytes").set(memory_used as f64);
+            self.documents.repository.set_full(memory_used > memory_max);
             self.documents.save_rooms().await;
 
+            // Drop the counters of clients that are gone. If a reload has given a lone relay peers, tell its documents.
             self.clients.forget();
             self.cluster.announce_voters().await;
             self.update_gauges().await;
@@ -341,6 +343,7 @@ impl Relay {
         base::metrics::report_memory(&self.documents.budget.usage());
         gauge!("crdt_relay_documents_open").set(self.documents.open.len() as f64);
         if let Ok(others) = self.documents.repository.run(|repository| Ok(repository.others().len())).await {
+            // Count this relay, too. Without a shared database, there are no leases.
             gauge!("crdt_relay_leases").set(self.documents.repository.lease().map_or(0, |_| others + 1) as f64);
         }
         if let Ok(kept) = self.documents.repository.run(Repository::count).await {

@@ -135,6 +135,8 @@ impl Cluster {
     /// Explains why a document has no voters. The flag is true if its commits have stopped, because others than this
     /// relay's store were its voters. It is false if the relay is set up not to vote.
     pub(crate) fn why_no_voters(&self) -> (&'static str, bool) {
+        // The mandate says on which documents this store may vote alone. `Free` means all that nobody else has claimed,
+        // so a document without voters then has been claimed by others.
         let mandate = self.electorate.alone().map(|alone| alone.mandate);
         (abstention::reason(mandate), mandate == Some(Mandate::Free))
     }

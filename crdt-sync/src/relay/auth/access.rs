@@ -177,11 +177,16 @@ impl Rules {
             return Verdict::Known(Ok(Pass::listed(Access::Serve)));
         }
 
-        // Wildcards match a name only if it really is that of this document.
+        // The client may have supplied the name, and a document's id is derived from its name. So wildcards match a
+        // name only if it gives the id of this document.
         let name = self.name_of(document).or(name).filter(|name| self.wildcards && ScopeId::named(name) == document);
+
+        // `listed` is what the document's own table permits. A document without a table is open if the setting `others`
+        // allows that.
         let listed = match self.documents.get(&document) {
             None => (self.others || self.others_if_local && is_local).then_some(Access::Write),
-            // That a document has a name here does not open it to those whom the application's own server may refuse.
+            // A table without tokens opens the document to everybody, but only if no signed token, hook or wildcard
+            // table guards it.
             Some((_, access)) if !access.needs_token() => {
                 (self.signed.is_none() && self.hook.is_none() && self.prefix_tables(name).next().is_none())
                     .then_some(Access::Write)
@@ -205,6 +210,7 @@ impl Rules {
         }
 
         if let Some(access) = listed {
+            // If the table needs a token, the client has shown one of its tokens.
             let by_token = self.documents.get(&document).is_some_and(|(_, listed)| listed.needs_token());
             return Verdict::Known(Ok(Pass { by_token, ..Pass::listed(access) }));
         }

@@ -43,7 +43,7 @@ impl Agent {
             None => is_encrypted.then(system_roots).into_iter().flatten().chain([RootCerts::WebPki]).collect(),
         };
 
-        // A proxy would reach its own computer instead.
+        // Use no proxy for a URL on this computer, as `localhost` would then mean the proxy's computer.
         let proxy = Proxy::try_from_env().filter(|proxy| !is_on_this_computer(url) && !proxy.is_no_proxy(&uri));
         let proxy = if is_encrypted { proxy } else { proxy.and_then(|_| proxy_for_plain_http()) };
         let agent = |roots| {

@@ -330,6 +330,7 @@ impl ConnectionPermit {
             return Err(refused);
         }
 
+        // This drops the old share, which takes the connection off the proxy's count.
         self.share = Share { clients: Arc::clone(&self.share.clients), who, document: None };
         Ok(())
     }

@@ -112,6 +112,7 @@ fn post_question(agent: &Agent, url: &str, question: &Question) -> Result<Result
         200..300 => {}
         401 | 403 => return Ok(Err(CloseReason::UNAUTHORIZED)),
         404 => {
+            // A body with `access` shows that the hook itself has answered.
             if body.read_json::<Answer>().is_ok() {
                 return Ok(Err(CloseReason::UNAUTHORIZED));
             }

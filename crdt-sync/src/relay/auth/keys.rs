@@ -130,7 +130,7 @@ fn decodings(text: &str) -> impl Iterator<Item = Vec<u8>> {
 }
 
 /// Reads the public keys from a PEM text, each with `read`, the parser for the configured algorithm. It refuses a
-/// private key. A certificate counts only as the first block.
+/// private key. A certificate is used only if it is the first block.
 fn read_pem(text: &str, read: fn(&[u8]) -> jsonwebtoken::errors::Result<DecodingKey>) -> Result<Vec<Key>, String> {
     if text.contains("PRIVATE KEY-----") {
         return Err("this is a private key; the relay needs the public one: `openssl pkey -pubout`".to_owned());

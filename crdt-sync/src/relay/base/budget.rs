@@ -178,8 +178,10 @@ impl Ledger {
     /// Counts `bytes` as resident memory, if they fit. They must leave headroom for a document of `size` bytes, and
     /// `max / for_work` bytes for work.
     fn hold(&mut self, bytes: usize, size: usize, for_work: usize) -> Option<()> {
+        // Only the headroom beyond that of the largest open document is new.
         let headroom = (size * HEADROOM_COPIES).saturating_sub(self.headroom());
-        // The new headroom is needed only after the load has returned its own memory.
+        // Check twice: with the new headroom beside the part that is kept for work, and without it beside the work that
+        // is under way. The new headroom is needed only after the document's load has returned its own memory.
         let fits = self.fits_or_request_room(bytes + headroom, self.max / for_work)
             && self.fits_or_request_room(bytes, self.work);
         fits.then(|| self.resident += bytes)
@@ -246,13 +248,15 @@ impl Budget {
         if size.saturating_add(work) > max {
             return Err(Shortage::Limit);
         }
+
+        // This is what the account has left beside the document, its headroom and the part for frames.
         let free = (max - max / FOR_FRAMES).saturating_sub(size * (1 + HEADROOM_COPIES));
         Ok(work.min(free))
     }
 
     /// Waits until somebody lacks memory that documents hold. Returns the target for [`excess`](Self::excess).
     pub(crate) async fn shortage(&self) -> usize {
-        // All who still wait look again, and renew their targets.
+        // Clear the old target. The update wakes all who still wait for memory, and each sets its target again.
         let has_target = self.0.bytes.update(|ledger| {
             ledger.target = None;
             Arc::clone(&ledger.has_target)
@@ -295,8 +299,8 @@ impl Budget {
             .map(|amount| self.wrap_reservation(amount))
     }
 
-    /// Reserves `bytes` for work on stored data if they fit now, for a caller that can't wait. It counts them as
-    /// `reserve_capped` does.
+    /// Reserves `bytes` for work on stored data if they fit now, for a caller that can't wait: with a deadline of now,
+    /// `wait` tries once. It counts them as `reserve_capped` does.
     pub(crate) fn try_reserve(&self, bytes: usize) -> Option<Reservation> {
         self.0
             .bytes

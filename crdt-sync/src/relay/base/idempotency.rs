@@ -79,7 +79,8 @@ impl IdempotencyKeys {
                 && (self.rows.len() > KEPT_MAX || old.seconds + KEPT_SECONDS < new.seconds)
             {
                 self.rows.remove(&number);
-                // A commit writes several rows for its key, and the last one counts.
+                // One key may have several rows, as when a failed commit frees it again, and the last row counts. So
+                // keep the key if a later row has given it another patch.
                 if self.patches.get(&old.key) == Some(&old.patch) {
                     self.patches.remove(&old.key);
                 }

@@ -76,6 +76,7 @@ fn cgroup_files(own: &str, mounts: &str) -> Vec<std::path::PathBuf> {
     // mounts count even if none is listed.
     let usual = [(true, "/", "/sys/fs/cgroup"), (false, "/", "/sys/fs/cgroup/memory")];
     let listed = mounts.lines().filter_map(|line| {
+        // A line is `ID PARENT DEVICE ROOT FOLDER … - KIND SOURCE OPTIONS`.
         let (mount, filesystem) = line.split_once(" - ")?;
         let mut mount = mount.split(' ').skip(3);
         let mut filesystem = filesystem.split(' ');
@@ -89,6 +90,7 @@ fn cgroup_files(own: &str, mounts: &str) -> Vec<std::path::PathBuf> {
     for (is_unified, root, folder) in listed.chain(usual) {
         // Find the process's cgroup in this hierarchy, relative to the root of the mount.
         let cgroup = own.lines().find_map(|line| {
+            // A line is `ID:CONTROLLERS:PATH`. That of version 2 names no controllers.
             let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
             let is_meant = if is_unified { controllers.is_empty() } else { has_memory(controllers) };
             Path::new(path).strip_prefix(root).ok().filter(|_| is_meant)

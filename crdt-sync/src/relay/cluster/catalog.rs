@@ -94,6 +94,8 @@ impl Cluster {
         token: Message,
         permit: &mut ConnectionPermit,
     ) -> Result<(), CloseReason> {
+        // Only the token of a peer is accepted, and repeated wrong ones are answered slowly. `keep` then protects the
+        // connection from being evicted for a newer one.
         let admit = || self.settings.borrow().rules.admit_relay(token.to_text().ok());
         permit.share.delay_refusal(admit()).await?;
         permit.keep();
@@ -107,6 +109,8 @@ impl Cluster {
             all.retain(|one| one.strong_count() > 0);
             all.push(Arc::downgrade(&unlisted));
         });
+
+        // This relay has no status before it has read from its store what it remembers of the cluster.
         timeout(GREETING_WITHIN, progress.state.when(|state| state.status()))
             .await
             .map_err(|_| CloseReason::STORE_FAILED)?;
@@ -171,6 +175,7 @@ fn next_page(repository: &Repository, unlisted: &Watch<BTreeSet<ScopeId>>) -> Re
         let start = Instant::now();
         let mut page = Vec::new();
         while let Some(document) = next.pop_if(|_| start.elapsed() < PAGE_TIME) {
+            // `peek` reads which edits the document has, without its data. The frontier is the newest of those.
             let found = store.peek(document)?.or_else(|| unreadable.contains(&document).then(Default::default));
             let newest = found.map(|(received, frontier)| Newest {
                 dots: frontier
@@ -180,6 +185,9 @@ fn next_page(repository: &Repository, unlisted: &Watch<BTreeSet<ScopeId>>) -> Re
                     .collect(),
                 count: received.len(),
             });
+
+            // A listing without `newest` says that the document was deleted. So leave out one that the store does not
+            // know.
             if newest.is_some() || store.has_tombstone(document)? {
                 let name = repository.claims(document).ok().and_then(|claims| claims.name().map(str::to_owned));
                 page.push(Listing {

@@ -103,7 +103,8 @@ impl Cluster {
     async fn copy(&self, document: ScopeId, name: Option<String>, needs_deletion: bool) -> Done {
         let has_tombstone = self.documents.repository.run(move |repository| repository.has_tombstone(document)).await?;
         if has_tombstone || needs_deletion {
-            // Also after an attempt that has left the tombstone, but not yet removed the bytes.
+            // Delete even if there is a tombstone: an earlier attempt may have written that, but not yet removed the
+            // bytes.
             if needs_deletion {
                 self.documents.delete(document, None).await?;
             }
@@ -111,7 +112,7 @@ impl Cluster {
             return Ok(());
         }
 
-        // This stores the name.
+        // `claim` stores the name that a peer has listed. `enter` opens the document until `guest` is dropped.
         let _place = self.documents.claim(document, name, false).await.map_err(|refused| refused.to_string())?;
         let guest = self.documents.open.enter(document, Who::Copier).await?.ok_or("the relay has no room for it")?;
 
@@ -129,9 +130,11 @@ impl Cluster {
         let core = Arc::clone(&node.core);
         let look = node.core.driver().call(move |_| {
             core.ask(|replica, _, now| {
-                // A replica that is none of the voters has no vote to recover.
+                // `stands` says that the replica is one of the voters, perhaps still without its vote. Any other
+                // replica has no vote to recover.
                 let has_vote = !replica.stands() || replica.health(now).voters.is_some_and(|voters| voters.votes);
-                // Only the lost disk may have known that a commit was decided. Reads lack it until it is decided again.
+                // A commit that this replica has accepted must be decided, too. Perhaps only the lost disk knew that it
+                // was, and reads would lack it until it is decided again.
                 (replica.received().clone(), has_vote && !replica.awaits_decision(), replica.shown_with())
             })
         });

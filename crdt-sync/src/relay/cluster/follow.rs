@@ -81,7 +81,7 @@ impl Cluster {
 
         let _copying = Service::spawn(Arc::clone(self).run_tasks());
         let mut followed = BTreeMap::new();
-        let mut told = None;
+        let mut logged_as_complete = None;
         loop {
             let addresses = self.sync_peer_list();
             followed.retain(|address, _| addresses.contains(address));
@@ -89,11 +89,13 @@ impl Cluster {
                 followed.entry(address.clone()).or_insert_with(|| Service::spawn(Arc::clone(self).follow(address)));
             }
 
-            let (now, is_replaced) = state.update(|state| (state.conclude(), state.is_replaced()));
+            // Update the membership by what the tasks have achieved, and store it if it differs from the stored one.
+            // `tell_seats` has the links with peers made again if the seats have changed.
+            let (membership, is_replaced) = state.update(|state| (state.conclude(), state.is_replaced()));
             self.peers.progress.tell_seats();
-            if let Some(new) = now.clone().filter(|_| state.read(|state| now != state.written)) {
+            if let Some(new) = membership.clone().filter(|_| state.read(|state| membership != state.written)) {
                 match self.documents.repository.run(move |repository| Ok(new.write(repository.folder())?)).await {
-                    Ok(()) => state.update(|state| state.written.clone_from(&now)),
+                    Ok(()) => state.update(|state| state.written.clone_from(&membership)),
                     Err(error) => warn!(%error, "the relay could not store what it knows of its peers"),
                 }
             }
@@ -102,24 +104,28 @@ impl Cluster {
                 return;
             }
 
-            self.tell_of_cluster(&mut told);
-            let _ = timeout(ASK_EVERY, state.when(|state| (state.conclude() != now).then_some(()))).await;
+            self.tell_of_cluster(&mut logged_as_complete);
+
+            // Run again as soon as the membership changes, or after a pause.
+            let _ = timeout(ASK_EVERY, state.when(|state| (state.conclude() != membership).then_some(()))).await;
         }
     }
 
     /// Loads what the store remembers of the cluster. If the store may have lost votes, it adds a task to recover the
     /// vote on each document that it has.
     async fn read_membership(&self) -> Result<(), StorageError> {
-        let lists = self.electorate.hash();
+        let voters_hash = self.electorate.hash();
         let me = self.electorate.me().map(|id| number(id.to_bytes()));
         let read = self.documents.repository.run(move |repository| {
             let has_old_files = !repository.unmigrated().is_empty();
+
+            // This opens the store, or creates it.
             repository.backend()?;
-            let mut store = repository.catalog(|store| Ok(Membership::read(store, lists, has_old_files)?))?;
+            let mut store = repository.catalog(|store| Ok(Membership::read(store, voters_hash, has_old_files)?))?;
             store.read_seat(repository.folder())?;
 
-            // Store it before any document is copied. Without a stored membership, that document would make the store
-            // pass for one that has served, and so for complete.
+            // Write the membership before any document is copied. A store that has documents but no membership counts
+            // as one that has served alone, and so as complete.
             store.write(repository.folder())?;
             let doubted = if store.has_votes { Default::default() } else { repository.all_documents()? };
             Ok((store, doubted))
@@ -156,7 +162,7 @@ impl Cluster {
                 _ => (Contact::Down, ASK_EVERY),
             };
 
-            // It may have turned out to be this relay.
+            // The peer may have turned out to be this relay itself, and is then no longer in the list.
             self.sync_peer_list();
             self.note_contact(&address, contact);
             // Two relays that keep failing must not wake each other without a pause.
@@ -188,10 +194,10 @@ impl Cluster {
         let state = &self.peers.progress.state;
         let mut link =
             self.wait_for_peer(address, Box::pin(self.peers.open(address, FOR_CATALOG, &Limits::default()))).await?;
-        let mut is_first = true;
+        let mut is_first_page = true;
         let mut is_listed = false;
         loop {
-            // If that fails, the answer says why.
+            // Sending this relay's status asks for the next page. If the send fails, the read below says why.
             let _ = link.send(json(&state.read(State::status))).await;
             let Page { status, documents, more } = match self.wait_for_peer(address, next_word(&mut link)).await {
                 Some(Message::Text(page)) => serde_json::from_str(&page)?,
@@ -207,7 +213,7 @@ impl Cluster {
                 .map_err(io::Error::other)?;
 
             // The voter whose id this store is to take over must be gone, but this peer answers under that id.
-            if is_first && state.read(|state| !state.is_seated() && state.me.is_some() && state.me == status.id) {
+            if is_first_page && state.read(|state| !state.is_seated() && state.me.is_some() && state.me == status.id) {
                 state.update(|state| state.has_met_rival = true);
                 error!(
                     address,
@@ -216,15 +222,17 @@ impl Cluster {
             }
 
             // Only the peer's first full listing can have documents on which a vote was lost, and no later one.
-            let is_old = !is_listed;
+            let is_first_listing = !is_listed;
             is_listed |= !more;
             state.update(|state| {
-                if std::mem::take(&mut is_first) {
+                if std::mem::take(&mut is_first_page) {
                     state.forget_catalog(address);
                 }
 
                 for (document, listing, is_lacking) in compared {
-                    let needs_vote = is_old
+                    // A vote has to be recovered only if this store may lack votes, and has not had the catalogs of all
+                    // voters yet.
+                    let needs_vote = is_first_listing
                         && !state.has_met_voters
                         && !state.is(|store| store.has_votes)
                         && self.electorate.may_vote_on(document);
@@ -249,7 +257,8 @@ impl Cluster {
                 state.has_met_voters |= state.voters.iter().all(has_met);
             });
 
-            // Nothing is asked, so whatever comes is the end of the link.
+            // After the last page, pause before the next question. The peer sends nothing unasked, so whatever comes
+            // meanwhile is the end of the link.
             if !more && timeout(ASK_EVERY, next_word(&mut link)).await.is_ok() {
                 return Ok(None);
             }

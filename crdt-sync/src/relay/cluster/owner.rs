@@ -96,6 +96,8 @@ impl Cluster {
                     Owner::Here(tenure) => return Ok(Location::Here { _tenure: Some(tenure) }),
                     Owner::There(member) => member,
                 };
+
+                // Dial the owner. `gone` resolves when its lease ends, and the next round then looks for the new owner.
                 reason_at_timeout = CloseReason::OWNER_UNREACHABLE;
                 tokio::select! {
                     () = member.gone() => reason_at_timeout = CloseReason::MOVED,

@@ -74,7 +74,8 @@ impl Verdict {
         if heirs.map(|other| other.room).sum::<u64>() >= owned.max(1) as u64 {
             return Self::Forwards;
         }
-        // If no relay reaches any other, the one with the least secret stays ready.
+        // A relay that reaches nobody is isolated only if another one is reachable, or has a lesser secret. So if no
+        // relay reaches any other, the one with the least secret stays ready.
         let is_outranked = others.iter().any(|other| !is_unreachable(&other.secret) || other.secret.as_str() < me);
         if is_outranked && others.iter().all(|other| !other.is_reached) { Self::Isolated } else { Self::KeepsDocuments }
     }
@@ -169,6 +170,7 @@ impl Monitor {
         };
         let lost = Vec::from_iter(members.iter().zip(&others).filter(is_lost).map(|(one, _)| one.secret.clone()));
         if self.has_reported || !lost.is_empty() {
+            // Set the flag first, as a write that fails may still have taken effect.
             self.has_reported = true;
             let secrets = lost.clone();
             repository.run(move |repository| repository.report_unreachable(&secrets)).await?;
@@ -184,6 +186,8 @@ impl Monitor {
         };
 
         let verdict = Verdict::decide(me, owned, &others, &self.reports);
+
+        // Another verdict than in the last round starts the time of grace anew.
         self.found.take_if(|(earlier, _)| *earlier != verdict);
         if self.found.get_or_insert((verdict, Instant::now())).1.elapsed() < grace {
             return Ok(());
@@ -195,6 +199,8 @@ impl Monitor {
             cluster.raised.set(Topic::Reachability, None);
         }
         cluster.raised.set(Topic::Reachability, verdict.warning());
+
+        // A relay that forwards its clients also declines new documents.
         repository.set_withdrawn(verdict == Verdict::Forwards);
 
         // Give the documents up, so that reachable relays take them.

@@ -76,6 +76,9 @@ impl Electorate {
         warnings: Arc<Warnings>,
     ) -> Result<Self, RelayConfigError> {
         let voters = config.voters_by_document();
+
+        // A data folder without an id gets a fresh one, which is written later (see `NewId`). Listed voters and a
+        // shared store get their ids otherwise.
         let is_new = voters.is_empty() && shared.is_none() && !config.data.join(ID).exists();
         let new_id = is_new.then(|| NewId {
             id: fresh_id(),
@@ -83,7 +86,8 @@ impl Electorate {
             written: Arc::new(Once::new()),
         });
 
-        // A file that can't be read is no reason not to start: each document remembers the id that has claimed it.
+        // If the file with the id can't be read, start with a temporary id. Each document remembers the id that has
+        // claimed it.
         let read_own_id = || {
             config
                 .id()

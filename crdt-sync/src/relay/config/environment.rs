@@ -69,6 +69,8 @@ impl Variables {
             given.check_document_name(&name, path)?;
             let value =
                 text.to_str().ok_or("is not UTF-8").and_then(parse_value).map_err(|why| format!("{name} {why}"))?;
+
+            // Wrap the value in tables from the inside out: `LOG__LEVEL` gives `{ log = { level = value } }`.
             let inside = |value, key: &str| Value::Table(Table::from_iter([(key.to_ascii_lowercase(), value)]));
             if let Value::Table(one) = path.rsplit("__").fold(value, inside) {
                 merge(&mut given.settings, one);
@@ -150,7 +152,8 @@ fn resembles_prefix(prefix: &str) -> bool {
 /// Parses the value of a variable as TOML. Plain text needs no quotes.
 fn parse_value(text: &str) -> Result<Value, &'static str> {
     let text = text.trim();
-    // An IPv6 address begins like a list.
+    // A date, or a value that is no valid TOML, is taken as text, unless it begins like a list, a table or a quoted
+    // text. An IPv6 address such as `[::1]:8787` begins like a list, and is text all the same.
     let is_text = !text.starts_with(['[', '{', '"', '\'']) || text.contains("]:") && !text.contains(['"', '\'']);
     match text.parse() {
         _ if text.is_empty() => Err("is empty"),

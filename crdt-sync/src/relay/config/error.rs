@@ -29,7 +29,9 @@ impl fmt::Display for RelayConfigError {
 
 impl std::error::Error for RelayConfigError {}
 
-/// Replaces the value that a parser's error message quotes by its kind, such as "text", as it may be a secret.
+/// Replaces the value that a parser's error message quotes by its kind, as it may be a secret.
+///
+/// For example, `invalid type: string "abc", expected u64` becomes `invalid type: text, expected u64`.
 pub(super) fn without_value(message: &str) -> String {
     let kinds =
         [("string \"", "text"), ("integer `", "number"), ("floating point `", "number"), ("variant `", "value")];

@@ -49,6 +49,8 @@ impl RelayConfig {
         let folder = path.parent().unwrap_or(Path::new(""));
         let mut files = vec![&mut config.data];
         files.extend(config.tls.as_mut().into_iter().flat_map(|tls| [&mut tls.certificate, &mut tls.key]));
+
+        // An empty `key` means that it is not set, and must not become the folder's path.
         files.extend(config.signed_tokens.as_mut().map(|tokens| &mut tokens.key).filter(|key| *key != Path::new("")));
         files.extend(config.webhook.as_mut().and_then(|webhook| webhook.authority.as_mut()));
         files.extend(config.postgres.as_mut().and_then(|postgres| postgres.authority.as_mut()));

@@ -31,6 +31,9 @@ impl<E> Accounted<E> {
     /// charges that memory to the document. Returns `None` for an empty page, or if the document is in no account.
     async fn reserve_for_page(&self, document: ScopeId, bytes: usize) -> Option<Growth> {
         let budget = self.charge.budget().filter(|_| bytes > 0)?;
+
+        // Edits from the log count as those of another server. No quota applies to them, and they wait only while the
+        // document is near the size at which it could no longer be loaded.
         if self.charge.check_growth(Trusted::Server).is_err() {
             warn!(%document, "its edits stay in NATS: {}", CloseReason::MEMORY_LIMIT);
         }
