@@ -148,6 +148,8 @@ impl Driver {
         // waits.
         let has_disk = replica.config().durability != Durability::Memory;
         let ticket = if has_disk { Ticket(0) } else { Ticket(u64::MAX) };
+        // Only the workers of a relay measure a `load`. Their nodes take *turns*: they gather the frames of an input,
+        // and wake each link once.
         let turns = Turns::new(workers.load.clone(), replica.config().scope);
         Arc::new_cyclic(|this: &Weak<Self>| Self {
             started,
@@ -237,7 +239,7 @@ impl Driver {
 
     /// Hands on all output of the replica, wakes those who wait for it, and sets the timer to the earliest deadline.
     fn drain(&self, machine: &mut Machine) {
-        // If the replica wakes during that call, go on with its output below.
+        // `drain_asleep` returns false if it has woken the replica. Then go on with the replica's output below.
         #[cfg(feature = "relay")]
         if machine.replica.is_asleep() && self.drain_asleep(machine) {
             return;
@@ -249,6 +251,7 @@ impl Driver {
                 machine.last_queued = persist.ticket;
                 machine.observers.iter_mut().for_each(|observer| observer.storing(&machine.replica));
                 self.disk.push(Task::Commit(Box::new(persist)));
+                // Start the time after which the store counts as stalled.
                 self.expect_disk(machine);
             }
 

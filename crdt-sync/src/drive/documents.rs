@@ -260,7 +260,8 @@ impl Documents {
     /// Turns a task into a promise, which keeps the runtime alive and passes on a panic of the task.
     fn join(&self, task: tokio::task::JoinHandle<Result<Boxed, Error>>) -> Promise<Boxed> {
         let this = self.clone();
-        // A caller who blocks inside a task of tokio would never get that task's budget back.
+        // Tokio gives each task a budget of polls, and renews it only when the task yields. A caller who blocks on the
+        // promise inside a task never yields, so the promise must not use that budget.
         Later::new(tokio::task::unconstrained(async move {
             let _runtime = this;
             task.await.unwrap_or_else(|failed| std::panic::resume_unwind(failed.into_panic()))

@@ -85,6 +85,8 @@ pub(crate) fn start(
     ride: Ride,
     buffers: Buffers,
 ) -> Result<Riding, HintError> {
+    // The link's frames must fit a message of the engine. `log_up` tells the replica that the link leads to a log, so
+    // that it can hold back its new edits after a restart until it has read the log.
     let hint = AnyHint::open_by(core, wire::room(engine.message_bytes_max()), AnyReplica::log_up)?;
     let report = Report::new(core.read(|replica| replica.config().scope));
     let riding = Rider::new(hint, engine, ride, buffers, report.clone()).run();

@@ -70,19 +70,20 @@ impl Driver {
                     .observers
                     .iter_mut()
                     .for_each(|observer| observer.link_opened(*peer, *replica, self.now().steady));
-                // Observers may have gossip for the new link. An open link also clears the last refusal.
+                // Send the gossip that observers have for the new link, and forget why the last link was refused.
                 machine.send_addressed();
                 self.refusal.update(Option::take);
                 machine.remote_ids.insert(*peer, *replica);
                 self.confirmations.update(|count| *count += 1);
             }
+            // The count wakes those who wait until enough peers have this node's edits.
             Event::PeerHas { .. } => self.confirmations.update(|count| *count += 1),
             Event::Incompatible { peer, reason } => {
                 if let Some(link) = machine.links.get(peer) {
                     link.refuse(Refusal::of(*reason));
                 }
             }
-            // The link ends, and its end is no refusal: connecting again helps.
+            // `refuse` only records why a link ends. After a damaged frame, connecting again helps.
             Event::BadFrame { peer, error: FrameError::Damaged } => {
                 if let Some(link) = machine.links.get(peer) {
                     link.refuse(Refusal::Damaged);

@@ -39,11 +39,11 @@ impl Driver {
             link.cut();
             machine.replica.peer_down(peer, now);
 
-            // Tell the observers which replicas are cut off. One is if this was the last direct link to it, or the last
-            // link of all.
-            let end = machine.remote_ids.remove(&peer);
-            let is_linked = |replica| machine.remote_ids.values().any(|end| *end == replica);
-            let is_lost = |replica| machine.remote_ids.is_empty() || end == Some(replica) && !is_linked(replica);
+            // Tell the observers which replicas are cut off. A replica is cut off if this was the last direct link to
+            // it, or the last link of all.
+            let remote_id = machine.remote_ids.remove(&peer);
+            let is_linked = |replica| machine.remote_ids.values().any(|other| *other == replica);
+            let is_lost = |replica| machine.remote_ids.is_empty() || remote_id == Some(replica) && !is_linked(replica);
             machine.observers.iter_mut().for_each(|observer| observer.link_down(peer, &is_lost));
             // The observers may have messages about that for the other links.
             machine.send_addressed();

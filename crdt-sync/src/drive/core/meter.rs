@@ -164,7 +164,8 @@ impl Meter {
             // A peer that is behind falls further behind without any input, so ask for a timer.
             self.lag_stale = behind > LAG_EVERY;
 
-            // Where nobody asks the voters, the age only says how long ago somebody did.
+            // The age says how long ago this replica had all that the voters had. Without `keep_fresh` it does not ask
+            // them regularly, and the age only says when it last did.
             if let Some(age) = replica.config().keep_fresh.and(health.voters).and_then(|voters| voters.age) {
                 histogram!("crdt_sync_lag_seconds").record(age);
             }

@@ -113,7 +113,7 @@ impl Jobs {
                 return state.ready.pop_front();
             }
 
-            let place = state.idle.iter().position(|idle| idle.id() == me.id());
+            let idle_index = state.idle.iter().position(|idle| idle.id() == me.id());
             // Timers queue up with the other jobs, so neither kind can starve the other.
             while let Some(timer) = state.timers.first_entry().filter(|timer| timer.key().0 <= now) {
                 let job = timer.remove();
@@ -124,13 +124,13 @@ impl Jobs {
                 state.idle.retain(|idle| idle.id() != me.id());
                 // This job may take long. So wake the first idle thread, if this one has watched the timers or more
                 // jobs wait.
-                let heir = state.idle.first().filter(|_| place == Some(0) || !state.ready.is_empty()).cloned();
+                let to_wake = state.idle.first().filter(|_| idle_index == Some(0) || !state.ready.is_empty()).cloned();
                 drop(state);
-                heir.iter().for_each(Thread::unpark);
+                to_wake.iter().for_each(Thread::unpark);
                 return Some(job);
             }
 
-            if place.is_none() {
+            if idle_index.is_none() {
                 state.idle.push(me.clone());
             }
 

@@ -125,6 +125,7 @@ impl Driver {
         if is_new {
             self.post(|core| {
                 core.input_without_waking(|machine, now| {
+                    // This runs later, so the replica may have slept and ended the request by now.
                     let is_asked = core.sleep.read(|status| status.asked_at.is_some());
                     machine.idle.iter_mut().for_each(|idle| (idle.is_asked, idle.retry_at) = (is_asked, now.steady));
                 });
@@ -207,6 +208,7 @@ impl Driver {
             }
             drop(machine);
             let has_answer = |status: &mut Status| (status.loaded.is_some() || !status.is_loading).then_some(());
+            // Hand this thread's other async tasks to another thread while it blocks.
             aside::run(|| self.sleep.wait(None, has_answer));
             machine = self.lock_without_waking();
         }
@@ -253,9 +255,9 @@ impl Driver {
                 let needs_data = sleeping.needs_data();
                 let due = sleeping.poll_timeout();
                 machine.meter.report_stats(sleeping.stats(), machine.links.len());
-                let beat = machine.observers.iter_mut().filter_map(|observer| observer.settled_asleep()).min();
+                let observers_due = machine.observers.iter_mut().filter_map(|observer| observer.settled_asleep()).min();
                 let gossip_due = self.end_turn(machine);
-                self.set_clock(&mut machine.clock, due.into_iter().chain(beat).chain(gossip_due).min());
+                self.set_clock(&mut machine.clock, due.into_iter().chain(observers_due).chain(gossip_due).min());
                 if needs_data {
                     self.ask_for_data(machine);
                 }
@@ -328,6 +330,7 @@ impl Driver {
         self.drain(machine);
         let (held_at, is_held) = self.sleep.read(|status| (status.held_at, status.is_held()));
         machine.idle.iter_mut().for_each(|idle| idle.since = idle.since.max(held_at));
+        // No retry is needed if the time is no longer due, or if the replica has fallen asleep.
         if !is_due(machine) || !is_held && self.try_to_sleep(machine, now) {
             return;
         }
@@ -349,6 +352,7 @@ impl Driver {
         let may_sleep = self.sleep.update(|status| {
             // Somebody may have taken a hold while `prepare_sleep` computed its hashes.
             status.is_asleep = !status.is_held();
+            // Falling asleep ends a request to sleep.
             status.asked_at = status.asked_at.filter(|_| !status.is_asleep);
             status.is_asleep
         });

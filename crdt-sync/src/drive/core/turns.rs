@@ -72,7 +72,7 @@ impl Turns {
         self.has_pushed |= kind == Some(PUSH);
         self.pushes += usize::from(kind == Some(PUSH));
 
-        // Nothing waits on a link that was cut.
+        // No bytes wait only if the link is closed or cut, which its writer has to notice at once.
         if waits == 0 || waits > GATHERED_BYTES_MAX {
             link.wake();
         } else if kind == Some(GOSSIP) {
@@ -108,7 +108,8 @@ impl Driver {
 
         let now = self.now().steady;
         let has_pushed = std::mem::take(&mut turns.has_pushed);
-        // A sleeping replica pushes nothing, so this one is awake.
+        // Only a replica that is awake may be called here, and a sleeping one pushes nothing. `note` counts this
+        // document as active, and returns whether many were active lately.
         if has_pushed {
             let is_relay_busy = load.update(|load| load.note([*scope], Instant::now()));
             replica.set_batch_every(turns.pause_after_push(is_relay_busy || links.len() >= CROWD, now));

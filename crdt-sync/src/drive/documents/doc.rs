@@ -65,6 +65,7 @@ impl<S: Schema> Doc<S> {
     /// Opens a document, or returns a further handle if it is open already. It blocks, and fails if the document is
     /// open as another type.
     pub(super) fn open(documents: &Documents, name: &str) -> Result<Self, Error> {
+        // Wait for the sole right to the document in the store. `true` accepts a handle that is open already instead.
         let (running, node) = match documents.registry().claim(name, true)? {
             Found::Free(claim) => Running::start(claim, data_type::<S, _>())?,
             Found::Open(doc) => {
@@ -295,7 +296,8 @@ impl<S: Schema> Doc<S> {
 
             let edited =
                 with_editor::<S, Erased, _, _, _, _>(edit, |editor| self.0.running.edit(replica, editor, origin, now))?;
-            // The step enters the history only now that the replica has accepted the edit.
+            // The step enters the history only now that the replica has accepted the edit: `join` adds it to the
+            // previous undo step, and `keep` makes it a new one.
             Ok(edited.map(|(noted, ticket)| (if step == Step::Joined { noted.join() } else { noted.keep() }, ticket)))
         });
 
@@ -309,7 +311,7 @@ impl<S: Schema> Doc<S> {
 fn plant(core: &Driver, seed: &dyn Fn() -> ErasedDelta) -> Result<(bool, Ticket), NodeError> {
     core.change(|replica, now| {
         let seed = replica.received().is_empty().then(seed).filter(|seed| !seed.is_empty());
-        // A seed depends on no other edit.
+        // A seed depends on no other edit, so the dots that its writer had seen, and their frontier, are empty.
         let none = DotSet::new();
         let is_planted =
             seed.is_some_and(|seed| replica.merge_foreign(Cow::Owned(seed), &none, &none, now) == Ok(true));

@@ -143,6 +143,7 @@ impl Running {
                 return;
             }
 
+            // Dropping the old link ends it.
             *link = None;
             self.tracker
                 .update(|tracker| tracker.unlink(if server.is_some() { Status::Connecting } else { Status::Offline }));
@@ -207,7 +208,8 @@ impl Tracker {
     /// Combines the link's status with whether edits are unsent, and publishes a change to the registry and the
     /// subscribers.
     fn set(&mut self, link: Status, is_unsent: bool) {
-        // Another node may have the name by now.
+        // After closing, the document may have been opened again, and its entry in the registry then belongs to another
+        // node.
         if self.status == Status::Closed {
             return;
         }
@@ -215,6 +217,7 @@ impl Tracker {
         let has_come_online = link == Status::Synced && self.link != link;
         // A failed store stays failed, whatever the link does.
         self.link = if self.link == Status::StorageFailed { self.link.max(link) } else { link };
+        // With unsent edits on an open link, the document is at best syncing, or worse if the server refuses them.
         let status = if is_unsent && self.peer.is_some() { self.link.max(self.sending) } else { self.link };
         if (status, is_unsent) == (self.status, self.is_unsent) && !has_come_online {
             return;
@@ -262,12 +265,14 @@ impl Tracker {
             {
                 return;
             }
+            // These say why the server refuses edits, which counts in the status only while some are unsent.
             Event::ReadOnly { .. } => return self.sending = Status::ReadOnly,
             Event::OverQuota { .. } => return self.sending = Status::OverQuota,
             Event::PeerOpened { peer, .. } => {
                 self.peer = Some(*peer);
                 Status::Syncing
             }
+            // After a repair, each end of the link has all that the other had when it began.
             Event::Repaired { peer, .. } if self.peer == Some(*peer) => Status::Synced,
             Event::TooLarge { .. } => Status::OverQuota,
             Event::StoreFailed => Status::StorageFailed,

@@ -55,6 +55,8 @@ impl Seed<'_> {
     ) -> Result<(), PlainError> {
         let empty = View::new(shape, Stored::Empty);
         let is_map = shape.of == Type::WholeMap;
+        // `empty.step` turns a name or a key into a step of a path, and fails if the shape has no such place. A map
+        // with such a key is written as one part.
         let entries = match data {
             Snapshot::Map(entries)
                 if is_map && entries.len() <= room && entries.iter().all(|(key, _)| empty.step(key).is_some()) =>
@@ -100,7 +102,9 @@ impl Seed<'_> {
         let write_as = |writer| {
             let mut state = around.clone();
             let written = state.try_edit(&mut Writer::new(ReplicaId::from_bytes(writer)), |root| {
-                // At time zero, so any other write wins. The clock ticks for each write that needs it.
+                // Timestamps begin at time zero, so any other write wins. A `write` is a path and an operation, and
+                // `ticks` grows by the timestamps that it takes. The low 16 bits of `ticks` are the counter of a
+                // timestamp, and the rest its milliseconds.
                 let mut ticks = 1;
                 let mut created = Vec::new();
                 patch.writes.iter().cloned().try_for_each(|mut write| {

@@ -77,11 +77,12 @@ fn waiting(state: &State, retries: bool) -> Vec<String> {
 ///
 /// It also takes what the server has, so it finds the conflicts of these edits before others sweep them away.
 async fn send(registry: &Arc<Registry>, name: String) -> Option<Status> {
-    let all = Arc::clone(registry);
-    let named = name.clone();
+    let task_registry = Arc::clone(registry);
+    let task_name = name.clone();
     let opening = spawn_blocking(move || {
-        let claim =
-            all.state.update(|state| state.unsent.contains_key(&named).then(|| state.try_claim(&all, &named))?)?;
+        let claim = task_registry.state.update(|state| {
+            state.unsent.contains_key(&task_name).then(|| state.try_claim(&task_registry, &task_name))?
+        })?;
         Some(
             Running::start(claim, data_type::<Document, _>())
                 .inspect(|(running, node)| running.keep_conflicts(node))
@@ -90,6 +91,7 @@ async fn send(registry: &Arc<Registry>, name: String) -> Option<Status> {
         )
     });
 
+    // Return if there is no claim. If the claimed document has failed to open, `running` is `None`.
     let running = opening.await.ok()??.ok();
     let end = match &running {
         // An attempt that takes too long ends as still syncing, and is retried later.
@@ -97,7 +99,8 @@ async fn send(registry: &Arc<Registry>, name: String) -> Option<Status> {
         None => Status::StorageFailed,
     };
 
-    // If the document is still unsent, note when and why this attempt has failed.
+    // If the document is still unsent, note when and why this attempt has failed. `max` picks the worse status, so an
+    // unsent document never counts as synced.
     registry.state.update(|state| {
         state.unsent.get_mut(&name).map(|failed| *failed = Some((Instant::now(), end.max(Status::Syncing))))
     });

@@ -115,6 +115,7 @@ impl MarkingStorage {
         let id = ScopeId::named(&claim.name);
         let is_marked = claim.registry.state.read(|state| state.unsent.contains_key(&claim.name));
         let (storage, sqlite) = claim.registry.store.ask(|sqlite| {
+            // `lock` returns `None` if the store has no such document.
             let mut storage = DocumentStorage::lock(sqlite.clone(), id)?;
             if storage.is_none() {
                 // The store keeps the name in the field `claims`, which is unrelated to a `Claim`.

@@ -220,7 +220,8 @@ async fn request(
         .ok_or_else(|| Error::new(ErrorKind::Offline, "there is no server: pass one to `Documents::new`"))?;
     let name = utf8_percent_encode(document, NON_ALPHANUMERIC);
 
-    // A proxy may decode these in a path. Older relays lack the parameter, so other names do without it.
+    // A proxy may decode `/`, `.` and `..` in a path, and so change it. Such a name goes into the parameter `name`.
+    // Older relays lack that parameter, so all other names stay in the path.
     let path = if document.contains('/') || matches!(document, "." | "..") {
         format!("/v1/documents/-/versions{below}{}name={name}", if below.contains('?') { '&' } else { '?' })
     } else {

@@ -83,7 +83,8 @@ impl Rider {
                         self.keep_unread(ledger, NEWER);
                         return false;
                     };
-                    // To ask again for a note that is intact and of no use would only bring the same.
+                    // Return without recording a gap: to ask again for a note that is intact and of no use would only
+                    // bring the same. `read_back` confirms the append if the note is this node's own.
                     let is_used = self.apply_note(note, replica, progress, now);
                     if is_used {
                         progress.repair.read_back(piece.note);
@@ -129,6 +130,8 @@ impl Rider {
             Note::Parcel { replaces, base, dots, parcel } => {
                 match replica.import_hint(self.hint.peer, parcel, &dots, now) {
                     Ok(()) => {
+                        // A parcel without a base is a whole state. One that `replaces` the messages up to some number
+                        // is a snapshot.
                         if base.is_empty() {
                             ledger.cursor.state_bytes = parcel.len() as u64;
                         }
@@ -136,6 +139,7 @@ impl Rider {
                             ledger.replace(replaces, parcel.len() as u64);
                             progress.repair.shortened();
                         }
+                        // Count as logged only those of the parcel's dots that the node now has.
                         ledger.parcel(&base, dots.intersection(replica.received()), &self.config);
                     }
                     // The node lacks the parcel's base, so it has to ask for these edits.

@@ -110,7 +110,8 @@ impl Rider {
 
         let is_older =
             |since: Option<Instant>, times: u32| since.is_some_and(|since| since.elapsed() >= times * patience);
-        // A note that is arriving may be the very thing that this node would append.
+        // Wait for a note whose pieces are still arriving, as it may be the very thing that this node would append. But
+        // stop giving way once own edits have been missing for long.
         let gives_way = ledger.pieces.grew_within(2 * patience) && !is_older(repair.unsent.since, PIECE_WITHIN);
         if gives_way || repair.is_pausing(patience) {
             return Ok(());
@@ -124,12 +125,16 @@ impl Rider {
         let gaps = [repair.wanted.since, ledger.missed.map(|(_, since)| since)];
         // A node that can't read a message could not read the answer either.
         let has_gap = ledger.unread.is_none() && gaps.into_iter().any(|since| is_older(since, REQUEST_AFTER));
+        // `cursor.number` is the last message that was read, and 0 before the first. The ledger is *settled* if the
+        // node needs none of the messages up to it any more.
         if is_older(repair.unsent.since, 1) {
             self.append_parcel(&cursor.logged, 0, repair).await?;
             self.report.count(Count::Parcels, 1);
         } else if has_gap || cursor.number > 0 && repair.requested.elapsed() >= self.ride.check_every {
-            let has = self.hint.core.read(|replica| cursor.logged.intersection(replica.received()));
-            self.append_note(Ok(Note::Request(has).write()), 0, repair).await?;
+            // A request lists the dots that its author has got from the log. Others then append what they have beyond
+            // those.
+            let got_from_log = self.hint.core.read(|replica| cursor.logged.intersection(replica.received()));
+            self.append_note(Ok(Note::Request(got_from_log).write()), 0, repair).await?;
             self.report.count(Count::Requests, 1);
         } else if ledger.is_settled() && self.is_long(cursor) {
             // A deliberate fault for tests: the log is deleted before its snapshot is there.
@@ -150,7 +155,8 @@ impl Rider {
         if snapshot.len() as u64 >= ledger.cursor.log_bytes {
             return Ok(false);
         }
-        // Count nothing as logged from here on, as a call that fails may have deleted the log, too.
+        // Count nothing as logged from here on, as a call that fails may have deleted the log, too. A request for the
+        // empty set does that in the ledger, and the report passes it on to those who wait to catch up.
         ledger.request(&DotSet::new());
         self.report.read(&ledger.cursor.logged, true);
         in_time(self.engine.trim(self.report.scope, through)).await?;

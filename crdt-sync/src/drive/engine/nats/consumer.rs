@@ -113,7 +113,7 @@ impl Reader {
     /// Returns the next page: it waits for one message or the end of a batch, and takes all that has come. It fails if
     /// the connection was lost meanwhile, as the log may be another one then.
     async fn page(&mut self, nats: &Nats, client: &Client) -> Result<Page, EngineError> {
-        // The caller is done with the previous page.
+        // The caller is done with the previous page, so its bytes no longer count against the memory budget.
         self.memory.update(|memory| memory.shrink_to(memory.bytes() - std::mem::take(&mut self.page_bytes)));
         self.failure.take().map_or(Ok(()), Err)?;
         let is_new = self.batch.is_none();
@@ -188,6 +188,7 @@ async fn pull_batch(
     to: &UnboundedSender<Pulled>,
     memory: &Watch<Buffered>,
 ) -> Result<(), EngineError> {
+    // The server may limit the messages of a batch. A value that is not positive means no limit.
     let allowed = usize::try_from(consumer.cached_info().config.max_batch).ok().filter(|most| *most > 0);
     let request = consumer.batch().max_messages(allowed.map_or(PULL_MESSAGES, |most| most.min(PULL_MESSAGES)));
     let start = Instant::now();
