@@ -208,7 +208,7 @@ impl Driver {
             }
             drop(machine);
             let has_answer = |status: &mut Status| (status.loaded.is_some() || !status.is_loading).then_some(());
-            // Hand this thread's other async tasks to another thread while it blocks.
+            // A task of the relay hands this thread's other async tasks to another thread before it blocks.
             aside::run(|| self.sleep.wait(None, has_answer));
             machine = self.lock_without_waking();
         }
